@@ -32,7 +32,7 @@ export class SimulatedWorld implements World {
   lastActionMs = 0
   /** True after a running resource has failed. Managers notice that only at their next check, so recovery takes longer. */
   resourcesFailed = false
-  private readonly queue = new EventQueue()
+  protected readonly queue = new EventQueue()
   private readonly byName: ReadonlyMap<NodeId, SimulatedHost>
 
   constructor(setting: Setting) {
