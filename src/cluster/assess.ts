@@ -138,7 +138,7 @@ export function judge(c: Cluster, nowMs: number): Standing {
 }
 
 const sameEntries = (a: Standing['silences'], b: Standing['silences']): boolean =>
-  a.size === b.size && [...a].every(([node, silence]) => b.get(node) === silence)
+  a.size === b.size && (a.size === 0 || [...a].every(([node, silence]) => b.get(node) === silence))
 
 /**
  * Does this silent peer prevent this node from starting any group? Then this node reports `startsNothing`, even before it calls

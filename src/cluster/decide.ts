@@ -212,12 +212,10 @@ const ignored: ReadonlySet<string> = new Set<keyof Cluster>([
 export function mustDecide(before: Cluster, c: Cluster, event: Event, nowMs: number): boolean {
   if (event.type === 'tick' || isLagging(c, nowMs) !== c.lagging) return true
   if (c.members !== before.members && (c.awaitsHeartbeat || !samePeers(before, c))) return true
-  for (const key in c) if (isNew(before, c, key as keyof Cluster)) return true
+  let key: keyof Cluster
+  for (key in c) if (c[key] !== before[key] && key !== 'members' && !ignored.has(key)) return true
   return false
 }
-
-const isNew = (before: Cluster, c: Cluster, key: keyof Cluster): boolean =>
-  c[key] !== before[key] && key !== 'members' && !ignored.has(key)
 
 const samePeers = (a: Cluster, b: Cluster): boolean =>
   a.members.peers === b.members.peers || (countsVotesInStanding(b) && samePeersButVotes(a, b))

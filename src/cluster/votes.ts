@@ -43,10 +43,14 @@ export function votesAgainst(c: Cluster, node: NodeId, nowMs: number, mostMs = v
 export function supportedAtMs({ config, members }: Cluster): number {
   const { self, witness } = config
   const isExemptBy = (node: NodeId): boolean => members.peers.get(node)!.report?.exempt?.includes(self) === true
-  const counted = [...members.traces].map(
-    ([node, trace]) => (witness !== undefined && isExemptBy(node) ? Number.POSITIVE_INFINITY : trace.countedAtMs), // rule: exempt-node-needs-no-support
-  )
-  counted.sort((a, b) => a - b)
+  const counted: number[] = []
+  for (const [node, trace] of members.traces) {
+    const atMs = witness !== undefined && isExemptBy(node) ? Number.POSITIVE_INFINITY : trace.countedAtMs // rule: exempt-node-needs-no-support
+    // An insertion sort: this runs at each heartbeat, and `sort` is slow for a few numbers.
+    let at = counted.length
+    for (; at > 0 && counted[at - 1]! > atMs; at--) counted[at] = counted[at - 1]!
+    counted[at] = atMs
+  }
   return counted[majorityOf(config.nodes.length) - 1] ?? Number.POSITIVE_INFINITY // rule: support-needs-majority
 }
 

@@ -22,6 +22,8 @@ export class HeartbeatRules {
   protected readonly records = new Map<NodeId, HostRecord>()
   /** For each start of a heartbeat process, by its random ID (`boot`): its position among all starts. */
   protected readonly boots = new Map<string, number>()
+  /** For each `boot`: when each heartbeat was sent, by its number. */
+  private readonly sentMs = new Map<string, number[]>()
   /** The node on which each group ran last. */
   protected readonly lastHome = new Map<GroupName, NodeId>()
   /** The node that started a group, for each move of the group. */
@@ -78,6 +80,7 @@ export class HeartbeatRules {
     record.newest.clear()
     const { gen, boot } = host.beat!.state
     this.boots.set(boot, this.boots.size)
+    this.sentMs.set(boot, [])
     this.check(
       record.disksLost > 0 || !host.disk.writable || gen > record.highestGen,
       'S9',
@@ -117,8 +120,7 @@ export class HeartbeatRules {
     if (epoch !== undefined && (sentSuspension === undefined || compareEpochs(epoch, sentSuspension) > 0))
       record.sentSuspension = epoch
     record.sent = { boot, gen, seq }
-    record.sentMs.set(`${boot} ${seq}`, this.world.nowMs)
-    if (record.sentMs.size > 300) record.sentMs.delete(record.sentMs.keys().next().value!)
+    this.sentMs.get(boot)![seq] = this.world.nowMs
     for (const other of this.world.hosts) {
       const { missedSinceMs } = this.recordOf(other)
       if (other !== host && !missedSinceMs.has(host.node)) missedSinceMs.set(host.node, this.world.nowMs)
@@ -145,12 +147,10 @@ export class HeartbeatRules {
     }
     record.newest.set(from, { boot, gen, seq })
     const sentMs =
-      (echo?.counted && record.sentMs.get(`${host.beat!.state.boot} ${echo.seq}`)) || Number.NEGATIVE_INFINITY
+      (echo?.counted && this.sentMs.get(host.beat!.state.boot)![echo.seq]) || Number.NEGATIVE_INFINITY
     record.countedMs.set(from, Math.max(sentMs, record.countedMs.get(from) ?? Number.NEGATIVE_INFINITY))
     record.accepted.set(from, { boot, gen, seq, atMs: nowMs })
     record.missedSinceMs.delete(from)
-    if (datagram.report?.exempt?.includes(host.node)) record.exemptBy.add(from)
-    else record.exemptBy.delete(from)
     this.recordPromise(host, datagram)
     // Heartbeats that a node sent before it was fenced can still arrive. They do not prove that it is alive.
     const peer = host.manager?.cluster.members.peers.get(from)
@@ -158,15 +158,14 @@ export class HeartbeatRules {
     if (!fenced && datagram.managerAgeMs < managerGraceMs(host.manager?.cluster.members.timing ?? timing))
       record.provenAliveMs.set(from, nowMs)
     for (const [group, claim] of datagram.report?.claims ?? []) {
-      const key = `${from}/${group}`
-      if (claim.state === 'blocked' && !record.clearedBoots.has(boot)) record.knowsBlocked.add(key)
-      else if (record.knowsBlocked.size > 0) record.knowsBlocked.delete(key)
+      if (claim.state === 'blocked' && !record.clearedBoots.has(boot)) record.knowsBlocked.add(`${from}/${group}`)
+      else if (record.knowsBlocked.size > 0) record.knowsBlocked.delete(`${from}/${group}`)
     }
   }
 
   /** Records until when the sender promises to take no group from this host. */
   private recordPromise(host: Host, { from, boot, seq, report }: Datagram): void {
-    const sentMs = this.recordOf(this.world.host(from)).sentMs.get(`${boot} ${seq}`)
+    const sentMs = this.sentMs.get(boot)![seq]
     const { promises } = this.recordOf(host)
     if (report?.suspension === undefined || sentMs === undefined) promises.delete(from)
     else {

@@ -65,10 +65,7 @@ export interface HostRecord {
    */
   readonly answeredMs: Map<NodeId, number>
   readonly aliveMs: Map<NodeId, number>
-  /** Peers that have promised in their latest heartbeat not to call this host dead. */
-  readonly exemptBy: Set<NodeId>
-  /** When this host sent each recent datagram. `countedMs`: when it sent the newest one that each peer has confirmed. */
-  readonly sentMs: Map<string, number>
+  /** When this host sent the newest datagram that each peer has confirmed. */
   readonly countedMs: Map<NodeId, number>
   /** For each peer: when a check whether it is alive last got no answer, although its host was running. */
   readonly wrongSilenceMs: Map<NodeId, number>
@@ -116,8 +113,6 @@ export const newHostRecord = (): HostRecord => ({
   carrierBackMs: Number.NEGATIVE_INFINITY,
   answeredMs: new Map(),
   aliveMs: new Map(),
-  exemptBy: new Set(),
-  sentMs: new Map(),
   countedMs: new Map(),
   wrongSilenceMs: new Map(),
   reportedDeadMs: new Map(),

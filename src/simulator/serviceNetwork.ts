@@ -34,7 +34,7 @@ export class ServiceNetwork {
   }
 
   isCut(a: string, b: string): boolean {
-    return this.cuts.has(pair(a, b))
+    return this.cuts.size > 0 && this.cuts.has(pair(a, b))
   }
 
   heal(): void {
