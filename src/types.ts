@@ -156,6 +156,8 @@ export const nodeFlags = [
   'lowDisk',
   /** Less than 5 % of the memory of the node is available. */
   'lowMemory',
+  /** ha.cf of the node has `fence` lines: it takes groups from a silent node only when that node is off. */
+  'fences',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
 export type NodeFlags = Readonly<Record<NodeFlag, boolean>>
@@ -173,7 +175,7 @@ export interface Report extends NodeFlags {
   readonly configDigest: number
   /** A hash of all groups. */
   readonly groupsDigest: number
-  /** Peers that the sender calls dead. Peers that were shut down are not among them. */
+  /** Peers that the sender calls dead. Peers that were shut down are among them. */
   readonly dead: ReadonlySet<NodeId>
   /** Peers that report `startsNothing`: they start no groups, so the sender may take groups that they have stopped. */
   readonly idle: ReadonlySet<NodeId>

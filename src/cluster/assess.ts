@@ -11,9 +11,9 @@ import { reawaken } from '../membership/judgement.ts'
 import { deadtimeOf, type Peer, warntimeOf } from '../membership/membership.ts'
 import type { Note } from '../note.ts'
 import type { Isolation } from '../reasons.ts'
-import { safetyClass } from '../resources/safetyClass.ts'
+import { hasData, safetyClass } from '../resources/safetyClass.ts'
 import type { Next, NodeId, Timing } from '../types.ts'
-import { holdingTimes, obeysPings, tellTimes } from './changedFiles.ts'
+import { holdingTimes, mayPromise, obeysPings, tellTimes } from './changedFiles.ts'
 import { updateConnectivity } from './connectivity.ts'
 import {
   answerAgeMs,
@@ -87,8 +87,8 @@ function notesOf(was: Cluster, now: Cluster): readonly Effect[] {
 }
 
 /** What a new manager may do. The previous manager may have reported `startsNothing`, and other nodes may still rely on that. */
-export function standingAtStart({ splitPolicy, pings, nodes }: ClusterConfig, known: Known, nowMs: number): Standing {
-  const hasPromised = splitPolicy !== 'take' || pings.length > 0 || nodes.length > 2 || known.promises // rule: promise-outlives-changed-files
+export function standingAtStart(config: ClusterConfig, known: Known, nowMs: number): Standing {
+  const hasPromised = mayPromise(config) || known.promises // rule: promise-outlives-changed-files
   const saidSoUntilMs = hasPromised ? nowMs : Number.NEGATIVE_INFINITY
   return {
     isolated: false,
@@ -150,11 +150,19 @@ function forbidsStarts(c: Cluster, peer: Peer): boolean {
   if (!decidesAlone(c, peer)) return isHeardByMost(c, peer) // rule: peer-heard-by-others-forbids-starts
   if (config.fencing) return false
   if (isUnproven(c, peer)) return true
+  if (hasOnlyDataToTake(c, peer)) return true // rule: waiting-for-data-is-reported
   const policy = policyTowards(c, peer)
   if (policy !== 'ask') return policy === 'wait'
   const { outcome, sentAtMs } = outside.inquiries.get(peer.node) ?? neverAsked
   if (members.turnAtMs - sentAtMs > answerAgeMs(config.timing)) return false
   return outcome === 'answered' || outcome === 'unable' || (outcome === 'alive' && !mayTakeBesideHost(c, peer))
+}
+
+/** With `unfenced_takeover no`: do all groups that this node could take from that peer have data, so that it takes none? */
+function hasOnlyDataToTake(c: Cluster, { node }: Peer): boolean {
+  if (c.config.unfencedTakeover !== false || byMajority(c)) return false
+  const groups = c.config.groups.filter(group => mightStart(c, group, node))
+  return groups.length > 0 && groups.every(hasData)
 }
 
 /**
@@ -224,7 +232,9 @@ function isolationMs(c: Cluster): number {
  */
 function losesTo(c: Cluster, peer: Peer, listeningMs: number): boolean {
   const { members, config } = c
-  if (config.fencing || (peer.health !== 'up' && peer.health !== 'late') || isSilent(c, peer)) return false
+  // A peer with fence lines switches this node off before it takes over.
+  if (config.fencing && peer.report?.fences) return false // rule: only-a-fencing-peer-is-trusted
+  if ((peer.health !== 'up' && peer.health !== 'late') || isSilent(c, peer)) return false
   if (![...c.groups.values()].some(({ run }) => run.live > 0)) return false
   const timing = holdingTimes(c)
   const metMs = Math.max(peer.upSinceMs, listeningMs) + voteAgeMs(timing)

@@ -17,12 +17,16 @@ import type { Peer } from '../membership/membership.ts'
 import type { Claim, Group, GroupName, NodeId, Timing } from '../types.ts'
 import type { Cluster } from './state.ts'
 
-const knownFrom = ({ timing: { warntimeMs, deadtimeMs }, pings, splitPolicy, nodes }: ClusterConfig): Known => ({
-  warntimeMs,
-  deadtimeMs,
-  pings: pings.length > 0,
-  promises: splitPolicy !== 'take' || pings.length > 0 || nodes.length > 2,
-  splitPolicy,
+/** With these settings, may a node report `startsNothing`? */
+export const mayPromise = ({ splitPolicy, pings, nodes, unfencedTakeover }: ClusterConfig): boolean =>
+  splitPolicy !== 'take' || pings.length > 0 || nodes.length > 2 || unfencedTakeover === false
+
+const knownFrom = (config: ClusterConfig): Known => ({
+  warntimeMs: config.timing.warntimeMs,
+  deadtimeMs: config.timing.deadtimeMs,
+  pings: config.pings.length > 0,
+  promises: mayPromise(config),
+  splitPolicy: config.splitPolicy,
 })
 
 export const sameKnown = (a: Known, b: Known | undefined): boolean =>
@@ -137,6 +141,13 @@ function mayStartThere(c: Cluster, ours: GroupName, { assignment, newest }: Clai
   return isFirst || !knowsOurs
 }
 
-/** Does the group belong, according to that peer, to a node that ha.cf of this node does not list? */
-export const isOnUnlistedNode = ({ config }: Pick<Cluster, 'config'>, claim: Claim | undefined): boolean =>
-  claim !== undefined && !config.nodes.includes(claim.assignment.owner)
+/**
+ * Does the group belong, according to that peer, to a node that ha.cf of this node does not list? The last report of a dead peer
+ * does not count if that node was removed from ha.cf after the report arrived: the report is out of date.
+ */
+export function isOnUnlistedNode({ config }: Cluster, { name }: Group, { health, report }: Peer): boolean {
+  const owner = report?.claims.get(name)?.assignment.owner
+  if (owner === undefined || config.nodes.includes(owner)) return false
+  const wasUnlisted = owner.startsWith('#') // see `nodes` in `Report`
+  return health !== 'dead' || wasUnlisted // rule: removed-node-blocks-nothing
+}

@@ -21,6 +21,7 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   unwritable: !c.disk.writable, // rule: no-takeover-without-state-folder
   startsNothing: c.standing.startsNothing,
   oldFiles: c.config.oldFiles === true,
+  fences: c.config.fencing,
 })
 
 /** What this node reports of a group. The hash `contents` is left out: it is needed only while the configuration files differ. */

@@ -67,10 +67,8 @@ export function assign(c: Cluster, group: Group, nowMs: number): readonly [Clust
  * Does a living peer report that the group belongs to a node that ha.cf of this node does not list? Then this node must not move
  * it: the other nodes would accept the move, and no report would show any more that the group may still run there.
  */
-const isElsewhere = ({ config, members }: Cluster, { name }: Group): boolean =>
-  [...members.peers.values()].some(
-    ({ health, report }) => health !== 'dead' && isOnUnlistedNode({ config }, report?.claims.get(name)),
-  )
+const isElsewhere = (c: Cluster, group: Group): boolean =>
+  [...c.members.peers.values()].some(peer => peer.health !== 'dead' && isOnUnlistedNode(c, group, peer))
 
 function moveDue(c: Cluster, group: Group, nowMs: number): Pick<Assignment, 'owner' | 'because'> | undefined {
   for (const [because, to] of rules) {

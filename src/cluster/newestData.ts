@@ -10,7 +10,7 @@ import type { ClusterConfig, Saved } from '../events.ts'
 import type { Peer } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
 import type { Group, GroupName } from '../types.ts'
-import { silence, waitsUnfenced } from './silence.ts'
+import { seemsOff, silence, waitsUnfenced } from './silence.ts'
 import { acceptanceOf, type Cluster } from './state.ts'
 import { isPair, partners } from './votes.ts'
 
@@ -114,9 +114,10 @@ function isNewestHere(c: Cluster, group: Group): boolean {
 function isOutlived(c: Cluster, group: Group, peer: Peer): boolean {
   const { name } = group
   if (peer.health !== 'dead') return false
-  const free = peer.left || silence(c, peer) === 'free'
   const { live, failed } = c.groups.get(name)!.run
   const runs = live > 0 // rule: newest-data-claim-needs-running-group
+  const why = silence(c, peer)
+  const free = peer.left || (runs ? seemsOff(why) : why === 'free')
   if (!runs && (c.standby || failed !== undefined)) return false // rule: newest-data-claim-needs-able-node
   if (!runs && waitsUnfenced(c, group, peer)) return false // rule: newest-data-stay-with-silent-node
   if (free && peer.gen > 0) return true // rule: newest-data-claim-needs-met-peer

@@ -55,14 +55,12 @@ function claimsOf(c: Cluster): Report['claims'] {
 }
 
 /**
- * The peers that this node reports as dead. Only a witness also reports a peer that was shut down: after both nodes of the pair
- * were off, one of them may start alone, and needs that vote.
+ * The peers that this node reports as dead. They include peers that were shut down: a node that started after the shutdown
+ * does not know of it, and needs this vote.
  */
 function deadOf(c: Cluster): ReadonlySet<NodeId> {
   const dead = new Set<NodeId>()
-  for (const peer of c.members.peers.values())
-    if (peer.health === 'dead' && (!peer.left || c.config.self === c.config.witness) && mayVote(c, peer))
-      dead.add(peer.node) // rule: witness-votes-on-node-that-left
+  for (const peer of c.members.peers.values()) if (peer.health === 'dead' && mayVote(c, peer)) dead.add(peer.node) // rule: vote-on-node-that-left
   return dead
 }
 

@@ -37,8 +37,11 @@ export function silenceFor(c: Cluster, group: Group, peer: Peer): Silence {
   const mine = group.homes[0] === c.config.self
   const unheld = (why === 'deserted' || (why === 'alive' && mine)) && !byMajority(c) && !hasPromised(c, peer) // rule: only-home-takes-beside-live-host
   if (unheld && safetyClass(group) === 'at-least-one') return 'free' // rule: no-data-taken-from-live-host
-  return why === 'free' && waitsUnfenced(c, group, peer) ? 'waits' : why // rule: no-data-taken-without-fencing
+  return seemsOff(why) && waitsUnfenced(c, group, peer) ? 'waits' : why // rule: no-data-taken-without-fencing
 }
+
+/** Nothing indicates that the silent peer is alive. */
+export const seemsOff = (why: Silence): boolean => why === 'free' || why === 'promised'
 
 /** With `unfenced_takeover no`, a group with data stays with a silent node, because that node may still write to the data. */
 export function waitsUnfenced(c: Cluster, group: Group, peer: Peer): boolean {

@@ -56,7 +56,7 @@ const blocked = (where: 'here' | 'there') =>
 
 const otherNodes: Constraint = {
   code: 'other-nodes',
-  when: ({ c, claim }) => isOnUnlistedNode(c, claim), // rule: group-may-run-on-unlisted-node
+  when: ({ c, group, peer }) => isOnUnlistedNode(c, group, peer), // rule: group-may-run-on-unlisted-node
   says: (_, node) =>
     `ha.cf on ${node} lists a node that ha.cf here does not, and the group may run there: make the node lines equal, then type on both: tandem reload`,
 }

@@ -149,9 +149,9 @@ export interface Standing {
   readonly isIdle: boolean
   /** When `isIdle` last ended. */
   readonly idleUntilMs: number
-  /** `tandem disarm` is in effect: no node takes over from a silent one. */
+  /** For each dead peer: may groups be taken from it? */
   readonly silences: ReadonlyMap<NodeId, Silence>
-  /** No node takes over from a silent one. */
+  /** `tandem disarm` is in effect: no node takes over from a silent one. */
   readonly disarmed: boolean
   /** Groups in maintenance. */
   readonly maintained: ReadonlySet<GroupName>

@@ -146,8 +146,7 @@ export class HeartbeatRules {
       )
     }
     record.newest.set(from, { boot, gen, seq })
-    const sentMs =
-      (echo?.counted && this.sentMs.get(host.beat!.state.boot)![echo.seq]) || Number.NEGATIVE_INFINITY
+    const sentMs = (echo?.counted && this.sentMs.get(host.beat!.state.boot)![echo.seq]) || Number.NEGATIVE_INFINITY
     record.countedMs.set(from, Math.max(sentMs, record.countedMs.get(from) ?? Number.NEGATIVE_INFINITY))
     record.accepted.set(from, { boot, gen, seq, atMs: nowMs })
     record.missedSinceMs.delete(from)
@@ -211,8 +210,6 @@ export class HeartbeatRules {
 
   protected hasReportedDead(voter: Host, node: NodeId): boolean {
     const { nowMs } = this.world
-    // The witness reports a node as dead as soon as it was shut down.
-    if (voter.node === voter.files.witness && voter.manager?.cluster.lastReport?.dead.has(node)) return true
     const { timing } = this.world.files
     return (this.recordOf(voter).reportedDeadMs.get(node) ?? Number.NEGATIVE_INFINITY) >= nowMs - voteAgeMs(timing) - 1
   }

@@ -162,14 +162,14 @@ export class Law extends OneHolderRule {
     }
   }
 
-  /** A node must always report which peers it regards as dead. Peers that were shut down do not count. */
+  /** A node must always report which peers it regards as dead. */
   private checkDeadReported(host: Host, cluster: Cluster): void {
     const { members, lastReport } = cluster
     for (const peer of members.peers.values()) {
-      const { node, health, left } = peer
+      const { node, health } = peer
       // If ha.cf of a silent peer lists other nodes than ha.cf of this node, this node need not report the peer as dead.
       if (listsOtherNodes(cluster, peer)) continue
-      const dead = health === 'dead' && (!left || host.node === host.files.witness) && !cluster.exempt.has(node)
+      const dead = health === 'dead' && !cluster.exempt.has(node)
       this.check(
         lastReport?.dead.has(node) === dead,
         'dead reported',
@@ -187,6 +187,8 @@ export class Law extends OneHolderRule {
         return this.count('isolated')
       case 'node-up':
         return this.setReportedDead(host, note.node, false)
+      case 'node-left':
+        return this.setReportedDead(host, note.node, true)
       case 'node-dead':
         tally.deaths++
         this.setReportedDead(host, note.node, true)

@@ -13,6 +13,8 @@ export interface Files {
   readonly groups: readonly Group[]
   readonly splitPolicy: SplitPolicy
   readonly pings: readonly string[]
+  /** ha.cf has `fence` lines. */
+  readonly fencing: boolean
 }
 
 /** The files that all nodes have at the beginning, and the settings that never change. */
@@ -22,7 +24,6 @@ export interface Setting extends Files {
   readonly machines?: readonly NodeId[]
   readonly links: readonly string[]
   readonly autoFailback: boolean
-  readonly fencing: boolean
   /** The line `unfenced_takeover` in ha.cf. Missing: true. */
   readonly unfencedTakeover?: boolean
   readonly deadpingMs: number
@@ -31,13 +32,14 @@ export interface Setting extends Files {
   readonly slowestAgentMs: number
 }
 
-export const filesOf = ({ nodes, witness, timing, groups, splitPolicy, pings }: Files): Files => ({
+export const filesOf = ({ nodes, witness, timing, groups, splitPolicy, pings, fencing }: Files): Files => ({
   nodes,
   ...(witness && { witness }),
   timing,
   groups,
   splitPolicy,
   pings,
+  fencing,
 })
 
 /** The files on that node. */
@@ -66,12 +68,14 @@ function change(files: Files, what: string, to: string): Files {
       return { ...files, splitPolicy: to as SplitPolicy }
     case 'pings':
       return { ...files, pings: to === 'none' ? [] : to.split(',') }
+    case 'fencing':
+      return { ...files, fencing: to === 'on' }
     case 'move': {
       const [name = '', line = ''] = to.split('>')
       return { ...files, groups: moved(files.groups, name, line) }
     }
     default:
-      throw new Error(`"${what}=${to}": write keepalive, warntime, deadtime, nodes, policy, pings or move`)
+      throw new Error(`"${what}=${to}": write keepalive, warntime, deadtime, nodes, policy, pings, fencing or move`)
   }
 }
 
@@ -95,18 +99,18 @@ function moved(groups: readonly Group[], name: string, line: string): readonly G
 
 /** The configuration of the manager of a node. */
 export const settingsOf = (
-  { autoFailback, fencing, unfencedTakeover = true, deadpingMs, ipfail }: Setting,
+  { autoFailback, unfencedTakeover = true, deadpingMs, ipfail }: Setting,
   files: Files,
   self: NodeId,
 ): ClusterConfig => ({
   ...filesOf(files),
   self,
   autoFailback,
-  fencing: fencing && self !== files.witness,
+  fencing: files.fencing && self !== files.witness,
   unfencedTakeover,
   deadpingMs,
   ipfail,
-  configDigest: digestOf([files.timing, files.splitPolicy, files.pings]),
+  configDigest: digestOf([files.timing, files.splitPolicy, files.pings, files.fencing]),
   groupsDigest: digestOf(files.groups),
 })
 

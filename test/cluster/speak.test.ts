@@ -23,12 +23,12 @@ test('the death and the return of a peer are reported at once', () => {
   expect(reportedDead(core).slice(before)).toEqual([[beta], []])
 })
 
-test('a peer that has left is not reported as dead, even after a long silence', () => {
+test('a peer that has left is reported as dead, for nodes that have missed its shutdown', () => {
   const core = wellCore()
   core.hear({ db: { state: 'stopped' } }, { leaving: true, left: true })
   core.silence(20_000)
   expect(core.cluster().members.peers.get(beta)!.health).toBe('dead')
-  expect(reportedDead(core).flat()).toEqual([])
+  expect(reportedDead(core).at(-1)).toEqual([beta])
 })
 
 test('a change of the nodes that a peer regards as dead changes its stored report', () => {

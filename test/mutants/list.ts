@@ -662,7 +662,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'data are taken from a silent node in spite of unfenced_takeover no',
     rule: 'no-data-taken-without-fencing',
-    part: "why === 'free' && waitsUnfenced(c, group, peer) ? 'waits' : why",
+    part: "seemsOff(why) && waitsUnfenced(c, group, peer) ? 'waits' : why",
     becomes: 'why',
   },
   {
@@ -674,10 +674,19 @@ export const mutants: readonly Mutant[] = [
   // A pair with a witness.
   { name: 'a dead witness may run groups', rule: 'witness-holds-nothing', becomes: '' },
   {
-    name: 'the witness does not vote on a node that left',
-    rule: 'witness-votes-on-node-that-left',
-    becomes: 'if (!peer.left) dead.add(peer.node)',
+    name: 'no vote on a node that left',
+    rule: 'vote-on-node-that-left',
+    part: 'mayVote(c, peer)',
+    becomes: '!peer.left && mayVote(c, peer)',
   },
+  { name: 'a node that waits for an operator does not report that', rule: 'waiting-for-data-is-reported', becomes: '' },
+  {
+    name: 'a peer without fence lines is expected to fence',
+    rule: 'only-a-fencing-peer-is-trusted',
+    part: ' && peer.report?.fences',
+    becomes: '',
+  },
+  { name: 'an old report blocks a group for ever', rule: 'removed-node-blocks-nothing', becomes: 'return true' },
   {
     name: 'with a witness, old data may start',
     rule: 'witness-keeps-old-data-from-starting',
