@@ -188,8 +188,21 @@ test('the command starts without the heavy packages', async () => {
     Object.keys(metafile.inputs).map(path => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1]),
   )
   expect(packages).toContain('commander') // shows that package names are found; otherwise the next line would always pass
-  for (const heavy of ['mysql2', 'ssh2', 'node-ssh', 'fast-xml-parser']) expect(packages).not.toContain(heavy)
+  for (const heavy of ['mysql2', 'ssh2', 'node-ssh']) expect(packages).not.toContain(heavy)
   expect(Object.keys(metafile.inputs).filter(path => path.startsWith('src/beat/'))).toEqual([])
+})
+
+test('only the commands that read metadata load the XML parser', async () => {
+  const programs = ['src/cli/main.ts', 'src/daemon/main.ts', 'src/beat/main.ts']
+  const { metafile } = await bundle(programs, { packages: 'external' })
+  const loadedBy = (file: string): Set<string> => {
+    const loaded = new Set([file])
+    for (const one of loaded)
+      for (const { path, kind } of metafile.inputs[one]?.imports ?? []) if (kind !== 'dynamic-import') loaded.add(path)
+    return loaded
+  }
+  expect(loadedBy('src/cli/check/check.ts')).toContain('fast-xml-parser')
+  for (const program of programs) expect(loadedBy(program)).not.toContain('fast-xml-parser')
 })
 
 /**

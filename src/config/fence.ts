@@ -3,6 +3,7 @@
 import type { NodeId } from '../types.ts'
 import { closestWord } from './closestWord.ts'
 import type { Entry } from './entries.ts'
+import { checkParameters, parameterName, toolWithPassword, whyUnfit } from './fenceParameters.ts'
 import {
   needsIpmitool,
   notForPower,
@@ -26,6 +27,7 @@ const example = `fence_redfish ip=10.1.0.11 username=ha password=@${usualKeyFile
 interface Placed {
   readonly node: NodeId | undefined
   readonly program: Word
+  readonly parameters: readonly Word[]
   readonly device: FenceDevice
   /** The words `@FILE` in place of values. */
   readonly files: readonly Word[]
@@ -58,7 +60,7 @@ function readLine({ word, values }: Entry, nodes: readonly NodeId[], diagnostics
   return devices.flatMap((words, nth): Placed[] => {
     const [program, ...parameters] = words
     if (program !== undefined && !program.text.includes('='))
-      return [{ node, program, ...readDevice(program, parameters, diagnostics) }]
+      return [{ node, program, parameters, ...readDevice(program, parameters, diagnostics) }]
     const at = program ?? rest[plus[nth] ?? plus[nth - 1] ?? -1] ?? rangeOf(word, name)
     const why = plus.length > 0 ? 'a program must follow the node and each "+"' : 'a program must follow the node'
     diagnostics.error('HA109', at, { text: 'fence line without a program', why, fix: `write ${usage}` })
@@ -86,7 +88,7 @@ function readDevice(program: Word, words: readonly Word[], diagnostics: Diagnost
   }
   for (const word of words) {
     const at = word.text.indexOf('=')
-    const name = word.text.slice(0, at).replaceAll('-', '_')
+    const name = parameterName(word.text.slice(0, at))
     const value = part(word, at + 1)
     if (at < 1 || value.text === '') continue
     const why = refusedParameters.get(name)
@@ -125,8 +127,35 @@ function checkPrograms(placed: readonly Placed[], host: HostFacts, diagnostics: 
     } else {
       checkInstalled(program, host, diagnostics)
       if (unclearAboutOff.has(name)) reportUnclear(program, diagnostics)
+      checkMetaData(program, placed, host, diagnostics)
     }
   }
+}
+
+const pathOf = ({ text }: Word): string => (text.startsWith('/') ? text : `/usr/sbin/${text}`)
+
+/** Asks the program once, and checks all lines that use it. A program that other users can change is not run. */
+function checkMetaData(program: Word, placed: readonly Placed[], host: HostFacts, diagnostics: Diagnostics): void {
+  const { text } = program
+  const owned = host.programAt?.(pathOf(program)) ?? []
+  if (host.fenceMetaData === undefined || owned.length === 0 || writableByOthers(owned).length > 0) return
+  const meta = host.fenceMetaData(pathOf(program))
+  if (meta === undefined)
+    return diagnostics.note('HA176', program, `${text} prints no metadata, so its parameters are not checked`)
+  const why = whyUnfit(meta)
+  if (why !== undefined) {
+    const fix = `write the program for the management board or power socket of the node, such as: ${example}`
+    return diagnostics.error('HA174', program, { text: `${text} cannot prove that a node is off`, why, fix })
+  }
+  const tool = toolWithPassword(meta)
+  if (tool !== undefined)
+    diagnostics.note(
+      'HA177',
+      program,
+      `${text} passes its password to ${tool} as an argument: other users of this host may see it in the process list`,
+    )
+  for (const one of placed)
+    if (one.program.text === text) checkParameters(one.program, one.parameters, meta, diagnostics)
 }
 
 function reportUnclear(program: Word, diagnostics: Diagnostics): void {
@@ -139,8 +168,7 @@ function reportUnclear(program: Word, diagnostics: Diagnostics): void {
 
 /** Only warns, because the cluster must start even if this node cannot switch off another one. */
 function checkInstalled(program: Word, { programAt }: HostFacts, diagnostics: Diagnostics): void {
-  const path = program.text.startsWith('/') ? program.text : `/usr/sbin/${program.text}`
-  const owned = programAt?.(path)
+  const owned = programAt?.(pathOf(program))
   if (owned === undefined) return
   const why = 'this host cannot switch off the node'
   const [open] = writableByOthers(owned)

@@ -13,6 +13,7 @@ const provesNothing = 'its answer does not prove that the node is off'
 export const notForPower: ReadonlyMap<string, string> = new Map([
   ...['scsi', 'mpath', 'brocade', 'sanbox2', 'cisco_mds', 'ifmib', 'vmware_network'].map(of(cutsOff)),
   ...['sbd', 'kdump', 'crosslink', 'heuristics_ping', 'ack_manual', 'compute', 'evacuate'].map(of(provesNothing)),
+  ...['ovh', 'rcd_serial'].map(of('it only restarts the node, and cannot tell whether the node is off')),
 ])
 
 function of(why: string): (name: string) => readonly [string, string] {

@@ -46,6 +46,28 @@ export interface WatchdogFacts {
   readonly isVirtual: boolean
 }
 
+/** What an OCF agent or a fence program says about itself. */
+export interface MetaData {
+  readonly summary: string
+  readonly parameters: readonly Parameter[]
+  readonly actions: readonly string[]
+  /** A fence program that cuts a node off from a disk or network. The cluster would have to undo that when the node returns. */
+  readonly needsUnfencing: boolean
+}
+
+export interface Parameter {
+  readonly name: string
+  readonly required: boolean
+  readonly default: string | undefined
+  readonly summary: string
+  /** Such as `string`, `boolean`, `integer` or `second`. */
+  readonly type?: string | undefined
+  /** The allowed values; undefined: all of that type. */
+  readonly choices?: readonly string[] | undefined
+  /** An older name of the same parameter. */
+  readonly obsoletes?: string | undefined
+}
+
 export interface HostFacts {
   /** The name of this node: from `--node NAME`, the first line of the file nodeinfo, or `uname -n`. */
   readonly nodeName: string
@@ -61,6 +83,8 @@ export interface HostFacts {
   meaning?(resource: Resource): string | undefined
   /** A program, followed by all its parent folders. Empty if it does not exist or cannot be executed. */
   programAt?(path: string): readonly Owned[]
+  /** Runs a fence program, which takes seconds on a busy host: only `tandem check` does that. Undefined: it has no metadata. */
+  fenceMetaData?(path: string): MetaData | undefined
   /** A file, followed by all its parent folders. Empty if it does not exist. */
   fileAt?(path: string): readonly Owned[]
   /** Undefined: there is no such device. */

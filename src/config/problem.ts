@@ -129,7 +129,7 @@ export const codes = {
   HA174: 'fence program that does not switch off a node',
   HA175: 'fence program that reports "off" also for machines that are not off',
   HA176: 'parameter of a fence program',
-  HA177: 'password in ha.cf',
+  HA177: 'password of a power switch that other users can see',
   HA178: 'file with the password of a power switch',
   HA179: 'node without a power switch of its own',
   HA180: 'address of a ping node',

@@ -11,6 +11,7 @@ import type { FenceDevice, Settings } from '../../config/settings.ts'
 import { sayDuration as say } from '../../config/values.ts'
 import { hostFacts, readFiles } from '../../daemon/readFiles.ts'
 import type { Group, NodeId, Resource, SplitPolicy } from '../../types.ts'
+import { fenceMetaData } from '../metaData.ts'
 
 export interface CheckOptions {
   readonly configDir: string
@@ -45,6 +46,7 @@ function factsFor(configDir: string, node: string | undefined): HostFacts {
   const contextOf = (resource: Resource) => earlyContext(resource, facts.nodeName as NodeId, configDir)
   return {
     ...facts,
+    fenceMetaData,
     hindrance(resource) {
       const found = resolve(resource, contextOf(resource), filesHere)
       return isProblem(found) ? found.problem : undefined

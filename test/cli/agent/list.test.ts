@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { readMetaData } from '../../../src/agents/ocf.ts'
 import { resolve } from '../../../src/agents/resolve.ts'
 import { isProblem } from '../../../src/agents/results.ts'
 import { type AgentFiles, catalog } from '../../../src/cli/agent/list.ts'
+import { readMetaData } from '../../../src/cli/metaData.ts'
 import type { GroupName, NodeId } from '../../../src/types.ts'
 
 /** @param paths executable if they end in `*` */
@@ -116,7 +116,7 @@ describe('meta-data of an OCF agent', () => {
 </resource-agent>`
 
   test('summary and parameters', () => {
-    expect(readMetaData(xml)).toEqual({
+    expect(readMetaData(xml)).toMatchObject({
       summary: 'Runs a thing & more',
       parameters: [
         { name: 'device', required: true, default: undefined, summary: 'the device' },
@@ -125,7 +125,9 @@ describe('meta-data of an OCF agent', () => {
     })
   })
   test('without parameters', () => {
-    expect(readMetaData('<resource-agent name="x"><shortdesc>y</shortdesc><parameters/></resource-agent>')).toEqual({
+    expect(
+      readMetaData('<resource-agent name="x"><shortdesc>y</shortdesc><parameters/></resource-agent>'),
+    ).toMatchObject({
       summary: 'y',
       parameters: [],
     })

@@ -1,0 +1,77 @@
+/**
+ * Reads the XML in which OCF agents and fence programs describe themselves (ra-api-1). Only the command line imports this file, so
+ * that the daemons do not load an XML parser.
+ */
+import { spawnSync } from 'node:child_process'
+import { XMLParser } from 'fast-xml-parser'
+import { fixedEnvironment } from '../agents/program.ts'
+import type { MetaData, Parameter } from '../config/inputs.ts'
+
+/** An XML element: its attributes in `$`, its text in `_`, and a list of children for each tag. */
+type Element = { readonly $?: Readonly<Record<string, string>>; readonly _?: string } & {
+  readonly [tag in Tag]?: readonly Element[]
+}
+type Tag = 'resource-agent' | 'shortdesc' | 'parameters' | 'parameter' | 'content' | 'option' | 'actions' | 'action'
+
+const parser = new XMLParser({
+  ignoreAttributes: false,
+  attributeNamePrefix: '',
+  attributesGroupName: '$',
+  textNodeName: '_',
+  alwaysCreateTextNode: true,
+  parseTagValue: false,
+  isArray: (_tag, _path, _isLeaf, isAttribute) => !isAttribute,
+  stopNodes: ['*.longdesc'], // not used, and some agents have "<" in its text
+})
+
+/** Returns undefined if `xml` is not such a description. Missing parts are empty. */
+export function readMetaData(xml: string): MetaData | undefined {
+  const agent = parse(xml)['resource-agent']?.[0]
+  if (agent === undefined) return undefined
+  const actions = (agent.actions?.[0]?.action ?? []).map(({ $ = {} }) => $)
+  return {
+    summary: summaryOf(agent),
+    parameters: (agent.parameters?.[0]?.parameter ?? []).map(readParameter),
+    actions: actions.flatMap(({ name }) => name ?? []),
+    needsUnfencing: actions.some(({ automatic }) => isTrue(automatic)),
+  }
+}
+
+function parse(xml: string): Element {
+  try {
+    return parser.parse(xml)
+  } catch {
+    return {}
+  }
+}
+
+function readParameter(element: Element): Parameter {
+  const { name = '', required, obsoletes } = element.$ ?? {}
+  const [content] = element.content ?? []
+  return {
+    name,
+    required: isTrue(required),
+    default: oneLine(content?.$?.['default']) || undefined,
+    summary: summaryOf(element),
+    type: content?.$?.['type'],
+    choices: content?.option?.flatMap(({ $ }) => $?.['value'] ?? []),
+    obsoletes,
+  }
+}
+
+const isTrue = (text = ''): boolean => /^(1|true|yes)$/.test(text)
+const oneLine = (text = ''): string => text.replace(/\s+/g, ' ').trim()
+const summaryOf = ({ shortdesc }: Element): string => oneLine(shortdesc?.[0]?._)
+
+/** Asks a fence program for its metadata. It gets no address and no password. Undefined: it printed none within 20 s. */
+export function fenceMetaData(path: string): MetaData | undefined {
+  const limits = { timeout: 20_000, killSignal: 'SIGKILL' } as const
+  const ran = spawnSync(path, {
+    input: 'action=metadata\n',
+    encoding: 'utf8',
+    cwd: '/',
+    env: fixedEnvironment(),
+    ...limits,
+  })
+  return ran.status === 0 ? readMetaData(ran.stdout) : undefined
+}
