@@ -280,7 +280,9 @@ function liveProblems(c: Cluster, around: Surroundings): StatusProblem[] {
     found.push({ level: 'error', code: 'LINK', text: `no heartbeats over ${name}: ${why}` })
   for (const peer of c.members.peers.values()) {
     if (peer.health !== 'up') continue
-    const settled = around.nowMs - peer.upSinceMs > c.config.timing.deadtimeMs
+    // The witness need not have all links: one of them is usually a cable between the two nodes.
+    const hasAllLinks = peer.node !== c.config.witness && c.config.self !== c.config.witness
+    const settled = hasAllLinks && around.nowMs - peer.upSinceMs > c.config.timing.deadtimeMs
     for (const { name, state } of around.links(peer.node)) {
       if (state === 'up' || (state === 'unseen' && !settled)) continue
       if (around.closedLinks.some(closed => closed.name === name)) continue

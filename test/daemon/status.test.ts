@@ -356,6 +356,16 @@ describe('links', () => {
     })
   })
 
+  test('the witness need not have all links, but one that it has lost counts', () => {
+    const core = newCore([], { witness: beta })
+    for (let i = 0; i < 14; i++) core.hear()
+    const hasProblem = (state: LinkStatus['state']) =>
+      statusFrom(core, { links: () => [up, { ...up, name: 'bcast eth1', state }] }).problems.some(
+        ({ code }) => code === 'LINK',
+      )
+    expect([hasProblem('unseen'), hasProblem('dead')]).toEqual([false, true])
+  })
+
   test('a link that was never heard counts only after a deadtime; a closed link is shown once, with its reason', () => {
     const unseen = { ...up, name: 'bcast eth1', state: 'unseen' as const }
     const core = wellCore()
