@@ -15,7 +15,15 @@ import { type LinkName, noNodeFlags, type Report, type Timing } from '../types.t
 import { newLoadLimit, startAlarm } from './eventLoop.ts'
 import { newLineQueue, newLines } from './heardLines.ts'
 import { readKeys, type SigningKeys, selfTest, signed, verified } from './keys.ts'
-import { type BeatSettings, type BeatStats, type FromBeat, fromWire, refusedOf, type ToBeat } from './lines.ts'
+import {
+  type BeatSettings,
+  type BeatStats,
+  type FromBeat,
+  fromWire,
+  type HoldLimit,
+  refusedOf,
+  type ToBeat,
+} from './lines.ts'
 import { lostLinkText, newLinks } from './links.ts'
 import { listen } from './managerSocket.ts'
 import { readLine } from './readLine.ts'
@@ -67,7 +75,8 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   })
   const alarm = startAlarm(nowMs, onTimer)
   const watchdog = await openWatchdogLink(runDir)
-  let takenAtMs: number | undefined
+  /** undefined: no manager has told it yet. The watchdog then keeps the limit of the previous heartbeat process. */
+  let holdLimit: HoldLimit | undefined
   const manager = await listen(runDir, { onConnect: greetManager, onLine: take })
 
   function tell(line: FromBeat): void {
@@ -96,10 +105,17 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     const { timing } = active.settings
     onActive?.(timing)
     if (state.nextSendMs === dueMs) return
-    if (state.report !== undefined) watchdog.tell(takenInMs({ ...state, takenAtMs }, timing, nowMs()), timing)
+    tellWatchdog()
     links.check()
     collectGarbage()
     if (nowMs() - toldStatsMs >= statsEveryMs) tellStats()
+  }
+
+  function tellWatchdog(): void {
+    if (ending || !watchdog.isOpen() || !active || !state.report || !holdLimit) return
+    const { timing } = active.settings
+    const sentMs = state.nextSendMs - timing.keepaliveMs
+    watchdog.tell(sentMs + takenInMs({ ...state, ...holdLimit }, timing, sentMs) - nowMs(), timing)
   }
 
   /**
@@ -163,10 +179,11 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     }
   }
 
-  function noteManagerAlive({ turnMs, calm, ...line }: Extract<ToBeat, { type: 'alive' }>): void {
-    takenAtMs = line.takenAtMs
+  function noteManagerAlive({ turnMs, calm, takenAtMs, supportMs }: Extract<ToBeat, { type: 'alive' }>): void {
+    holdLimit = { takenAtMs, supportMs }
     manager.tell(queue.allowWaiting(calm ? active?.settings.timing.warntimeMs : undefined))
     post({ type: 'alive', turnMs })
+    tellWatchdog() // at once: the connection may have come back just before the limit
   }
 
   function useReport({ report, turnMs }: Extract<ToBeat, { type: 'report' }>): void {

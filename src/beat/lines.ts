@@ -16,14 +16,9 @@ export type ToBeat =
   | { readonly type: 'report'; readonly report: WireReport; readonly turnMs: number }
   /**
    * The manager is alive: sent after each `turn` line, at least once a keepalive. `calm`: until the next
-   * report, lines without news may wait, see `LineQueue`. `takenAtMs`: see `takenAtMs` in `src/cluster/heldAddresses.ts`.
+   * report, lines without news may wait, see `LineQueue`.
    */
-  | {
-      readonly type: 'alive'
-      readonly turnMs: number
-      readonly calm?: boolean
-      readonly takenAtMs?: number | undefined
-    }
+  | ({ readonly type: 'alive'; readonly turnMs: number; readonly calm?: boolean } & HoldLimit)
   | { readonly type: 'stats?' }
   /** From `bin/last-resort` instead of a manager: all groups are stopped here, and this node has left the cluster. */
   | { readonly type: 'left' }
@@ -188,4 +183,15 @@ function merged(claims: Report['claims'], changed: WireClaims = []): Report['cla
 export function refusedOf(counts: BeatCounts, unread: Readonly<Record<string, number>>): Record<string, number> {
   const { pauses: _, longestLateMs: __, longestLateAtMs: ___, ...refused } = counts
   return Object.fromEntries(Object.entries({ ...refused, ...unread }).filter(([, times]) => times > 0))
+}
+
+/** What the manager knows of the time at which another node may start the groups of this node. Empty: contact does not limit it. */
+export interface HoldLimit {
+  /** By the monotonic clock. */
+  readonly takenAtMs?: number | undefined
+  /**
+   * With a witness, or three and more nodes: each heartbeat that enough peers have counted extends the limit to this long after it
+   * was sent. tandem-beat computes that itself, so that the limit stays right while the manager hangs or is restarted.
+   */
+  readonly supportMs?: number | undefined
 }

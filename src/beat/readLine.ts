@@ -54,7 +54,12 @@ function problemToBeat(line: JsonObject): string | undefined {
       return wrongField(reportChecks, line['report'], 'report') ?? wrongField({ turnMs: isNumber }, line, 'report line')
     case 'alive':
       return wrongField(
-        { turnMs: isNumber, calm: isMissingOr(isBoolean), takenAtMs: isMissingOr(isNumber) },
+        {
+          turnMs: isNumber,
+          calm: isMissingOr(isBoolean),
+          takenAtMs: isMissingOr(isNumber),
+          supportMs: isMissingOr(isNumber),
+        },
         line,
         'alive',
       )

@@ -4,22 +4,30 @@
  */
 import { createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { managerGraceMs } from '../membership/membership.ts'
+import { type Heard, managerGraceMs } from '../membership/membership.ts'
 import type { Timing } from '../types.ts'
+import type { HoldLimit } from './lines.ts'
 import { bind, remove } from './managerSocket.ts'
 
-export interface LastSigns {
+export interface LastSigns extends HoldLimit {
   /** When the manager of this node was last active. */
   readonly managerTurnMs: number
-  /** When another node may start the groups of this node, see `takenAtMs` in `src/cluster/heldAddresses.ts`. */
-  readonly takenAtMs?: number | undefined
+  readonly peers?: readonly { readonly lastHeard: Pick<Heard, 'echoedSentAtMs'> | undefined }[]
 }
 
-/** In how many milliseconds another node may start the groups of this node, if it hears no later heartbeat than this one. */
-export function takenInMs({ managerTurnMs, takenAtMs }: LastSigns, timing: Timing, nowMs: number): number {
+/** How many milliseconds after the heartbeat of `sentMs` another node may start the groups of this node, if it hears no later one. */
+export function takenInMs(signs: LastSigns, timing: Timing, sentMs: number): number {
+  const { managerTurnMs, takenAtMs = Number.POSITIVE_INFINITY } = signs
   // Other nodes accept heartbeats without an active manager only for the grace time.
-  const lastSignMs = Math.min(nowMs, managerTurnMs + managerGraceMs(timing))
-  return Math.min(lastSignMs + timing.deadtimeMs, takenAtMs ?? Number.POSITIVE_INFINITY) - nowMs
+  const lastSignMs = Math.min(sentMs, managerTurnMs + managerGraceMs(timing))
+  return Math.min(lastSignMs + timing.deadtimeMs, Math.max(takenAtMs, supportEndMs(signs))) - sentMs
+}
+
+/** Until then, the peers that may call this node dead are no majority. Like `supportedAtMs` in `src/cluster/votes.ts`. */
+function supportEndMs({ peers = [], supportMs }: LastSigns): number {
+  const newestFirst = peers.flatMap(({ lastHeard }) => lastHeard?.echoedSentAtMs ?? []).sort((a, b) => b - a)
+  const countedMs = newestFirst[Math.floor(peers.length / 2) - 1]
+  return supportMs === undefined || countedMs === undefined ? Number.NEGATIVE_INFINITY : countedMs + supportMs
 }
 
 export interface WatchdogLink {

@@ -1,7 +1,6 @@
 /** Runs the core (`cluster.ts`, which makes all decisions of this node), and performs the effects that the core returns. */
 import { clocks, monotonicClock, nowMs } from '../agents/clock.ts'
 import { isCalm } from '../cluster/decide.ts'
-import { takenAtMs } from '../cluster/heldAddresses.ts'
 import { boot, type Cluster } from '../cluster.ts'
 import type { Effect, Order } from '../events.ts'
 import type { Note } from '../note.ts'
@@ -15,7 +14,7 @@ import { openOperatorFencing } from './fencing/operatorFencing.ts'
 import { coreConfig } from './files/settingsFor.ts'
 import { openHeartbeatClient } from './heartbeat/heartbeatClient.ts'
 import { watchdogProblems } from './heartbeat/linkStatus.ts'
-import { watchHeldGroups } from './host/held.ts'
+import { holdLimit, watchHeldGroups } from './host/held.ts'
 import { switchWatchdog } from './host/service.ts'
 import { keptOf } from './kept.ts'
 import { type Loop, loopClock, startLoop, turnsLast } from './loop.ts'
@@ -67,7 +66,7 @@ export function startNode(options: NodeOptions): Node {
       process.exitCode = 6
       loop.post({ type: 'leave' })
     },
-    takenAtMs: () => (settings.watchdog === undefined ? undefined : takenAtMs(loop.state())),
+    holdLimit: () => (settings.watchdog === undefined ? {} : holdLimit(loop.state())),
     onWatchdog(isOpen) {
       // Only with systemd: if tandemd itself starts the heartbeat process, there is no service tandem-watchdog.
       const isWanted = settings.watchdog !== undefined

@@ -31,6 +31,19 @@ describe('how long this node may hold its groups, counted from a heartbeat', () 
   })
 })
 
+test.each([
+  ['the witness still answers', [30, 1], 9],
+  ['no peer answers any more', [30, 7], 3],
+  ['no peer has answered this heartbeat process yet', [undefined, undefined], 2],
+  ['one of three peers answers, so the others are no majority', [1, 30, 30], 9],
+  ['only one of four peers answers', [1, 6, 30, undefined], 4],
+])('while the manager is away, answers extend its last limit: %s', (_what, agesS, seconds) => {
+  const nowMs = 1_000_000
+  const peers = agesS.map(ageS => ({ lastHeard: { echoedSentAtMs: ageS && nowMs - ageS * 1_000 } }))
+  const signs = { managerTurnMs: nowMs - 7_000, takenAtMs: nowMs + 2_000, supportMs: 10_000, peers }
+  expect(takenInMs(signs, timing, nowMs)).toBe(seconds * 1_000)
+})
+
 describe('bin/watchdog', () => {
   let folder = ''
   let beat: WatchdogLink
@@ -83,9 +96,34 @@ describe('bin/watchdog', () => {
     expect(textOf('device')).toHaveLength(length) // if the reset fails, the device does it
   })
 
+  test('does not feed the device when that would delay its reset beyond the limit, and again when the limit is extended', async () => {
+    hold('group web')
+    void start()
+    await connected()
+    beat.tell(5_000, timing)
+    await fed('.')
+    const { length } = textOf('device')
+    await new Promise(done => setTimeout(done, 1_100))
+    expect(textOf('device')).toHaveLength(length)
+    beat.tell(10_000, timing)
+    await vi.waitFor(() => expect(textOf('device').length).toBeGreaterThan(length), { timeout: 5_000 })
+  })
+
+  test('does not reset a host whose connection has just come back, before a peer has confirmed a heartbeat', async () => {
+    hold('group web')
+    void start()
+    await connected()
+    beat.tell(10_000, timing)
+    await fed('.')
+    const { length } = textOf('device')
+    beat.tell(-20_000, timing)
+    await vi.waitFor(() => expect(textOf('device').length).toBeGreaterThan(length + 1), { timeout: 5_000 })
+    expect(textOf('reset')).toBe('')
+  })
+
   test.each([
-    ['nothing runs here', [], -1_000],
-    ['only groups in maintenance run here', ['timing 1000 10000', 'untouched web'], -1_000],
+    ['nothing runs here', [], 600],
+    ['only groups in maintenance run here', ['timing 1000 10000', 'untouched web'], 600],
     ['this node has left the cluster in order', ['group web'], undefined],
   ])('feeds the device if %s, and the end of the program switches it off', async (_what, held, leftMs) => {
     if (held.length > 0) hold(...held)

@@ -2,7 +2,14 @@
 
 import { nowMs } from '../../agents/clock.ts'
 import { newHeard } from '../../beat/heardLines.ts'
-import { type BeatSettings, type BeatStats, type FromBeat, type ToBeat, toWire } from '../../beat/lines.ts'
+import {
+  type BeatSettings,
+  type BeatStats,
+  type FromBeat,
+  type HoldLimit,
+  type ToBeat,
+  toWire,
+} from '../../beat/lines.ts'
 import { readFromBeat } from '../../beat/readLine.ts'
 import type { Keys, Settings } from '../../config/settings.ts'
 import type { Event } from '../../events.ts'
@@ -39,8 +46,7 @@ export interface HeartbeatClientOptions {
   readonly onNoKeys: () => void
   /** Called after each connection to the heartbeat process. `isOpen`: the program that feeds the watchdog device runs. */
   readonly onWatchdog?: (isOpen: boolean) => void
-  /** See `takenAtMs` in `src/cluster/heldAddresses.ts`. */
-  readonly takenAtMs?: () => number | undefined
+  readonly holdLimit?: () => HoldLimit
 }
 
 export interface HeartbeatClient {
@@ -171,7 +177,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   }
 
   const tellAlive = (isCalm: boolean): void =>
-    send({ type: 'alive', turnMs: nowMs(), calm: isCalm, takenAtMs: options.takenAtMs?.() })
+    send({ type: 'alive', turnMs: nowMs(), calm: isCalm, ...options.holdLimit?.() })
 
   function take(value: unknown): void {
     const line = readFromBeat(value)

@@ -7,7 +7,11 @@ import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LastStop } from '../../agents/agent.ts'
 import { startTimeOf } from '../../agents/program.ts'
-import { isInMaintenance } from '../../cluster/suspension.ts'
+import type { HoldLimit } from '../../beat/lines.ts'
+import { holdingTimes } from '../../cluster/changedFiles.ts'
+import { takenAtMs } from '../../cluster/heldAddresses.ts'
+import { isInMaintenance, mayHoldOnUntilMs, releaseMs } from '../../cluster/suspension.ts'
+import { byMajority, majorityOf, supportedAtMs } from '../../cluster/votes.ts'
 import type { Cluster } from '../../cluster.ts'
 import { managerGraceMs } from '../../membership/membership.ts'
 import { holds } from '../../resources/run.ts'
@@ -50,6 +54,21 @@ export function watchHeldGroups(
     const groups = held.filter(name => !isInMaintenance(c, name))
     tell({ timing, beatPid, groups, untouched: held.filter(name => !groups.includes(name)), lastStops })
   }
+}
+
+/**
+ * For `bin/watchdog`: how long the file may list groups. If a majority decides, there is a limit also while all is well, because the
+ * manager may hang when this node is cut off.
+ */
+export function holdLimit(c: Cluster): HoldLimit {
+  if (!byMajority(c)) return { takenAtMs: takenAtMs(c) }
+  const { nodes, timing } = c.config
+  // If most nodes were shut down, no node can take over, and a stop may take as long as it needs.
+  const shutDown = [...c.members.peers.values()].filter(({ left }) => left).length
+  if (nodes.length - shutDown < majorityOf(nodes.length)) return {}
+  const supportMs = holdingTimes(c).deadtimeMs
+  const atMs = Math.max(0, supportedAtMs(c) + supportMs, mayHoldOnUntilMs(c) + releaseMs(timing))
+  return Number.isFinite(atMs) ? { takenAtMs: atMs, supportMs } : {}
 }
 
 /** Whether a previous manager has left resources running on this node. */
