@@ -28,7 +28,7 @@ function once() {
     clearTimeout(timer)
     request.destroy()
     if (good) process.stdout.write(n + ' ' + sentMs + ' ' + now() + '\\n')
-    setTimeout(once, good ? pauseMs : 20)
+    setTimeout(once, good ? pauseMs : Math.max(20, pauseMs))
   }
   const request = http.request({ host: '${address}', port: ${port}, method: 'POST', path: '/' + n, agent: false })
   const timer = setTimeout(() => end(false), 300)

@@ -75,14 +75,20 @@ export async function orderlyReboot(pair: Pair, writer: Writer): Promise<NodeFai
 }
 
 /** Waits until records are being written, so that the failure finds unwritten data in the buffers. */
-export async function untilUnderLoad(writer: Writer): Promise<void> {
+export async function untilUnderLoad(writer: Writer, records = 100): Promise<void> {
   const before = writer.acknowledged.size
-  await until('100 acknowledged records', 30_000, async () => writer.acknowledged.size > before + 100)
+  await until(`${records} acknowledged records`, 30_000, async () => writer.acknowledged.size > before + records)
   await sleep(500 * Math.random())
 }
 
 export function longestGapMs(times: readonly number[], fromMs: number): number {
-  const after = times.filter(ms => ms >= fromMs - 500).sort((a, b) => a - b)
+  const sorted = times.toSorted((a, b) => a - b)
+  const after = sorted.slice(
+    Math.max(
+      0,
+      sorted.findLastIndex(ms => ms < fromMs),
+    ),
+  )
   return Math.max(...after.slice(1).map((ms, nth) => ms - after[nth]!))
 }
 

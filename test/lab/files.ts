@@ -26,6 +26,8 @@ node n2
 export const group = `IPaddr2::${address}/24/eth0`
 const haResources = `n1 ${group} drbddisk::r0 Filesystem::/dev/drbd0::${mountPoint}::ext4 opsview opsview-web\n`
 
+export const authkeys = `auth 1\n1 sha256 ${'5a'.repeat(32)}\n`
+
 const drbd = `resource r0 {
   protocol C;
   device /dev/drbd0; disk /dev/ubdb; meta-disk internal;
@@ -196,7 +198,7 @@ export async function installFiles(lab: Laboratory, guest: GuestName, root: stri
   const files: readonly (readonly [string, string, string?])[] = [
     ['/etc/ha.d/ha.cf', haCf],
     ['/etc/ha.d/haresources', haResourcesFor(missing)],
-    ['/etc/ha.d/authkeys', `auth 1\n1 sha256 ${'5a'.repeat(32)}\n`, '600'],
+    ['/etc/ha.d/authkeys', authkeys, '600'],
     ['/etc/drbd.d/global_common.conf', 'global { usage-count no; }\n'],
     ['/etc/drbd.d/r0.res', drbd],
     ['/etc/systemd/system/tandemd.service', unit(root)],

@@ -31,6 +31,8 @@ export const guests: readonly GuestName[] = ['n1', 'n2']
 export const other = (guest: GuestName): GuestName => (guest === 'n1' ? 'n2' : 'n1')
 
 export interface Laboratory {
+  /** A folder on this machine that is removed at the end. */
+  readonly dir: string
   /** Runs a shell command in a guest and returns its output. Throws if the exit code is not 0. */
   sh(guest: GuestName, command: string, timeoutMs?: number): Promise<string>
   exec(guest: GuestName, argv: readonly string[], options?: ExecOptions): Promise<Ended>
@@ -45,6 +47,8 @@ export interface Laboratory {
     guest: GuestName,
     network?: number,
   ): Promise<void>
+  /** Like `crash`, but also for a guest that is off, or is just being reset. */
+  switchOff(guest: GuestName): Promise<void>
   isOff(guest: GuestName): Promise<boolean>
   /** Drops everything between the guests, or ends that. They still reach this machine and the management boards. */
   separate(is: boolean): void
@@ -83,6 +87,7 @@ export async function openLaboratory(folder: string): Promise<Laboratory> {
   }
   const running = new Set<() => void>()
   const laboratory: Laboratory = {
+    dir,
     async sh(guest, command, timeout = 180_000) {
       const { code, stdout, stderr } = await run(guest, ['sh', '-c', command], { timeout })
       if (code !== 0) throw new Error(`${guest}: ${command}: exit code ${code}\n${stdout}${stderr}`)
@@ -95,6 +100,9 @@ export async function openLaboratory(folder: string): Promise<Laboratory> {
       if (code !== 0) throw new Error(`${guest}: ${path} cannot be written: ${stderr}`)
     },
     control: async (command, guest, network) => void (await control({ command, node: guest, network }, { dir })),
+    async switchOff(guest) {
+      while (!(await laboratory.isOff(guest))) await laboratory.control('crash', guest)
+    },
     async isOff(guest) {
       const { nodes } = await control({ command: 'status' }, { dir })
       return nodes.find(({ name }) => name === guest)!.state === 'off'

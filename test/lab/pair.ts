@@ -7,6 +7,7 @@ export interface PairStatus {
   readonly state: string
   readonly headline: string
   readonly problems: readonly { readonly code: string; readonly text: string; readonly fix?: string }[]
+  readonly nodes: readonly { readonly name: string; readonly fenceTestedS?: number }[]
   readonly groups: readonly {
     readonly name: string
     readonly state: string
@@ -25,7 +26,7 @@ export interface PairStatus {
 
 export interface Pair {
   readonly lab: Laboratory
-  /** The folder of the checkout, as the guests see it. */
+  /** The folder with `bin/tandem`, as the guests see it. */
   readonly root: string
 }
 
@@ -44,9 +45,9 @@ export const sleep = (ms: number): Promise<void> => new Promise(resolve => setTi
 
 /** Asks the manager directly: starting `tandem status` several times a second would slow down a guest. */
 const askStatus = `
-use strict; use IO::Socket::UNIX;
-my $socket = IO::Socket::UNIX->new(Peer => '/run/tandem/monitor.sock') or exit 1;
-print $socket qq({"verb":"status"}\n);
+socket my $socket, 1, 1, 0; # AF_UNIX, SOCK_STREAM: to load the module Socket takes longer than all the rest
+connect $socket, pack 'S Z108', 1, '/run/tandem/monitor.sock' or exit 1;
+syswrite $socket, qq({"verb":"status"}\n);
 print scalar <$socket>;
 `
 
@@ -64,13 +65,14 @@ export async function until<T>(
   what: string,
   withinMs: number,
   check: () => Promise<T | undefined | false>,
+  everyMs = 300,
 ): Promise<T> {
   const endMs = Date.now() + withinMs
   for (;;) {
     const found = await check()
     if (found) return found
     if (Date.now() > endMs) throw new Error(`not within ${withinMs / 1_000} s: ${what}`)
-    await sleep(300)
+    await sleep(everyMs)
   }
 }
 
@@ -108,15 +110,17 @@ export async function untilLogged(
 
 /** Waits until both nodes are up and connected, both disks are UpToDate, and the group runs. Returns its node. */
 export function untilWell(pair: Pair, withinMs = 240_000): Promise<GuestName> {
-  return until('all well', withinMs, async () => {
-    const [one, two] = await Promise.all(guests.map(guest => statusOf(pair, guest)))
+  const activeIfWell = async () => {
+    const one = await statusOf(pair, 'n1')
+    const two = one?.state === 'ok' && (await statusOf(pair, 'n2'))
     if (!one || !two || one.state !== 'ok' || two.state !== 'ok') return undefined
     const equal = [one, two].every(
       ({ drbd }) => drbd?.[0]?.disk === 'UpToDate' && drbd[0].peers[0]?.disk === 'UpToDate',
     )
     const [on] = one.groups.find(({ name }) => name === group)?.on ?? []
     return equal && guests.find(guest => guest === on)
-  })
+  }
+  return until('all well', withinMs, activeIfWell, 2_000)
 }
 
 /** Checks that each acknowledged record is in the journal exactly once and no line is damaged. Returns the number of records. */

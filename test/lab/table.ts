@@ -1,6 +1,6 @@
 /** Prints the measured times as a table with a summary. */
 import type { NodeFailure } from './deaths.ts'
-import type { Fencing } from './powerSwitches.ts'
+import type { Round } from './rounds.ts'
 
 const inSeconds = (ms: number | undefined): string => (ms === undefined ? '-' : (ms / 1_000).toFixed(2))
 
@@ -33,24 +33,21 @@ export function tableOf(failures: readonly NodeFailure[]): string {
   ].join('\n')
 }
 
-/** One line for each scenario, with the median of each time. */
-export function fencingTableOf(runs: readonly Fencing[]): string {
-  const median = (times: readonly number[]): number => times.toSorted((a, b) => a - b)[Math.floor(times.length / 2)]!
-  const names = [...new Set(runs.map(({ scenario }) => scenario))]
+/** One line for each scenario. Times are seconds after the fault: the median, and the range. */
+export function fencingTableOf(rounds: readonly Round[]): string {
+  const names = [...new Set(rounds.map(({ scenario }) => scenario))]
   const rows = names.map(name => {
-    const own = runs.filter(({ scenario }) => scenario === name)
-    const silent = own.map(({ silentMs }) => silentMs)
-    return [
-      String(own.length),
-      String(Math.max(...own.map(({ records }) => records))),
-      inSeconds(median(own.map(({ offMs }) => offMs))),
-      inSeconds(median(silent)),
-      inSeconds(Math.max(...silent)),
-      inSeconds(median(own.map(({ recoveredMs }) => recoveredMs))),
-    ]
+    const own = rounds.filter(({ scenario }) => scenario === name)
+    const times = (['offMs', 'startMs', 'silentMs'] as const).map(key => rangeOf(own.flatMap(one => one[key] ?? [])))
+    return [String(own.length), String(own.reduce((sum, { records }) => sum + records, 0)), ...times]
   })
-  const lines = aligned([['passed', 'records', 'off', 'no answer', 'at most', 'recovered'], ...rows])
+  const lines = aligned([['in a row', 'records', 'off or reset', 'address moved', 'no answer'], ...rows])
   return lines.map((line, nth) => (nth === 0 ? line : `${line}  ${names[nth - 1]}`)).join('\n')
+}
+
+function rangeOf(times: readonly number[]): string {
+  const sorted = times.toSorted((a, b) => a - b).map(ms => (ms / 1_000).toFixed(1))
+  return sorted.length > 1 ? `${sorted[sorted.length >> 1]} [${sorted[0]}..${sorted.at(-1)}]` : (sorted[0] ?? '-')
 }
 
 function aligned(rows: readonly (readonly string[])[]): string[] {

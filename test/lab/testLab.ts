@@ -9,11 +9,14 @@ import { hangScenarios } from './hangs.ts'
 import { guests, type Laboratory, openLaboratory } from './laboratory.ts'
 import { networkScenarios } from './network.ts'
 import { type Pair, untilWell } from './pair.ts'
-import { type Fencing, type PowerScenario, powerScenarios, prepareFencing, repeatFencing } from './powerSwitches.ts'
+import { powerScenarios } from './powerSwitches.ts'
+import { installed, protect } from './protection.ts'
 import { recipeScenarios } from './recipe.ts'
+import { type FencingScenario, openRounds, type Rounds, repeatRounds } from './rounds.ts'
 import { diskScenarios, type Scenario } from './scenes.ts'
 import { fencingTableOf, tableOf } from './table.ts'
 import { ensureOnce, startWatch } from './watch.ts'
+import { watchdogScenarios } from './watchdog.ts'
 
 const allScenarios = (root: string): readonly Scenario[] => [
   ...hangScenarios,
@@ -23,16 +26,18 @@ const allScenarios = (root: string): readonly Scenario[] => [
   ...recipeScenarios(root),
 ]
 
-const usage = `npm run test:lab -- [--iterations N] [--reboots N] [--only deaths|scenes|fencing|TEXT]
+const usage = `npm run test:lab -- [--iterations N] [--reboots N] [--only deaths|scenes|fencing|endurance|TEXT] [--record FILE]
 
   --iterations N   number of power losses of the active node under load (default 20); with --only fencing: how often each scenario runs (default 1)
   --reboots N      number of orderly reboots of the active node (default: a quarter of the iterations)
-  --only WHAT      deaths: only power losses and reboots; scenes: only the scenarios with other faults; fencing: only those with power switches; TEXT: scenarios with TEXT in their names. May be repeated`
+  --only WHAT      deaths: only power losses and reboots; scenes: only the scenarios with other faults; fencing: only those with power switches or watchdogs; endurance: 30 minutes in which no watchdog may reset its node; TEXT: scenarios with TEXT in their names. May be repeated
+  --record FILE    adds each round of fencing to this file. A later run continues until each scenario has passed N times in a row`
 
 /** Returns the exit code: 0 if all tests passed or none could run, 1 after the first failure, 2 after wrong arguments. */
 export async function testLab(root: string, folder: string, args: string[]): Promise<number> {
   const scenarios = allScenarios(root)
-  const options = readOptions(args, scenarios)
+  const withFencing = [...powerScenarios, ...watchdogScenarios(root)]
+  const options = readOptions(args, [...scenarios, ...withFencing])
   if (options === undefined) {
     console.error(usage)
     return 2
@@ -50,13 +55,15 @@ export async function testLab(root: string, folder: string, args: string[]): Pro
   closeOnSignal(async () => lab.close())
   const pair: Pair = { lab, root: `/lab/host${root}` }
   const failures: NodeFailure[] = []
-  const fencings: Fencing[] = []
+  const rounds = openRounds(options.record)
   let scenariosPassed = 0
   const all = options.only === undefined
   const isChosen = ({ name }: { readonly name: string }): boolean =>
     all || options.only!.some(text => name.includes(text))
   const chosen = options.only?.includes('scenes') ? scenarios : scenarios.filter(isChosen)
-  const withSwitches = powerScenarios.filter(isChosen)
+  const chosenFencing = withFencing.filter(one =>
+    one.isLong ? options.only?.some(text => one.name.startsWith(text)) : isChosen(one),
+  )
   try {
     await installAll(pair)
     if (all || options.only!.includes('deaths')) {
@@ -75,12 +82,16 @@ export async function testLab(root: string, folder: string, args: string[]): Pro
         scenariosPassed += 1
       })
     }
-    if (withSwitches.length > 0) await runFencing(pair, withSwitches, all ? 1 : options.times, fencings)
+    for (const protection of new Set(chosenFencing.map(one => one.protection))) {
+      const own = chosenFencing.filter(one => one.protection === protection)
+      await runFencing({ lab, root: installed }, root, own, all ? 1 : options.times, rounds)
+    }
   } catch (error) {
     console.error(`\nFAILED: ${(error as Error).message}`)
     await printDiagnosis(pair)
     return 1
   } finally {
+    const fencings = rounds.inARow()
     if (failures.length > 0) console.log(`\n${tableOf(failures)}`)
     if (fencings.length > 0) console.log(`\n${fencingTableOf(fencings)}`)
     const minutes = ((Date.now() - begunMs) / 60_000).toFixed(1)
@@ -92,13 +103,14 @@ export async function testLab(root: string, folder: string, args: string[]): Pro
   return 0
 }
 
-function readOptions(args: string[], scenarios: readonly Scenario[]) {
+function readOptions(args: string[], scenarios: readonly { readonly name: string }[]) {
   try {
     const { values } = parseArgs({
       args,
       options: {
         iterations: { type: 'string' },
         reboots: { type: 'string' },
+        record: { type: 'string' },
         only: { type: 'string', multiple: true },
       },
     })
@@ -106,10 +118,10 @@ function readOptions(args: string[], scenarios: readonly Scenario[]) {
     const times = Number(values.iterations ?? 1)
     const reboots = Number(values.reboots ?? Math.ceil(iterations / 4))
     const only = values.only
-    const names = ['deaths', 'scenes', ...[...scenarios, ...powerScenarios].map(({ name }) => name)]
+    const names = ['deaths', 'scenes', ...scenarios.map(({ name }) => name)]
     const isKnown = (only ?? []).every(text => names.some(name => name.includes(text)))
     if (![iterations, reboots].every(Number.isInteger) || !isKnown) return undefined
-    return { iterations, times, reboots, only }
+    return { iterations, times, reboots, only, record: values.record }
   } catch {
     return undefined
   }
@@ -154,32 +166,28 @@ async function runAll(pair: Pair, chosen: readonly Scenario[], passed: () => voi
   }
 }
 
-/** Throws after the first failed scenario. */
+/** Runs scenarios that all have the same protection. Throws after the first failed one. */
 async function runFencing(
   pair: Pair,
-  chosen: readonly PowerScenario[],
+  checkout: string,
+  chosen: readonly FencingScenario[],
   times: number,
-  fencings: Fencing[],
+  rounds: Rounds,
 ): Promise<void> {
-  const boardLog: string[] = []
+  const { protection } = chosen[0]!
+  const log: string[] = []
   await stop(pair)
-  const missing = await prepareFencing(pair, line => boardLog.push(line))
+  const missing = await protect(pair.lab, checkout, protection, line => log.push(line))
   if (missing !== undefined) {
     console.log(`*** NOT RUN: ${chosen.length} scenarios with power switches: ${missing} ***`)
     return
   }
-  await Promise.all(guests.map(guest => pair.lab.sh(guest, 'drbdadm adjust r0')))
   try {
     await start(pair)
-    await repeatFencing(pair, chosen, times, fencing => {
-      fencings.push(fencing)
-      const { scenario, node, offMs, silentMs } = fencing
-      console.log(
-        `${scenario}: passed; ${node} off after ${(offMs / 1_000).toFixed(1)} s, ${(silentMs / 1_000).toFixed(1)} s without an answer`,
-      )
-    })
+    await repeatRounds(pair, chosen, times, rounds)
   } catch (error) {
-    console.error(`--- the last requests to the management boards\n${boardLog.slice(-30).join('\n')}`)
+    const whose = protection === 'board' ? 'management boards' : 'witness'
+    console.error(`--- the log of the ${whose}\n${log.slice(-30).join('\n')}`)
     throw error
   }
 }
@@ -212,7 +220,7 @@ async function repeatFailures(
 
 /** Prints status and logs of both guests after a failure. */
 async function printDiagnosis({ lab, root }: Pair): Promise<void> {
-  const command = `cat /proc/drbd; ${root}/bin/tandem status; tail -40 /var/log/ha-log; journalctl -u tandemd -n 20 --no-pager; dmesg | tail -15`
+  const command = `cat /proc/drbd; ${root}/bin/tandem status; tail -40 /var/log/ha-log; journalctl -t systemd -t tandem-watchdog -t tandem-last-resort -t tandem-beat -n 20 --no-pager; dmesg | tail -15`
   for (const guest of guests) {
     const { stdout } = await lab
       .exec(guest, ['sh', '-c', `(${command}) 2>&1`], { timeout: 20_000 })

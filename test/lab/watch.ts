@@ -1,5 +1,5 @@
 /** Checks both guests ten times a second. At no time may both be DRBD primary or have the file system mounted. */
-import { mountPoint } from './files.ts'
+import { address, mountPoint } from './files.ts'
 import { type GuestName, guests, type Laboratory, other } from './laboratory.ts'
 
 /** `ms`: the clock of the guest, which is the same as that of this machine. */
@@ -7,16 +7,21 @@ interface Sample {
   readonly ms: number
   readonly primary: boolean
   readonly mounted: boolean
+  readonly hasAddress: boolean
+  /** The guest was switched off or reset. Until then it kept what it had last, even if it was frozen and sent no samples. */
+  readonly isEnd?: true
 }
 
 const program = String.raw`
-use strict; use Time::HiRes qw(time sleep); $| = 1;
+use strict; use Socket; use Time::HiRes qw(time sleep); $| = 1;
 while (1) {
   my ($primary, $mounted) = (0, 0);
   my $at = time;
   if (open my $in, '<', '/proc/drbd') { while (<$in>) { $primary = 1 if m{^ 0: .* ro:Primary} } }
   if (open my $in, '<', '/proc/mounts') { while (<$in>) { $mounted = 1 if m{ MOUNTPOINT } } }
-  printf "%.0f %d %d\n", $at * 1000, $primary, $mounted;
+  socket my $socket, AF_INET, SOCK_DGRAM, 0;
+  my $has_address = bind $socket, pack_sockaddr_in(0, inet_aton('${address}'));
+  printf "%.0f %d %d %d\n", $at * 1000, $primary, $mounted, $has_address ? 1 : 0;
   sleep 0.1;
 }
 `.replace('MOUNTPOINT', mountPoint)
@@ -25,6 +30,10 @@ export interface Watch {
   /** One sentence for each time at which both guests were primary or had the mount. */
   violations(): readonly string[]
   samples(): number
+  /** When that guest was last switched off or reset, if that was after `since`. Times are those of `Date.now`. */
+  endedAt(guest: GuestName, since: number): number | undefined
+  /** When that guest last got the service address. */
+  startedAt(guest: GuestName): number | undefined
   stop(): void
 }
 
@@ -40,6 +49,8 @@ export function startWatch(lab: Laboratory): Watch {
   return {
     violations: () => guests.flatMap(guest => overlaps(guest, seen[guest], seen[other(guest)])),
     samples: () => seen.n1.length + seen.n2.length,
+    endedAt: (guest, since) => seen[guest].findLast(({ ms, isEnd }) => isEnd && ms >= since)?.ms,
+    startedAt: guest => seen[guest][seen[guest].findLastIndex(({ hasAddress }) => !hasAddress) + 1]?.ms,
     stop() {
       for (const end of ends) end.abort()
     },
@@ -55,13 +66,13 @@ function watchOne(lab: Laboratory, guest: GuestName, samples: Sample[]): AbortCo
       const lines = (rest + data.toString()).split('\n')
       rest = lines.pop() ?? ''
       for (const line of lines) {
-        const [ms = 0, primary, mounted] = line.split(' ').map(Number)
-        samples.push({ ms, primary: primary === 1, mounted: mounted === 1 })
+        const [ms = 0, primary, mounted, hasAddress] = line.split(' ').map(Number)
+        samples.push({ ms, primary: primary === 1, mounted: mounted === 1, hasAddress: hasAddress === 1 })
       }
     }
-    await lab
-      .exec(guest, ['perl', '-e', program], { timeout: 3_600_000, onStdout, signal: ended.signal })
-      .catch(() => {})
+    await lab.exec(guest, ['perl', '-e', program], { timeout: 0, onStdout, signal: ended.signal }).catch(() => {})
+    const last = samples.at(-1)
+    if (last !== undefined && !last.isEnd) samples.push({ ...last, ms: Date.now(), isEnd: true })
     if (!ended.signal.aborted) setTimeout(() => void watchAgain(), 200)
   }
   void watchAgain()
@@ -75,7 +86,7 @@ function overlaps(guest: GuestName, own: readonly Sample[], others: readonly Sam
     let at = 0
     for (let i = 1; i < own.length; i += 1) {
       const [from, to] = [own[i - 1]!, own[i]!]
-      if (!from[what] || !to[what] || to.ms - from.ms > 1_000) continue
+      if (!from[what] || !to[what] || from.isEnd) continue
       while (at < others.length && others[at]!.ms < from.ms) at += 1
       const there = others[at]
       if (there !== undefined && there.ms <= to.ms && there[what])

@@ -1,0 +1,121 @@
+/** Installs Tandem in the guests with the systemd units of the package, and with one of two ways to protect the data. */
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { authkeys, group, mountPoint, secondGroup } from './files.ts'
+import { guests, type Laboratory } from './laboratory.ts'
+
+/** `board`: management boards and Debian's `fence_redfish`. `watchdog`: `softdog` in each guest, and a witness on this machine. */
+export type Protection = 'board' | 'watchdog'
+
+/** Where the package has its programs. */
+export const installed = '/usr/lib/tandem'
+
+/** The times of the pair in the README. */
+const common = `keepalive 1
+warntime 3
+deadtime 10
+initdead 30
+udpport 694
+auto_failback off
+node n1 n2
+`
+const ofGuests = `${common}logfile /var/log/ha-log
+ucast eth0 10.77.0.1
+ucast eth0 10.77.0.2
+bcast eth1
+`
+const fenceLines = guests.map(
+  (guest, at) =>
+    `fence ${guest} fence_redfish ip=10.77.0.${201 + at} systems_uri=/redfish/v1/Systems/${guest} username=ha password=@/etc/ha.d/fence.key ssl_insecure=1\n`,
+)
+const haCf: Readonly<Record<Protection, string>> = {
+  board: `${ofGuests}ping 10.77.0.254\n${fenceLines.join('')}`,
+  watchdog: `${ofGuests}ucast eth0 10.77.0.254\nwitness w\nwatchdog /dev/watchdog\n`,
+}
+const ofWitness = `${common}ucast br0 10.77.0.1\nucast br0 10.77.0.2\nwitness w\n`
+
+const haResources = `n1 ${group} drbddisk::r0 Filesystem::/dev/drbd0::${mountPoint}::ext4 opsview-web
+n1 ${secondGroup}
+`
+
+const drbdEdits = [
+  `-e 's|^  protocol C;$|& handlers { fence-peer "${installed}/bin/tandem-drbd-fence"; }|'`,
+  "-e 's|disk { c-max-rate|disk { fencing resource-and-stonith; c-max-rate|'",
+  "-e 's|address 10.77.0|address 10.77.1|'",
+  // On a busy machine, the default of 0.5 s is too short.
+  "-e 's|ping-timeout 5|ping-timeout 20|'",
+]
+
+/** Each round has a boot, and these units would take half of its time. */
+const unneeded =
+  `modprobe@.service kmod-static-nodes.service dbus.service dbus.socket getty.target timers.target dev-mqueue.mount
+sys-fs-fuse-connections.mount sys-kernel-config.mount proc-sys-fs-binfmt_misc.automount systemd-binfmt.service
+systemd-logind.service systemd-sysusers.service systemd-random-seed.service systemd-tmpfiles-setup-dev.service
+systemd-update-utmp.service systemd-update-utmp-runlevel.service systemd-user-sessions.service systemd-remount-fs.service`.split(
+    /\s/,
+  )
+
+const installScript = (checkout: string): string => `set -e
+cd /lab/host${checkout}
+mkdir -p ${installed}/dist
+cp -r bin ${installed}
+cp dist/*.cjs ${installed}/dist
+cp debian/tandem.slice /etc/systemd/system
+for unit in debian/tandem.*.service; do cp $unit /etc/systemd/system/\${unit#debian/tandem.}; done
+rm -rf /etc/ha.d/agents.ini /var/lib/tandem
+echo options softdog nowayout=0 >/etc/modprobe.d/softdog.conf
+echo softdog >/etc/modules-load.d/softdog.conf
+modprobe softdog
+sed -i ${drbdEdits.join(' ')} /etc/drbd.d/r0.res
+drbdadm adjust r0
+systemctl mask -q --no-reload ${unneeded.join(' ')}
+systemctl daemon-reload
+sync`
+
+/**
+ * Writes all files while Tandem is stopped, and starts the management boards or the witness. Passes on each line of their logs.
+ *
+ * @param checkout the folder of the checkout on this machine
+ * @returns why this machine cannot run the scenarios; undefined: it can
+ */
+export async function protect(
+  lab: Laboratory,
+  checkout: string,
+  protection: Protection,
+  onLine: (line: string) => void,
+): Promise<string | undefined> {
+  if (protection === 'watchdog') startWitness(lab, checkout, onLine)
+  else if ((await lab.exec('n1', ['test', '-x', '/usr/sbin/fence_redfish'])).code !== 0)
+    return 'fence_redfish is not installed; type: apt-get install --no-install-recommends fence-agents'
+  else if (!(await lab.startBoards(onLine))) return 'the laboratory has no management boards'
+  await Promise.all(
+    guests.map(async guest => {
+      await lab.write(guest, '/etc/ha.d/ha.cf', haCf[protection])
+      await lab.write(guest, '/etc/ha.d/haresources', haResources)
+      await lab.write(guest, '/etc/ha.d/fence.key', 'secret\n', '600')
+      await lab.sh(guest, installScript(checkout))
+    }),
+  )
+  return undefined
+}
+
+/** The witness runs on this machine, which costs much less than a third guest. */
+function startWitness(lab: Laboratory, checkout: string, onLine: (line: string) => void): void {
+  const folder = join(lab.dir, 'witness')
+  const options = ['config', 'state', 'run'].flatMap(name => {
+    mkdirSync(join(folder, name), { recursive: true })
+    return [`--${name}-dir`, join(folder, name)]
+  })
+  writeFileSync(join(folder, 'config/ha.cf'), ofWitness)
+  writeFileSync(join(folder, 'config/authkeys'), authkeys, { mode: 0o600 })
+  // In a process namespace of its own, its heartbeat process ends with it.
+  const contained = ['unshare', '--pid', '--kill-child', '--mount-proc', 'sh', '-c', '"$@" 2>&1', 'witness']
+  lab.runOnNetwork([...contained, join(checkout, 'bin/tandemd'), '--node', 'w', ...options], onLine)
+}
+
+/** After the return of a node, the witness keeps its promise not to call the other one dead for some seconds (`votes.ts`). */
+export function witnessPromises({ dir }: Laboratory): boolean {
+  const folder = join(dir, 'witness/state')
+  const files = readdirSync(folder).filter(name => name.endsWith('.json'))
+  return files.some(name => /"exempt":\s*\[\s*"/.test(readFileSync(join(folder, name), 'utf8')))
+}

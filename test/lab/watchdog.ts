@@ -1,0 +1,117 @@
+/** A watchdog and a witness in place of power switches: a node must be reset before the other one takes over, and never without need. */
+import { execFile } from 'node:child_process'
+import { mkdirSync, rmSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { freezeUserSpace, hang, hostFaults } from './hostFaults.ts'
+import { type GuestName, guests, other } from './laboratory.ts'
+import { ensure, type Pair, sleep, tandem, untilWell } from './pair.ts'
+import { installed } from './protection.ts'
+import type { FencingScenario, Scene } from './rounds.ts'
+
+const healAll = ({ pair }: Scene) => Promise.all(guests.map(guest => pair.lab.control('heal', guest)))
+
+const scenarios: readonly Omit<FencingScenario, 'protection'>[] = [
+  {
+    name: 'the other node is cut off from everything: writes go on, and no node is reset',
+    async fail({ pair, active }) {
+      await pair.lab.control('cut', other(active))
+      await sleep(15_000)
+      return undefined
+    },
+    repair: healAll,
+  },
+  {
+    // DRBD freezes the disk meanwhile, because the other node may take over later (docs/data.md).
+    name: 'all links between the nodes are cut, and the witness hears both: nothing moves, and writes go on after the repair',
+    async fail({ pair }) {
+      pair.lab.separate(true)
+      await sleep(25_000)
+      pair.lab.separate(false)
+      return undefined
+    },
+  },
+  {
+    name: 'two faults: the manager hangs, and then its node is cut off',
+    async fail(scene) {
+      await hang(scene, ['tandemd'])
+      await scene.pair.lab.control('cut', scene.active)
+      return scene.active
+    },
+    repair: healAll,
+  },
+  {
+    name: 'two faults: the active node is cut off, and freezes shortly before its time is over',
+    async fail(scene) {
+      await scene.pair.lab.control('cut', scene.active)
+      await sleep(6_500)
+      freezeUserSpace(scene)
+      return scene.active
+    },
+    repair: healAll,
+  },
+]
+
+/** @param checkout the folder of the checkout on this machine */
+export const watchdogScenarios = (checkout: string): readonly FencingScenario[] => [
+  ...hostFaults('watchdog'),
+  ...scenarios.map(one => ({ ...one, name: `fencing by watchdog: ${one.name}`, protection: 'watchdog' as const })),
+  {
+    name: 'endurance: the watchdog resets no node in 30 minutes of load, reloads, upgrades and killed daemons',
+    protection: 'watchdog',
+    isLong: true,
+    fail: ({ pair }) => endure(pair, checkout, 30 * 60_000),
+  },
+]
+
+/** Builds the imaginary next version of `scripts/nextVersion.mjs`. Returns its folder, as the guests see it. */
+async function buildNext(checkout: string): Promise<string> {
+  const cwd = join(checkout, 'dist/next')
+  rmSync(cwd, { recursive: true, force: true })
+  mkdirSync(cwd)
+  symlinkSync(join(checkout, 'src'), join(cwd, 'src'))
+  const env = { ...process.env, TANDEM_NEXT: '1', TANDEM_VERSION: '99.0.0' }
+  await promisify(execFile)(process.execPath, [join(checkout, 'scripts/build.mjs')], { cwd, env })
+  rmSync(join(cwd, 'src'))
+  return `/lab/host${cwd}/dist`
+}
+
+/** Four processes that compute and one that writes to disk, for 8 s, on the only processor of a guest. */
+const load = `for i in 1 2 3 4; do timeout 8 sh -c 'while :; do :; done' & done
+timeout 8 sh -c 'while :; do dd if=/dev/zero of=/var/tmp/load bs=1M count=16 conv=fsync status=none; done'; wait`
+
+async function endure(pair: Pair, checkout: string, forMs: number): Promise<undefined> {
+  const { lab } = pair
+  const next = await buildNext(checkout)
+  const onEach = async (work: (guest: GuestName) => Promise<unknown>): Promise<void> => {
+    for (const guest of guests) {
+      await work(guest)
+      await sleep(15_000) // longer than the watchdog needs for a reset
+    }
+  }
+  const steps = {
+    reload: `sed -i 's/^initdead 30/initdead 40/;t;s/^initdead 40/initdead 30/' /etc/ha.d/ha.cf && ${installed}/bin/tandem reload`,
+    // What dpkg does, and then the commands that the package prints.
+    upgrade: `cp --remove-destination ${next}/*.cjs ${installed}/dist && cp -r --remove-destination /lab/host${checkout}/bin ${installed} &&
+      systemctl daemon-reload && systemctl restart tandemd && systemctl restart tandem-beat`,
+    'full load': load,
+    'kill -9 of tandemd': 'systemctl kill -s KILL --kill-who=main tandemd',
+    'kill -9 of tandem-beat': 'systemctl kill -s KILL --kill-who=main tandem-beat',
+    'kill -9 of tandem-watchdog': 'systemctl kill -s KILL --kill-who=main tandem-watchdog',
+    'restart of systemd': 'systemctl daemon-reexec',
+  }
+  const look = (guest: GuestName) => lab.sh(guest, 'cat /proc/sys/kernel/random/boot_id /sys/module/softdog/refcnt')
+  const before = await Promise.all(guests.map(look))
+  const begunMs = Date.now()
+  for (let nth = 0; Date.now() < begunMs + forMs; nth += 1) {
+    const [name, command] = Object.entries(steps)[nth % Object.keys(steps).length]!
+    await onEach(guest => lab.sh(guest, command))
+    for (const [at, guest] of guests.entries())
+      ensure((await look(guest)) === before[at], `after the ${name}, ${guest} was reset, or its watchdog is not open`)
+    const active = await untilWell(pair)
+    console.log(`  ${((Date.now() - begunMs) / 60_000).toFixed(1)} min: ${name} on both nodes; ${active} is active`)
+    await sleep(20_000)
+  }
+  ensure((await tandem(pair, 'n1', '--version')).includes('99.0.0'), 'the new version is not installed')
+  return undefined
+}
