@@ -18,8 +18,8 @@ export interface LastSigns extends HoldLimit {
 /** How many milliseconds after the heartbeat of `sentMs` another node may start the groups of this node, if it hears no later one. */
 export function takenInMs(signs: LastSigns, timing: Timing, sentMs: number): number {
   const { managerTurnMs, takenAtMs = Number.POSITIVE_INFINITY } = signs
-  // Other nodes accept heartbeats without an active manager only for the grace time.
-  const lastSignMs = Math.min(sentMs, managerTurnMs + managerGraceMs(timing))
+  // Other nodes accept heartbeats without an active manager only for the grace time. The last of them is up to a keepalive older.
+  const lastSignMs = Math.min(sentMs, managerTurnMs + managerGraceMs(timing) - timing.keepaliveMs)
   return Math.min(lastSignMs + timing.deadtimeMs, Math.max(takenAtMs, supportEndMs(signs))) - sentMs
 }
 

@@ -14,8 +14,8 @@ describe('how long this node may hold its groups, counted from a heartbeat', () 
     ['all is well', timing, { managerAgeS: 0 }, 10],
     ['tandemd is restarted', timing, { managerAgeS: 4 }, 10],
     ['tandemd starts slowly after a crash', timing, { managerAgeS: 9 }, 10],
-    ['tandemd does not come back: other nodes wait for the grace time and deadtime', timing, { managerAgeS: 15 }, 5],
-    ['long after that', timing, { managerAgeS: 25 }, -5],
+    ['tandemd does not come back: other nodes wait for the grace time and deadtime', timing, { managerAgeS: 15 }, 4],
+    ['long after that', timing, { managerAgeS: 25 }, -6],
     [
       'tandemd does not come back, but its addresses do not expire: no node takes over',
       shortest,
