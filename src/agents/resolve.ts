@@ -130,7 +130,7 @@ function notFound(agent: string, isHeartbeats: boolean, { configDir }: BindConte
 export const bindContext = (
   { name }: Resource,
   group: Group,
-  { self, nodes, directives, operations, fences, splitPolicy, unfencedTakeover }: Settings,
+  { self, nodes, directives, operations, fences, splitPolicy, unfencedTakeover, fencesItself }: Settings,
   configDir: string,
 ): BindContext => ({
   resource: name,
@@ -139,7 +139,11 @@ export const bindContext = (
   configDir,
   directives,
   operations: operations.get(name),
-  isUnfenced: fences.size === 0 && unfencedTakeover === undefined && !(nodes.length === 2 && splitPolicy === 'wait'),
+  isUnfenced:
+    fences.size === 0 &&
+    !fencesItself &&
+    unfencedTakeover === undefined &&
+    !(nodes.length === 2 && splitPolicy === 'wait'),
   hasSource: group.resources.some(({ agent, args }) =>
     /(^|:)IPsrcaddr$/.test(agent === 'ocf' ? (args[0] ?? '') : agent),
   ),

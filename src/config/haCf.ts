@@ -15,7 +15,7 @@ import type { AddressFacts } from './serviceAddress.ts'
 import type { Respawn, Settings } from './settings.ts'
 import { mustStopWhenIsolated, readTiming } from './timing.ts'
 import { failback, oneOf, truth, word } from './values.ts'
-import { readWatchdog } from './watchdog.ts'
+import { isReliable, readWatchdog } from './watchdog.ts'
 
 /** The settings that ha.cf contains. */
 export interface HaCf extends Omit<Settings, 'groups' | 'operations' | 'keys' | 'configDigest' | 'groupsDigest'> {
@@ -69,6 +69,7 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
     ...(statusGroup === undefined ? {} : { statusGroup }),
     ...(metricsFile === undefined ? {} : { metricsFile }),
     ...(watchdog === undefined ? {} : { watchdog }),
+    ...(witness !== undefined && isReliable(watchdog, host) && { fencesItself: true }),
     directives: asWritten(entries),
   }
 }

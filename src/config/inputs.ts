@@ -38,6 +38,8 @@ export interface ConfigFiles {
 
 /** What is known about a watchdog device of this host. */
 export interface WatchdogFacts {
+  /** The kernel names the driver, and it is not softdog. So the device works also if the kernel hangs. */
+  readonly isHardware: boolean
   /** systemd uses the same device (`RuntimeWatchdogSec`). */
   readonly isForSystemd: boolean
   /** The driver was loaded with `nowayout`: the device resets the host even after it was closed in order. */

@@ -98,7 +98,7 @@ export function readSettings(files: ConfigFiles, host: HostFacts, given?: Keys):
 function checkProtection(haCf: HaCf, groups: readonly Group[], diagnostics: Diagnostics): void {
   const { nodes, fences, splitPolicy, unfencedTakeover } = haCf
   const isChosen = fences.size > 0 || unfencedTakeover !== undefined || (nodes.length === 2 && splitPolicy === 'wait')
-  if (isChosen || diagnostics.problems.some(({ code }) => code === 'HA160')) return
+  if (isChosen || haCf.fencesItself || diagnostics.problems.some(({ code }) => code === 'HA160')) return
   const open = groups.filter(
     ({ homes, resources }) => homes.length > 1 && resources.some(one => isStorage(one) && !isOnDrbd(one)),
   )

@@ -113,6 +113,8 @@ export interface Settings {
   readonly fences: ReadonlyMap<NodeId, readonly FenceWay[]>
   /** The device that resets this host if it hangs, such as `/dev/watchdog`. */
   readonly watchdog?: string
+  /** There is a witness, and a hardware watchdog resets this host before the other node takes over. It only silences warnings. */
+  readonly fencesItself?: true
   readonly realtime: boolean
   /** The group of users that can read the status. Undefined: only root. */
   readonly statusGroup?: string

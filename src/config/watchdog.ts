@@ -39,6 +39,12 @@ export function readWatchdog(
   return device
 }
 
+/** Does the device reset this host however it hangs? Together with a witness, such a device counts as fencing. */
+export function isReliable(device: string | undefined, host: HostFacts): boolean {
+  const facts = device === undefined ? undefined : host.watchdog?.(device)
+  return facts?.isHardware === true && !facts.isVirtual && !facts.isForSystemd && !facts.cannotStop
+}
+
 const missing = (device: string): ProblemText => ({
   text: `there is no ${device}, so a node that hangs is not reset`,
   why: 'no driver of a watchdog is loaded',

@@ -219,6 +219,7 @@ export function watchdogFacts(device: string, root = '/'): WatchdogFacts | undef
   const isOn = !/^(0\w*|off|)$/.test(last('RuntimeWatchdogSec') ?? '')
   const ofSystemd = last('WatchdogDevice') || '/dev/watchdog'
   return {
+    isHardware: /^(?!Software Watchdog)./.test(read(`/sys/class/watchdog/${name}/identity`)),
     isForSystemd: isOn && (ofSystemd === device || ofSystemd === `/dev/${name}`),
     cannotStop: read(`/sys/class/watchdog/${name}/nowayout`).trim() === '1',
     isVirtual: /^flags\b.*\bhypervisor\b/m.test(read('/proc/cpuinfo')),

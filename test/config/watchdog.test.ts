@@ -6,7 +6,7 @@ import type { WatchdogFacts } from '../../src/config/inputs.ts'
 import { watchdogFacts } from '../../src/daemon/readFiles.ts'
 import { briefly, haCfWith, read } from './reading.ts'
 
-const well: WatchdogFacts = { isForSystemd: false, cannotStop: false, isVirtual: false }
+const well: WatchdogFacts = { isHardware: false, isForSystemd: false, cannotStop: false, isVirtual: false }
 const line = 'watchdog /dev/watchdog'
 const reading = (facts: WatchdogFacts | undefined, ...lines: readonly string[]) =>
   read({ haCf: haCfWith(line, ...lines) }, { watchdog: () => facts })
@@ -41,6 +41,19 @@ describe('a watchdog line', () => {
   })
 })
 
+test.each<[string, Partial<WatchdogFacts>, string, boolean]>([
+  ['a hardware watchdog and a witness protect data', {}, 'witness gamma', false],
+  ['a watchdog without a witness does not', {}, 'ping 10.0.0.254', true],
+  ['softdog does not', { isHardware: false }, 'witness gamma', true],
+  ['the watchdog of a virtual machine does not', { isVirtual: true }, 'witness gamma', true],
+  ['a device that systemd uses does not', { isForSystemd: true }, 'witness gamma', true],
+])('%s', (_what, facts, more, isWarned) => {
+  const files = { haCf: haCfWith(line, more), haResources: 'alpha Filesystem::/dev/sdb1::/data::ext4\n' }
+  const { settings, problems } = read(files, { watchdog: () => ({ ...well, isHardware: true, ...facts }) })
+  expect(settings).toBeDefined()
+  expect(problems.some(({ code }) => code === 'HA163')).toBe(isWarned)
+})
+
 describe('what the host shows of its watchdog', () => {
   function factsOf(files: Readonly<Record<string, string>>, device = '/dev/watchdog') {
     const root = mkdtempSync(join(tmpdir(), 'tandem-host-'))
@@ -59,6 +72,8 @@ describe('what the host shows of its watchdog', () => {
     ['systemd feeds it', { [system]: '[Manager]\nRuntimeWatchdogSec=30\n' }, { isForSystemd: true }],
     ['switched off later', { [system]: 'RuntimeWatchdogSec=30\n', [own]: 'RuntimeWatchdogSec=0\n' }, {}],
     ['systemd has another one', { [own]: 'RuntimeWatchdogSec=1min\nWatchdogDevice=/dev/watchdog1\n' }, {}],
+    ['hardware', { '/sys/class/watchdog/watchdog0/identity': 'iTCO_wdt\n' }, { isHardware: true }],
+    ['softdog', { '/sys/class/watchdog/watchdog0/identity': 'Software Watchdog\n' }, {}],
     ['nowayout', { '/sys/class/watchdog/watchdog0/nowayout': '1\n' }, { cannotStop: true }],
     ['nowayout of another one', { '/sys/class/watchdog/watchdog1/nowayout': '1\n' }, {}],
     ['a virtual machine', { '/proc/cpuinfo': 'flags\t\t: fpu vme hypervisor lahf_lm\n' }, { isVirtual: true }],

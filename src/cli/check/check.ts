@@ -75,6 +75,9 @@ export function describeSettings(settings: Settings): string {
     ...(pings.length > 0 ? [['ping', describePings(settings)] as const] : []),
     ...(settings.nodes.length > 1 ? [['cut network', describeCut(settings)] as const] : []),
     ...(settings.fences.size > 0 ? [['fencing', describeFences(settings)] as const] : []),
+    ...(settings.fences.size === 0 && settings.fencesItself
+      ? [['fencing', 'by witness and hardware watchdog: this node is reset before the other one takes over'] as const]
+      : []),
     ...(settings.fences.size === 0 && settings.unfencedTakeover === false
       ? [['data', 'only an operator moves groups with data from a silent node (unfenced_takeover no)'] as const]
       : []),
