@@ -41,7 +41,8 @@ The node on which you type the command tests each other node, one after the othe
   4. switches the tested node on again, waits until it is back, and moves its groups back
 
 Each move interrupts a group for a moment, and automatic fail-over is suspended until the tested
-node is back. If you press Ctrl-C, tandemd still completes the test that has begun.
+node is back. If you press Ctrl-C, tandemd still completes the test that has begun. If tandemd
+is restarted, it switches the tested node on again. Only one node at a time can run a test.
 
 To test fencing of the node on which you type the command, type it on another node too.
 

@@ -120,6 +120,7 @@ const table = {
   respawn: line('USER PROGRAM ARGUMENT ...'),
   alert: line('mail|program|mon ADDRESS|PROGRAM ...'),
   fence: line('NODE PROGRAM PARAMETER=VALUE ...'),
+  failed_stop: one('block|fence', oneOf(['block', 'fence'])),
   watchdog: one('DEVICE', path),
   allow_insecure_auth: one('yes|no', truth),
   unfenced_takeover: one('yes|no', truth),

@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../types.ts'
 import { closestWord } from './closestWord.ts'
-import type { Entry } from './entries.ts'
+import { type Entry, lastOf } from './entries.ts'
 import { checkParameters, parameterName, toolWithPassword, whyUnfit } from './fenceParameters.ts'
 import {
   needsIpmitool,
@@ -49,6 +49,21 @@ export function readFences(
   const waysOf = (node: NodeId): FenceWay[] =>
     lines.filter(([first]) => first?.node === node).map(line => line.map(({ device }) => device))
   return new Map(placed.length > 0 ? nodes.map(node => [node, waysOf(node)]) : [])
+}
+
+/** Whether ha.cf has `failed_stop fence`. */
+export function fencesFailedStop(entries: readonly Entry[], diagnostics: Diagnostics): boolean {
+  const at = lastOf(entries, 'failed_stop')
+  if (at?.text.toLowerCase() !== 'fence') return false
+  if (entries.every(({ directive }) => directive !== 'fence')) {
+    const fix = `write for each node: ${usage}; or remove this line`
+    diagnostics.error('HA179', at, {
+      text: 'failed_stop fence without fence lines',
+      why: 'no node can be switched off',
+      fix,
+    })
+  }
+  return true
 }
 
 function readLine({ word, values }: Entry, nodes: readonly NodeId[], diagnostics: Diagnostics): Placed[] {

@@ -4,7 +4,7 @@ import { type NodeId, type SplitPolicy, splitPolicies } from '../types.ts'
 import { readAlerts } from './alerts.ts'
 import { directives } from './directives.ts'
 import { type Entry, lastOf, readEntries, readLast } from './entries.ts'
-import { readFences } from './fence.ts'
+import { fencesFailedStop, readFences } from './fence.ts'
 import type { HostFacts } from './inputs.ts'
 import type { Word } from './lines.ts'
 import { peersOf, readLinks } from './links.ts'
@@ -65,6 +65,7 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
       self === witness ? { nodeName: self, hasScript: host.hasScript } : host,
       diagnostics,
     ),
+    ...(fencesFailedStop(entries, diagnostics) && { fencesFailedStop: true }),
     realtime: readLast(entries, 'realtime', truth) ?? true,
     ...(statusGroup === undefined ? {} : { statusGroup }),
     ...(metricsFile === undefined ? {} : { metricsFile }),

@@ -164,6 +164,7 @@ function configDigest(haCf: HaCf, operations: OperationsByResource): number {
   const limits = haCf.witness ? ['witness', haCf.witness] : limitsToCompare(operations)
   // The same holds for fence lines. Their passwords are left out, because the hash could help to guess them.
   const fences = [...haCf.fences].flatMap(([node, ways]) => ways.map(way => `fence ${sayFence(node, way)}`))
+  if (haCf.fencesFailedStop) fences.push('failed_stop fence')
   const data = haCf.unfencedTakeover === undefined ? [] : [`unfenced_takeover ${haCf.unfencedTakeover}`]
   return fnv1a([...words, ...(limits.length > 0 ? ['agents', ...limits] : []), ...fences, ...data].join(' '))
 }

@@ -111,6 +111,8 @@ export interface Settings {
   readonly alerts: readonly AlertWay[]
   /** How each node can be switched off: the ways are tried in this order. It has every node or, without fencing, none. */
   readonly fences: ReadonlyMap<NodeId, readonly FenceWay[]>
+  /** `failed_stop fence`: a node that could not stop a group is switched off. */
+  readonly fencesFailedStop?: true
   /** The device that resets this host if it hangs, such as `/dev/watchdog`. */
   readonly watchdog?: string
   /** There is a witness, and a hardware watchdog resets this host before the other node takes over. It only silences warnings. */
@@ -124,7 +126,7 @@ export interface Settings {
   readonly directives: ReadonlyMap<string, string>
   /**
    * A hash of the settings that must be equal on all nodes, which the nodes compare. It covers the times, failback, split_policy,
-   * unfenced_takeover, ping nodes, spares and fence lines in ha.cf, and the limits for failures in agents.ini.
+   * unfenced_takeover, failed_stop, ping nodes, spares and fence lines in ha.cf, and the limits for failures in agents.ini.
    */
   readonly configDigest: number
   /** A hash of all groups. Nodes compare it, because haresources must be the same on all of them. */

@@ -9,6 +9,7 @@ import type { GroupName, NodeId } from '../types.ts'
 import { Orders } from './control/orders.ts'
 import type { Status } from './control/protocol.ts'
 import { groupsArriving, orderWords, planOf, whenEpochReserved, whyNoData } from './control/submitOrder.ts'
+import { watchFailedStops } from './fencing/failedStops.ts'
 import { openFencer } from './fencing/fencer.ts'
 import { openOperatorFencing } from './fencing/operatorFencing.ts'
 import { coreConfig } from './files/settingsFor.ts'
@@ -59,7 +60,10 @@ export function startNode(options: NodeOptions): Node {
     journal,
     runDir: dirs.heartbeatDir,
     program: options.heartbeatProgram,
-    post: turnsLast(event => loop.post(event)),
+    post: turnsLast(event => {
+      if (event.type === 'heard') fencer.heard(event.heard)
+      loop.post(event)
+    }),
     presentKeys: options.presentKeys,
     onNoKeys() {
       journal.say('CRIT', noKeysText)
@@ -89,13 +93,10 @@ export function startNode(options: NodeOptions): Node {
     say: journal.say,
   })
 
-  const operatorFencing = openOperatorFencing({
-    fencer,
-    node: () => node,
-    noted,
-    say: journal.say,
-    clock: monotonicClock,
-  })
+  const lacking = (group: GroupName): string | undefined => resources.copies.lacking(group) ?? checks.lacking(group)
+  const fencing = { fencer, noted, say: journal.say, clock: monotonicClock }
+  const operatorFencing = openOperatorFencing({ ...fencing, node: () => node, clocks })
+  const fenceFailedStops = watchFailedStops({ ...fencing, lacking, underWay: operatorFencing.underWay })
 
   const tellHeldGroups = watchHeldGroups(
     { timing: settings.timing, lastStops: resources.lastStops },
@@ -146,6 +147,7 @@ export function startNode(options: NodeOptions): Node {
     orders.look(state)
     network.look(state.members.peers)
     fencer.look(state)
+    if (settings.fencesFailedStop) fenceFailedStops(state)
     heartbeat.calm(isCalm(state))
     options.onRound?.()
     tellHeldGroups(state, heartbeat.pid())
@@ -253,7 +255,7 @@ export function startNode(options: NodeOptions): Node {
       outside: network.troubles(),
       drbd: resources.copies.reports(),
       drbdProblems: [...resources.copies.problems(), ...resources.troubles()],
-      lacking: group => resources.copies.lacking(group) ?? checks.lacking(group),
+      lacking,
       notTaken: network.lacking,
       noteOf: resources.copies.noteOf,
       leaseS: resources.leaseS,

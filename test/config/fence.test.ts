@@ -22,6 +22,9 @@ describe('fence lines', () => {
 
   test('without them there is no fencing', () => expect(settingsOf({}).fences.size).toBe(0))
 
+  test('failed_stop fence needs them', () =>
+    expect(briefly(read({ haCf: haCfWith('failed_stop fence') }))).toContain('error HA179 8:13'))
+
   test('each node needs one', () => {
     const { settings, problems } = read({ haCf: haCfWith(alpha) })
     expect(settings).toBeUndefined()
@@ -74,6 +77,7 @@ describe('the digest, by which nodes compare their files', () => {
   test('covers fence lines', () => {
     expect(digestOf(alpha, beta)).not.toBe(settingsOf({}).configDigest)
     expect(digestOf(alpha, beta)).not.toBe(digestOf(alpha, beta.replace('plug=2', 'plug=3')))
+    expect(digestOf(alpha, beta)).not.toBe(digestOf(alpha, beta, 'failed_stop fence'))
     expect(digestOf(alpha, beta)).toBe(digestOf(beta, alpha))
   })
 

@@ -4,9 +4,13 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import {
   clean,
+  configure,
+  ended,
   misbehave,
   type NodeLab,
   openNodes,
+  peer,
+  pidOf,
   powerLoss,
   quickPair,
   runs,
@@ -111,8 +115,45 @@ test('fencing of beta is proven: beta is switched off and on, and runs its group
   expect({ code, err }).toEqual({ code: 0, err: '' })
   expect(out).toContain('fencing of beta is proven')
   await untilStatus(alpha, 'all as before', found => well(found) && runs('svc::db', 'beta')(found))
-  expect((await type(alpha, 'status')).out).toContain('fencing proven')
+  expect((await type(alpha, 'status')).out).toMatch(/fencing\s+proven\s+\d{4}-/)
+  expect((await type(alpha, 'explain', 'svc::db')).out).toMatch(/fencing +beta .*proven \d{4}-.*\(off\s+after/s)
   expect((await type(alpha, 'history')).out).toContain('fence prove beta')
+})
+
+/** Waits for the order to switch the node on, and carries it out. */
+async function bootOnOrder(node: TestNode): Promise<void> {
+  await until('the order to start', 20_000, () => existsSync(startOf(node)))
+  await switchOn(lab)
+  writeFileSync(plugOf(node), 'on')
+  startDaemon(lab, node)
+}
+
+test('tandemd is killed during a proof: the next one switches beta on, and gives it its group back', async () => {
+  const proof = type(alpha, 'fence', 'prove', 'beta', '--yes')
+  await until('the order', 10_000, () => existsSync(orderOf(beta)))
+  process.kill(pidOf(alpha, 'tandemd')!, 'SIGKILL')
+  await Promise.all([ended(alpha.daemon!), proof, switchOff(beta)])
+  startDaemon(lab, alpha)
+  await bootOnOrder(beta)
+  const found = await untilStatus(alpha, 'the move back', runs('svc::db', 'beta'), 20_000)
+  expect(found.suspended).toBeUndefined()
+  expect(peer(found, 'beta').fence).toMatchObject({ problems: [{ text: expect.stringContaining('interrupted') }] })
+  expect(peer(found, 'beta').fence!.proven).toBeUndefined()
+})
+
+test('a proof is ordered on both nodes at the same moment: only one node is switched off', async () => {
+  const proofs = [alpha, beta].map(node => type(node, 'fence', 'prove', '--yes'))
+  const ordered = () => [alpha, beta].filter(node => existsSync(orderOf(node)))
+  await until('an order', 10_000, () => ordered().length > 0)
+  await sleep(1_000)
+  expect(ordered().length).toBe(1)
+  const [loser] = ordered() as [TestNode]
+  expect((await Promise.race(proofs)).err).toContain('suspended fail-over')
+  expect((await status(loser))!.suspended?.disarmed).toBeDefined()
+  expect([serves(loser, 'web'), serves(loser, 'db')]).toEqual([false, false])
+  await switchOff(loser)
+  await bootOnOrder(loser)
+  expect((await Promise.all(proofs)).filter(({ code }) => code === 0)).toHaveLength(1)
 })
 
 test('the power switches are swapped: alpha loses its power in the test, and beta does not switch itself off', async () => {
@@ -137,6 +178,29 @@ test('beta cannot stop its group: an operator switches it off, and alpha takes o
   await switchOff(beta)
   expect(await order).toMatchObject({ code: 0, out: expect.stringMatching(/svc::db: runs on alpha\nbeta is off\n$/) })
   expect((await type(alpha, 'history')).out).toContain('cannot stop db')
+})
+
+test('failed_stop fence: beta cannot stop its group, so alpha switches it off and takes over', async () => {
+  for (const node of [alpha, beta]) {
+    configure(node, { haCf: `${files.haCf}failed_stop fence\n` })
+    expect(await type(node, 'reload')).toMatchObject({ code: 0 })
+  }
+  for (const node of [alpha, beta]) await untilStatus(node, 'equal files', well)
+  misbehave(beta, 'db.stop-fails')
+  await type(alpha, 'move', 'svc::db', '--to', 'alpha')
+  await until('the order', 10_000, () => existsSync(orderOf(beta)))
+  expect(serves(alpha, 'db')).toBe(false)
+  await switchOff(beta)
+  await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'), 15_000)
+  expect((await type(alpha, 'history')).out).toContain('failed_stop')
+})
+
+test('the power switch says off, and beta is heard again: alpha reports that fencing does not work', async () => {
+  writeFileSync(plugOf(beta), 'off')
+  await lab.cut('beta')
+  await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'), 15_000)
+  await lab.heal('beta')
+  await untilStatus(alpha, 'the alarm', ({ problems }) => problems.some(({ text }) => text.includes('went on sending')))
 })
 
 test('the power switch is silent: nothing is taken over until an operator confirms that the node is off', async () => {

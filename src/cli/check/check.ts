@@ -78,6 +78,9 @@ export function describeSettings(settings: Settings): string {
     ...(settings.fences.size === 0 && settings.fencesItself
       ? [['fencing', 'by witness and hardware watchdog: this node is reset before the other one takes over'] as const]
       : []),
+    ...(settings.fencesFailedStop
+      ? [['failed stop', 'another node switches the node off, and takes over'] as const]
+      : []),
     ...(settings.fences.size === 0 && settings.unfencedTakeover === false
       ? [['data', 'only an operator moves groups with data from a silent node (unfenced_takeover no)'] as const]
       : []),

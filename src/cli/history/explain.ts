@@ -1,10 +1,11 @@
 /** `tandem explain`: where a group is, the decision that brought it there, and why other nodes were rejected. */
 import { groupsMeant } from '../../config/groupNames.ts'
-import { type ExitCode, exit, type GroupStatus } from '../../daemon/control/protocol.ts'
+import { type ExitCode, exit, type GroupStatus, type NodeStatus } from '../../daemon/control/protocol.ts'
 import type { HistoryRecord, MoveRecord } from '../../daemon/records/record.ts'
 import { eventId, type NodeView } from '../../note.ts'
 import type { Epoch, GroupName } from '../../types.ts'
 import { readStatus } from '../status/statusCommand.ts'
+import { fenceWords } from '../status/statusSentences.ts'
 import { clean, clockOf, dayOf, failOn, layoutOf, list, span, type Terminal, wrap } from '../terminal.ts'
 import { asJson, type Found, type FoundRecords, findRecords, type ReadOptions, reportSource } from './records.ts'
 
@@ -23,6 +24,8 @@ export interface Explanation {
   readonly before: readonly HistoryRecord[]
   /** When a service address of the group was lost, and when it was back, the newest first. */
   readonly addresses: readonly HistoryRecord[]
+  /** The nodes that this node can switch off, with the last test and proof. Missing without fence lines. */
+  readonly fencing?: readonly NodeStatus[]
 }
 
 const movesShown = 6
@@ -49,7 +52,11 @@ export async function explainCommand(name: string, options: ReadOptions, termina
   const codes = ['address-lost', 'address-back']
   const addresses = await findRecords(options, { group, codes, limit: addressesShown })
   const node = status.ok ? status.status.node : moves.records.at(-1)!.node
-  const explanation = explain(group, node, now, moves, addresses.ok ? addresses.records : [])
+  const fencing = status.ok ? status.status.nodes.filter(({ here, fence }) => !here && fence !== undefined) : []
+  const explanation = {
+    ...explain(group, node, now, moves, addresses.ok ? addresses.records : []),
+    ...(fencing.length > 0 && { fencing }),
+  }
   const { width } = layoutOf(terminal, options.color)
   terminal.out(options.format === 'json' ? asJson(explanation) : renderExplain(explanation, width))
   return exit.done
@@ -104,12 +111,13 @@ function decisionFor(
 }
 
 export function renderExplain(explanation: Explanation, width: number): string {
-  const { now, decision, before, addresses } = explanation
+  const { now, decision, before, addresses, fencing = [] } = explanation
   const lines: readonly string[] = [
     ...wrap(where(explanation), width),
     '',
     ...(decision?.move === undefined ? undecided(explanation, width) : decided(decision, decision.move, width)),
     ...(now === undefined ? [] : present(now, width)),
+    ...titled('fencing', fencing.flatMap(fencingLines), width),
     ...titled('address', addresses.map(addressLine), width),
     ...titled('before', before.map(moveLine), width),
     ...(decision === undefined
@@ -224,6 +232,11 @@ function present({ why, fix, ifDies }: GroupStatus, width: number): string[] {
     width,
   )
 }
+
+const fencingLines = (node: NodeStatus): string[] =>
+  [fenceWords(node), ...(node.fence?.problems ?? []).map(({ text }) => clean(text))].map(
+    text => `${node.name}\t${text}`,
+  )
 
 const addressLine = ({ time, text }: HistoryRecord): string =>
   `${dayOf(time)} ${clockOf(time).slice(0, 8)}\t${clean(text)}`

@@ -9,7 +9,7 @@ import type {
   ResourceStatus,
   Status,
 } from '../../daemon/control/protocol.ts'
-import { clean, list, span, type Tone, type Toned } from '../terminal.ts'
+import { clean, clockOf, dayOf, list, span, type Tone, type Toned } from '../terminal.ts'
 
 /** Which resources of a group to show: all, those with a problem, or none. */
 export type Level = 'all' | 'troubled' | 'none'
@@ -80,19 +80,20 @@ function nodeSentences(status: Status, node: NodeStatus): Toned[] {
   const witness = node.witness ? 'witness: votes, runs no groups' : ''
   const facts = node.here
     ? [witness, ...hereFacts(status)]
-    : [witness, links, node.state === 'up' ? fenceWords(status, node) : '']
+    : [witness, links, node.state === 'up' ? fenceWords(node) : '']
   const bad: Toned[] = troubles.length > 0 ? [{ text: troubles.join('; '), tone: tone === 'good' ? 'warn' : tone }] : []
   const good = facts.filter(text => text !== '').join('; ')
   return good === '' ? bad : [...bad, { text: good, tone: 'plain' }]
 }
 
-function fenceWords({ time }: Status, { name, fenceTestedS, fence }: NodeStatus): string {
-  if (fenceTestedS === undefined) return ''
-  const tested = `power switch tested ${span(fenceTestedS)} ago`
-  if (fence === undefined) return tested
-  const provenS = fence.proven && (Date.parse(time) - Date.parse(fence.proven.time)) / 1000
-  const proven = provenS === undefined ? `never proven: tandem fence prove ${name}` : `proven ${span(provenS)} ago`
-  return `${tested}, fencing ${proven}`
+export function fenceWords({ name, fenceTestedS, fence }: NodeStatus): string {
+  const tested = fenceTestedS === undefined ? [] : [`power switch tested ${span(fenceTestedS)} ago`]
+  if (fence === undefined) return tested.join()
+  const { proven } = fence
+  const proof = proven
+    ? `proven ${dayOf(proven.time)} ${clockOf(proven.time).slice(0, 5)} (off after ${span(proven.tookS)})`
+    : `never proven: tandem fence prove ${name}`
+  return [...tested, `fencing ${proof}`].join(', ')
 }
 
 function hereTroubles({ beat, lease }: Status): string {

@@ -74,6 +74,8 @@ function groupCondition(c: Cluster, { nodes }: Status, group: GroupStatus): read
 function nodeConditions({ config, standing }: Cluster, node: NodeStatus): readonly Condition[] {
   const { name: about, state, death, generation, why, fence } = node
   const details = { about, ...(why === undefined ? {} : { why }) }
+  const lie = fence?.problems.find(({ code }) => code === 'NOT_OFF')
+  if (lie !== undefined) return [{ ...fenceCondition(config.self, about, lie), forMs: 0 }]
   if (state === 'dead' && death !== 'left') {
     const known = death === 'doubted' ? 'is not heard and may be alive' : 'died'
     const text = generation === undefined ? 'is missing' : known

@@ -5,11 +5,19 @@ import { mayFence } from '../../cluster/fencing.ts'
 import type { Cluster } from '../../cluster.ts'
 import { isForBoard } from '../../config/fencePrograms.ts'
 import type { Settings } from '../../config/settings.ts'
+import type { Heard } from '../../membership/membership.ts'
 import type { NodeId } from '../../types.ts'
 import type { FenceStatus, NodeStatus, StatusProblem } from '../control/protocol.ts'
 import { type Attempt, startAttempt } from './attempt.ts'
 import { openFencePrograms, sayDevice } from './fenceProgram.ts'
-import { openPowerSwitch, openProvenFile, type PowerSwitchTools, type Proof, type ProvenFile } from './powerSwitch.ts'
+import {
+  openPowerSwitch,
+  openProvenFile,
+  type PowerSwitchTools,
+  type Progress,
+  type Proof,
+  type ProvenFile,
+} from './powerSwitch.ts'
 import { startPowerTests } from './powerTests.ts'
 
 export interface Fencer {
@@ -20,12 +28,19 @@ export interface Fencer {
    * one, unless that has just begun to give orders.
    */
   fence(node: NodeId, holdOffMs: number): void
-  /** For orders of operators: switches off a node that may run. Resolves with how long that took, or why it has failed. */
-  switchOff(node: NodeId): Promise<{ readonly tookMs: number | undefined } | { readonly why: string }>
+  /** Called for each heartbeat, because the core ignores those of a fenced node. They show that its power switch has lied. */
+  heard(heard: Heard): void
+  /** Switches off a node that may run. Resolves with how long that took, or why it has failed. */
+  switchOff(
+    node: NodeId,
+    cancel?: AbortSignal,
+  ): Promise<{ readonly tookMs: number | undefined } | { readonly why: string }>
   /** Resolves with the reason if one of the power switches of the node reports a failure. */
   switchOn(node: NodeId): Promise<string | undefined>
   proofOf(node: NodeId): Proof
   saveProof(node: NodeId, proof: Proof): Promise<void>
+  /** The proofs that have begun and not ended. */
+  unfinished(): Promise<readonly (readonly [NodeId, Progress])[]>
   problems(): readonly StatusProblem[]
   /** Adds to the status of a node what is known of its power switches. */
   withTest(node: NodeStatus): NodeStatus
@@ -56,7 +71,7 @@ const switchOnMs = 30_000
 
 interface Target {
   readonly attempt: Attempt
-  /** An operator has ordered this attempt, so it goes on even if the node is heard. */
+  /** This attempt comes from `switchOff`, so it goes on even if the node is heard. */
   readonly isOrdered?: true
   /** When it begins to give orders. */
   readonly orderAtMs: number
@@ -74,6 +89,8 @@ export function openFencer(options: FencerOptions): Fencer {
   const targets = new Map<NodeId, Target>()
   /** For each late node: the attempt that only asks whether the node is off. */
   const questions = new Map<NodeId, Attempt>()
+  /** The nodes that are off according to their power switch: since when, and whether they were heard after that. */
+  const saidOff = new Map<NodeId, { readonly atMs: number; isHeard?: true }>()
   let peers: Cluster['members']['peers'] = new Map()
   let proven: ProvenFile | undefined
   void tools.proven.then(file => {
@@ -121,6 +138,7 @@ export function openFencer(options: FencerOptions): Fencer {
       text,
       ...(fix !== undefined && { fix }),
     })
+    if (saidOff.get(node)?.isHeard) return [{ ...problem(liedText(node), liedFix(node)), code: 'NOT_OFF' }]
     const failed = targets.get(node)?.why
     const { why } = proofOf(node)
     const fix = `compare the fence line of ${node} in ha.cf with the cables, then type: tandem fence prove ${node}`
@@ -136,6 +154,9 @@ export function openFencer(options: FencerOptions): Fencer {
     look(c) {
       if (fences.size === 0) return
       peers = c.members.peers
+      for (const peer of peers.values())
+        if (peer.fenced?.by !== 'switch') saidOff.delete(peer.node)
+        else if (!saidOff.has(peer.node)) saidOff.set(peer.node, { atMs: clock.nowMs() })
       for (const [node, { isOrdered }] of targets) {
         const peer = peers.get(node)
         if (!isOrdered && (peer === undefined || !mayFence(c, peer))) end(node)
@@ -143,6 +164,14 @@ export function openFencer(options: FencerOptions): Fencer {
       // Not with more than two fenced nodes: the others might not know yet that the node is off.
       if (fences.size === 2) askLate(peers)
       tests.look(c.members)
+    },
+    heard({ from, boot, echoedSentAtMs = 0 }) {
+      const said = saidOff.get(from)
+      // A heartbeat may have been delayed, unless it answers one that this node has sent after the "off".
+      if (said === undefined || said.isHeard || boot !== peers.get(from)?.boot || echoedSentAtMs <= said.atMs) return
+      said.isHeard = true
+      say('ERROR', `${liedText(from)}; ${liedFix(from)}`)
+      void saveProof(from, { why: liedText(from) })
     },
     fence(node, holdOffMs) {
       const before = targets.get(node)
@@ -169,7 +198,7 @@ export function openFencer(options: FencerOptions): Fencer {
       const target: Target = { attempt, orderAtMs, ...(before?.why !== undefined && { why: before.why }) }
       targets.set(node, target)
     },
-    switchOff(node) {
+    switchOff(node, cancel) {
       end(node)
       return new Promise(resolve => {
         const attempt = startAttempt({
@@ -188,6 +217,10 @@ export function openFencer(options: FencerOptions): Fencer {
           },
         })
         targets.set(node, { attempt, orderAtMs: clock.nowMs(), isOrdered: true })
+        cancel?.addEventListener('abort', () => {
+          if (targets.get(node)?.attempt === attempt) end(node)
+          resolve({ why: 'it is no longer necessary' })
+        })
       })
     },
     async switchOn(node) {
@@ -197,6 +230,13 @@ export function openFencer(options: FencerOptions): Fencer {
     },
     proofOf,
     saveProof,
+    async unfinished() {
+      await tools.proven
+      return [...fences.keys()].flatMap(node => {
+        const { unfinished } = proofOf(node)
+        return unfinished === undefined ? [] : [[node, unfinished] as const]
+      })
+    },
     problems: () => [...fences.keys()].flatMap(problemsOf),
     withTest(node) {
       const name = node.name as NodeId
@@ -238,3 +278,7 @@ const realTools = ({ dirs, say }: FencerOptions): PowerSwitchTools => ({
 const failedText = (node: NodeId, why: string): string => `${node} could not be switched off: ${why}`
 const confirmText = (node: NodeId): string =>
   `once you have checked that ${node} is off, type: tandem fence confirm ${node} --reason WHY`
+const liedText = (node: NodeId): string =>
+  `the power switch of ${node} said off, but ${node} went on sending heartbeats`
+const liedFix = (node: NodeId): string =>
+  `switch ${node} off by hand now, because its groups may run on two nodes; then check their data`

@@ -8,7 +8,7 @@ import * as v from 'valibot'
 import type { Clock } from '../../agents/clock.ts'
 import { writeDurably } from '../../agents/durableFiles.ts'
 import type { FenceDevice, FenceWay } from '../../config/settings.ts'
-import type { NodeId } from '../../types.ts'
+import type { GroupName, NodeId } from '../../types.ts'
 import { type CallDevice, type Called, sayDevice } from './fenceProgram.ts'
 
 export type Power = 'on' | 'off' | 'unknown'
@@ -120,6 +120,18 @@ export interface Proof {
   readonly off?: { readonly atMs: number; readonly tookMs: number } | undefined
   /** Why the last `tandem fence prove` has failed. */
   readonly why?: string | undefined
+  readonly unfinished?: Progress | undefined
+}
+
+/** How far a `tandem fence prove` has come. With this, the next tandemd can switch the node on again. */
+export interface Progress {
+  /** The step that has begun: to move the groups away, to switch the node off, or to switch it on. */
+  readonly step: 'move' | 'off' | 'on'
+  /** The groups that the node had before. */
+  readonly groups: readonly GroupName[]
+  /** The boot ID of this host, and milliseconds since 1970, when the step began. */
+  readonly boot: string
+  readonly wallMs: number
 }
 
 /**
@@ -139,6 +151,14 @@ export interface ProvenFile {
 const StoredProof = v.object({
   off: v.optional(v.object({ atMs: v.number(), tookMs: v.number() })),
   why: v.optional(v.string()),
+  unfinished: v.optional(
+    v.object({
+      step: v.picklist(['move', 'off', 'on']),
+      groups: v.array(v.custom<GroupName>(name => typeof name === 'string')),
+      boot: v.string(),
+      wallMs: v.number(),
+    }),
+  ),
 })
 const Stored = v.object({
   version: v.literal(1),

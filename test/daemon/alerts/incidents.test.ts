@@ -181,6 +181,12 @@ describe('the power switch of beta', () => {
     expect(pass(watched, 20 * 60_000)).toEqual([])
   })
 
+  test('has said off for a node that runs: the message does not wait for another test', () => {
+    const watched = watch()
+    watched.fence = [{ ...silent, code: 'NOT_OFF' }]
+    expect(pass(watched, 45_000)).toEqual(['alpha: the power switch of beta is out of order'])
+  })
+
   test('fails all tests: one message says so, and another one when it works again', () => {
     const watched = watch()
     watched.fence = [silent]

@@ -7,8 +7,9 @@ import type { Cluster } from '../../../src/cluster.ts'
 import type { FenceRequest, Status } from '../../../src/daemon/control/protocol.ts'
 import type { CallDevice } from '../../../src/daemon/fencing/fenceProgram.ts'
 import { openFencer } from '../../../src/daemon/fencing/fencer.ts'
-import { type ObeyingNode, openOperatorFencing } from '../../../src/daemon/fencing/operatorFencing.ts'
+import { openOperatorFencing } from '../../../src/daemon/fencing/operatorFencing.ts'
 import { openProvenFile } from '../../../src/daemon/fencing/powerSwitch.ts'
+import type { ObeyingNode } from '../../../src/daemon/fencing/proofs.ts'
 import type { NodeId } from '../../../src/types.ts'
 import { fakeClock } from '../../agents/fakes.ts'
 
@@ -33,7 +34,7 @@ interface Machine {
 /** `is late`: the plug reports a failure, and switches off 40 s later. */
 type Fault = 'says off and does nothing' | 'confirms and does nothing' | 'refuses' | 'is late'
 
-async function newWorld(names: readonly string[] = ['alpha', 'beta']) {
+async function newWorld(names: readonly string[] = ['alpha', 'beta'], host = { boot: 'first', wallMs: 0 }) {
   const clock = fakeClock(1_000_000)
   const machines = new Map<string, Machine>(names.map(name => [name, { isOn: true, sinceMs: 0, boots: 1 }]))
   /** Which machine is connected to the plug of a node. */
@@ -136,6 +137,7 @@ async function newWorld(names: readonly string[] = ['alpha', 'beta']) {
     noted: note => notes.push(note.code),
     say: () => undefined,
     clock,
+    clocks: () => host,
   })
   /** Types the order, and lets the time pass until it has ended. */
   async function type(request: FenceRequest) {
@@ -163,8 +165,8 @@ test('fencing of beta is proven: its group moves away and back, and the result i
   const { code, text, told } = await world.prove('beta')
   expect({ code, text }).toEqual({ code: 0, text: 'fencing of beta is proven: off after 2.0 s' })
   expect(world.events).toEqual([
-    'move db to alpha',
     'disarm',
+    'move db to alpha',
     'off beta',
     'fence-confirm',
     'on beta',
@@ -175,10 +177,10 @@ test('fencing of beta is proven: its group moves away and back, and the result i
   expect(world.statusOf('beta')).toMatchObject({ proven: { tookS: 2 }, problems: [] })
 
   const { proven } = world.statusOf('beta')
-  await vi.waitFor(async () => {
-    const later = await newWorld() // after a restart of tandemd
-    expect(later.statusOf('beta')).toMatchObject({ proven, problems: [] })
-  }, 10_000)
+  await world.fencer.saveProof('alpha' as NodeId, {}) // waits for the disk
+  const later = await newWorld() // after a restart of tandemd
+  expect(later.statusOf('beta')).toMatchObject({ proven, problems: [] })
+  expect(await later.fencer.unfinished()).toEqual([])
 })
 
 test('the cables of beta and gamma are swapped: gamma gets its power back, and the mistake is shown', async () => {
@@ -234,7 +236,10 @@ test('beta does not come back: its group stays on alpha, and fail-over works aga
   expect(world.owners.get('db')).toBe('alpha')
 })
 
-test('alpha loses its power in the test: after its start it says that the power switches are swapped', async () => {
+test.each([
+  ['switches beta on', 600_000, ['on beta']],
+  ['two hours later, switches nothing', 7_200_000, []],
+])('alpha loses its power in the test: it says that the switches are swapped, and %s', async (_, wallMs, events) => {
   const world = await newWorld()
   world.cables.set('beta', 'alpha')
   void world.operator.answer({ verb: 'fence-prove', node: 'beta' }, () => undefined)
@@ -242,7 +247,9 @@ test('alpha loses its power in the test: after its start it says that the power 
   // It is on the disk before the order, which takes a second.
   await vi.waitFor(() => expect(readFileSync(join(stateDir, 'fencing.json'), 'utf8')).toContain('swapped'), 5_000)
   expect(world.events).not.toContain('off beta')
-  const after = await newWorld()
+  const after = await newWorld(undefined, { boot: 'second', wallMs })
+  for (let second = 0; second < 120; second++) await after.clock.advance(1_000)
+  expect(after.events).toEqual(events) // in particular, no "arm"
   expect(after.statusOf('beta').problems).toMatchObject([{ text: expect.stringContaining('swapped') }])
 })
 

@@ -1,0 +1,264 @@
+/**
+ * `tandem fence prove`: switches another node off and on again. Automatic fail-over is suspended meanwhile. Otherwise, if the power
+ * switches of two nodes are swapped, the node that stays on would try to fence the other one, and switch itself off.
+ */
+import type { Clock, Clocks } from '../../agents/clock.ts'
+import type { Cluster } from '../../cluster.ts'
+import type { Order } from '../../events.ts'
+import { deadtimeOf } from '../../membership/membership.ts'
+import type { GroupName, NodeId } from '../../types.ts'
+import type { Result } from '../control/orders.ts'
+import type { Status } from '../control/protocol.ts'
+import { isServing, isWell } from '../status/standing.ts'
+import type { Fencer } from './fencer.ts'
+import type { Progress, Proof } from './powerSwitch.ts'
+
+export interface Answer {
+  readonly code: number
+  readonly text: string
+}
+
+/** The object that runs this node, as far as it is needed here. */
+export interface ObeyingNode {
+  state(): Cluster
+  glance(): Status
+  order(order: Order, wait: boolean, timeoutMs: number, tell: (line: object) => void): Promise<Result>
+  plan(order: Order): Result
+}
+
+export type Tell = (line: string) => void
+
+interface SwitchedOff {
+  /** From the order to the confirmation; undefined: it was off already. */
+  readonly tookMs?: number | undefined
+  /** Why it is not certain that the node is off. */
+  readonly why?: string
+  /** The power switch belongs to another machine. */
+  readonly isWrong?: true
+}
+
+export interface ProofOptions {
+  readonly fencer: Fencer
+  readonly node: () => ObeyingNode
+  readonly clock: Clock
+  readonly clocks: () => Pick<Clocks, 'boot' | 'wallMs'>
+}
+
+const pollMs = 500
+const marginMs = 10_000
+/** A slow power switch may carry out an order this long after it has reported a failure. */
+const lateMs = 30_000
+const orderMs = 30_000
+/** Groups with a database can take minutes to stop or start. */
+const moveMs = 600_000
+/** After the start of a node, its copy of the data may be out of date for a while. */
+const readyMs = 300_000
+/** Large servers need 10 minutes to boot. */
+const returnMs = 15 * 60_000
+const switchOnAgainMs = 15_000
+/** An older proof is not resumed: by then, a person may work on the node that is off. */
+const resumeMs = 3_600_000
+
+export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
+  const pause = (ms: number) => new Promise<void>(resolve => void clock.after(ms, resolve))
+  const healthOf = (name: NodeId) => node().state().members.peers.get(name)?.health
+  const groupsOn = (name: NodeId): GroupName[] =>
+    [...node().state().groups].flatMap(([group, { assignment }]) => (assignment.owner === name ? [group] : []))
+  /** Does not wait for a disk that hangs. */
+  const save = (name: NodeId, change: Proof): Promise<void> =>
+    Promise.race([fencer.saveProof(name, { ...fencer.proofOf(name), ...change }), pause(marginMs)])
+
+  /** Resolves with false if the condition is still not met after the limit. */
+  async function until(limitMs: number, isMet: () => boolean): Promise<boolean> {
+    const endMs = clock.nowMs() + limitMs
+    while (!isMet()) {
+      if (clock.nowMs() >= endMs) return false
+      await pause(pollMs)
+    }
+    return true
+  }
+
+  /** Returns the reason if the order was refused or has failed. */
+  async function obey(order: Order, limitMs = orderMs): Promise<string | undefined> {
+    const { code, text } = await node().order(order, true, limitMs, () => undefined)
+    return code === 0 ? undefined : text
+  }
+
+  /** Switches the node off. Then checks that this node, and no other one, has stopped sending heartbeats. */
+  async function switchOff(name: NodeId, tell: Tell): Promise<SwitchedOff> {
+    const { members } = node().state()
+    const others = [...members.peers.values()].flatMap(peer =>
+      peer.node !== name && peer.health === 'up' ? [peer.node] : [],
+    )
+    const done = await fencer.switchOff(name)
+    if ('why' in done) return { why: `${name} could not be switched off: ${done.why}` }
+    const { tookMs } = done
+    tell(`${name}: its power switch says off${tookMs === undefined ? '' : ` after ${seconds(tookMs)}`}`)
+    const silentMs = deadtimeOf(members, members.peers.get(name)!) + marginMs
+    await until(silentMs, () => [name, ...others].some(one => healthOf(one) === 'dead'))
+    const silent = others.filter(one => healthOf(one) !== 'up')
+    const isSilent = healthOf(name) === 'dead'
+    if (isSilent && silent.length === 0) {
+      tell(`${name}: it sends no heartbeats any more${others.length > 0 ? ', and the other nodes still do' : ''}`)
+      return { tookMs }
+    }
+    const what = silent.length > 0 ? `it switches off ${silent.join(' and ')}` : `it says off, but ${name} is running`
+    return { why: `the power switch in the fence line of ${name} is the wrong one: ${what}`, isWrong: true }
+  }
+
+  /** Moves all groups of the node to others. */
+  async function moveAway(name: NodeId, tell: Tell): Promise<string | undefined> {
+    const { config, groups } = node().state()
+    for (const { name: group, homes } of config.groups) {
+      if (groups.get(group)!.assignment.owner !== name) continue
+      const orders = homes.filter(to => to !== name).map(to => ({ verb: 'move', group, to }) as const)
+      const plans = orders.map(order => node().plan(order))
+      const order = orders.find((_, at) => plans[at]!.code === 0)
+      if (order === undefined) return plans[0]?.text ?? `${group} can run only on ${name}`
+      const why = await obey(order, moveMs)
+      if (why !== undefined) return why
+      tell(`${group}: moved to ${order.to}`)
+    }
+    return undefined
+  }
+
+  async function moveBack(name: NodeId, moved: readonly GroupName[], tell: Tell): Promise<string[]> {
+    const failures: string[] = []
+    for (const group of moved) {
+      if (groupsOn(name).includes(group)) continue
+      const order = { verb: 'move', group, to: name } as const
+      const isReady = await until(readyMs, () => node().plan(order).code === 0)
+      const why = isReady ? await obey(order, moveMs) : node().plan(order).text
+      if (why === undefined) tell(`${group}: moved back to ${name}`)
+      else failures.push(`${stayText(group, name)} (${why})`)
+    }
+    return failures
+  }
+
+  /** Switches the power of the node on again, and waits until all nodes are up. Returns what has failed. */
+  async function switchOn(name: NodeId, tell: Tell): Promise<string | undefined> {
+    const startMs = clock.nowMs()
+    const missing = (): readonly string[] =>
+      node()
+        .glance()
+        .nodes.flatMap(({ name: one, state }) => (state === 'up' ? [] : [one]))
+    const wasMissing = missing()
+    let againMs = startMs
+    let why: string | undefined
+    do {
+      if (clock.nowMs() >= againMs) {
+        why = await fencer.switchOn(name)
+        againMs = why === undefined ? Number.POSITIVE_INFINITY : clock.nowMs() + switchOnAgainMs
+        if (why === undefined) tell(`${name}: switched on${wasMissing.length > 0 ? '; waiting until it is back' : ''}`)
+      }
+      if (missing().length === 0) {
+        if (wasMissing.length > 0) tell(`${wasMissing.join(' and ')}: back after ${seconds(clock.nowMs() - startMs)}`)
+        return undefined
+      }
+      await pause(pollMs)
+    } while (clock.nowMs() < startMs + returnMs)
+    const order = why === undefined ? '' : ` (${why})`
+    return `${missing().join(' and ')} did not come back within 15 min${order}: switch it on, and look at its console`
+  }
+
+  /** Undoes the steps of a proof so far, and returns what has failed. */
+  async function restore(name: NodeId, { step, groups }: Progress, tell: Tell): Promise<string | undefined> {
+    const missing = step === 'move' ? undefined : await switchOn(name, tell)
+    const isOtherMissing = [...node().state().members.peers.keys()].some(one => one !== name && healthOf(one) !== 'up')
+    const left = [
+      missing,
+      isOtherMissing && step !== 'move' ? stillDisarmedText : await obey({ verb: 'arm' }),
+      ...(missing === undefined ? await moveBack(name, groups, tell) : groups.map(group => stayText(group, name))),
+    ]
+    await save(name, { unfinished: undefined })
+    return sentence(...left) || undefined
+  }
+
+  async function prove(name: NodeId, tell: Tell): Promise<Answer> {
+    const notOff = (why: string): Answer => ({ code: 1, text: `${name} was not switched off: ${why}` })
+    if ((await fencer.test(name, tell)).code !== 0) return notOff('first repair its power switch')
+    const unhealthy = whyUnhealthy(node().glance())
+    if (unhealthy !== undefined) return notOff(unhealthy)
+    // The suspension is also a lock: if two nodes order one at the same time, all nodes confirm only one of the two epochs.
+    const { config, suspension } = node().state()
+    const hasLostLock = (): boolean => {
+      const [was, now] = [suspension?.epoch.counter ?? 0, node().state().suspension?.epoch]
+      return now !== undefined && now.counter > was && (now.minter !== config.self || now.counter > was + 1)
+    }
+    const refusal = await obey({ verb: 'disarm', forMs: 86_400_000, reason: `tandem fence prove ${name}` })
+    if (hasLostLock()) return notOff(otherOrderText)
+
+    const groups = groupsOn(name)
+    const at = (step: Progress['step']): Progress => ({ step, groups, ...clocks() })
+    await save(name, { unfinished: at('move') })
+    const obstacle =
+      refusal ??
+      (await moveAway(name, tell)) ??
+      whyUnhealthy(node().glance(), true) ??
+      (hasLostLock() || groupsOn(name).length > 0 ? 'another order has changed the cluster meanwhile' : undefined)
+    if (obstacle !== undefined) return notOff(sentence(obstacle, await restore(name, at('move'), tell)))
+
+    await save(name, { why: unfinishedText(name), unfinished: at('off') })
+    tell(`${name}: switching it off`)
+    tell(swappedText(config.self))
+    const { why, isWrong, tookMs } = await switchOff(name, tell)
+    await (why === undefined ? confirm(name) : until(isWrong ? 0 : lateMs, () => healthOf(name) === 'dead'))
+    const isProven = why === undefined && tookMs !== undefined
+    await save(name, { why, unfinished: at('on'), ...(isProven && { off: { atMs: clocks().wallMs, tookMs } }) })
+    const left = await restore(name, at('on'), tell)
+    const result = why ?? `fencing of ${name} is proven: off after ${seconds(tookMs ?? 0)}`
+    return { code: why === undefined && left === undefined ? 0 : 1, text: sentence(result, left) }
+  }
+
+  /** Without this, DRBD could not write before the node is back. */
+  const confirm = (name: NodeId) => obey({ verb: 'fence-confirm', node: name, reason: 'tandem fence prove' })
+
+  /** Ends a proof that an earlier tandemd has begun. */
+  async function resume(name: NodeId, progress: Progress, tell: Tell): Promise<Answer> {
+    const { boot, wallMs } = clocks()
+    const text = `"tandem fence prove ${name}" was interrupted by a restart`
+    const isOld = Math.abs(wallMs - progress.wallMs) > resumeMs
+    // If this host has booted since its order "off", the power switches may be swapped. So fail-over stays suspended.
+    if (isOld || (progress.step === 'off' && boot !== progress.boot)) {
+      const failure = isOld ? undefined : await fencer.switchOn(name)
+      await save(name, { unfinished: undefined })
+      return { code: 1, text: sentence(text, failure, 'to see what is left to do, type: tandem status') }
+    }
+    if (progress.step === 'move') await until(orderMs, () => whyUnhealthy(node().glance(), true) === undefined)
+    if (progress.step === 'off') {
+      const isDead = await until(lateMs + node().state().config.timing.deadtimeMs, () => healthOf(name) === 'dead')
+      if (isDead && 'tookMs' in (await fencer.switchOff(name))) await confirm(name)
+      await save(name, { why: `${text}, and has proven nothing`, unfinished: { ...progress, step: 'on' } })
+    }
+    const left = await restore(name, progress, tell)
+    return { code: left === undefined ? 0 : 1, text: sentence(text, left ?? 'the cluster is as before') }
+  }
+
+  return { until, switchOff, prove, resume }
+}
+
+const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`
+const sentence = (...parts: readonly (string | undefined)[]): string =>
+  parts.filter(part => part !== undefined).join('; ')
+
+const unfinishedText = (node: NodeId): string =>
+  `"tandem fence prove ${node}" has begun to switch off ${node}, and has not ended: if another node lost its power instead, the power switches are swapped; switch ${node} on, then type: tandem arm`
+const swappedText = (self: NodeId): string =>
+  `if ${self} loses its power now, the power switches are swapped; then type on the other nodes: tandem fence confirm ${self} --reason "swapped power switches"`
+const otherOrderText =
+  'another node has suspended fail-over at the same moment, perhaps for its own proof; to see its state, type: tandem status'
+const stillDisarmedText =
+  'automatic fail-over stays suspended, because it could use the wrong power switch; after the repair, type: tandem arm'
+const stayText = (group: GroupName, node: NodeId): string =>
+  `${group} stays where it is until you type: tandem move ${group} --to ${node}`
+
+/** A faulty power switch is no obstacle: the test shows whether it was repaired. */
+export function whyUnhealthy({ nodes, groups, problems, suspended }: Status, isOwnDisarm = false): string | undefined {
+  const node = nodes.find(({ state, standby, leaving }) => state !== 'up' || standby || leaving)
+  if (node !== undefined) return `${node.name} is ${node.state === 'up' ? 'in standby or shutting down' : node.state}`
+  const isGood = isOwnDisarm ? isServing : isWell // while fail-over is suspended, no group counts as well
+  const group = groups.find(one => !isGood(one) && one.state !== 'halted')
+  if (group !== undefined) return `${group.name} is ${group.state}${group.why ? ` (${group.why})` : ''}`
+  if (suspended?.maintenance || (suspended?.disarmed && !isOwnDisarm)) return 'an operator has suspended fail-over'
+  return problems.find(({ level, code }) => level === 'error' && code !== 'FENCE' && code !== 'DISARMED')?.text
+}
