@@ -40,7 +40,7 @@ async function work() {
     const sum = sim.nothing()
     for (let seed = first + done; seed < first + done + batch; seed++) {
       try {
-        sim.playSeed(seed, sum)
+        await sim.playSeed(seed, sum)
       } catch (error) {
         sum.violations.push({ seed, text: `crash: ${error.message}` })
       }
@@ -74,17 +74,22 @@ async function main() {
   )
   const stopAtStory = values.sample !== undefined
   const results = []
-  const queue = [undefined, ...chosen] // undefined: the unchanged code, which must pass
+  // First the unchanged code, which must pass in each simulation that is used.
+  const queue = [
+    ...[...new Set(chosen.map(({ isFencer }) => isFencer))].map(isFencer => ({ isFencer })),
+    ...chosen.map(mutant => ({ mutant, isFencer: mutant.isFencer })),
+  ]
   await Promise.all(
     Array.from({ length: workers }, async (_, index) => {
       while (queue.length > 0) {
-        const mutant = queue.shift()
+        const { mutant, isFencer } = queue.shift()
         const startedMs = Date.now()
         const result = {
           mutant,
           ...(await testMutant(mutant && (source => mutate(source, mutant)), {
-            stories: likelyFirst(stories, `${mutant?.name} ${mutant?.rule}`),
-            seeds: mutant === undefined ? Math.min(seeds, stopAtStory ? 100 : 1_000) : seeds,
+            entry: isFencer ? 'test/fencing/main.ts' : 'src/simulator/main.ts',
+            stories: isFencer ? [] : likelyFirst(stories, `${mutant?.name} ${mutant?.rule}`),
+            seeds: mutant === undefined ? Math.min(seeds, stopAtStory || isFencer ? 100 : 1_000) : seeds,
             first,
             stopAtStory,
             index,
@@ -112,11 +117,11 @@ function likelyFirst(stories, about) {
     .map(([, story]) => story)
 }
 
-async function testMutant(mutate, { stories, seeds, first, stopAtStory, index }) {
+async function testMutant(mutate, { entry, stories, seeds, first, stopAtStory, index }) {
   const bundle = `${folder}mutant-${index}-${Date.now()}.mjs`
   const { plugin, isApplied } = mutation(root, mutate)
   try {
-    await build({ ...bundling(root, 'src/simulator/main.ts', 'silent'), outfile: bundle, plugins: [plugin] })
+    await build({ ...bundling(root, entry, 'silent'), outfile: bundle, packages: 'external', plugins: [plugin] })
   } catch (error) {
     return { trouble: `does not compile: ${error.message.split('\n')[0]}` }
   }
@@ -172,13 +177,13 @@ function line({ mutant, story, seed, trouble }, tookMs) {
 }
 
 function finish(results, sampled, json) {
-  const own = results.find(({ mutant }) => mutant === undefined)
+  const own = results.filter(({ mutant }) => mutant === undefined)
   const mutants = results.filter(({ mutant }) => mutant !== undefined)
   const bad = mutants.filter(
     ({ story, seed, trouble }) => trouble !== undefined || (story === undefined && seed === undefined),
   )
   const bySeeds = mutants.filter(({ seed }) => seed !== undefined).length
-  const ownFails = own.story !== undefined || own.seed !== undefined || own.trouble !== undefined
+  const ownFails = own.some(({ story, seed, trouble }) => (story ?? seed ?? trouble) !== undefined)
   console.log(
     `\n${mutants.length} mutants, ${mutants.length - bad.length} killed${sampled ? '' : `, ${bySeeds} by seeds alone`}; the unchanged code ${ownFails ? 'FAILS' : 'passes'}`,
   )

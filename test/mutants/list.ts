@@ -12,6 +12,8 @@ export interface Mutant {
   /** Occurs once in the line. */
   readonly part?: string
   readonly becomes: string
+  /** Only the simulation in test/fencing runs this code. */
+  readonly isFencer?: true
 }
 
 export const marks = /^( *)(\S.*) \/\/ rule: (\S+)$/gm
@@ -24,6 +26,102 @@ export const mutate = (source: string, { rule, part, becomes }: Mutant): string 
   })
 
 export const mutants: readonly Mutant[] = [
+  // The fencer of the daemon.
+  {
+    name: 'fencer: "off" counts without an earlier "on"',
+    rule: 'off-needs-earlier-on',
+    becomes: "const isProof = power === 'off'",
+    isFencer: true,
+  },
+  {
+    name: 'fencer: after a reboot the "on" of an earlier boot counts',
+    rule: 'new-boot-ends-trust',
+    part: "boot !== ''",
+    becomes: 'false',
+    isFencer: true,
+  },
+  {
+    name: 'fencer: a device that was found lying is still believed',
+    rule: 'wrong-off-ends-trust',
+    part: "power === 'off'",
+    becomes: 'false',
+    isFencer: true,
+  },
+  {
+    name: 'fencer: a line with one lying socket is still believed',
+    rule: 'wrong-off-ends-trust',
+    part: 'some',
+    becomes: 'every',
+    isFencer: true,
+  },
+  {
+    name: 'fencer: one socket answers for both',
+    rule: 'all-devices-agree',
+    becomes: 'const power = first',
+    isFencer: true,
+  },
+  {
+    name: 'fencer: a failed question counts as "off"',
+    rule: 'only-exit-2-is-off',
+    part: 'code === 2',
+    becomes: 'code !== undefined',
+    isFencer: true,
+  },
+  {
+    name: 'fencer: a question without an answer counts as "off"',
+    rule: 'only-exit-2-is-off',
+    part: 'code === 2',
+    becomes: 'code !== 1',
+    isFencer: true,
+  },
+  {
+    name: 'fencer: an accepted order counts as "off"',
+    rule: 'order-is-no-proof',
+    part: 'answer.isProof',
+    becomes: 'answer.isProof || accepted',
+    isFencer: true,
+  },
+  {
+    name: 'fencer: orders begin before the turn',
+    rule: 'orders-wait-for-turn',
+    part: 'holdOffMs',
+    becomes: '(holdOffMs === Infinity ? holdOffMs : 0)',
+    isFencer: true,
+  },
+  {
+    name: 'fencer: orders go on after the turn',
+    rule: 'orders-end-within-turn',
+    part: 'ordersMs',
+    becomes: '2 * ordersMs',
+    isFencer: true,
+  },
+  {
+    name: 'fencer: the first line uses up the turn',
+    rule: 'each-line-gets-time',
+    part: '(switches.length - nth)',
+    becomes: '1',
+    isFencer: true,
+  },
+  {
+    name: 'fencer: an attempt goes on when the node is heard again',
+    rule: 'attempt-ends-with-its-reason',
+    part: '!mayFence(c, peer)',
+    becomes: 'false',
+    isFencer: true,
+  },
+  {
+    name: 'fencer: the devices are not asked after a boot',
+    rule: 'each-boot-is-tested',
+    part: 'test.boot !== bootOf(node)',
+    becomes: 'false',
+    isFencer: true,
+  },
+  {
+    name: 'fencer: a long keepalive lets the turns overlap',
+    rule: 'turns-differ-by-a-keepalive',
+    becomes: 'const earlierMs = 0',
+    isFencer: true,
+  },
   // Conditions for a start.
   {
     name: 'start without clearance',

@@ -9,6 +9,8 @@ export interface AttemptOptions {
   readonly boot: string
   /** Infinity: give no orders, only wait until the node is off. */
   readonly holdOffMs: number
+  /** The other node may count the turns up to this much earlier: one keepalive. Missing: the nodes take no turns. */
+  readonly skewMs?: number
   readonly clock: Clock
   /** The node is off. `tookMs` counts from the first order; undefined: no order was necessary. */
   readonly confirmed: (tookMs: number | undefined) => void
@@ -26,6 +28,9 @@ export interface Attempt {
  * fence each other, their orders must not overlap, and the other node may have noticed the silence a little earlier.
  */
 export const ordersMs = 28_000
+/** `ordersMs` allows for this skew. A larger one shortens the orders, but not to less than `leastOrdersMs`. */
+const usualSkewMs = 1_000
+const leastOrdersMs = 15_000
 const askAgainMs = 5_000
 /** A silent device may delay the orders by this time. */
 const leastAskMs = 10_000
@@ -33,11 +38,12 @@ const leastAskMs = 10_000
 const orderAgainMs = 3_000
 
 export function startAttempt(options: AttemptOptions): Attempt {
-  const { switches, boot, holdOffMs, clock, confirmed, failed } = options
+  const { switches, boot, holdOffMs, skewMs = 0, clock, confirmed, failed } = options
   const controller = new AbortController()
   const cancel = controller.signal
-  const orderAtMs = clock.nowMs() + holdOffMs
-  const endMs = orderAtMs + ordersMs
+  const orderAtMs = clock.nowMs() + holdOffMs // rule: orders-wait-for-turn
+  const earlierMs = Math.max(0, skewMs - usualSkewMs) // rule: turns-differ-by-a-keepalive
+  const endMs = orderAtMs + Math.max(leastOrdersMs, ordersMs - earlierMs) // rule: orders-end-within-turn
   let orderedAtMs: number | undefined
   const pause = (ms: number) => new Promise<void>(resolve => void clock.after(ms, resolve))
 
@@ -71,7 +77,7 @@ export function startAttempt(options: AttemptOptions): Attempt {
       const refusal: string | undefined = accepted ? undefined : await one.switchOff({ untilMs, cancel })
       accepted ||= refusal === undefined
       const answer: Answer = await one.ask(boot, { untilMs, cancel })
-      if (answer.isProof) return undefined
+      if (answer.isProof) return undefined // rule: order-is-no-proof
       why = refusal ?? answer.why
       await pause(Math.min(orderAgainMs, Math.max(0, untilMs - clock.nowMs())))
     }
@@ -83,7 +89,7 @@ export function startAttempt(options: AttemptOptions): Attempt {
     const reasons: string[] = []
     for (const [nth, one] of switches.entries()) {
       const leftMs = endMs - clock.nowMs()
-      const why = await switchOff(one, clock.nowMs() + leftMs / (switches.length - nth))
+      const why = await switchOff(one, clock.nowMs() + leftMs / (switches.length - nth)) // rule: each-line-gets-time
       if (why === undefined) return true
       reasons.push(why)
     }

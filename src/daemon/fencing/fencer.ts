@@ -92,6 +92,7 @@ export function openFencer(options: FencerOptions): Fencer {
   /** The nodes that are off according to their power switch: since when, and whether they were heard after that. */
   const saidOff = new Map<NodeId, { readonly atMs: number; isHeard?: true }>()
   let peers: Cluster['members']['peers'] = new Map()
+  let keepaliveMs = 0
   let proven: ProvenFile | undefined
   void tools.proven.then(file => {
     proven = file
@@ -157,9 +158,10 @@ export function openFencer(options: FencerOptions): Fencer {
       for (const peer of peers.values())
         if (peer.fenced?.by !== 'switch') saidOff.delete(peer.node)
         else if (!saidOff.has(peer.node)) saidOff.set(peer.node, { atMs: clock.nowMs() })
+      keepaliveMs = c.config.timing.keepaliveMs
       for (const [node, { isOrdered }] of targets) {
         const peer = peers.get(node)
-        if (!isOrdered && (peer === undefined || !mayFence(c, peer))) end(node)
+        if (!isOrdered && (peer === undefined || !mayFence(c, peer))) end(node) // rule: attempt-ends-with-its-reason
       }
       // Not with more than two fenced nodes: the others might not know yet that the node is off.
       if (fences.size === 2) askLate(peers)
@@ -184,6 +186,7 @@ export function openFencer(options: FencerOptions): Fencer {
         switches: switches.get(node) ?? [],
         boot: peers.get(node)?.boot ?? '',
         holdOffMs,
+        skewMs: keepaliveMs,
         clock,
         confirmed(tookMs) {
           targets.delete(node)

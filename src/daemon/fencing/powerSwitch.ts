@@ -40,6 +40,8 @@ export interface Limits {
 export interface PowerSwitch {
   /** @param boot the boot of the node that this node has heard last; empty: it has heard none. */
   ask(boot: string, limits: Limits): Promise<Answer>
+  /** A device has said "off" for a running node. "Off" is then no proof until all devices have said "on" again. */
+  distrust(): void
   /** Orders the devices to switch the node off. Returns the reason if one of them reports a failure. */
   switchOff(limits: Limits): Promise<string | undefined>
   switchOn(limits: Limits): Promise<string | undefined>
@@ -72,7 +74,7 @@ export function openPowerSwitch(node: NodeId, way: FenceWay, { call, proven, clo
     for (const device of way) {
       const startMs = clock.nowMs()
       const { code, text } = await callWithin(device, 'status', limits)
-      const power = code === 0 ? 'on' : code === 2 ? 'off' : 'unknown'
+      const power = code === 0 ? 'on' : code === 2 ? 'off' : 'unknown' // rule: only-exit-2-is-off
       answers.push({ device: sayDevice(device), power, text, tookMs: clock.nowMs() - startMs })
     }
     return answers
@@ -90,14 +92,17 @@ export function openPowerSwitch(node: NodeId, way: FenceWay, { call, proven, clo
   return {
     async ask(boot, limits) {
       const known = await proven
+      // Forget the "on" of an earlier boot now: after its own next start, this node would not know that it is out of date.
+      if (boot !== '' && boot !== known.bootOf(line)) known.save(line, undefined) // rule: new-boot-ends-trust
       const devices = await askAll(limits)
       const [{ power: first } = { power: 'unknown' as const }] = devices
-      const power = devices.every(device => device.power === first) ? first : 'unknown'
+      const power = devices.every(device => device.power === first) ? first : 'unknown' // rule: all-devices-agree
       if (power === 'on') known.save(line, boot)
       const before = known.bootOf(line)
-      const isProof = power === 'off' && before !== undefined && (boot === '' || boot === before)
+      const isProof = power === 'off' && before !== undefined && (boot === '' || boot === before) // rule: off-needs-earlier-on
       return { power, isProof, why: whyNot(node, power, devices), devices }
     },
+    distrust: () => void proven.then(known => known.save(line, undefined)),
     switchOff: limits => order('off', limits),
     switchOn: limits => order('on', limits),
   }
@@ -139,9 +144,9 @@ export interface Progress {
  * proven.
  */
 export interface ProvenFile {
-  /** In which boot of the node that fence line last said "on"; undefined: it never did. */
+  /** In which boot of the node that fence line last said "on"; undefined: it never did, or that no longer counts. */
   bootOf(line: string): string | undefined
-  save(line: string, boot: string): void
+  save(line: string, boot: string | undefined): void
   /** @param lines all fence lines of the node: with other power switches, an earlier proof does not count. */
   proofOf(lines: string): Proof
   /** Resolves when the proof is on disk, or cannot be written. */
@@ -200,7 +205,8 @@ export async function openProvenFile(path: string, say: (text: string) => void):
     bootOf: line => boots.get(line),
     save(line, boot) {
       if (boots.get(line) === boot) return
-      boots.set(line, boot)
+      if (boot === undefined) boots.delete(line)
+      else boots.set(line, boot)
       void saveAll()
     },
     proofOf: lines => proofs.get(lines) ?? {},

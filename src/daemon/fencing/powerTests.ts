@@ -53,7 +53,7 @@ export function startPowerTests({ switches, clock, say, cancel }: PowerTestsOpti
 
   function isDue(node: NodeId): boolean {
     const test = last.get(node)
-    if (test === undefined || test.boot !== bootOf(node)) return true
+    if (test === undefined || test.boot !== bootOf(node)) return true // rule: each-boot-is-tested
     return clock.nowMs() - test.atMs >= (isWell(test) ? hourMs : soonMs)
   }
 
@@ -68,6 +68,8 @@ export function startPowerTests({ switches, clock, say, cancel }: PowerTestsOpti
   function store(node: NodeId, test: Test): void {
     const before = problemsOf(node).map(({ text }) => text)
     last.set(node, test)
+    for (const [at, { devices }] of test.answers.entries())
+      if (devices.some(({ power }) => power === 'off')) switches.get(node)![at]!.distrust() // rule: wrong-off-ends-trust
     const now = problemsOf(node).map(({ text }) => text)
     for (const text of now) if (!before.includes(text)) say('ERROR', text)
     if (before.length > 0 && now.length === 0) say('info', `the power switch of ${node} answers as it should`)

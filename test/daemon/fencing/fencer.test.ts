@@ -251,6 +251,20 @@ test('beta was never heard since this manager started: "off" counts if the power
   expect(damaged.events.join()).not.toContain('fenced')
 })
 
+test('a test has found a wrong "off": the earlier "on" no longer counts, and is removed from the disk', async () => {
+  const world = await newWorld()
+  await world.hear(5)
+  world.plugs['b']!.says = 'off'
+  void world.fencer.test(beta, () => undefined)
+  await world.hear(5)
+  await world.silence(deadS + 20)
+  expect(world.events.join()).not.toContain('fenced')
+  await vi.waitFor(
+    () => expect(JSON.parse(readFileSync(join(stateDir, 'fencing.json'), 'utf8')).on).toEqual({}),
+    10_000,
+  )
+})
+
 test('a power switch that does not answer is shown at once, and asked again after 30 s', async () => {
   const world = await newWorld()
   world.plugs['b']!.says = 'error'

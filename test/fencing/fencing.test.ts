@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest'
+import { failures, lies } from './devices.ts'
+import { nothing, playSeed } from './main.ts'
+import { incidents, twists } from './round.ts'
+
+test('fail-overs with each kind of faulty device break no rule', async () => {
+  const sum = nothing()
+  for (let seed = 1; seed <= 15; seed++) await playSeed(seed, sum)
+  expect(sum.violations).toEqual([])
+  expect(sum.rows['any faulty device']?.['fail-over']).toBeGreaterThan(15)
+  const kinds = Object.keys(sum.rows).map(key => key.replace(/.*: /, ''))
+  expect(kinds).toEqual(expect.arrayContaining([...failures, ...lies, ...incidents, ...twists]))
+})
+
+test('a seed gives the same log each time', async () => {
+  const logs: string[][] = [[], []]
+  for (const lines of logs) await playSeed(2, nothing(), { log: line => lines.push(line) })
+  expect(logs[0]!.join()).toContain('was fenced')
+  expect(logs[1]).toEqual(logs[0])
+})
+
+test('a device that only pretends to switch off deceives the fencer, and the rules notice two holders', async () => {
+  const sum = nothing()
+  await playSeed(1, sum, { forced: 'pretends' })
+  expect(sum.violations).toEqual([{ seed: 1, text: expect.stringMatching(/^S1: .* is live on \w+ and \w+/) }])
+})
