@@ -3,7 +3,6 @@ import { readFileSync, rmSync } from 'node:fs'
 import { line, results, runStep } from './steps.mjs'
 
 const npm = (...args) => ['npm', '--silent', 'run', ...args]
-const seeds = (first, count) => npm('sim', '--', '--first', String(first), '--seeds', String(count), '--json')
 const isRoot = process.getuid?.() === 0
 
 /** `count` returns the results of a step. A step without results of its own counts as one test. */
@@ -29,9 +28,12 @@ const steps = [
     limitSeconds: 300,
     count: () => vitest('node24', 'may be missing'),
   },
-  { name: 'seeds', command: seeds(3001, 700), limitSeconds: 240, count: ofSeeds },
-  { name: 'seeds: changed files', command: seeds(1_000_000, 200), limitSeconds: 120, count: ofSeeds },
-  { name: 'seeds: unheard nodes', command: seeds(2_000_000, 200), limitSeconds: 120, count: ofSeeds },
+  {
+    name: 'seeds',
+    command: npm('sim', '--', '--mixed', '--seeds', '900', '--json'),
+    limitSeconds: 300,
+    count: ofSeeds,
+  },
   {
     name: 'mutants',
     command: npm('mutants', '--', '--sample', '30', '--seeds', '3000', '--json'),

@@ -1,4 +1,5 @@
 // Runs many seeds of the simulator on all cores: npm run sim -- --seeds 10000 --first 1 [--workers 2] [--json]
+// With --mixed, the seeds come from all families of src/simulator/changes.ts. Node.js 24 is more than twice as fast as 20.
 // Exit code 1: a rule was violated (a short story in test/stories/failing-SEED.txt repeats it), or the seeds had too few faults.
 //
 // npm run sim -- --digest: prints one hash of the logs of 100 seeds. A change that does not affect behaviour must not change it.
@@ -19,10 +20,10 @@ if (isMainThread) await main()
 else await work()
 
 async function work() {
-  const { nothing, playSeed } = await import(workerData.bundle)
+  const { mixedSeed, nothing, playSeed } = await import(workerData.bundle)
   parentPort.on('message', ([first, count]) => {
     const sum = nothing()
-    for (let seed = first; seed < first + count; seed++) playSeed(seed, sum)
+    for (let seed = first; seed < first + count; seed++) playSeed(workerData.mixed ? mixedSeed(seed) : seed, sum)
     parentPort.postMessage(sum)
   })
 }
@@ -34,6 +35,7 @@ async function main() {
       first: { type: 'string', default: '1' },
       workers: { type: 'string', default: String(Math.min(availableParallelism(), 8)) },
       json: { type: 'boolean', default: false },
+      mixed: { type: 'boolean', default: false },
       digest: { type: 'boolean', default: false },
       log: { type: 'boolean', default: false },
     },
@@ -45,9 +47,9 @@ async function main() {
   if (values.log) return console.log(sim.logOf(first))
   if (values.digest) return printDigest(sim)
   const startedMs = Date.now()
-  const sum = await onAllCores(sim, bundle, first, seeds, workers, values.json)
+  const sum = await onAllCores(sim, { bundle, mixed: values.mixed }, first, seeds, workers, values.json)
   const minutes = (Date.now() - startedMs) / 60_000
-  const missingKinds = sim.everyKind.filter(kind => !sum.kinds[kind])
+  const missingKinds = [...sim.everyKind, ...(values.mixed ? sim.mixedKinds : [])].filter(kind => !sum.kinds[kind])
   const report = {
     seeds: sum.seeds,
     first,
@@ -88,7 +90,7 @@ function sha256(text) {
   return createHash('sha256').update(text).digest('hex').slice(0, 16)
 }
 
-function onAllCores(sim, bundle, first, seeds, workers, silent) {
+function onAllCores(sim, workerData, first, seeds, workers, silent) {
   const sum = sim.nothing()
   let next = first
   let reportedMs = Date.now()
@@ -96,7 +98,7 @@ function onAllCores(sim, bundle, first, seeds, workers, silent) {
   return new Promise((resolve, reject) => {
     let running = 0
     const start = () => {
-      const worker = new Worker(fileURLToPath(import.meta.url), { workerData: { bundle }, resourceLimits })
+      const worker = new Worker(fileURLToPath(import.meta.url), { workerData, resourceLimits })
       running++
       const assignSeeds = () => {
         if (next >= end) return worker.terminate().then(() => --running === 0 && resolve(sum))

@@ -123,6 +123,8 @@ export interface Known extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
    */
   readonly promises: boolean
   readonly splitPolicy: SplitPolicy
+  /** The other node of a pair. After a third node is added, it stays here until it reports the new list of nodes. */
+  readonly partner?: string | undefined
 }
 
 /** The state that must be on disk before it takes effect. */

@@ -158,6 +158,8 @@ export const nodeFlags = [
   'lowMemory',
   /** ha.cf of the node has `fence` lines: it takes groups from a silent node only when that node is off. */
   'fences',
+  /** ha.cf of a peer lacks some nodes, and these run only their own groups; see `areUnlistedSettled`. */
+  'unlistedSettled',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
 export type NodeFlags = Readonly<Record<NodeFlag, boolean>>

@@ -27,6 +27,7 @@ const knownFrom = (config: ClusterConfig): Known => ({
   pings: config.pings.length > 0,
   promises: mayPromise(config),
   splitPolicy: config.splitPolicy,
+  partner: config.nodes.length === 2 ? config.nodes[config.nodes[0] === config.self ? 1 : 0] : undefined,
 })
 
 export const sameKnown = (a: Known, b: Known | undefined): boolean =>
@@ -34,7 +35,8 @@ export const sameKnown = (a: Known, b: Known | undefined): boolean =>
   a.deadtimeMs === b.deadtimeMs &&
   a.pings === b.pings &&
   a.promises === b.promises &&
-  a.splitPolicy === b.splitPolicy
+  a.splitPolicy === b.splitPolicy &&
+  a.partner === b.partner
 
 export function knownAtStart(config: ClusterConfig, { known }: Saved): Known {
   const now = knownFrom(config)
@@ -73,7 +75,8 @@ export function tellTimes(c: Cluster): Cluster {
   if (!peers.every(peer => peer.health === 'dead' || knowsUs(peer))) return c
   // A node that is not heard may still be alive and follow the former split_policy.
   const splitPolicy = peers.every(peer => peer.left || knowsUs(peer)) ? now.splitPolicy : known.splitPolicy // rule: former-policy-towards-unheard-node
-  const next = { ...now, splitPolicy }
+  const isInPair = ({ node, report }: Peer): boolean => node === known.partner && (report?.nodes.length ?? 2) === 2
+  const next = { ...now, splitPolicy, partner: peers.some(isInPair) ? known.partner : now.partner }
   return sameKnown(next, known) ? c : { ...c, known: next, members: { ...members, timing: config.timing } }
 }
 
@@ -151,3 +154,23 @@ export function isOnUnlistedNode({ config }: Cluster, { name }: Group, { health,
   const wasUnlisted = owner.startsWith('#') // see `nodes` in `Report`
   return health !== 'dead' || wasUnlisted // rule: removed-node-blocks-nothing
 }
+
+/**
+ * A peer does not hear the nodes that its ha.cf lacks, so it cannot wait for their stops. This node watches them for that peer.
+ * True if there are such nodes, and they have stopped all groups that belong to other nodes.
+ */
+export function areUnlistedSettled({ members, groups }: Cluster): boolean {
+  const peers = [...members.peers.values()]
+  const unlisted = peers.filter(({ node }) => peers.some(({ report }) => report?.nodes.includes(node) === false))
+  const isSettled = ({ node, health, report }: Peer): boolean =>
+    health === 'dead' ||
+    [...groups].every(([name, { assignment }]) => {
+      const { state = 'stopped' } = report?.claims.get(name) ?? {}
+      return state === 'stopped' || assignment.owner === node
+    })
+  return unlisted.length > 0 && unlisted.every(isSettled)
+}
+
+/** Does that peer hear a node that ha.cf of this node does not list, and may that node still be stopping a group? */
+export const mayUnlistedStop = ({ config }: Cluster, { report }: Peer): boolean =>
+  report?.unlistedSettled === false && report.nodes.some(node => !config.nodes.includes(node) && !report.dead.has(node))

@@ -8,7 +8,7 @@ import { sameNodes } from '../membership/report.ts'
 import type { Note } from '../note.ts'
 import { holds } from '../resources/run.ts'
 import type { Claim, GroupName, Next, NodeId, Report } from '../types.ts'
-import { isOnlyHere, mustDescribeGroups } from './changedFiles.ts'
+import { areUnlistedSettled, isOnlyHere, mustDescribeGroups } from './changedFiles.ts'
 import { claimHere, flagsHere } from './claims.ts'
 import { wanted } from './decide.ts'
 import { heldLonger, heldUntilMs, nextHoldAtMs } from './heldAddresses.ts'
@@ -31,6 +31,7 @@ export function report(before: Cluster, c: Cluster, nowMs: number): Next<Cluster
 export function reportOf(c: Cluster, claims = claimsOf(c)): Report {
   return {
     ...flagsHere(c),
+    unlistedSettled: areUnlistedSettled(c),
     nodes: c.config.nodes,
     splitPolicy: c.config.splitPolicy,
     configDigest: c.config.configDigest,
@@ -96,10 +97,12 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.exempt === before.exempt &&
     c.standing === before.standing
   const sameWords = c.members.peers === before.members.peers || mustDescribeGroups(c) === mustDescribeGroups(before)
-  // The peer objects change with every report. Only a change in who is dead or idle must be reported.
+  // The peer objects change with every report. Only a few of these changes must be reported.
   const samePeers =
     c.members.peers === before.members.peers ||
-    (lastReport && sameNodes(deadOf(c), lastReport.dead) && sameNodes(idleOf(c), lastReport.idle))
+    (lastReport?.unlistedSettled === areUnlistedSettled(c) &&
+      sameNodes(deadOf(c), lastReport.dead) &&
+      sameNodes(idleOf(c), lastReport.idle))
   if (lastReport !== undefined && same && samePeers && sameWords) return c // rule: report-deaths-at-once
   const sameClaims =
     sameWords &&

@@ -99,12 +99,13 @@ export function comparable({ config }: Cluster, { from, report }: Heard): Report
 
 /**
  * Does ha.cf of that peer list other nodes than ha.cf here? Even a peer that does not hear this node, or does not list it,
- * reports its list.
+ * reports its list. A peer that was never heard may still list the pair that it formed with this node.
  */
 export function listsOtherNodes(c: Cluster, peer: Peer): boolean {
   const { unprovenAtMs, unprovenNodes, heardAtMs } = c.members.traces.get(peer.node)!
   const nodes = unprovenAtMs > heardAtMs ? unprovenNodes : peer.report?.nodes // rule: unheard-peer-may-have-other-nodes
-  return nodes !== undefined && isOtherList(c, nodes)
+  if (nodes === undefined) return byMajority(c) && peer.node === c.known.partner // rule: former-partner-may-list-a-pair
+  return isOtherList(c, nodes)
 }
 
 /**

@@ -10,7 +10,7 @@ import { deadtimeOf, type Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
 import type { Claim, Group, NodeId } from '../types.ts'
-import { hasOtherFiles, isOnUnlistedNode, otherFilesText } from './changedFiles.ts'
+import { hasOtherFiles, isOnUnlistedNode, mayUnlistedStop, otherFilesText } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
 import { whyUnable } from './hosting.ts'
 import { startsThereFirst } from './newestData.ts'
@@ -113,6 +113,7 @@ const constraints: readonly Constraint[] = [
     says: (_, node) => otherFilesText(node),
   },
   { ...otherNodes, of: 'alive' },
+  { ...otherNodes, of: 'alive', when: ({ c, peer }) => mayUnlistedStop(c, peer) }, // rule: wait-for-stop-on-unlisted-node
   { ...otherNodes, of: 'dead', override: 'two-holders' },
   { ...otherNodes, of: 'gone', override: 'two-holders' },
   {

@@ -42,6 +42,7 @@ export const keptSaved = {
       pings: v.boolean(),
       promises: v.optional(v.boolean(), true),
       splitPolicy: v.optional(v.picklist(splitPolicies), 'take'),
+      partner: v.optional(Name),
     }),
   ),
   /** The highest epoch counter that this node may have used. Epochs number the moves of groups. */

@@ -121,13 +121,16 @@ function split([first, last]: Hole, seq: number): readonly Hole[] {
  */
 export interface RoundTrip {
   /**
-   * The newest heartbeat of this node that the peer has received, counted or not, and when it was sent. The time is 0, the start
-   * of this host, if it is no longer known: a finite number, because differences are computed with it.
+   * The newest heartbeat of this node that the peer has received, counted or not, and when it was sent. If that time is no longer
+   * stored, it is the earliest possible time.
    */
   readonly receivedSeq: number
   readonly sentAtMs: number
-  /** The longest possible round-trip time of the latest heartbeat. */
-  readonly tookMs: number
+  /** When the latest heartbeat arrived, and its round-trip time. */
+  readonly atMs: number
+  readonly delayMs: number
+  /** How much was subtracted from the measured time, because the clocks of the two nodes may differ in speed. */
+  readonly driftMs: number
   /** Since when the heartbeats of the peer have been delayed. Undefined: the latest one was not delayed. */
   readonly lateSinceMs: number | undefined
 }
@@ -135,32 +138,39 @@ export interface RoundTrip {
 export const noRoundTrip: RoundTrip = {
   receivedSeq: 0,
   sentAtMs: 0,
-  tookMs: 0,
+  atMs: 0,
+  delayMs: 0,
+  driftMs: 0,
   lateSinceMs: undefined,
 }
 
-/** A peer that has received no heartbeat of this node for this many keepalives does not hear this node. */
-const deafKeepalives = 2.5
+/** A delay is uncertain for this many keepalives. */
+const doubtfulKeepalives = 2.5
+
+/** NTP changes the speed of a clock by at most 500 ppm (adjtimex(2)), so two clocks differ by at most twice that. */
+const clockDrift = 0.001
 
 interface Delay {
   readonly trip: RoundTrip
-  readonly delayMs: number
   /** The heartbeat is delayed, but a pause of its sender may be the cause. */
   readonly isDoubtful: boolean
 }
 
 export function delayOf(before: RoundTrip, echo: Echo, sent: Sent, timing: Timing, nowMs: number): Delay {
-  const isNewer = echo.seq > before.receivedSeq
-  const receivedSeq = isNewer ? echo.seq : before.receivedSeq
-  const mineAtMs = isNewer ? (sentAtMs(sent, receivedSeq) ?? 0) : before.sentAtMs
-  const tookMs = nowMs - mineAtMs - echo.ageMs
-  const isDeaf = !isNewer && echo.ageMs > deafKeepalives * timing.keepaliveMs
-  // If the peer does not hear this node, the round-trip time is unknown. Then only an increase of the measured time is a delay.
-  const delayMs = Math.max(0, isDeaf ? tookMs - before.tookMs : tookMs)
-  const isLate = delayMs > timing.deadtimeMs / 2
-  const lateSinceMs = isLate ? (before.lateSinceMs ?? nowMs) : undefined
-  const isDoubtful = lateSinceMs !== undefined && nowMs - lateSinceMs < deafKeepalives * timing.keepaliveMs
-  return { trip: { receivedSeq, sentAtMs: mineAtMs, tookMs, lateSinceMs }, delayMs, isDoubtful }
+  const { seq, ageMs } = echo
+  const isNewer = seq > before.receivedSeq
+  const receivedSeq = isNewer ? seq : before.receivedSeq
+  const mineAtMs = isNewer
+    ? (sentAtMs(sent, seq) ?? Math.max(before.sentAtMs, earliestMs(sent, seq, timing)))
+    : before.sentAtMs
+  const tookMs = nowMs - mineAtMs - ageMs
+  // A peer that does not hear this node echoes the same heartbeat for hours. The drift of the clocks in that time is no delay.
+  const mostDriftMs = isNewer ? clockDrift * ageMs : before.driftMs + clockDrift * (nowMs - before.atMs) // rule: steady-delay-stays-a-delay
+  const driftMs = Math.min(mostDriftMs, tookMs)
+  const delayMs = tookMs - driftMs
+  const lateSinceMs = delayMs > timing.deadtimeMs / 2 ? (before.lateSinceMs ?? nowMs) : undefined
+  const isDoubtful = lateSinceMs !== undefined && nowMs - lateSinceMs < doubtfulKeepalives * timing.keepaliveMs
+  return { trip: { receivedSeq, sentAtMs: mineAtMs, atMs: nowMs, delayMs, driftMs, lateSinceMs }, isDoubtful }
 }
 
 /** When this node sent its last 128 to 256 heartbeats. */
@@ -194,6 +204,10 @@ export function sentAtMs({ seq, older, newer }: Sent, asked: number): number | u
   const ms = entry({ seq, older, newer }, asked)
   return ms === undefined ? undefined : Math.abs(ms)
 }
+
+/** The earliest time at which that heartbeat may have been sent: this node sends at least one in each keepalive. */
+const earliestMs = (sent: Sent, asked: number, { keepaliveMs }: Timing): number =>
+  (sentAtMs(sent, sent.seq) ?? 0) - Math.max(0, sent.seq - asked) * keepaliveMs
 
 /** Like `sentAtMs`, but only for heartbeats that showed that this node is alive. */
 export function provedAtMs(sent: Sent, asked: number): number | undefined {

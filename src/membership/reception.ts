@@ -148,7 +148,7 @@ function withoutSession({ state }: Step, peer: BeatPeer): BeatPeer {
 function receiveNews(step: Step, index: number, peer: BeatPeer, datagram: Datagram, link: LinkName, echo: Echo): void {
   const { state, config, nowMs } = step
   const { boot, gen, seq, reads } = datagram
-  const { trip, delayMs, isDoubtful } = delayOf(peer.trip, echo, state.sent, config.timing, nowMs)
+  const { trip, isDoubtful } = delayOf(peer.trip, echo, state.sent, config.timing, nowMs)
   const stale = isStale(step, trip.receivedSeq)
   const counted = trip.lateSinceMs === undefined && !stale
   const session = { boot, gen, newest: seq, newestAtMs: nowMs, counted }
@@ -161,7 +161,7 @@ function receiveNews(step: Step, index: number, peer: BeatPeer, datagram: Datagr
     const sentMs = echo.counted && echo.seq > peer.countedSeq ? provedAtMs(state.sent, echo.seq) : undefined // rule: lease-needs-echo-of-manager
     const countedSeq = sentMs === undefined ? peer.countedSeq : echo.seq
     const countedSentAtMs = sentMs ?? peer.countedSentAtMs
-    const heard = heardOf(datagram, link, nowMs, delayMs, countedSentAtMs)
+    const heard = heardOf(datagram, link, nowMs, trip.delayMs, countedSentAtMs)
     setPeer(step, index, {
       ...peer,
       reads,

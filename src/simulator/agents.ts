@@ -77,7 +77,7 @@ function start({ random, world }: Host, instances: readonly Instance[], behaviou
 }
 
 function stop({ world }: Host, instances: readonly Instance[], behaviour: AgentBehaviour): Outcome {
-  if (behaviour === 'stop-fails') return failed('it does not stop')
+  if (behaviour === 'stop-fails' || instances.some(({ lostPid }) => lostPid)) return failed('it does not stop')
   for (const instance of instances) {
     if (behaviour === 'stop-lies') instance.misreported = isLive(instance, world.nowMs)
     else end(instance)
@@ -89,6 +89,12 @@ function probe(host: Host, group: Group, instances: readonly Instance[], behavio
   if (behaviour === 'probe-fails') return failed('the monitor cannot be run')
   const statuses = instances.map((instance, at): Status => {
     if (behaviour === 'probe-unknown' && chance(host.random, 0.7)) return 'unknown'
+    if (instance.lostPid) {
+      // The daemon can know better only if it has saved that a stop failed.
+      instance.misreported = host.disk.saved?.failures.get(group.name)?.blocked === undefined
+      instance.lostPid = !instance.misreported
+      return 'stopped'
+    }
     const held = isHeld(instance, host.world.nowMs)
     if (held && group.resources[at]!.address) {
       instance.renewed = true // the manager adopts it
@@ -121,6 +127,19 @@ export function allowAddresses(host: Host, untilMs: number | undefined): void {
   if (atMs <= machine.allowedMs) return
   machine.allowedMs = atMs
   machine.unheardPeers = world.rules.silentPeers(host)
+}
+
+/** Removes the pid files of the services of that group. Returns false if none of them runs. */
+export function losePidFiles({ machine, world }: Host, group: Group): boolean {
+  const running = instancesOf(machine, group).filter(
+    (one, at) => !group.resources[at]!.address && isHeld(one, world.nowMs),
+  )
+  for (const instance of running) instance.lostPid = true
+  return running.length > 0
+}
+
+export function repairPidFiles({ machine }: Host): void {
+  for (const instance of machine.instances.values()) instance.lostPid = false
 }
 
 /** The longest time between two checks of the same resource. */

@@ -128,10 +128,6 @@ export class ArbitrationRules extends HeartbeatRules {
       this.recordOf(oldHolder).acceptedRisks.has(`two-holders/${name}`)
     )
       return true
-    // Allowed while the lists of nodes in ha.cf differ: the old holder lists only two nodes. The new holder lists more, so it
-    // decides by majority, and it has never heard the old holder.
-    const knownGen = newHolder.manager?.cluster.members.peers.get(oldHolder.node)?.gen
-    if (oldHolder.files.nodes.length === 2 && newHolder.files.nodes.length > 2 && knownGen === 0) return true
     // A manager that starts with new configuration files first listens for other nodes for a deadtime. During that time it keeps
     // the groups that the former files allowed it to keep.
     const startedMs = (oldHolder.manager?.cluster.members.bornAtMs ?? 0) + oldHolder.clockZeroMs

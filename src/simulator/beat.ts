@@ -70,9 +70,9 @@ function perform(host: Host, beat: Beat, effect: BeatEffect, cause: BeatEvent): 
   switch (effect.type) {
     case 'send':
       world.rules.datagramSent(host, effect.datagram)
-      for (const { node } of world.hosts)
-        if (node !== host.node)
-          world.network.send(host.node, node, { datagram: effect.datagram, codebook: beat.codebook })
+      for (const { label } of world.machines)
+        if (label !== host.label)
+          world.network.send(host.label, label, { datagram: effect.datagram, codebook: beat.codebook })
       return
     case 'tell':
       return sendToManager(host, effect.line, cause)

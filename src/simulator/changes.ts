@@ -1,24 +1,30 @@
-/**
- * Special families of schedules (lists of faults), selected by the seed.
- *
- * Seeds from 1,000,000: the configuration files are changed on one node after the other, with faults in between. Seeds from
- * 2,000,000: a node no longer receives heartbeats from one peer or from all, but its own heartbeats still arrive. That lasts
- * until the end. Seeds from 3,000,000: any faults in a pair of nodes with a witness. Seeds from 9,000,000: like normal ones, but
- * without fencing and with `unfenced_takeover no`.
- */
+/** Families of schedules (lists of faults). Each family has its own range of seeds. */
 import type { Group, NodeId, Timing } from '../types.ts'
 import type { Fault } from './faults.ts'
-import { between, chance, pick, type Random, randomFor, whole } from './random.ts'
+import { between, chance, pick, type Random, randomFor, shuffled, whole } from './random.ts'
 import { type Setting, withTimeToStop } from './setting.ts'
 
-export type Family = 'any' | 'files' | 'unheard' | 'witness' | 'unfenced'
-const families: readonly (readonly [first: number, family: Family])[] = [
-  [9e6, 'unfenced'],
-  [3e6, 'witness'],
-  [2e6, 'unheard'],
-  [1e6, 'files'],
-]
-export const familyOf = (seed: number): Family => families.find(([first]) => seed >= first)?.[1] ?? 'any'
+/** The first seed of each family. */
+export const families = {
+  /** Any faults of nodes, processes, links and resources. */
+  any: 0,
+  /** The configuration files are changed on one node after the other, with faults in between. */
+  files: 1e6,
+  /** Until the end, a node receives no heartbeats from one peer or from all, but its own heartbeats still arrive. */
+  unheard: 2e6,
+  /** Any faults in a pair of nodes with a witness. */
+  witness: 3e6,
+  /** Any faults, together with the `mishaps` of `incidents.ts`. */
+  mishaps: 4e6,
+  /** A second machine has the name and the state folder of a running node. */
+  copy: 5e6,
+  /** Any faults, without fencing and with `unfenced_takeover no`. */
+  unfenced: 9e6,
+} as const
+type Family = keyof typeof families
+
+export const familyOf = (seed: number): Family =>
+  (Object.keys(families) as Family[]).findLast(family => seed >= families[family]) ?? 'any'
 
 const round = (ms: number): number => Math.round(ms)
 const seconds = (ms: number): number => Math.round(ms) / 1000
@@ -41,7 +47,7 @@ const editOf = ({ seed, groups, nodes }: Setting): Edit => {
 /** Adapts a random setting to the family of its seed: no fencing, and a node that an edit will add is not in the files yet. */
 export function adaptedSetting(setting: Setting): Setting {
   const family = familyOf(setting.seed)
-  if (family === 'any') return setting
+  if (family === 'any' || family === 'mishaps' || family === 'copy') return setting
   if (family === 'witness') return withWitness(setting)
   const plain = { ...setting, fencing: false }
   if (family === 'unfenced') return { ...plain, unfencedTakeover: false, groups: setting.groups.map(withStorage) }
@@ -75,7 +81,7 @@ function withWitness(setting: Setting): Setting {
 export function absencesOf({ seed, nodes, witness, timing }: Setting): readonly Fault[] {
   const random = randomFor(seed, 'absences')
   if (witness === undefined || chance(random, 0.3)) return []
-  const order = nodes.toSorted(() => random() - 0.5)
+  const order = shuffled(random, nodes)
   const away = order.slice(0, pick(random, [2, 2, 3])).flatMap((node, at): (readonly [number, string])[] => {
     const fromMs = 20_000 + at * pick(random, [20, 1_000, timing.deadtimeMs, 2.5 * timing.deadtimeMs])
     const untilMs = 50_000 + between(random, 0, pick(random, [100, 5_000, 50_000]))
@@ -110,7 +116,7 @@ function rollingChange(setting: Setting): readonly Fault[] {
     faults.push({ when: { atMs: round(Math.min(atMs, 109_000)) }, words: text })
   }
   const machines = setting.machines ?? setting.nodes
-  const order = [...machines].sort(() => random() - 0.5)
+  const order = shuffled(random, machines)
   let keepsRunning = false
   const removed = edit === 'remove' ? machines.at(-1)! : undefined
   const { deadtimeMs, initdeadMs, keepaliveMs } = setting.timing

@@ -2,7 +2,8 @@
 
 import { damages, type Order, type Scope, type SuspensionOrder } from '../events.ts'
 import type { GroupName, NodeId } from '../types.ts'
-import { failResource } from './agents.ts'
+import { failResource, losePidFiles, repairPidFiles } from './agents.ts'
+import { changeDisk } from './disk.ts'
 import type { SimulatedHost } from './host.ts'
 import { normalConditions } from './network.ts'
 import { type AgentBehaviour, agentBehaviours } from './types.ts'
@@ -48,15 +49,6 @@ export function plan(world: SimulatedWorld, faults: readonly Fault[], acted: (wo
       if (!('atMs' in fault.when)) world.after(fault.when.afterMs, () => apply(fault))
     }
   }
-}
-
-function hasPromises({ disk, world }: SimulatedHost): boolean {
-  const suspension = disk.saved?.suspension
-  if (disk.saved?.exempt?.length) return true
-  return (
-    suspension !== undefined &&
-    Math.max(suspension.disarmedEndMs, suspension.maintainedEndMs, suspension.boundEndMs) > world.nowMs
-  )
 }
 
 type Action = (world: SimulatedWorld, words: readonly string[]) => boolean
@@ -149,21 +141,17 @@ const actions: Readonly<Record<string, Action>> = {
   replay: (world, [share]) => conditions(world, { replay: Number(share) }),
   delay: (world, [low, high]) => conditions(world, { delayMs: [Number(low), Number(high)] }),
   slow: (world, [share, low, high]) => conditions(world, { slow: Number(share), slowMs: [Number(low), Number(high)] }),
-  state(world, [name, how]) {
-    const host = world.host(name as NodeId)
-    // `lost` deletes the saved state of a node, with suspensions and its promises to take no groups from peers. Peers rely on
-    // these promises, so `lost` does nothing before they end.
-    if (how === 'lost' && hasPromises(host)) return false
-    if (how === 'lost' || how === 'gone') {
-      host.disk.saved = undefined
-      host.disk.gen = 0
-      world.rules.diskLost(host)
-    } else {
-      host.disk.writable = how === 'ok'
-      host.disk.unwritableSinceMs = world.nowMs
-    }
+  state: (world, [name, how, from]) => changeDisk(world.host(name as NodeId), how!, world.host(from as NodeId)),
+  clone(world, [name]) {
+    world.clone(world.host(name as NodeId))
     return true
   },
+  /** `foreign GROUP on`: a third host answers for the addresses of the group. */
+  foreign({ serviceNetwork: { foreign } }, [group, how]) {
+    foreign[how === 'on' ? 'add' : 'delete'](group as GroupName)
+    return how === 'on'
+  },
+  'lose-pid': (world, [name, group]) => losePidFiles(world.host(name as NodeId), world.groupOf(group as GroupName)),
   agents(world, [name, behaviour, ...only]) {
     if (!agentBehaviours.includes(behaviour as AgentBehaviour))
       throw new Error(`unknown behaviour ${behaviour}; write one of ${agentBehaviours.join(', ')}`)
@@ -189,6 +177,7 @@ const actions: Readonly<Record<string, Action>> = {
     const host = world.host(name as NodeId)
     if (host.manager === undefined || host.manager.paused) return false
     const order = suspensionOrderOf(verb!, what, more[0]) ?? orderOf(verb!, what, more)
+    if (verb === 'clear') repairPidFiles(host) // the message about a failed stop tells the operator to look first
     const accept = 'accept' in order ? order.accept : undefined
     world.rules.ordered = { host, verb: verb!, group: what, accept }
     host.feed({ type: 'order', id: 1, order })

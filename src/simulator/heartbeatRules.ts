@@ -46,7 +46,8 @@ export class HeartbeatRules {
   }
 
   protected recordOf(host: Host): HostRecord {
-    return this.records.get(host.node)!
+    const { records } = this
+    return records.get(host.label) ?? records.set(host.label, newHostRecord()).get(host.label)!
   }
 
   violated(rule: string, text: string): never {
@@ -93,7 +94,7 @@ export class HeartbeatRules {
   beatListens(host: Host, on: boolean): void {
     const record = this.recordOf(host)
     const { nowMs } = this.world
-    const { timing } = host.files
+    const { timing } = host.manager?.cluster.members ?? host.files // a former, longer deadtime may still apply
     if (!on) record.notListeningSinceMs ??= nowMs
     else record.resumedMs = nowMs
     if (on && record.notListeningSinceMs !== undefined) {
@@ -204,7 +205,7 @@ export class HeartbeatRules {
   }
 
   beatTrouble(host: Host, code: string): void {
-    this.world.log(`${host.node}: trouble ${code}`)
+    this.world.log(`${host.label}: trouble ${code}`)
     this.tally.troubles++
   }
 

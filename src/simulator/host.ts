@@ -6,8 +6,9 @@ import { type BeatConfig, newBeat } from '../membership/beat-state.ts'
 import type { Group, GroupName, LinkName, NodeId } from '../types.ts'
 import { killAgents } from './agents.ts'
 import { codebookOf, resumeBeat, sendToBeat } from './beat.ts'
+import { afterBoot, savedState } from './disk.ts'
 import { endAll, newMachine } from './machine.ts'
-import { feed, savedState } from './manager.ts'
+import { feed } from './manager.ts'
 import { type Random, randomFor } from './random.ts'
 import type { ServiceNetwork } from './serviceNetwork.ts'
 import { type Files, filesFor, settingsOf } from './setting.ts'
@@ -16,6 +17,7 @@ import type { AgentState, Beat, Disk, Host, Manager, World } from './types.ts'
 export class SimulatedHost implements Host {
   readonly world: World
   readonly node: NodeId
+  readonly label: NodeId
   readonly random: Random
   readonly machine = newMachine()
   readonly agents: AgentState = { behaviour: 'well', only: undefined, failing: new Set(), jobs: new Map() }
@@ -33,7 +35,8 @@ export class SimulatedHost implements Host {
   formerFiles: Files
   private readonly serviceNetwork: ServiceNetwork
 
-  constructor(world: World, serviceNetwork: ServiceNetwork, node: NodeId, index: number) {
+  constructor(world: World, serviceNetwork: ServiceNetwork, node: NodeId, index: number, label = node) {
+    this.label = label
     this.world = world
     this.serviceNetwork = serviceNetwork
     this.node = node
@@ -71,7 +74,7 @@ export class SimulatedHost implements Host {
     if (!this.powered) return
     const { agents, disk, machine, world } = this
     this.powered = false
-    if (disk.saved !== undefined) disk.saved = { ...disk.saved, failures: new Map(), moves: new Map() } // see `savedOf`
+    Object.assign(disk, afterBoot(disk))
     agents.jobs.clear()
     this.beat = undefined
     this.manager = undefined

@@ -8,7 +8,7 @@ import { agentBehaviours } from './types.ts'
 export const round = (ms: number): number => Math.round(ms)
 
 /** Creates the actions of an incident, each with a delay after the start of the incident. */
-type Kind = (random: Random, setting: Setting) => readonly (readonly [words: string, laterMs?: number])[]
+export type Kind = (random: Random, setting: Setting) => readonly (readonly [words: string, laterMs?: number])[]
 
 export const anyNode = (random: Random, { nodes }: Setting): NodeId => pick(random, nodes)
 const twoNodes = (random: Random, { nodes }: Setting): readonly [NodeId, NodeId] => {
@@ -229,4 +229,65 @@ export const suspensions: Readonly<Record<string, Kind>> = {
       [`${back} ${b}`, span(random, s) + 2_000],
     ]
   },
+}
+
+/** Faults of the surroundings: of the state folder, of scripts, and of the network. */
+export const mishaps: Readonly<Record<string, Kind>> = {
+  restored: (random, s) => {
+    const node = anyNode(random, s)
+    const offMs = pick(random, [5_000, 30_000])
+    return [
+      [`state ${node} backup`],
+      [`order ${node} takeover all`, 1_000],
+      [`kill both ${node}`, 3_000], // so that the backup has an old generation
+      [`crash ${node}`, offMs],
+      [`state ${node} restored`, offMs + 500],
+      [`start ${node}`, offMs + 1_000 + span(random, s)],
+    ]
+  },
+  copied: (random, s) => {
+    const [node, other] = twoNodes(random, s)
+    return [[`crash ${node}`], [`state ${node} copied ${other}`, 500], [`start ${node}`, 1_000 + span(random, s)]]
+  },
+  hangingDisk: (random, s) => {
+    const node = anyNode(random, s)
+    const then = pick(random, [`kill beat ${node}`, `order ${node} takeover all`, `order ${node} give-away all`])
+    return [[`state ${node} hangs`], [then, span(random, s)], [`state ${node} ok`, pick(random, [3_000, 45_000])]]
+  },
+  lostPid: (random, s) => {
+    const { name, homes } = pick(random, s.groups)
+    return [
+      [`lose-pid ${homes[0]} ${name}`],
+      [`order ${homes[1]} takeover all`, 20],
+      [`${pick(random, ['kill manager', 'kill both', 'reload'])} ${homes[0]}`, span(random, s)],
+    ]
+  },
+  steadyDelay: (random, s) => {
+    const delayMs = span(random, s)
+    return [[`delay ${delayMs} ${delayMs}`], ['delay 0.2 2', pick(random, [10_000, 40_000])]]
+  },
+  thirdHost: (random, s) => {
+    const { name } = pick(random, s.groups)
+    const failure = kinds[pick(random, ['crash', 'cut', 'unplug'])]!(random, s)
+    return [...failure, [`foreign ${name} on`, span(random, s)], [`foreign ${name} off`, 30_000]]
+  },
+}
+
+/** A copy of a running node is started by mistake. Sometimes the two machines do not receive each other's heartbeats. */
+export const copyOfNode: Kind = (random, s) => {
+  const node = anyNode(random, s)
+  const copy = `${node}2`
+  const meanwhile = Array.from({ length: whole(random, 0, 4) }, () => {
+    const one = anyNode(random, s)
+    const others = [`kill manager ${one}`, `kill manager ${copy}`, `kill both ${copy}`, 'duplicate 0.3', 'replay 0.1']
+    const words = pick(random, [`order ${one} takeover all`, `order ${one} give-away all`, ...others])
+    return [words, whole(random, 0, 40_000)] as const
+  })
+  return [
+    [`clone ${node}`],
+    ...(chance(random, 0.5) ? [[`cut ${node} ${copy}`] as const] : []),
+    [`start ${copy}`, whole(random, 0, 3_000)],
+    ...meanwhile,
+    [`crash ${copy}`, pick(random, [5_000, 60_000])],
+  ]
 }

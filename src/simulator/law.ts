@@ -49,8 +49,8 @@ export class Law extends OneHolderRule {
         run.failed !== undefined ||
         run.toRestart !== undefined ||
         this.isCutOff(host) ||
-        // A part of the group does not run, and the other node may take the group.
-        (cluster.standing.startsNothing && instances.some((_, at) => !liveAt(at))) ||
+        // A part of the group does not run or was not started, and the other node may take the group.
+        (cluster.standing.startsNothing && instances.some((_, at) => at >= run.up || !liveAt(at))) ||
         // The state of the group is unknown here, and a peer has newer data and must start it first.
         (run.up === 0 &&
           [...cluster.members.peers.values()].some(({ report }) => report?.claims.get(job.group)?.newest)) ||

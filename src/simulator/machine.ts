@@ -11,6 +11,8 @@ export interface Instance {
   sinceMs: number
   /** An agent reported a stop, but the resource still runs. No daemon can know that, so the rule checks ignore the resource. */
   misreported: boolean
+  /** The pid file of the service is gone: its script cannot stop it, and says that it is stopped. */
+  lostPid: boolean
   /** The running manager renews the lease of this address. */
   renewed: boolean
   /** The peers that this host did not hear when the manager set the limit of the lease. */
@@ -36,6 +38,7 @@ const notLive = (): Instance => ({
   untilMs: Number.NEGATIVE_INFINITY,
   sinceMs: 0,
   misreported: false,
+  lostPid: false,
   renewed: false,
   unheardPeers: new Set(),
 })
@@ -63,6 +66,7 @@ export function endAll(machine: Machine): void {
 export function end(instance: Instance): void {
   instance.untilMs = Number.NEGATIVE_INFINITY
   instance.misreported = false
+  instance.lostPid = false
   instance.renewed = false
 }
 

@@ -1,8 +1,10 @@
 /** The entry point for `scripts/sim.mjs` and `scripts/mutants.mjs`: plays the schedules of seeds, and counts what happened. */
 
 import { type Scope, scopes } from '../events.ts'
+import { families } from './changes.ts'
 import { act, type Fault, plan } from './faults.ts'
 import { Violation } from './law.ts'
+import { pick, randomFor } from './random.ts'
 import type { Tally } from './records.ts'
 import { checkRecovery } from './recovery.ts'
 import { faultsEndMs, type Schedule, scheduleOf } from './schedule.ts'
@@ -77,6 +79,12 @@ export function storyOfFailure(seed: number): string {
 
 export { retell, scheduleOf }
 
+/** Of ten seeds in a mixed run, about three have mishaps and two have changed files. Each other family has one. */
+const mixture = [...Object.values(families), families.mishaps, families.mishaps, families.files]
+
+/** The nth seed of a run that mixes all families. `nth` is less than a million. */
+export const mixedSeed = (nth: number): number => pick(randomFor(nth, 'family'), mixture) + nth
+
 /** Returns the code of the violated rule: `S1 lease` for `63.782 S1 lease: ...`. */
 export const ruleOf = (violation: string | undefined): string | undefined =>
   violation?.replace(/^[\d.]+ /, '').split(':')[0]
@@ -92,7 +100,8 @@ export function shrink(schedule: Schedule, limit = 400): Schedule {
   for (let size = Math.ceil(faults.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let at = 0; at < faults.length; ) {
       const fewer = [...faults.slice(0, at), ...faults.slice(at + size)]
-      if (breaks(fewer)) faults = fewer
+      const addsMachine = faults.slice(at, at + size).some(({ words }) => words.startsWith('clone')) // later faults name it
+      if (!addsMachine && breaks(fewer)) faults = fewer
       else at += size
     }
   }
@@ -232,6 +241,18 @@ export const everyKind: readonly string[] = [
   'datagrams replayed',
   'datagrams slowed',
   'datagrams cut',
+]
+
+/** These must happen too if a run mixes all families. */
+export const mixedKinds = [
+  'state restored',
+  'state copied',
+  'state hangs',
+  'lose-pid',
+  'foreign',
+  'clone',
+  'reload',
+  'deaf',
 ]
 
 /** Returns the kind of an action, which is its text without names and numbers. */

@@ -1,10 +1,10 @@
 /** Simulates the manager process of a host. It runs the real core, and can be paused and killed. */
-import { nothingSaved } from '../cluster/state.ts'
 import { nextStepMs, step } from '../cluster.ts'
-import type { Effect, Event, Saved } from '../events.ts'
-import type { Group, Suspension } from '../types.ts'
+import type { Effect, Event } from '../events.ts'
+import type { Group } from '../types.ts'
 import { allowAddresses, killAgents, runJob } from './agents.ts'
 import { pipeLimit, sendToBeat } from './beat.ts'
+import { save } from './disk.ts'
 import { instancesOf, isLive, lease } from './machine.ts'
 import type { Host, Manager } from './types.ts'
 
@@ -111,39 +111,4 @@ function reportLapsed(host: Host, group: Group): void {
   const is = instancesOf(machine, group).some(instance => instance.renewed && !isLive(instance, world.nowMs))
   if (manager === undefined || manager.cluster.lapsed.has(group.name) === is) return
   world.after(1, () => host.manager === manager && feed(host, { type: 'lapsed', group: group.name, is }))
-}
-
-function save(host: Host, manager: Manager, saved: Saved): void {
-  const { disk, random, world } = host
-  world.after(1 + random() * 20, () => {
-    if (!host.powered || (host.manager !== manager && random() < 0.5)) return
-    if (disk.writable) {
-      disk.saved = shifted(saved, host.clockZeroMs)
-      disk.gen = Math.max(disk.gen, host.beat?.state.gen ?? 0) // the generation is in the same file
-    }
-    if (host.manager !== manager) return
-    feed(host, disk.writable ? { type: 'saved', saved } : { type: 'not-saved', why: 'No space left on device' })
-  })
-}
-
-/** The saved state that a new manager reads from disk. */
-export const savedState = ({ disk, clockZeroMs }: Host): Saved => shifted(disk.saved ?? nothingSaved, -clockZeroMs)
-
-/**
- * Moves the end times of suspensions (fail-over disarmed, groups in maintenance) by `byMs`. On disk they are in world time,
- * because the clock of a host starts again at each power-on.
- */
-function shifted(saved: Saved, byMs: number): Saved {
-  const { suspension } = saved
-  if (suspension === undefined) return saved
-  const shift = (endMs: number): number => (endMs === 0 ? 0 : endMs + byMs)
-  const move = <T extends Suspension>(reported: T): T => {
-    return {
-      ...reported,
-      disarmedEndMs: shift(reported.disarmedEndMs),
-      maintainedEndMs: shift(reported.maintainedEndMs),
-    }
-  }
-  const promises = suspension.promises.map(({ node, reported }) => ({ node, reported: move(reported) }))
-  return { ...saved, suspension: { ...move(suspension), boundEndMs: shift(suspension.boundEndMs), promises } }
 }

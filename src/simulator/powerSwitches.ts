@@ -32,6 +32,9 @@ interface Attempt {
   readonly orderAtMs: number
 }
 
+/** The host that has sent an order, as it was at that time. */
+type Sender = Pick<Host, 'node' | 'manager' | 'clockZeroMs'>
+
 /** A request that changes the time of the order by less than this repeats an earlier one. */
 const sameMs = 5_000
 const ordersMs = fenceAgainMs - 5_000
@@ -143,10 +146,11 @@ export class PowerSwitches {
   }
 
   private switchOff(attempt: Attempt): void {
-    const { by, target } = attempt
+    const { by, manager, target } = attempt
+    const orderedBy = { node: by.node, manager, clockZeroMs: by.clockZeroMs } // the host may crash before the order takes effect
     this.call(by, [200, 2_200], this.random, works => {
       if (works && this.behaviour.lies) return this.confirm(attempt)
-      if (works) this.cutPower(by, target)
+      if (works) this.cutPower(orderedBy, target)
       this.world.after(1_000, () => this.ask(attempt))
     })
   }
@@ -156,7 +160,7 @@ export class PowerSwitches {
     if (by.manager === manager) by.feed({ type: 'fenced', node: target })
   }
 
-  private cutPower(by: Host, target: NodeId): void {
+  private cutPower(by: Sender, target: NodeId): void {
     const { world, shots } = this
     const host = world.host(target)
     if (!host.powered) return
@@ -186,7 +190,7 @@ export class PowerSwitches {
 }
 
 /** S18: two nodes never switch each other off, unless they have heard each other in between. */
-function hasHeardSince({ manager, clockZeroMs }: Host, node: NodeId, atMs: number): boolean {
+function hasHeardSince({ manager, clockZeroMs }: Sender, node: NodeId, atMs: number): boolean {
   const members = manager?.cluster.members
   const heardAtMs = members?.traces.get(node)?.heardAtMs ?? Number.NEGATIVE_INFINITY
   return members?.peers.get(node)?.gen !== 0 && heardAtMs + clockZeroMs > atMs

@@ -7,6 +7,8 @@ import { obstacles } from '../cluster/starting.ts'
 import type { Cluster } from '../cluster.ts'
 import { patienceOf } from '../resources/run.ts'
 import type { Group, NodeId } from '../types.ts'
+import { repairPidFiles } from './agents.ts'
+import { setCondition } from './disk.ts'
 import { act } from './faults.ts'
 import type { SimulatedHost } from './host.ts'
 import { instancesOf, isLive } from './machine.ts'
@@ -21,10 +23,12 @@ function endAllFaults(world: SimulatedWorld): void {
   world.network.heal()
   world.serviceNetwork.heal()
   world.powerSwitches.repair()
+  for (const host of world.machines) if (host.label !== host.node) host.powerOff()
   for (const host of world.hosts) {
+    repairPidFiles(host)
     host.agents.behaviour = 'well'
     host.agents.failing.clear()
-    host.disk.writable = true
+    setCondition(host, 'ok')
     host.configDiffers = false
     for (const name of clusterOf(host)?.unready ?? []) act(world, `unready ${host.node} ${name} no`)
     host.resume('beat')

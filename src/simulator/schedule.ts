@@ -5,8 +5,8 @@
 import { damages } from '../events.ts'
 import { absencesOf, adaptedSetting, changesOf, familyOf } from './changes.ts'
 import type { Fault } from './faults.ts'
-import { anyNode, kinds, round, span, suspensions } from './incidents.ts'
-import { between, chance, pick, randomFor, whole } from './random.ts'
+import { anyNode, copyOfNode, type Kind, kinds, mishaps, round, span, suspensions } from './incidents.ts'
+import { between, chance, pick, type Random, randomFor, whole } from './random.ts'
 import { randomSetting, type Setting } from './setting.ts'
 
 export interface Schedule {
@@ -19,6 +19,7 @@ export const faultsEndMs = 110_000
 export function scheduleOf(seed: number): Schedule {
   const setting = settingOf(seed)
   if (familyOf(seed) === 'files' || familyOf(seed) === 'unheard') return { setting, faults: changesOf(setting) }
+  if (familyOf(seed) === 'copy') return { setting, faults: copyOf(setting) }
   return {
     setting,
     faults: [
@@ -29,6 +30,7 @@ export function scheduleOf(seed: number): Schedule {
       ...haltsOf(setting),
       ...longCutsOf(setting),
       ...absencesOf(setting),
+      ...(familyOf(seed) === 'mishaps' ? someOf(mishaps, randomFor(seed, 'mishaps'), setting) : []),
     ],
   }
 }
@@ -169,13 +171,21 @@ function haltsOf(setting: Setting): readonly Fault[] {
 /** Faults while fail-over is disarmed or a group is in maintenance. About two of five seeds have some. */
 function suspensionsOf(setting: Setting): readonly Fault[] {
   const random = randomFor(setting.seed, 'suspensions')
-  if (!chance(random, 0.4)) return []
+  return chance(random, 0.4) ? someOf(suspensions, random, setting) : []
+}
+
+/** One to three of these incidents. */
+function someOf(incidents: Readonly<Record<string, Kind>>, random: Random, setting: Setting): readonly Fault[] {
   return Array.from({ length: whole(random, 1, 3) }, () => {
     const atMs = between(random, 5_000, faultsEndMs - 30_000)
-    const actions = suspensions[pick(random, Object.keys(suspensions))]!(random, setting)
-    return actions.map(([words, laterMs = 0]) => ({
-      when: { atMs: round(Math.min(atMs + laterMs, faultsEndMs)) },
-      words,
-    }))
+    return beginningAt(atMs, pick(random, Object.values(incidents))(random, setting))
   }).flat()
 }
+
+const copyOf = (setting: Setting): readonly Fault[] => [
+  { when: { atMs: 0 }, words: 'start all' },
+  ...beginningAt(20_000, copyOfNode(randomFor(setting.seed, 'copy'), setting)),
+]
+
+const beginningAt = (atMs: number, actions: ReturnType<Kind>): readonly Fault[] =>
+  actions.map(([words, laterMs = 0]) => ({ when: { atMs: round(Math.min(atMs + laterMs, faultsEndMs)) }, words }))

@@ -16,6 +16,8 @@ export class ServiceNetwork {
   private readonly withoutCarrier = new Set<NodeId>()
   /** Nodes on which programs such as arping are missing. These programs check whether a silent peer is alive. */
   readonly withoutTools = new Set<NodeId>()
+  /** Groups with an address that a third host uses too. The daemons take its answers for those of the peer. */
+  readonly foreign = new Set<GroupName>()
   /** Checks of silent peers that have no result yet, as `asker target`. */
   private readonly questions = new Set<string>()
 
@@ -40,6 +42,7 @@ export class ServiceNetwork {
   heal(): void {
     this.cuts.clear()
     this.withoutTools.clear()
+    this.foreign.clear()
     for (const host of this.world.hosts) this.setCarrier(host, true)
   }
 
@@ -147,6 +150,10 @@ export class ServiceNetwork {
     })
   }
 
+  private foreignAnswers({ node }: Host, groups: readonly GroupName[]): boolean {
+    return groups.some(name => this.foreign.has(name)) && !this.isUnplugged(node)
+  }
+
   /** Reports whether another node answers for an address that this node holds. */
   watchAddresses(host: Host, groups: readonly GroupName[]): void {
     const { world } = this
@@ -160,7 +167,7 @@ export class ServiceNetwork {
           node => !this.isCut(host.node, node) && this.holdsAddress(host, node, [group]),
         )
         if (held) world.rules.duplicateFound()
-        host.feed({ type: 'rival', group, held })
+        host.feed({ type: 'rival', group, held: held || this.foreignAnswers(host, [group]) })
       })
     }
   }
@@ -171,7 +178,7 @@ export class ServiceNetwork {
    */
   ask(host: Host, node: NodeId, groups: readonly GroupName[]): void {
     const { questions, random, world } = this
-    const key = `${host.node} ${node}`
+    const key = `${host.label} ${node}`
     if (questions.has(key)) return
     questions.add(key)
     const atMs = host.localMs
@@ -185,7 +192,7 @@ export class ServiceNetwork {
     }
     const answerForAddress = (): void => answer('answered', `${node} answered ARP for an address`)
     if (this.withoutTools.has(host.node)) world.after(1, () => answer('unable', 'arping is missing'))
-    else if (isReached() && this.holdsAddress(host, node, groups))
+    else if (this.foreignAnswers(host, groups) || (isReached() && this.holdsAddress(host, node, groups)))
       world.after(between(random, 0.5, 50), answerForAddress)
     else
       world.after(Math.min(host.files.timing.keepaliveMs, 1_000), () => {

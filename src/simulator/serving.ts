@@ -120,7 +120,9 @@ function mayRun(world: SimulatedWorld, host: SimulatedHost, { name }: Group): bo
   if (other === undefined) return true
   // If the other node holds a part of the group and does not hear this node, it cannot know whether the group is stopped here.
   const isHeld = (other.manager?.cluster.groups.get(name)?.run.live ?? 0) > 0 && !hears(other, host)
-  const waits = keepsData || [host.files, known, other.files].some(({ splitPolicy }) => splitPolicy === 'wait')
+  const policies = [host.files, known, other.files].map(({ splitPolicy }) => splitPolicy)
+  const seemsAlive = policies.includes('ask') && world.serviceNetwork.foreign.size > 0
+  const waits = keepsData || seemsAlive || policies.includes('wait')
   if (!other.powered) return !waits
   // If this node has the newest data, it must start the group first. But if it does not hear the other node, it cannot know
   // whether the group is stopped there.

@@ -26,6 +26,8 @@ export interface World {
   /** Number of events that heartbeat processes and managers have handled. */
   steps: number
   readonly hosts: readonly Host[]
+  /** All machines on the heartbeat links: `hosts`, and copies of them that were started by mistake. */
+  readonly machines: readonly Host[]
   readonly network: Network<SentDatagram>
   readonly rules: Observer
   /** `look` is called after each step of the manager of `by`, which may now have to ask whether a late node is off. */
@@ -47,6 +49,8 @@ export type OutsideEffect = Extract<Effect, { type: 'fence' | 'watch' | 'ask' | 
 export interface Host {
   readonly world: World
   readonly node: NodeId
+  /** The name in faults and in the log. It differs from `node` only for a copy: `alpha2` has the node name `alpha`. */
+  readonly label: NodeId
   readonly random: Random
   readonly machine: Machine
   readonly agents: AgentState
@@ -68,12 +72,19 @@ export interface Host {
   feed(event: Event): void
 }
 
-export interface Disk {
+export interface DiskContents {
   saved: Saved | undefined
   /** The generation of the heartbeat process: a number that increases with each start. */
   gen: number
+}
+
+export interface Disk extends DiskContents {
   writable: boolean
   unwritableSinceMs: number
+  hangs?: boolean
+  /** Completes the write that hangs. */
+  lateWrite?: (() => void) | undefined
+  backup?: DiskContents
 }
 
 /** One run of the heartbeat process. */
@@ -142,6 +153,8 @@ export interface AgentState {
 /** What the parts of the simulation report to the rule checks. */
 export interface Observer {
   poweredOff(host: Host): void
+  /** The state folder was deleted or replaced. */
+  diskLost(host: Host): void
   managerStarted(host: Host): void
   managerResumed(host: Host): void
   /** The manager has ended. For a while the other nodes still count its last votes on dead nodes. */

@@ -3,6 +3,7 @@ import type { Note } from '../note.ts'
 import { textOf } from '../noteText.ts'
 import type { Group, GroupName, LinkName, NodeId } from '../types.ts'
 import { receive } from './beat.ts'
+import { afterBoot } from './disk.ts'
 import { SimulatedHost } from './host.ts'
 import { Law } from './law.ts'
 import { Network } from './network.ts'
@@ -20,6 +21,7 @@ export class SimulatedWorld implements World {
   /** Hash of all notes (log events of the nodes) so far. The same seed always gives the same hash. */
   hash = 0x811c9dc5
   readonly hosts: readonly SimulatedHost[]
+  readonly machines: SimulatedHost[]
   readonly network: Network<SentDatagram>
   readonly serviceNetwork: ServiceNetwork
   readonly rules: Law
@@ -33,7 +35,7 @@ export class SimulatedWorld implements World {
   /** True after a running resource has failed. Managers notice that only at their next check, so recovery takes longer. */
   resourcesFailed = false
   protected readonly queue = new EventQueue()
-  private readonly byName: ReadonlyMap<NodeId, SimulatedHost>
+  private readonly byName: Map<NodeId, SimulatedHost>
 
   constructor(setting: Setting) {
     this.setting = setting
@@ -44,6 +46,7 @@ export class SimulatedWorld implements World {
     this.hosts = (setting.machines ?? setting.nodes).map(
       (node, index) => new SimulatedHost(this, this.serviceNetwork, node, index),
     )
+    this.machines = [...this.hosts]
     this.byName = new Map(this.hosts.map(host => [host.node, host]))
     this.network = new Network(
       setting.seed,
@@ -80,6 +83,14 @@ export class SimulatedWorld implements World {
 
   host(node: NodeId): SimulatedHost {
     return this.byName.get(node)!
+  }
+
+  /** Adds a machine with a copy of the disk of that host. It is off at first. The copy of `alpha` has the label `alpha2`. */
+  clone({ node, disk }: SimulatedHost): void {
+    const copy = new SimulatedHost(this, this.serviceNetwork, node, this.machines.length, `${node}2` as NodeId)
+    Object.assign(copy.disk, afterBoot(disk))
+    this.machines.push(copy)
+    this.byName.set(copy.label, copy)
   }
 
   groupOf(name: GroupName): Group {
@@ -120,7 +131,7 @@ export class SimulatedWorld implements World {
   private recordNote(host: Host, note: Note): void {
     this.addToHash(host, note.code)
     this.rules.recordNote(host, note)
-    if (this.transcript !== undefined) this.write(host.node.padEnd(6), textOf(note).text)
+    if (this.transcript !== undefined) this.write(host.label.padEnd(6), textOf(note).text)
     this.onNote?.(note)
   }
 
@@ -149,8 +160,8 @@ interface TimedEvent {
 
 const before = (a: TimedEvent, b: TimedEvent): boolean => a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order)
 
-export /** A priority queue of events, ordered by time. Events with the same time keep the order in which they were added. */
-class EventQueue {
+/** A priority queue of events, ordered by time. Events with the same time keep the order in which they were added. */
+export class EventQueue {
   private readonly heap: TimedEvent[] = []
   private order = 0
 

@@ -784,6 +784,18 @@ export const mutants: readonly Mutant[] = [
     part: ' && peer.report?.fences',
     becomes: '',
   },
+  {
+    name: 'a steady delay is taken for a drift of the clocks',
+    rule: 'steady-delay-stays-a-delay',
+    part: 'clockDrift * (nowMs - before.atMs)',
+    becomes: 'before.delayMs',
+  },
+  {
+    name: 'a restart makes a node forget that its peer lists a pair',
+    rule: 'former-partner-may-list-a-pair',
+    becomes: 'if (nodes === undefined) return false',
+  },
+  { name: 'a group starts while an unlisted node stops it', rule: 'wait-for-stop-on-unlisted-node', becomes: '' },
   { name: 'an old report blocks a group for ever', rule: 'removed-node-blocks-nothing', becomes: 'return true' },
   {
     name: 'with a witness, old data may start',
