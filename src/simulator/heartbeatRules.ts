@@ -189,11 +189,10 @@ export class HeartbeatRules {
     const { nodes } = host.files
     const record = this.recordOf(host)
     const silentMs = silentAfterMs(holdingTimes(host.manager!.cluster)) - 1
-    return new Set(
-      nodes.filter(
-        node => node !== host.node && nowMs - (record.accepted.get(node)?.atMs ?? Number.NEGATIVE_INFINITY) >= silentMs,
-      ),
-    )
+    // A new heartbeat process does not know what the former one has heard.
+    const isSilent = (node: NodeId): boolean =>
+      !record.newest.has(node) || nowMs - record.accepted.get(node)!.atMs >= silentMs
+    return new Set(nodes.filter(node => node !== host.node && isSilent(node)))
   }
 
   /** True if the latest heartbeat of `sender` has not reached `receiver`. */
