@@ -34,7 +34,7 @@ export interface Surroundings extends GroupSurroundings {
   readonly closedLinks: readonly ClosedLink[]
   readonly ears: Listening
   /** Heartbeats that do not count because of a mistake in a configuration file, as sentences. */
-  readonly troubles: readonly string[]
+  readonly troubles: readonly StatusProblem[]
   /** Problems of the service network: ping nodes that cannot be asked, interfaces without carrier. */
   readonly outside: readonly string[]
   readonly lowestLeaseS: number | undefined
@@ -274,7 +274,7 @@ function liveProblems(c: Cluster, around: Surroundings): StatusProblem[] {
     })
   const late = delayProblem(c, around.beat)
   if (late !== undefined) found.push(late)
-  for (const text of around.troubles) found.push({ level: 'warning', code: 'HEARTBEAT', text })
+  found.push(...around.troubles)
   for (const text of around.outside) found.push({ level: 'warning', code: 'NETWORK', text })
   for (const { name, why } of around.closedLinks)
     found.push({ level: 'error', code: 'LINK', text: `no heartbeats over ${name}: ${why}` })

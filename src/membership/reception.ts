@@ -11,7 +11,7 @@ import type { Heard } from './membership.ts'
 import { highestGen } from './packet.ts'
 import { delayOf, forgetSeqs, noRoundTrip, type Path, pass, provedAtMs, sentAtMs } from './path.ts'
 import { reply, sendHeartbeat } from './sending.ts'
-import { candidateAfter, judge } from './session.ts'
+import { candidateAfter, isSettled, judge } from './session.ts'
 
 export function receive(step: Step, datagram: Datagram, link: LinkName): void {
   const index = step.state.peers.findIndex(peer => peer.name === datagram.from)
@@ -45,7 +45,8 @@ function receiveFrom(step: Step, index: number, peer: BeatPeer, datagram: Datagr
         break
       }
       count(step, verdict.reason === 'gen' ? 'gen' : 'sameName')
-      if (isRunning(step, peer, datagram, verdict.echo)) reportConflict(step, verdict.reason, peer, datagram)
+      if (isRunning(step, peer, datagram, verdict.echo) && (verdict.reason === 'gen' || isSettled(datagram)))
+        reportConflict(step, verdict.reason, peer, datagram)
       reply(step, index, datagram, peer.session?.gen)
       break
     case 'hello':

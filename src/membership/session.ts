@@ -95,6 +95,9 @@ export function candidateAfter(now: Candidate | undefined, datagram: Datagram, n
   return isOlder ? now : { boot, gen, seq, atMs: nowMs }
 }
 
+/** A node without a state folder guesses its generation, and corrects it with its first heartbeats. Is that time over? */
+export const isSettled = ({ seq }: Datagram): boolean => seq > 5
+
 /** The highest number of answers to one peer in a second. An attacker may send many heartbeats in its name. */
 export const mostAnswers = 10
 

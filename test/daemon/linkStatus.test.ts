@@ -14,15 +14,15 @@ test('a problem is shown while datagrams are refused because of it, and not for 
   for (let count = 1; count < 8; count++) {
     atMs += 5_000
     troubles.count({ 'wrong-key': count })
-    expect(troubles.texts()).toEqual(['not signed with a key of ours'])
+    expect(troubles.problems()).toMatchObject([{ level: 'warning', text: 'not signed with a key of ours' }])
   }
   atMs += 5_000
   troubles.count({ 'wrong-key': 7 })
-  expect(troubles.texts()).toHaveLength(1)
+  expect(troubles.problems()).toHaveLength(1)
   expect(told).toEqual([true])
   atMs += 10_000
   troubles.count({ 'wrong-key': 7 })
-  expect(troubles.texts()).toEqual([])
+  expect(troubles.problems()).toEqual([])
   expect(told).toEqual([true, false])
 })
 
@@ -34,7 +34,7 @@ test('a problem without a counter is shown until its next report is overdue', ()
   )
   troubles.note({ code: 'same-name', text: 'two machines' })
   atMs += 60_000
-  expect(troubles.texts()).toEqual(['two machines'])
+  expect(troubles.problems()).toMatchObject([{ level: 'error', text: 'two machines' }])
   atMs += 60_000
-  expect(troubles.texts()).toEqual([])
+  expect(troubles.problems()).toEqual([])
 })

@@ -79,4 +79,6 @@ test('a copy of a node, started beside it, runs no groups', async () => {
   await sleep(4_000)
   expect([serves(copy, 'web'), serves(copy, 'db')]).toEqual([false, false])
   expect(serves(alpha, 'web')).toBe(true)
+  for (const node of [alpha, beta])
+    await untilStatus(node, 'the error', ({ headline }) => /^DEGRADED: .* the node name alpha/.test(headline))
 })

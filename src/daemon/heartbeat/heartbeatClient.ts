@@ -59,8 +59,8 @@ export interface HeartbeatClient {
   links(peer: NodeId): readonly LinkStatus[]
   closedLinks(): readonly ClosedLink[]
   listening(): Listening
-  /** Sentences about heartbeats that arrive but are refused, because of a mistake in a configuration file. */
-  troubles(): readonly string[]
+  /** Heartbeats that arrive but are refused, because of a mistake in a configuration file. */
+  troubles(): Status['problems']
   /** Which nodes the peers hear, by their last heartbeats; undefined unless `refresh` has just succeeded. */
   hearing(): Hearing | undefined
   /** Requests fresh statistics. Resolves when they have arrived, or soon after without them. */
@@ -269,7 +269,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     links: peer => linkStatus(settings, stats, peer),
     listening: () => listeningOn(settings, stats),
     closedLinks: () => closedLinks(stats),
-    troubles: troubles.texts,
+    troubles: troubles.problems,
     hearing: () => (heard !== undefined && nowMs() - heard.atMs < hearingLastsMs ? heard.hearing : undefined),
     refresh,
     async tryOut(next) {

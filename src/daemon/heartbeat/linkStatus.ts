@@ -89,7 +89,7 @@ export interface HeartbeatTroubles {
   note(trouble: Pick<Trouble, 'code' | 'text'>): void
   /** @param refused datagrams so far, by reason. Called every few seconds, and for each `status`. */
   count(refused: Readonly<Record<string, number>>): void
-  texts(): readonly string[]
+  problems(): readonly StatusProblem[]
 }
 
 /** A trouble has ended if it was not reported for this time. The heartbeat process reports each one at most once a minute. */
@@ -135,6 +135,9 @@ export function newHeartbeatTroubles(nowMs: () => number, onWrongKey: (is: boole
       }
       tellWrongKey()
     },
-    texts: () => [...told].filter(([code]) => lasts(code)).map(([, { text }]) => text),
+    problems: () =>
+      [...told]
+        .filter(([code]) => lasts(code))
+        .map(([code, { text }]) => ({ level: code === 'same-name' ? 'error' : 'warning', code: 'HEARTBEAT', text })),
   }
 }
