@@ -1,9 +1,13 @@
 import { defineConfig } from 'vitest/config'
 
 /** What `npm test` runs of the integration tests, in about a minute. The project `long` has the others. */
-const quick = ['beat', 'agent-test', 'recipes', 'lab-*', 'node-{halted,life,links,log,mistakes,recovery,unready}'].map(
-  name => `test/integration/${name}.test.ts`,
-)
+const quick = [
+  'beat',
+  'agent-test',
+  'recipes',
+  'lab-*',
+  'node-{life,links,log,mistakes,operator-stop,recovery,unready}',
+].map(name => `test/integration/${name}.test.ts`)
 
 const realTime = {
   pool: 'forks',

@@ -211,7 +211,7 @@ export type Event =
   /** All flags that the daemon measures, such as `lowDisk`. */
   | { readonly type: 'flags'; readonly flags: readonly NodeFlag[] }
   /** `held`: whether another machine answers for an address of this group, which runs here. */
-  | { readonly type: 'rival'; readonly group: GroupName; readonly held: boolean }
+  | { readonly type: 'duplicate-address'; readonly group: GroupName; readonly held: boolean }
   | { readonly type: 'order'; readonly id: number; readonly order: Order }
   /**
    * The new configuration files no longer list some resources of this group. The daemon stops these resources itself, and no

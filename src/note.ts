@@ -109,7 +109,7 @@ export interface NodeView {
 
 /** An alternative, and why it was rejected. */
 export interface Rejected {
-  /** stay: leave the group where it was. go: give it to another node of its line in haresources. */
+  /** stay: leave the group where it was. go: give it to another node that may run it. */
   readonly choice: 'stay' | 'go'
   readonly node: NodeId
   /** A sentence without the full stop. */

@@ -14,7 +14,7 @@ export type Fenced =
   | { readonly by: 'switch'; readonly afterMs: number }
   | { readonly by: 'operator'; readonly reason: string }
 
-/** Follows "was", or stands alone. */
+/** A phrase that can follow "NODE was", or stand alone. */
 export const fencedText = (how: Fenced): string =>
   how.by === 'switch'
     ? `fenced after ${Math.round(how.afterMs / 100) / 10} s`
@@ -66,7 +66,7 @@ const texts = {
     rule: 'An operator may send a group back to its home, the first node of its line in haresources. From then on auto_failback applies to the group again.',
     because: () => 'an operator ordered a failback',
   },
-  rival: {
+  'duplicate-address': {
     rule: 'Two nodes that do not hear each other may both have the address of a group. When the node that is not the home of the group detects this on the service network, that node stops the group.',
     because: owner => `${owner} is its home, and both nodes had its address`,
   },
@@ -115,7 +115,7 @@ const failures: ReadonlySet<Reason> = new Set<Reason>([
   'resource-failed',
   'ping-lost',
   'carrier-lost',
-  'rival',
+  'duplicate-address',
   'old-files',
 ])
 export const isFailure = (reason: Reason): boolean => failures.has(reason)

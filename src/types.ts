@@ -53,7 +53,7 @@ export interface Resource {
 /** Resources that run together on one node; started from left to right, stopped from right to left. */
 export interface Group {
   readonly name: GroupName
-  /** Every node that may run the group, the preferred one first. */
+  /** Every node that may run the group, in the order of preference. The first one is the home of the group. */
   readonly homes: readonly NodeId[]
   readonly resources: readonly Resource[]
 }
@@ -89,7 +89,7 @@ export type ClaimState = (typeof claimStates)[number]
 
 /** Flags of a group on a node: one bit each in a heartbeat, in this order. Add new ones at the end; older nodes ignore them. */
 export const claimFlags = [
-  /** A start failed here, or a resource failed too often: this node cannot run the group until `tandem clear`. */
+  /** A start failed here, or a resource failed too often. While it is set, this node takes the group only as a last resort. */
   'failed',
   /**
    * A network interface for the addresses of the group has no carrier on this node, so clients could not reach the group here.
@@ -127,7 +127,7 @@ export interface Suspension {
    */
   readonly disarmedEndMs: number
   readonly maintainedEndMs: number
-  /** In maintenance. */
+  /** The groups in maintenance. */
   readonly groups: readonly GroupName[]
 }
 

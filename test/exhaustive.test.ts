@@ -16,7 +16,7 @@ const root = fileURLToPath(new URL('..', import.meta.url))
 
 describe('the search', () => {
   for (const { name } of searches) {
-    test(`breaks no law: ${name}`, () => {
+    test(`finds no violation: ${name}`, () => {
       const { text, story, states, recovered } = searchFor(name, 2_500, 100)
       expect(text, story).toBeUndefined()
       expect(states).toBe(2_500)
@@ -29,11 +29,11 @@ describe('the search', () => {
   })
 })
 
-describe('a rule that is taken out is missed', () => {
+describe('the search detects a removed safety rule', () => {
   const missing: readonly (readonly [mutant: string, setting: string, law: RegExp])[] = [
-    ['a peer that still holds is no obstacle', 'disk', /^S2: /],
+    ['a peer that still runs the group is no obstacle', 'disk', /^S2: /],
     ['the lower epoch wins', 'disk', /^L6: /],
-    ['deadtime is half', 'disk', /^S11: /],
+    ['a peer is dead after half of deadtime', 'disk', /^S11: /],
     ['hand over at the first difference', 'service cables', /^S17: /],
   ]
 
@@ -49,9 +49,9 @@ describe('a rule that is taken out is missed', () => {
   }
 })
 
-describe('states of one hash', () => {
+describe('states with the same hash', () => {
   for (const setting of settings) {
-    test(`go on alike: ${setting.name}`, () => {
+    test(`behave in the same way: ${setting.name}`, () => {
       const { pairs, unlike } = compareEqualHashes(setting, 10, 150)
       expect(unlike).toEqual([])
       expect(pairs).toBeGreaterThan(20)
@@ -59,11 +59,11 @@ describe('states of one hash', () => {
   }
 })
 
-test('a choice is known by its words, and misfortunes run out', () => {
+test('a choice can be read back from its text, and the number of faults is limited', () => {
   const [setting] = settings
   const [{ world }] = rootsOf(setting!) as [ReturnType<typeof rootsOf>[number]]
-  for (const misfortunes of [false, true]) {
-    for (const choice of choices(setting!, world, misfortunes)) expect(choiceOf(wordsOf(choice))).toBe(choice)
+  for (const withFaults of [false, true]) {
+    for (const choice of choices(setting!, world, withFaults)) expect(choiceOf(wordsOf(choice))).toBe(choice)
   }
   const cut = choiceOf('the cable is cut')
   const mended = happen(setting!, happen(setting!, world, cut), choiceOf('the cable is mended'))

@@ -142,7 +142,7 @@ describe('a planted violation is caught', () => {
     })
   }
 
-  test('what only looks like one is not', () => {
+  test('code that only resembles a violation is accepted', () => {
     const innocent = `
       // Date and Math.random are fine in a comment, as is "from './agents/x.ts'"
       export const text = 'the process. has no Date'
@@ -173,7 +173,7 @@ describe('no files import each other in a circle', () => {
   })
 })
 
-test('what the bundler sees is what was read here', async () => {
+test('the bundler finds the same imports as this test', async () => {
   const pure = [...sources.keys()].filter(path => layerOf(path)?.pure === true)
   const { metafile } = await bundle(pure, { packages: 'external' })
   for (const path of pure) {

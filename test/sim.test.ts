@@ -10,7 +10,7 @@ import { storyOf } from '../src/simulator/story.ts'
 import { EventQueue } from '../src/simulator/world.ts'
 
 describe('seeds', () => {
-  test('keep every law, with three misfortunes and a move or more each', () => {
+  test('violate no rule, have at least three faults each, and at least one move on average', () => {
     const sum = nothing()
     for (let seed = 1; seed <= 60; seed++) playSeed(seed, sum)
     expect(sum.violations).toEqual([])
@@ -18,7 +18,7 @@ describe('seeds', () => {
     expect(sum.tally['moves']! / sum.seeds).toBeGreaterThanOrEqual(1)
   })
 
-  test('repeat themselves to the last event', () => {
+  test('give the same events in each run', () => {
     for (const seed of [3, 16, 63, 210]) {
       const lines: string[][] = [[], []]
       const [one, other] = lines.map(told => play(scheduleOf(seed), line => told.push(line)))
@@ -34,7 +34,7 @@ describe('seeds', () => {
   })
 })
 
-describe('a broken law', () => {
+describe('a violated rule', () => {
   const faults = (words: readonly (readonly [number, string])[]): readonly Fault[] =>
     words.map(([seconds, text]) => ({ when: { atMs: seconds * 1000 }, words: text }))
 
@@ -59,7 +59,7 @@ describe('a broken law', () => {
     ]),
   })
 
-  test('is noticed, and shrunk to what matters', () => {
+  test('is detected, and its schedule is reduced to the necessary faults', () => {
     const { violation } = play(lying())
     expect(violation).toMatch(/S1: .* is live on .* and .*, with fencing/)
     const small = shrink(lying())
@@ -67,7 +67,7 @@ describe('a broken law', () => {
     expect(ruleOf(play(small).violation)).toBe('S1')
   })
 
-  test('is told as a story that breaks it again', () => {
+  test('is written as a story that violates it again', () => {
     const seed = 1
     const small = {
       ...scheduleOf(seed),
@@ -87,7 +87,7 @@ test('faults are written and read back', () => {
   for (const fault of scheduleOf(7).faults) expect(readFault(writeFault(fault))).toEqual(fault)
 })
 
-test('the queue keeps the order of time, and of planning among equals', () => {
+test('the queue sorts by time, and keeps the order of entries with equal times', () => {
   const queue = new EventQueue()
   const said: string[] = []
   for (const [atMs, name] of [

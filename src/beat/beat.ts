@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto'
 import { fnv1a } from '../config/digest.ts'
 import { type BeatConfig, type BeatEffect, type BeatEvent, newBeat } from '../membership/beat-state.ts'
 import { beatStats, type Hearing, hearing } from '../membership/beatStats.ts'
-import type { Lately } from '../membership/claims.ts'
+import type { ClaimCache } from '../membership/claims.ts'
 import { type Codebook, codebook } from '../membership/codebook.ts'
 import { wire } from '../membership/datagram.ts'
 import { beatStep, nextBeatMs } from '../membership/heartbeat.ts'
@@ -44,7 +44,7 @@ interface Active {
   readonly settings: BeatSettings
   readonly book: Codebook
   readonly keys: SigningKeys
-  readonly lately: Lately
+  readonly claimCache: ClaimCache
 }
 
 const statsEveryMs = 5_000
@@ -133,7 +133,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     if (active === undefined || ending) return
     if (realtime) limitLoad()
     const bytes = verified(active.keys, datagram)
-    const result = 'refused' in bytes ? bytes : decode(active.book, bytes, active.lately)
+    const result = 'refused' in bytes ? bytes : decode(active.book, bytes, active.claimCache)
     if (!('refused' in result)) return post({ type: 'datagram', datagram: result, link })
     const mistake = refusals.count(result.refused, address)
     if (mistake === undefined) return
@@ -267,7 +267,7 @@ function activate(settings: BeatSettings): Active | string {
   if (settings.keys === undefined) return 'tandemd has sent no keys for signing heartbeats'
   const keys = readKeys(settings.keys)
   const failed = selfTest(keys, encode(book, keys.send, sampleOf(settings)))
-  return failed === undefined ? { settings, book, keys, lately: new Map() } : `self-test failed: ${failed}`
+  return failed === undefined ? { settings, book, keys, claimCache: new Map() } : `self-test failed: ${failed}`
 }
 
 const emptyReport: Report = {

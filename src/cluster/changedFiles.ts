@@ -6,7 +6,7 @@
  * calls a silent node dead after the longer one. If the new files have no ping nodes any more, it behaves as if no ping node
  * answered. What the other nodes know is saved on disk, because files may change while the daemon is not running.
  *
- * Groups: a group is named after its first resource, and two nodes may list different resources under one name. Each node then
+ * Groups: two nodes may list different resources under the same group name. While their haresources differ, each node
  * reports a hash of the resources with its claims. A group with equal hashes is safe. Any other group starts only if the peer
  * neither runs nor is about to start a group that this node lists differently.
  */
@@ -62,7 +62,7 @@ export function holdingTimes({ config: { timing }, known }: Pick<Cluster, 'confi
 /** Do the others expect that this node releases its groups when no ping node answers? */
 export const obeysPings = ({ config, known }: Cluster): boolean => config.pings.length > 0 || known.pings
 
-/** After this time since its start, the manager has surely sent the new settings to the heartbeat process. */
+/** The manager sends the new settings to the heartbeat process within this time after its start. */
 const settingsMs = 1_000
 
 /** Use the new times of ha.cf as soon as every living node knows them. */

@@ -15,7 +15,7 @@ const noDifference: Difference = { is: 'level', changedAtMs: Number.NEGATIVE_INF
 
 export const noConnectivity: Connectivity = {
   pings: 0,
-  hoped: 0,
+  mostPings: 0,
   dark: new Set(),
   differences: new Map(),
   ordered: new Map(),
@@ -34,7 +34,7 @@ export const pingWaitMs = (timing: Timing): number => 2 * probeEveryMs(timing) +
 export const carrierWaitMs = (timing: Timing): number => Math.max(3_000, pingWaitMs(timing)) // rule: carrier-may-renegotiate
 
 /**
- * After which time a difference counts as old: at least a deadtime, and long enough for a report of every living peer, even if
+ * The time after which a difference counts as old: at least a deadtime, and long enough for a report of every living peer, even if
  * one or two reports are lost.
  */
 const oldAfterMs = (waitMs: number, { keepaliveMs, deadtimeMs }: Timing): number =>
@@ -53,7 +53,7 @@ function connectivityOf(c: Cluster, before: Cluster, nowMs: number): Connectivit
   const dark = c.outside.dark === before.outside.dark ? connectivity.dark : new Set([...c.outside.dark.values()].flat())
   const ordered = c.groups === before.groups ? connectivity.ordered : orderedTo(c, nowMs)
   const same =
-    counted.pings === connectivity.pings && counted.hoped === connectivity.hoped && dark === connectivity.dark
+    counted.pings === connectivity.pings && counted.mostPings === connectivity.mostPings && dark === connectivity.dark
   const idle = same && connectivity.differences.size === 0 && sameViews(before, c)
   const differences = idle ? connectivity.differences : differencesOf(c, counted, dark, nowMs)
   if (same && differences === connectivity.differences && ordered === connectivity.ordered) return connectivity
@@ -86,15 +86,15 @@ function sameCarrier(was: Report['claims'], now: Report['claims']): boolean {
  * Counts the ping nodes that answer, as of the time when the heartbeat process last read its sockets. If this manager is late,
  * the old numbers stay.
  */
-function count(c: Cluster): Pick<Connectivity, 'pings' | 'hoped'> {
+function count(c: Cluster): Pick<Connectivity, 'pings' | 'mostPings'> {
   const { pings, deadpingMs } = c.config
   const { turnAtMs, bornAtMs, wokeAtMs } = c.members
-  if (c.turnWasLate) return { pings: c.connectivity.pings, hoped: c.connectivity.hoped }
+  if (c.turnWasLate) return { pings: c.connectivity.pings, mostPings: c.connectivity.mostPings }
   const answering = pings.filter(
     name => turnAtMs - (c.outside.pings.get(name) ?? Number.NEGATIVE_INFINITY) < deadpingMs,
   )
   const listening = turnAtMs - Math.max(bornAtMs, wokeAtMs) >= deadpingMs
-  return { pings: answering.length, hoped: listening ? answering.length : pings.length } // rule: new-manager-waits-for-ping-answers
+  return { pings: answering.length, mostPings: listening ? answering.length : pings.length } // rule: new-manager-waits-for-ping-answers
 }
 
 function orderedTo(c: Cluster, nowMs: number): Connectivity['ordered'] {
@@ -113,7 +113,7 @@ function orderedTo(c: Cluster, nowMs: number): Connectivity['ordered'] {
 
 function differencesOf(
   c: Cluster,
-  mine: Pick<Connectivity, 'pings' | 'hoped'>,
+  mine: Pick<Connectivity, 'pings' | 'mostPings'>,
   dark: Connectivity['dark'],
   nowMs: number,
 ): Connectivity['differences'] {
@@ -141,8 +141,8 @@ function differencesOf(
 
 const keyFor = (group: GroupName, node: NodeId): string => `${group}/${node}`
 
-const compare = (theirs: number, { pings, hoped }: Pick<Connectivity, 'pings' | 'hoped'>): Difference['is'] =>
-  theirs > hoped ? 'better' : theirs < pings ? 'worse' : 'level' // rule: hand-over-only-to-more-ping-nodes
+const compare = (theirs: number, { pings, mostPings }: Pick<Connectivity, 'pings' | 'mostPings'>): Difference['is'] =>
+  theirs > mostPings ? 'better' : theirs < pings ? 'worse' : 'level' // rule: hand-over-only-to-more-ping-nodes
 
 const same = (a: Connectivity['differences'], b: Connectivity['differences']): boolean =>
   a.size === b.size && [...a].every(([key, contrast]) => b.get(key) === contrast)

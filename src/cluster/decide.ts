@@ -13,7 +13,7 @@ import { expireFailures, failuresToSave, successorAfterFailures } from './failur
 import { fence } from './fencing.ts'
 import { heldUntilMs, lookForDuplicates } from './heldAddresses.ts'
 import { leavesToOthers, successors } from './hosting.ts'
-import { forgetLook, namesOf } from './learn.ts'
+import { forgetReadiness, namesOf } from './learn.ts'
 import { assign, isAnyUnseen, movesToSave, runsOnlyHere } from './moves.ts'
 import { newestToSave, updateNewest } from './newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stopsToSave } from './operatorStops.ts'
@@ -114,7 +114,7 @@ function advance(c: Cluster, group: Group, nowMs: number, effects: Effect[]): Cl
     group.resources.map(resource => resource.name),
   )
   effects.push(note({ code: 'job-started', job, resources }), { type: 'run', job })
-  const begun = job.op === 'start' ? forgetLook(c, group.name) : c
+  const begun = job.op === 'start' ? forgetReadiness(c, group.name) : c
   return withGroup({ ...begun, nextJob: c.nextJob + 1 }, group.name, {
     ...state,
     run: begin(state.run, job),

@@ -4,7 +4,7 @@
  */
 
 import type { Effect, Event, Order } from '../events.ts'
-import { bury, deadtimeOf, type Peer } from '../membership/membership.ts'
+import { deadtimeOf, markFenced, type Peer } from '../membership/membership.ts'
 import type { Fenced } from '../reasons.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import type { GroupName, Next, NodeId } from '../types.ts'
@@ -128,7 +128,7 @@ export function confirmedOff(c: Cluster, node: NodeId, nowMs: number): Next<Clus
   const request = c.fencing.get(node)
   if (request?.boot !== c.members.peers.get(node)?.boot) return [{ ...c, fencing }, []]
   const how: Fenced = { by: 'switch', afterMs: nowMs - request!.firstAskedAtMs }
-  const members = bury(c.members, node, how)
+  const members = markFenced(c.members, node, how)
   return [{ ...c, members, fencing }, members === c.members ? [] : [note({ code: 'fenced', node, how })]]
 }
 
@@ -145,7 +145,7 @@ export function foundOff(
   if (!mayTakeOnceOff(c, peer, silenceOf(c, peer, nowMs))) return [c, []] // rule: early-off-needs-same-conditions
   const how: Fenced = { by: 'switch', afterMs: nowMs - askedAtMs }
   const dead = note({ code: 'node-dead', node, silentMs: nowMs - heardAtMs, neverSeen: false })
-  return [{ ...c, members: bury(c.members, node, how) }, [dead, note({ code: 'fenced', node, how })]]
+  return [{ ...c, members: markFenced(c.members, node, how) }, [dead, note({ code: 'fenced', node, how })]]
 }
 
 /** `tandem fence confirm NODE`. It counts until the node is heard again. */
@@ -157,7 +157,7 @@ export function confirmFenced(c: Cluster, { node, reason }: Extract<Order, { ver
   const others = [...c.members.peers.values()].filter(({ health }) => health === 'up' || health === 'late')
   const there = others.map(other => other.node).join(' and ')
   const more = there === '' ? '' : `; ${there} cannot know that: type the same order there too`
-  const members = bury(c.members, node, { by: 'operator', reason })
+  const members = markFenced(c.members, node, { by: 'operator', reason })
   return [
     { ...c, members },
     { ok: true, groups: [], text: `${node} counts as off on this node${more}` },

@@ -112,12 +112,15 @@ export function lookForDuplicates(c: Cluster, nowMs: number, effects: Effect[]):
   const next = duplicateAddresses.size === c.duplicateAddresses.size ? c : { ...c, duplicateAddresses }
   if (nowMs < nextDuplicateLookMs(c)) return next
   const from = (c.watch.round * mostAtOnce) % groups.length
-  effects.push({ type: 'watch', groups: groups.slice(from, from + mostAtOnce) }) // rule: look-for-rival
+  effects.push({ type: 'watch', groups: groups.slice(from, from + mostAtOnce) }) // rule: look-for-duplicates
   return { ...next, watch: { atMs: nowMs, round: from + mostAtOnce < groups.length ? c.watch.round + 1 : 0 } }
 }
 
 /** Another machine answers for an address of that group, or no longer does. */
-export function learnDuplicate(c: Cluster, { group, held }: Extract<Event, { type: 'rival' }>): Next<Cluster, Effect> {
+export function learnDuplicate(
+  c: Cluster,
+  { group, held }: Extract<Event, { type: 'duplicate-address' }>,
+): Next<Cluster, Effect> {
   const peer = silentPeer(c)
   if (peer === undefined || held === c.duplicateAddresses.has(group) || !watched(c).includes(group)) return [c, []]
   const duplicateAddresses = new Set(c.duplicateAddresses)
@@ -132,9 +135,9 @@ export function learnDuplicate(c: Cluster, { group, held }: Extract<Event, { typ
 /** The home of a group with a duplicate address, if that is the silent peer: this node then gives the group to it. */
 export function homeOfDuplicate(c: Cluster, group: Group): NodeId | undefined {
   const peer = silentPeer(c)
-  const home = group.homes[0] // rule: home-wins-against-rival
+  const home = group.homes[0] // rule: home-keeps-duplicate-address
   if (peer === undefined || home !== peer.node || !c.duplicateAddresses.has(group.name)) return undefined
-  if (c.groups.get(group.name)!.assignment.owner === home || safetyClass(group) === 'at-most-one') return undefined // rule: no-data-left-to-rival
+  if (c.groups.get(group.name)!.assignment.owner === home || safetyClass(group) === 'at-most-one') return undefined // rule: duplicate-moves-no-data
   return c.accepted.has(acceptanceOf('two-holders', group.name, peer)) ? undefined : home
 }
 

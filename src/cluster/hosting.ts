@@ -123,7 +123,7 @@ export const lacksCapacity = (c: Cluster, node: NodeId): boolean =>
   shortagesOf(node === c.config.self ? flagsHere(c) : (c.members.peers.get(node)?.report ?? noNodeFlags)).length > 0
 
 /**
- * The nodes that can run a group, the best first. They are in the order of its line in haresources, except that these come last:
+ * The nodes that can run a group, the best first. They are in the order of `group.homes`, except that these come last:
  * nodes without carrier, then nodes where it could not start by their last readiness check, then nodes that are short of disk
  * space or memory. None of them is excluded, because these reports may be out of date.
  */

@@ -85,7 +85,7 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
       return [marked(c, event), []]
     case 'flags':
       return [{ ...c, flags: new Set(event.flags) }, []]
-    case 'rival':
+    case 'duplicate-address':
       return learnDuplicate(c, event)
     case 'order':
       return isSuspensionOrder(event.order)
@@ -289,5 +289,5 @@ export const keptReport = (was: Report | undefined, now: Report): Report =>
   was !== undefined && sameReport(was, now) ? was : now
 
 /** Forget the last readiness check of a group: the start that begins now shows whether the group can start. */
-export const forgetLook = (c: Cluster, name: GroupName): Cluster =>
+export const forgetReadiness = (c: Cluster, name: GroupName): Cluster =>
   c.unready.has(name) ? { ...c, unready: new Set([...c.unready].filter(one => one !== name)) } : c

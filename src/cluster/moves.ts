@@ -28,7 +28,7 @@ const rules: readonly (readonly [because: Reason, to: To])[] = [
   ['adopted', runsOnlyHere],
   ['adopted', completedHere],
   ['newest-data', hasNewestData], // rule: group-goes-to-newest-data
-  ['rival', homeOfDuplicate], // rule: duplicate-goes-to-its-home
+  ['duplicate-address', homeOfDuplicate], // rule: duplicate-goes-to-its-home
   // Another node owns the group and no longer runs it.
   ['owner-left', takenFrom(owner => owner.left)],
   ['owner-dead', takenFrom(owner => !owner.left && owner.health === 'dead')],
@@ -174,7 +174,7 @@ function given(isSo: (c: Cluster, group: Group, run: Run) => boolean): To {
 
 /**
  * The best of the nodes that can serve the group better than this one: first those with carrier, then those that reach the most
- * ping nodes, then the order in haresources. This node waits until both nodes have noticed the difference. If another node has
+ * ping nodes, then the order of `homes`. This node waits until both nodes have noticed the difference. If another node has
  * been better for a deadtime meanwhile, that one gets the group.
  */
 function servedBetter(because: 'carrier-lost' | 'ping-lost'): To {

@@ -63,7 +63,7 @@ function hasStarted(c: Cluster, { name, resources }: Group): boolean {
 export const startsHereFirst = (c: Cluster, group: Group): boolean =>
   c.ranLast && c.newest.has(group.name) && !isNewestThere(c, group) // rule: two-newest-data-claims-cancel-out
 
-/** Has an operator moved the group to its present owner? Then the newest data do not move it away by themselves. */
+/** Has an operator moved the group to its present owner? Then it stays there, even if another node has newer data. */
 const isOrdered = (c: Cluster, group: Group): boolean => c.groups.get(group.name)!.assignment.by === 'operator'
 
 /**

@@ -4,7 +4,7 @@ import { closestWord } from '../config/closestWord.ts'
 import type { Effect, Order, Scope, SuspensionOrder } from '../events.ts'
 import type { Note } from '../note.ts'
 import { isolatedText } from '../reasons.ts'
-import { claimState, forgetFailures, forgive, holds } from '../resources/run.ts'
+import { afterClear, claimState, forgetFailures, holds } from '../resources/run.ts'
 import type { Group, GroupName, Next, NodeId } from '../types.ts'
 import { movesBetween } from './decision.ts'
 import { confirmFenced } from './fencing.ts'
@@ -199,7 +199,7 @@ export function clear(c: Cluster, name: GroupName | undefined): Verdict {
   const declaredStopped = new Set(c.declaredStopped)
   for (const group of wanted) {
     const state = next.groups.get(group.name)!
-    const run = forgive(state.run)
+    const run = afterClear(state.run)
     if (run !== state.run) {
       next = withGroup(next, group.name, { ...state, run })
       cleared.push(group.name)

@@ -96,16 +96,16 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.connectivity === before.connectivity &&
     c.exempt === before.exempt &&
     c.standing === before.standing
-  const sameWords = c.members.peers === before.members.peers || mustDescribeGroups(c) === mustDescribeGroups(before)
+  const sameDetail = c.members.peers === before.members.peers || mustDescribeGroups(c) === mustDescribeGroups(before)
   // The peer objects change with every report. Only a few of these changes must be reported.
   const samePeers =
     c.members.peers === before.members.peers ||
     (lastReport?.unlistedSettled === areUnlistedSettled(c) &&
       sameNodes(deadOf(c), lastReport.dead) &&
       sameNodes(idleOf(c), lastReport.idle))
-  if (lastReport !== undefined && same && samePeers && sameWords) return c // rule: report-deaths-at-once
+  if (lastReport !== undefined && same && samePeers && sameDetail) return c // rule: report-deaths-at-once
   const sameClaims =
-    sameWords &&
+    sameDetail &&
     c.groups === before.groups &&
     c.connectivity.dark === before.connectivity.dark &&
     c.newest === before.newest &&

@@ -136,7 +136,7 @@ const constraints: readonly Constraint[] = [
   {
     code: 'deaf',
     of: 'alive',
-    when: ({ c, peer, isStill }) => !isStill && !sparesUs(c, peer),
+    when: ({ c, peer, isStill }) => !isStill && !isSafeFromTakeover(c, peer),
     says: (_, node) => `waits until ${node} hears this node again: until then ${node} may start the group too`,
     passes: true,
   },
@@ -223,7 +223,7 @@ function mayTakeOurs({ members, standing, config }: Cluster, peer: Peer): boolea
  * Is it certain that no other node is about to take the group? The last report of that peer does not prove it, because it may be
  * old.
  */
-function sparesUs(c: Cluster, peer: Peer): boolean {
+function isSafeFromTakeover(c: Cluster, peer: Peer): boolean {
   const { keepaliveMs, deadtimeMs } = c.config.timing
   const untilMs = byMajority(c) ? supportedAtMs(c) + deadtimeMs : safeUntilMs(c, peer)
   return untilMs > c.members.beatAtMs + keepaliveMs

@@ -203,7 +203,7 @@ export interface Connectivity {
   /** Ping nodes that answer this node. */
   readonly pings: number
   /** As `pings`, but also counts ping nodes that had no time to answer since this node started or was paused. */
-  readonly hoped: number
+  readonly mostPings: number
   /** Groups with an address on an interface without carrier. */
   readonly dark: ReadonlySet<GroupName>
   /**

@@ -85,11 +85,11 @@ export interface BeatPeer {
   readonly paths: readonly Path[]
   readonly lastHeard: Heard | undefined
   /** Which nodes the peer hears. */
-  readonly lastWord: LastWord | undefined
+  readonly lastEchoes: LastEchoes | undefined
 }
 
 /** The echoes in the latest heartbeat of a peer, which show which nodes the peer hears. */
-export interface LastWord {
+export interface LastEchoes {
   readonly boot: string
   readonly atMs: number
   /** Since when heartbeats of the peer have arrived without a gap. A restart of its heartbeat process counts as a gap. */

@@ -5,7 +5,7 @@
  * to see that, so such nodes are included. No decision depends on the statistics.
  */
 import type { LinkName, NodeId } from '../types.ts'
-import type { BeatCounts, BeatPeer, BeatState, LastWord } from './beat-state.ts'
+import type { BeatCounts, BeatPeer, BeatState, LastEchoes } from './beat-state.ts'
 import { bootTag, type Datagram } from './datagram.ts'
 
 export interface PathStats {
@@ -83,13 +83,13 @@ export interface Hearing {
  * Updates what this node knows about which nodes a peer hears. A heartbeat that does not repeat the current `boot` of this node
  * may be an old one that was recorded and sent again. So it does not replace a recent heartbeat that does.
  */
-export function wordAfter(
-  before: LastWord | undefined,
+export function echoesAfter(
+  before: LastEchoes | undefined,
   { boot, echoes }: Datagram,
   proven: boolean,
   gapMs: number,
   nowMs: number,
-): LastWord {
+): LastEchoes {
   const fresh = before !== undefined && nowMs - before.atMs < gapMs
   if (fresh && before.proven && !proven) return before
   const sinceMs = fresh && before.boot === boot ? before.sinceMs : nowMs
@@ -99,9 +99,9 @@ export function wordAfter(
 export function hearing({ boot, peers, pause }: BeatState, nowMs: number): Hearing {
   const tag = bootTag(boot)
   const others = new Set(peers.map(peer => peer.name))
-  const words = peers.flatMap(({ name, lastWord }): PeerHearing | [] => {
-    if (lastWord === undefined) return []
-    const { atMs, sinceMs, proven, echoes } = lastWord
+  const words = peers.flatMap(({ name, lastEchoes }): PeerHearing | [] => {
+    if (lastEchoes === undefined) return []
+    const { atMs, sinceMs, proven, echoes } = lastEchoes
     const hears = echoes.flatMap(({ peer, boot: echoed, ageMs }): Heard | [] => {
       // An echo of a heartbeat of this node counts only if it contains the current `boot`. `others` does not contain this node.
       const counts = others.has(peer) || echoed === tag

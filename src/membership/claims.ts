@@ -43,7 +43,7 @@ export interface Claims {
  * the same node list as this node. Create a new cache with each new codebook, because the same bytes then mean other nodes and
  * groups.
  */
-export type Lately = Map<NodeId, { readonly bytes: Uint8Array; readonly read: Claims }>
+export type ClaimCache = Map<NodeId, { readonly bytes: Uint8Array; readonly read: Claims }>
 
 /**
  * Skips claims with a group or node that a reload has removed from the configuration. The manager replaces such claims at once.
@@ -88,11 +88,11 @@ export function readClaims(
   book: Codebook,
   nodes: readonly NodeId[],
   sender: NodeId,
-  lately: Lately | undefined,
+  claimCache: ClaimCache | undefined,
 ): Claims {
   const bytes = from.bytes.subarray(from.at)
   const isKept = nodes === book.nodes
-  const before = isKept ? lately?.get(sender) : undefined
+  const before = isKept ? claimCache?.get(sender) : undefined
   if (before !== undefined && from.fault === undefined && sameBytes(bytes, before.bytes)) {
     from.at = from.bytes.length
     return before.read
@@ -109,7 +109,7 @@ export function readClaims(
   }
   const read = { claims, maintained: inMaintenance }
   if (isKept && from.fault === undefined && from.at === from.bytes.length)
-    lately?.set(sender, { bytes: bytes.slice(), read })
+    claimCache?.set(sender, { bytes: bytes.slice(), read })
   return read
 }
 

@@ -72,7 +72,7 @@ export interface Wire {
 export const wire: Wire = { oldest: 1, newest: 1 }
 
 /** The version of the next heartbeat. @param peers with the newest version that each of them reads. */
-export function spoken({ oldest, newest }: Wire, peers: readonly { readonly reads: number }[]): number {
+export function versionToSend({ oldest, newest }: Wire, peers: readonly { readonly reads: number }[]): number {
   let version = newest
   for (const { reads } of peers) if (reads < version) version = reads
   return Math.max(oldest, version)

@@ -190,7 +190,7 @@ function newPeer(name: NodeId, reads: number): BeatPeer {
     answers: { sinceMs: Number.NEGATIVE_INFINITY, count: 0 },
     paths: [],
     lastHeard: undefined,
-    lastWord: undefined,
+    lastEchoes: undefined,
   }
 }
 

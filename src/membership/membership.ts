@@ -160,7 +160,7 @@ export function join(timing: Timing, others: readonly NodeId[], nowMs: number): 
   }
 }
 
-/** Applies a heartbeat. It has no effect if a newer one has been applied, or if its sender has been fenced since it started. */
+/** Applies a heartbeat. It has no effect if a newer one has been applied, or if a power switch has since fenced its sender. */
 export function hear(m: Membership, heard: Heard): readonly [Membership, readonly Change[]] {
   const peer = m.peers.get(heard.from)
   const trace = m.traces.get(heard.from)
@@ -206,7 +206,7 @@ function meet(
   const restarted = heard.boot !== peer.boot
   const saysLeft = heard.report.left
   // A "left" report that arrived before this manager started does not count: the peer may have started again since.
-  const left = saysLeft && heard.atMs >= bornAtMs // rule: old-good-bye-does-not-count
+  const left = saysLeft && heard.atMs >= bornAtMs // rule: old-shutdown-notice-does-not-count
   // A heartbeat from long before this manager started does not show that the peer is up. The next `turn` event decides whether
   // the peer is dead.
   const isOld = turnAtMs - heard.atMs >= timing.warntimeMs
@@ -263,7 +263,7 @@ export function hearUnproven(m: Membership, node: NodeId, atMs: number, nodes: r
 }
 
 /** Marks a silent peer as fenced and dead. If only an operator has confirmed it, later heartbeats of the peer still count. */
-export function bury(m: Membership, node: NodeId, fenced: Fenced): Membership {
+export function markFenced(m: Membership, node: NodeId, fenced: Fenced): Membership {
   const peer = m.peers.get(node)
   if (peer?.health !== 'dead' && peer?.health !== 'late') return m
   const doubtful = peer.health === 'dead' && peer.doubtful

@@ -5,7 +5,7 @@
  */
 import type { LinkName, NodeId } from '../types.ts'
 import { type BeatPeer, complain, count, type FormerStart, type Step, setPeer, tell } from './beat-state.ts'
-import { wordAfter } from './beatStats.ts'
+import { echoesAfter } from './beatStats.ts'
 import { bootTag, type Datagram, type Echo } from './datagram.ts'
 import type { Heard } from './membership.ts'
 import { highestGen } from './packet.ts'
@@ -130,8 +130,8 @@ function receiveHello(step: Step, index: number, peer: BeatPeer, datagram: Datag
     if ((peer.session?.newestAtMs ?? 0) > peer.candidate!.atMs) reportConflict(step, 'same-name', peer, datagram)
   }
   const { warntimeMs } = step.config.timing
-  const lastWord = isNewest ? wordAfter(peer.lastWord, datagram, false, warntimeMs, step.nowMs) : peer.lastWord
-  setPeer(step, index, { ...peer, candidate, lastWord })
+  const lastEchoes = isNewest ? echoesAfter(peer.lastEchoes, datagram, false, warntimeMs, step.nowMs) : peer.lastEchoes
+  setPeer(step, index, { ...peer, candidate, lastEchoes })
   reply(step, index, datagram)
 }
 
@@ -174,7 +174,7 @@ function receiveNews(step: Step, index: number, peer: BeatPeer, datagram: Datagr
       turnAtMs: nowMs + config.timing.warntimeMs,
       paths: updatePaths(step, peer, seq, link),
       lastHeard: heard,
-      lastWord: wordAfter(peer.lastWord, datagram, true, config.timing.warntimeMs, nowMs),
+      lastEchoes: echoesAfter(peer.lastEchoes, datagram, true, config.timing.warntimeMs, nowMs),
     })
     tell(step, { type: 'heard', heard })
   }

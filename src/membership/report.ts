@@ -11,7 +11,7 @@ import {
   writeUint,
   writeVarint,
 } from './bytes.ts'
-import { type Lately, readClaims, readCounter, sameClaim, writeClaims } from './claims.ts'
+import { type ClaimCache, readClaims, readCounter, sameClaim, writeClaims } from './claims.ts'
 import { type Codebook, mostNodes, nodeAt } from './codebook.ts'
 
 const flags = ['suspension', ...nodeFlags] as const
@@ -41,7 +41,7 @@ export function readReport(
   book: Codebook,
   nodes: readonly NodeId[],
   sender: NodeId,
-  lately: Lately | undefined,
+  claimCache: ClaimCache | undefined,
 ): Report {
   const { suspension: isSuspended, ...states } = readFlags(from, flags)
   const policy = readByte(from)
@@ -55,7 +55,7 @@ export function readReport(
   const exempt = policy < exemptFlag ? {} : { exempt: [...readNodes(from, nodes)] }
   const pings = readByte(from)
   const suspended = isSuspended ? readSuspension(from, nodes) : undefined
-  const { claims, maintained } = readClaims(from, book, nodes, sender, lately)
+  const { claims, maintained } = readClaims(from, book, nodes, sender, claimCache)
   const suspension = suspended === undefined ? {} : { suspension: { ...suspended, groups: maintained } }
   const rules = { nodes, splitPolicy: splitPolicy ?? 'wait', configDigest, groupsDigest }
   return { ...states, ...rules, dead, idle, ...exempt, pings, claims, ...suspension }

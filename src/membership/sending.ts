@@ -2,7 +2,7 @@
 
 import type { Report } from '../types.ts'
 import type { BeatPeer, News, Step } from './beat-state.ts'
-import { ageMs, bootTag, type Datagram, type Echo, managerAgeMs, spoken, wire } from './datagram.ts'
+import { ageMs, bootTag, type Datagram, type Echo, managerAgeMs, versionToSend, wire } from './datagram.ts'
 import { managerGraceMs } from './membership.ts'
 import { send } from './path.ts'
 import { sameNodes } from './report.ts'
@@ -17,7 +17,7 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
   state.sent = send(state.sent, nowMs, proves)
   const known = config.wire ?? wire
   const datagram: Datagram = {
-    version: spoken(known, state.peers),
+    version: versionToSend(known, state.peers),
     reads: known.newest,
     from: config.self,
     gen: state.gen,

@@ -153,7 +153,7 @@ export function tandemdPage(version: string): string {
       ),
       tagged(
         bold('systemctl restart tandemd'),
-        'restarts only the daemon: all resources keep running. If a file in /etc/ha.d has an error, the daemon uses its copy of the last correct files, in /var/lib/tandem/files, until you have corrected the error and typed "tandem reload". systemd then logs "Found left-over process": ignore this, these processes belong to the running resources.',
+        'restarts only the daemon: all resources keep running. If a file in /etc/ha.d has an error, the daemon uses its copy of the last correct files, in /var/lib/tandem/files, until you have corrected the error and typed "tandem reload".',
       ),
       tagged(
         bold('systemctl restart tandemd && systemctl restart tandem-beat'),
@@ -167,7 +167,7 @@ export function tandemdPage(version: string): string {
         'If tandemd crashes, systemd starts it again, and all resources keep running. If tandemd has not responded for a quarter of deadtime (see ha.cf(5)), systemd kills it and starts it again in the same way.',
       ),
       paragraph(
-        'When tandemd starts again, systemd may warn of left-over processes in the journal. Ignore this warning: these processes belong to the running resources.',
+        'When tandemd starts again, systemd may log "Found left-over process". Ignore this warning: these processes belong to the running resources.',
       ),
     ),
     fileList,

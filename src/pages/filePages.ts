@@ -168,7 +168,7 @@ export const directiveTexts: Readonly<Partial<Record<Directive, string>>> = {
   realtime:
     'on: the heartbeat process has real-time priority, so that a busy host still sends heartbeats in time; default: on',
   respawn:
-    'run this program as USER while tandemd runs, and start it again if it ends. Exception: if the program is ipfail of Heartbeat, Tandem does not run it, but itself moves groups away from a node that reaches fewer ping nodes than another node',
+    'run this program as USER while tandemd runs, and start it again if it ends. Exception: if the program is ipfail of Heartbeat, Tandem does not run it, because that function is built in. Tandem then moves groups away from a node that reaches fewer ping nodes than another node',
   alert:
     'send messages to people, for example when a group is down or has moved because of a failure. mail: send a mail to these addresses through the mail server of this host, or through RELAY if the line ends with "via RELAY". program: run this program as root; its standard input has the subject, then the message. mon: run an alert script that was written for the monitoring tool mon. Tandem sends each message through all alert lines at once, and tries again until one of them succeeds. One node sends a message for the whole cluster. If that node dies within 10 minutes, another node sends the message again, because it may not have been delivered. To send a test message, type: tandem alert test',
   fence:
@@ -193,5 +193,5 @@ export const directiveTexts: Readonly<Partial<Record<Directive, string>>> = {
   witness:
     'only with two other nodes: a third host that votes on which node is dead, and never runs groups. A node that hears neither the other node nor the witness stops its groups, and the other node takes them over. The witness needs only ha.cf and authkeys, the same as on the nodes',
   spare:
-    'only with three or more nodes: the nodes that take over the groups of a dead node, the first choice first. If none of them can run a group, it moves to a node on which other groups normally run. Without a spare line, groups move only to such nodes; if there are none, they move to any node',
+    'only with three or more nodes: the nodes that take over the groups of a dead node, the first choice first. If no spare can run a group, or there is no spare line, the group moves to a node on which other groups normally run. If the cluster has neither spares nor such nodes, the group can move to any node',
 }

@@ -19,9 +19,9 @@ export interface Run {
    */
   readonly had: number
   readonly job: Job | undefined
-  /** A start failed here. The group is stopped and does not start here again until an operator says so. */
+  /** Why a start failed here, or why a resource was given up. The group then moves to another node, if one can take it. */
   readonly failed: string | undefined
-  /** A stop failed here. Nothing of this group starts anywhere until an operator says so. */
+  /** Why a stop failed here. The group then starts on no other node until `tandem clear`, or until this node is fenced. */
   readonly blocked: string | undefined
   readonly stopTries: number
   /** Failures of running resources that have not expired, oldest first. */
@@ -169,7 +169,7 @@ export const forgetFailures = (run: Run): Run =>
     : { ...run, failed: undefined, givenUp: undefined, failures: [] }
 
 /** `tandem clear`: forgets the failures of a group. If a stop had failed, the status of the resources is checked again. */
-export function forgive(run: Run): Run {
+export function afterClear(run: Run): Run {
   if (run.blocked === undefined) return forgetFailures(run)
   return { ...forgetFailures(run), blocked: undefined, stopTries: 0, known: false }
 }
@@ -188,7 +188,7 @@ export const patienceOf = (resource: Resource): Patience => resource.patience ??
 export function afterFailure(run: Run, group: Group, at: number, why: string, nowMs: number): Run {
   const resource = group.resources[at]!
   const { retries, forgetAfterMs } = patienceOf(resource)
-  const failures = [...lately(run, group, nowMs), { at, atMs: nowMs }]
+  const failures = [...recentFailures(run, group, nowMs), { at, atMs: nowMs }]
   const times = failures.filter(failure => failure.at === at).length
   if (times <= retries) return { ...run, failures, toRestart: at } // rule: restarts-are-limited
   const often = times === 1 ? 'failed' : `failed ${times} times within ${Math.ceil(forgetAfterMs / 60_000)} min`
@@ -196,7 +196,7 @@ export function afterFailure(run: Run, group: Group, at: number, why: string, no
 }
 
 /** The failures that have not expired. Only these count when a resource fails again. */
-export const lately = ({ failures }: Run, { resources }: Group, nowMs: number): Run['failures'] =>
+export const recentFailures = ({ failures }: Run, { resources }: Group, nowMs: number): Run['failures'] =>
   failures.filter(({ at, atMs }) => nowMs - atMs < patienceOf(resources[at]!).forgetAfterMs)
 
 /**

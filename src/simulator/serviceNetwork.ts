@@ -167,7 +167,7 @@ export class ServiceNetwork {
           node => !this.isCut(host.node, node) && this.holdsAddress(host, node, [group]),
         )
         if (held) world.rules.duplicateFound()
-        host.feed({ type: 'rival', group, held: held || this.foreignAnswers(host, [group]) })
+        host.feed({ type: 'duplicate-address', group, held: held || this.foreignAnswers(host, [group]) })
       })
     }
   }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { figuresOf, sampleOf, wrongOf } from '../../bench/manyAddresses.ts'
 
-test('those that are asked are the first, the last, and with even steps between them', () => {
+test('the sample has the first and the last address, and others at even distances', () => {
   const all = Array.from({ length: 1000 }, (_, i) => `a${i}`)
   const sample = sampleOf(all)
   expect(sample).toHaveLength(20)

@@ -64,7 +64,7 @@ const loss = (lastAddress: number, moved = 6, nth = 2): Loss => ({
 })
 
 describe('the stages of a fail-over', () => {
-  test('each after the silence has lasted for deadtime', () => {
+  test('are measured from the end of deadtime', () => {
     expect(stepsOf(seen)).toEqual({
       vote: 6, // four of six are a majority: three beside the real node
       lastVote: 9,
@@ -86,7 +86,7 @@ describe('the stages of a fail-over', () => {
     })
   })
 
-  test('what nobody has seen is no figure', () => {
+  test('a stage that was not observed has no figure', () => {
     expect(() => stepsOf({ ...seen, announcedMs: [1012, Number.POSITIVE_INFINITY] })).toThrow('not seen: announced')
     expect(() => stepsOf({ ...seen, votesMs: [1004, 1005] })).toThrow('not seen: vote')
     expect(() => stepsOf({ ...seen, addressesMs: [] })).toThrow('not seen: address, lastAddress')
@@ -138,7 +138,7 @@ describe('the report', () => {
     expect(oneOfManyText([cost(2, 1, 1.5)])).not.toContain('Power loss')
   })
 
-  test('the first loss after a start is told by itself', () => {
+  test('the first loss after a start is reported separately', () => {
     const rows = [1, 2].map((nth): Row => ({ part: 'one', loss: loss(nth === 1 ? 60 : 20, 100, nth) }))
     const lines = oneOfManyText(rows).split('\n')
     expect(lines).toContain('| 16 | 100 | 100 | 2 | 11 | 40 [20..60] | 13 | 41 |')
@@ -157,7 +157,7 @@ describe('the report', () => {
     ])
   })
 
-  test('targets that are missed are told', () => {
+  test('missed targets are reported', () => {
     expect(missesOf([cost(16, 100, 7.5), { part: 'shared', loss: loss(50) }])).toEqual([])
     expect(missesOf([cost(16, 100, 7.6)])).toEqual([expect.stringContaining('1.01 %')])
     expect(missesOf([{ part: 'one', loss: loss(50.2, 100) }])).toEqual([expect.stringContaining('50.2 ms')])
@@ -174,14 +174,14 @@ describe('nothing is measured among nodes that do not accept each other', () => 
     beat: { lateMaxMs: 0, refused },
   })
 
-  test('other files, other keys and refused heartbeats are told', () => {
+  test('other files, other keys and refused heartbeats are reported', () => {
     expect(troublesOf(status([{ code: 'DIFFERS', text: 'n02 differs' }]))).toEqual(['DIFFERS: n02 differs'])
     expect(troublesOf(status([{ code: 'HEARTBEAT', text: 'a wrong key' }]))).toEqual(['HEARTBEAT: a wrong key'])
     expect(troublesOf(status([], { 'wrong-key': 3 }))).toEqual(['the real node refused 3 datagrams: wrong-key'])
     expect(refusals('the peers', {})).toEqual([])
   })
 
-  test('what only the machine is to blame for is not', () => {
+  test('problems that only the test machine causes are not reported', () => {
     expect(troublesOf(status([{ code: 'LATE', text: 'woke up late' }]))).toEqual([])
     expect(troublesOf(status(undefined))).toEqual([])
   })

@@ -23,7 +23,7 @@ const job = (op: Job['op'], first: number, last: number): Job => ({
   holdUntilMs: undefined,
 })
 
-describe('agents that pretend', () => {
+describe('simulated agents', () => {
   test('remember what runs', () => {
     const pretended = new Map<GroupName, number>()
     const look = () => perform(pretended, job('probe', 0, 1), group)
@@ -42,7 +42,7 @@ describe('agents that pretend', () => {
 })
 
 describe('three peers', () => {
-  test('meet, share the groups, and outlive one', () => {
+  test('find each other, share the groups, and survive the loss of one peer', () => {
     const world = newWorld(3, 6)
     world.runMs(8_000)
     expect(world.peers.map(peer => peer.pendingWork())).toEqual([undefined, undefined, undefined])

@@ -35,7 +35,7 @@ const failOver = (lastAddressMs: number): FailOver => ({
 })
 
 describe('the report', () => {
-  test('percent of a core is all that runs on a node, a keepalive', () => {
+  test('the processor load counts all processes of a node, per keepalive', () => {
     expect(percentOf(cost(2, 1, 1.5))).toBeCloseTo(0.4)
     expect(percentOf({ ...cost(2, 1, 1.5), keepaliveMs: 500 })).toBeCloseTo(0.8)
   })
@@ -49,7 +49,7 @@ describe('the report', () => {
     expect(drawn.some(line => line.includes('target'))).toBe(true)
   })
 
-  test('growth is told per node added, and not at all where none was', () => {
+  test('growth is reported per added node, and only if a node was added', () => {
     expect(growth([cost(16, 1, 3), cost(2, 1, 1.6)])).toEqual([
       '- with 1 group, each additional node costs every other node 0.100 ms in tandem-beat and 0.000 ms in tandemd for each keepalive (2 to 16 nodes)',
     ])
@@ -62,7 +62,7 @@ describe('the report', () => {
     ])
   })
 
-  test('every target that is missed is told', () => {
+  test('every missed target is reported', () => {
     expect(misses([cost(16, 100, 7)], [failOver(50)])).toEqual([])
     expect(misses([{ ...cost(16, 100, 7), datagramBytes: 1453 }], [])).toEqual([expect.stringContaining('1453 bytes')])
     expect(misses([cost(16, 100, 7.6)], [])).toEqual([expect.stringContaining('1.01 %')])
@@ -84,7 +84,7 @@ describe('the cluster', () => {
     expect(lines('one').map(line => line.split(' ')[0])).toEqual(['n02', 'n02', 'n02', 'n02'])
   })
 
-  test('who is home of nothing is a spare, but of two nodes', () => {
+  test('a node that is the home of no group is a spare, except in a pair', () => {
     expect(clusterOf(4, 2, 'shared').files.haCf).toContain('\nspare n03 n04\n')
     expect(clusterOf(3, 3, 'shared').files.haCf).not.toContain('spare')
     expect(clusterOf(2, 1, 'shared').files.haCf).not.toContain('spare')

@@ -18,7 +18,7 @@ describe('a tally', () => {
     expect(found).toMatchObject({ rounds: 1, right: 1, failures: ['came to no end: waited in vain'] })
   })
 
-  test('is told in a line of a table, failures below', () => {
+  test('is printed as one line of a table, with the failures below it', () => {
     expect(tallyText('detection', tally([{ late_ms: 3 }, { late_ms: 4 }], wrong))).toBe(
       '| detection | 2 of 2 | late ms 3.5 [3..4] |',
     )
@@ -61,7 +61,7 @@ describe('what counts as a success', () => {
     expect(judge('cutOff', { ...good, moves_after_heal: 1 })).toContain('after the cut')
   })
 
-  test('the link alone is cut: no move, nobody isolated, no change of the address', () => {
+  test('the link alone is cut: no move, no isolated node, no change of the address', () => {
     const good = { moves: 0, isolated: 0, changes: 0, answered_by_both: 0 }
     expect(judge('linkCut', good)).toBeUndefined()
     for (const key of Object.keys(good)) expect(judge('linkCut', { ...good, [key]: 1 }), key).toBeDefined()

@@ -45,7 +45,7 @@ describe('--on NODE', () => {
     })
   })
 
-  test('says it with the quotes that the words need', async () => {
+  test('quotes the arguments that need it', async () => {
     const { err } = await typed('stop', 'web', '--on', 'gone', '--reason', 'new schema')
     expect(err).toContain("type there: tandem stop web --reason 'new schema'\n")
   })

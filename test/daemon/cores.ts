@@ -19,7 +19,7 @@ export const groups: readonly Group[] = [
 export interface Core {
   cluster(): Cluster
   nowMs(): number
-  /** Everything the core asked for, in order; jobs that nobody ended yet are in `jobs`. */
+  /** Everything the core asked for, in order; unfinished jobs are in `jobs`. */
   readonly effects: Effect[]
   post(event: Event): void
   order(order: Order): number
@@ -29,7 +29,7 @@ export interface Core {
   obey(): void
   /** beta says this of itself. */
   hear(claims?: Partial<Record<string, Partial<Claim>>>, report?: Partial<Report>): void
-  /** Time passes, and the beat hears nobody. */
+  /** Time passes, and no heartbeat arrives. */
   silence(ms: number): void
   /** From now on nothing can be saved. */
   fillDisk(): void

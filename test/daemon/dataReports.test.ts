@@ -84,7 +84,7 @@ test('while a group moves, old reports are not shown, and a new one is collected
     problems: [],
   })
   await clock.advance(1_000)
-  expect(looks).toEqual([]) // nobody looks at what is being moved before it is time
+  expect(looks).toEqual([]) // a group that is moving is not checked early
   core.obey()
   expect(core.cluster().groups.get(db)!.run.up).toBe(1)
   await clock.advance(100)

@@ -60,7 +60,7 @@ test('lines are written in the background, and a disk that hangs delays neither 
   journal.use(logging)
   journal.say('info', 'one')
   await vi.waitFor(() => expect(readFileSync(join(dir, 'log'), 'utf8')).toContain('one'))
-  // Whoever opens a pipe that nobody reads waits, as for a disk that hangs.
+  // Opening a pipe without a reader blocks, like a disk that hangs.
   const hanging = join(dir, 'hanging')
   execFileSync('mkfifo', [hanging])
   journal.use({ ...logging, logfile: hanging })

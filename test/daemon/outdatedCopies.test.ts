@@ -49,7 +49,7 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
     repair() {
       answer = { ok: true }
     },
-    /** Each second beta says this of the group, or nobody is heard. Both clocks are one. */
+    /** Each second beta says this of the group, or is silent. Both nodes use the same clock. */
     async pass(ms: number, says: 'running' | 'stopped' | undefined) {
       for (let passed = 0; passed < ms; passed += 1_000) {
         if (says === undefined) core.silence(1_000)

@@ -91,7 +91,7 @@ test('a silent peer is shown with the consequence, unless there is none', () => 
 
 test('a duplicate address is shown with what to do', () => {
   expect(texts(with_({ duplicateAddresses: new Set([groups[0]!.name]) }))).toEqual([
-    `RIVAL: another host also uses an address of ${groups[0]!.name}, which runs here: stop ${groups[0]!.name} on one of the two hosts, then repair the heartbeat links between them`,
+    `DUPLICATE: another host also uses an address of ${groups[0]!.name}, which runs here: stop ${groups[0]!.name} on one of the two hosts, then repair the heartbeat links between them`,
   ])
 })
 

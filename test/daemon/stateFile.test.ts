@@ -145,7 +145,7 @@ describe('the state file', () => {
   test('rejects saves in time on a disk that hangs, and writes all of them when it answers', async () => {
     const path = folder()
     const disk = await openStateFile(path)
-    // Whoever opens a pipe that nobody reads waits, as for a disk that hangs.
+    // Opening a pipe without a reader blocks, like a disk that hangs.
     const hanging = join(path, 'state.json.new')
     execFileSync('mkfifo', [hanging])
     const told: string[] = []

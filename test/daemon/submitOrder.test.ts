@@ -31,7 +31,7 @@ describe('a group that runs on the peer', () => {
     { verb: 'move', group: db, to: alpha },
   ])('is not taken over without its data: $verb', order => {
     expect(refusal(order, [db])).toContain('db runs on beta and could not start on alpha')
-    // It stays: that nobody else could have it hinders nobody.
+    // The group stays, so it does not matter that no other node could run it.
     expect(refusal(order, [web])).toBeUndefined()
   })
 

@@ -303,7 +303,7 @@ describe('interfaces', () => {
     expect(Math.max(...gaps)).toBeLessThan(timing.deadtimeMs)
   })
 
-  test('an interface that is removed and created anew between two looks: all its links go on', async () => {
+  test('an interface that is removed and created again between two checks: all its links go on', async () => {
     const nodes = await Promise.all(hostNames.map(name => launch(name)))
     const create = (): void => {
       const end = (name: HostName) => ['eth2', 'address', name === 'alice' ? '02:00:00:00:00:01' : '02:00:00:00:00:02']

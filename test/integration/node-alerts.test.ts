@@ -98,7 +98,7 @@ test('the message waits while no way accepts it, also over a restart of the mana
   expect(await type(beta, 'alert', 'test')).toMatchObject({ code: 0 })
 })
 
-test('a group fails on beta: one node tells it, and if that one dies before it could, the other one does', async () => {
+test('a group fails on beta: one node reports it, and the other one does if the first one dies too early', async () => {
   await startPair()
   for (const { name } of [alpha, beta]) writeFileSync(join(lab.dir, `${name}.down`), '')
   misbehave(beta, 'db.start-fails')

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { hearing, type PeerHearing, wordAfter } from '../../src/membership/beatStats.ts'
+import { echoesAfter, hearing, type PeerHearing } from '../../src/membership/beatStats.ts'
 import { newWorld, timing, type World } from './beat-world.ts'
 
 const pair = (): World => {
@@ -46,8 +46,8 @@ describe('the list of nodes that a peer hears', () => {
     const world = pair()
     world.run(2500)
     const recorded = world.machine('bob').sent[0]!.datagram
-    const before = world.machine('alice').state.peers[0]!.lastWord!
-    const afterMs = (ms: number) => wordAfter(before, recorded, false, timing.warntimeMs, before.atMs + ms)
+    const before = world.machine('alice').state.peers[0]!.lastEchoes!
+    const afterMs = (ms: number) => echoesAfter(before, recorded, false, timing.warntimeMs, before.atMs + ms)
     expect(afterMs(2999)).toBe(before)
     expect(afterMs(3000)).toMatchObject({ proven: false, atMs: before.atMs + 3000, sinceMs: before.atMs + 3000 })
   })

@@ -1,6 +1,6 @@
 /** Nodes with consecutive versions. Each must read the heartbeats of the other, in every order of upgrades and downgrades. */
 import { describe, expect, test } from 'vitest'
-import { spoken, versionByte, versionsOf, type Wire, wire } from '../../src/membership/datagram.ts'
+import { versionByte, versionsOf, versionToSend, type Wire, wire } from '../../src/membership/datagram.ts'
 import { eth0, newWorld, type World } from './beat-world.ts'
 
 const old: Wire = { oldest: 1, newest: 1 }
@@ -22,10 +22,10 @@ const latest = (world: World, place: string) => world.machine(place).sent.at(-1)
 describe('the protocol version of a heartbeat', () => {
   test('is the newest one that all nodes read', () => {
     const peers = (...reads: number[]) => reads.map(one => ({ reads: one }))
-    expect(spoken(next, peers())).toBe(2)
-    expect(spoken(next, peers(2, 1, 3))).toBe(1)
-    expect(spoken(next, peers(3, 7))).toBe(2)
-    expect(spoken({ oldest: 2, newest: 3 }, peers(1))).toBe(2)
+    expect(versionToSend(next, peers())).toBe(2)
+    expect(versionToSend(next, peers(2, 1, 3))).toBe(1)
+    expect(versionToSend(next, peers(3, 7))).toBe(2)
+    expect(versionToSend({ oldest: 2, newest: 3 }, peers(1))).toBe(2)
   })
 
   test('fits into one byte with the newest one that the sender reads', () => {

@@ -124,12 +124,12 @@ export const mutants: readonly Mutant[] = [
   },
   // Conditions for a start.
   {
-    name: 'start without clearance',
+    name: 'a group starts in spite of obstacles',
     rule: 'no-start-without-clearance',
     becomes: "if (against !== undefined) return 'run'",
   },
   {
-    name: 'a peer that still holds is no obstacle',
+    name: 'a peer that still runs the group is no obstacle',
     rule: 'peer-has-stopped',
     part: "claim !== undefined && claim.state !== 'stopped'",
     becomes: "claim?.state === 'running'",
@@ -177,7 +177,7 @@ export const mutants: readonly Mutant[] = [
     becomes: 'const doubtful = false',
   },
   {
-    name: 'a report that only echoes the previous manager clears a start',
+    name: 'a report that only echoes the previous manager allows a start',
     rule: 'report-must-know-this-manager',
     becomes: "const doubtful = health !== 'dead' && heard.atMs < bornAtMs",
   },
@@ -254,7 +254,11 @@ export const mutants: readonly Mutant[] = [
     becomes: 'return counter',
   },
   { name: 'a move does not raise the epoch', rule: 'epochs-only-grow', part: ' + 1', becomes: '' },
-  { name: 'the minter does not break ties', rule: 'minter-breaks-ties', becomes: 'return 0' },
+  {
+    name: 'the node name does not decide between equal epoch counters',
+    rule: 'minter-breaks-ties',
+    becomes: 'return 0',
+  },
 
   // Jobs of a group.
   {
@@ -266,7 +270,7 @@ export const mutants: readonly Mutant[] = [
   { name: 'a failed start counts as not running', rule: 'failed-start-may-be-running', becomes: 'live: run.live,' },
   {
     name: 'a leave message to the previous manager counts',
-    rule: 'old-good-bye-does-not-count',
+    rule: 'old-shutdown-notice-does-not-count',
     becomes: 'const left = saysLeft',
   },
   {
@@ -282,7 +286,7 @@ export const mutants: readonly Mutant[] = [
     becomes: 'run.toRestart !== undefined && run.toRestart < 0',
   },
   {
-    name: 'a failed resource stops the resources below it',
+    name: 'a failed resource stops the resources before it',
     rule: 'stop-from-right-to-left',
     part: 'Math.max(to',
     becomes: 'Math.min(0',
@@ -453,7 +457,7 @@ export const mutants: readonly Mutant[] = [
     becomes: '>= 0',
   },
   {
-    name: 'deadtime is half',
+    name: 'a peer is dead after half of deadtime',
     rule: 'dead-after-deadtime',
     part: 'deadtimeOf({ timing }, peer)',
     becomes: 'deadtimeOf({ timing }, peer) / 2',
@@ -691,12 +695,16 @@ export const mutants: readonly Mutant[] = [
     part: "'unable-to-ask'",
     becomes: "'free'",
   },
-  { name: 'no node looks for duplicate addresses', rule: 'look-for-rival', becomes: '' },
-  { name: 'a home releases a duplicate address', rule: 'home-wins-against-rival', becomes: 'const home = peer?.node' },
+  { name: 'no node looks for duplicate addresses', rule: 'look-for-duplicates', becomes: '' },
+  {
+    name: 'a home releases a duplicate address',
+    rule: 'home-keeps-duplicate-address',
+    becomes: 'const home = peer?.node',
+  },
   { name: 'no node releases a duplicate address', rule: 'duplicate-goes-to-its-home', becomes: '' },
   {
     name: 'groups with data stop because of a duplicate address',
-    rule: 'no-data-left-to-rival',
+    rule: 'duplicate-moves-no-data',
     part: " || safetyClass(group) === 'at-most-one'",
     becomes: '',
   },
@@ -910,7 +918,7 @@ export const mutants: readonly Mutant[] = [
   { name: 'an operator can declare any node off', rule: 'only-dead-nodes-are-confirmed', becomes: '' },
   { name: 'a node that sends heartbeats can be declared off', rule: 'sender-is-not-off', becomes: 'return undefined' },
   {
-    name: 'an operator is right in spite of heartbeats',
+    name: 'a node that was declared off stays dead in spite of heartbeats',
     rule: 'fenced-start-stays-dead',
     part: "peer.fenced?.by !== 'switch'",
     becomes: 'peer.fenced === undefined',
@@ -973,7 +981,7 @@ export const mutants: readonly Mutant[] = [
     rule: 'no-move-from-unlisted-node',
     becomes: '',
   },
-  { name: 'an inquiry never expires', rule: 'inquiry-expires', becomes: '' },
+  { name: 'an unanswered check of a silent node never expires', rule: 'inquiry-expires', becomes: '' },
   { name: 'a new manager ignores answers to the previous one', rule: 'new-manager-waits-for-answers', becomes: '' },
   {
     name: 'reports from before an isolation count',
@@ -1023,7 +1031,7 @@ export const mutants: readonly Mutant[] = [
     becomes: 'Math.max',
   },
   {
-    name: 'a report to the previous manager teaches a suspension',
+    name: 'a report to the previous manager can start a suspension',
     rule: 'suspension-needs-recent-report',
     becomes: 'if (sentMs === undefined) return c',
   },
@@ -1049,7 +1057,7 @@ export const mutants: readonly Mutant[] = [
   { name: 'two holders keep a group in maintenance', rule: 'second-holder-ends-maintenance', becomes: 'return true' },
   { name: 'orders for a group in maintenance are obeyed', rule: 'no-orders-in-maintenance', becomes: '' },
   {
-    name: 'a silent peer has nothing of the groups it got before',
+    name: 'a silent peer is assumed to have stopped its earlier groups',
     rule: 'silent-peer-keeps-earlier-groups',
     becomes: 'return false',
   },
@@ -1114,8 +1122,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'hand over to a node that reaches as many ping nodes',
     rule: 'hand-over-only-to-more-ping-nodes',
-    part: 'theirs > hoped',
-    becomes: 'theirs >= hoped',
+    part: 'theirs > mostPings',
+    becomes: 'theirs >= mostPings',
   },
   {
     name: 'hand over to a node without carrier',

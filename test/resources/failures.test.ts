@@ -6,9 +6,9 @@ import {
   claimState,
   finish,
   forgetAtMs,
-  lately,
   nextJob,
   type Run,
+  recentFailures,
   unknown,
   usualPatience,
 } from '../../src/resources/run.ts'
@@ -85,7 +85,7 @@ describe('a resource that fails while it runs', () => {
       run = runJobs(afterFailure(run, groupOf(), 3, 'gone', atMs), groupOf(), 'run').run
       expect(run.failed).toBeUndefined()
     }
-    expect(lately(run, groupOf(), forgetAfterMs + 1).map(({ atMs }) => atMs)).toEqual([
+    expect(recentFailures(run, groupOf(), forgetAfterMs + 1).map(({ atMs }) => atMs)).toEqual([
       forgetAfterMs,
       forgetAfterMs + 1,
     ])

@@ -128,7 +128,11 @@ export function newForeignHosts(clock: Pick<Clock, 'nowMs'>, say: (text: string)
 /** Checks whether another host also uses a service address that this host has. IPv4 only: no program can ask that for IPv6. */
 export interface DuplicateWatchOptions {
   readonly groups: Settings['groups']
-  readonly post: (event: { readonly type: 'rival'; readonly group: GroupName; readonly held: boolean }) => void
+  readonly post: (event: {
+    readonly type: 'duplicate-address'
+    readonly group: GroupName
+    readonly held: boolean
+  }) => void
   /**
    * The hardware addresses of the peer on that interface; undefined: not known, so every answer counts as the answer of the peer.
    */
@@ -158,7 +162,7 @@ export function watchDuplicates(options: DuplicateWatchOptions): DuplicateWatch 
     const end = (held: boolean | undefined): void => {
       if (!underWay.delete(group)) return
       probe.kill()
-      if (held !== undefined) post({ type: 'rival', group, held })
+      if (held !== undefined) post({ type: 'duplicate-address', group, held })
     }
     const { address, device, peer } = question
     // This host has the address itself, so each answer is from another host.

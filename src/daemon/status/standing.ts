@@ -41,7 +41,7 @@ export function standingProblems(c: Cluster, nowMs: number): readonly StatusProb
         fix: `check whether ${name} is on, and the network to it`,
       }
     })
-  const duplicates = [...c.duplicateAddresses].map(name => problem('RIVAL', duplicateText(name)))
+  const duplicates = [...c.duplicateAddresses].map(name => problem('DUPLICATE', duplicateText(name)))
   return [...isolated, ...silences, ...duplicates, ...pings, ...differences(c)]
 }
 

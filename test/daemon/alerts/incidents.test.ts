@@ -219,7 +219,7 @@ test('a group that no node can start is down', () => {
   expect(watched.bodies[0]).toContain('tandem clear web')
 })
 
-test('the node that has decided a move tells it', () => {
+test('the node that has decided a move reports it', () => {
   const watched = watch()
   const epoch = { counter: 3, minter: beta }
   const assignment = { owner: beta, epoch, by: 'policy', because: 'ping-lost' } as const

@@ -60,6 +60,6 @@ export const answerByArp =
 export const answerByPing =
   'PING 10.0.0.2 (10.0.0.2) 56(84) bytes of data.\n64 bytes from 10.0.0.2: icmp_seq=1 ttl=64 time=0.048 ms\n'
 
-/** Nobody is there. */
+/** No host answers. */
 export const lastWords = (command: string): string | undefined =>
   command.startsWith('arping ') ? nothingByArp : command.startsWith('ping ') ? nothingByPing : undefined

@@ -99,7 +99,7 @@ describe('records', () => {
   test('on a disk that hangs delay neither a reader nor the end of the process', async () => {
     const dir = folder()
     const records = await openRecords(dir, { delayMs: 1 })
-    // Whoever opens a pipe that nobody reads waits, as for a disk that hangs.
+    // Opening a pipe without a reader blocks, like a disk that hangs.
     const { current } = recordPaths(dir)
     execFileSync('mkfifo', [current])
     records.add(record(1))
