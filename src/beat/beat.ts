@@ -8,13 +8,12 @@ import { type BeatConfig, type BeatEffect, type BeatEvent, newBeat } from '../me
 import { beatStats, type Hearing, hearing } from '../membership/beatStats.ts'
 import type { ClaimCache } from '../membership/claims.ts'
 import { type Codebook, codebook } from '../membership/codebook.ts'
-import { wire } from '../membership/datagram.ts'
 import { beatStep, nextBeatMs } from '../membership/heartbeat.ts'
 import { decode, encode, keyIdOf, saidVersions } from '../membership/packet.ts'
-import { type LinkName, noNodeFlags, type Report, type Timing } from '../types.ts'
+import type { LinkName, Report, Timing } from '../types.ts'
 import { newLoadLimit, startAlarm } from './eventLoop.ts'
 import { newLineQueue, newLines } from './heardLines.ts'
-import { readKeys, type SigningKeys, selfTest, signed, verified } from './keys.ts'
+import { readKeys, type SigningKeys, selfTest, selfTestDatagram, signed, verified } from './keys.ts'
 import {
   type BeatSettings,
   type BeatStats,
@@ -266,37 +265,9 @@ function activate(settings: BeatSettings): Active | string {
   if (!book.indexOf.has(settings.self)) return `the settings do not list this node, ${settings.self}`
   if (settings.keys === undefined) return 'tandemd has sent no keys for signing heartbeats'
   const keys = readKeys(settings.keys)
-  const failed = selfTest(keys, encode(book, keys.send, sampleOf(settings)))
+  const failed = selfTest(keys, encode(book, keys.send, selfTestDatagram(settings)))
   return failed === undefined ? { settings, book, keys, claimCache: new Map() } : `self-test failed: ${failed}`
 }
-
-const emptyReport: Report = {
-  ...noNodeFlags,
-  nodes: [],
-  splitPolicy: 'wait',
-  configDigest: 0,
-  groupsDigest: 0,
-  dead: new Set(),
-  idle: new Set(),
-  pings: 0,
-  claims: new Map(),
-}
-
-/** A datagram for the self-test. */
-const sampleOf = ({ self }: BeatSettings) => ({
-  version: wire.oldest,
-  reads: wire.newest,
-  from: self,
-  gen: 0,
-  boot: '0'.repeat(32),
-  seq: 0,
-  managerAgeMs: 0,
-  realtime: false,
-  deadtimeMs: 0,
-  keepaliveMs: 0,
-  echoes: [],
-  report: emptyReport,
-})
 
 function configOf({ self, nodes, timing, links, gen, genGuessed }: BeatSettings, realtime: boolean): BeatConfig {
   return { self, nodes, timing, links: links.map(link => link.name), gen, genGuessed, realtime }

@@ -4,7 +4,9 @@
  * weaker ones.
  */
 import { createHmac, createSecretKey, type KeyObject, randomBytes, timingSafeEqual } from 'node:crypto'
+import { wire } from '../membership/datagram.ts'
 import { keyIdOf, longestBytes, shortestBytes, tagBytes } from '../membership/packet.ts'
+import { noNodeFlags, type Report } from '../types.ts'
 import type { BeatSettings } from './lines.ts'
 
 export interface SigningKeys {
@@ -58,3 +60,31 @@ export function selfTest(keys: SigningKeys, bytes: Uint8Array): string | undefin
   if (!('refused' in verified(keys, changed))) return 'a changed heartbeat is accepted'
   return undefined
 }
+
+const emptyReport: Report = {
+  ...noNodeFlags,
+  nodes: [],
+  splitPolicy: 'wait',
+  configDigest: 0,
+  groupsDigest: 0,
+  dead: new Set(),
+  idle: new Set(),
+  pings: 0,
+  claims: new Map(),
+}
+
+/** A heartbeat without content, to encode for `selfTest`. */
+export const selfTestDatagram = ({ self }: BeatSettings) => ({
+  version: wire.oldest,
+  reads: wire.newest,
+  from: self,
+  gen: 0,
+  boot: '0'.repeat(32),
+  seq: 0,
+  managerAgeMs: 0,
+  realtime: false,
+  deadtimeMs: 0,
+  keepaliveMs: 0,
+  echoes: [],
+  report: emptyReport,
+})

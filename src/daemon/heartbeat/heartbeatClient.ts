@@ -14,14 +14,13 @@ import { readFromBeat } from '../../beat/readLine.ts'
 import type { Keys, Settings } from '../../config/settings.ts'
 import type { Event } from '../../events.ts'
 import type { Hearing } from '../../membership/beatStats.ts'
-import { highestGen } from '../../membership/packet.ts'
 import type { NodeId, Report } from '../../types.ts'
 import type { LinkStatus, Status } from '../control/protocol.ts'
 import { heartbeatKeys, heartbeatSettings } from '../files/settingsFor.ts'
 import type { Journal } from '../host/journal.ts'
 import type { StateFile } from '../stateFile.ts'
 import type { Listening } from '../status/hearing.ts'
-import { type HeartbeatProcess, keepHeartbeatProcess } from './heartbeatProcess.ts'
+import { generationAfter, type HeartbeatProcess, keepHeartbeatProcess } from './heartbeatProcess.ts'
 import {
   type ClosedLink,
   closedLinks,
@@ -89,12 +88,6 @@ const hearingLastsMs = 300
 const generationLimitMs = 1_000
 /** Invalid lines from the heartbeat process are logged at most once in this time. */
 const refusalEveryMs = 60_000
-
-/**
- * The generation counts the starts of the heartbeat process. After the highest number the count starts again at 1. Peers accept a
- * lower generation from a node that was silent for a deadtime.
- */
-const generationAfter = (last: number): number => (last < highestGen ? last + 1 : 1)
 
 export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatClient {
   const { settings, stateFile, journal, post } = options

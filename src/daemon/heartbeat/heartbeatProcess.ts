@@ -5,6 +5,7 @@ import { connect, type Socket } from 'node:net'
 import { dirname, join } from 'node:path'
 import { nowMs } from '../../agents/clock.ts'
 import { startProcess } from '../../agents/program.ts'
+import { highestGen } from '../../membership/packet.ts'
 import { readJsonLines, writeJsonLine } from '../jsonLines.ts'
 
 export interface HeartbeatProcess {
@@ -185,3 +186,9 @@ export function heartbeatProgram(): string {
   if (!existsSync(path)) throw new Error(`${path} is missing; run: npm run build`)
   return path
 }
+
+/**
+ * The generation counts the starts of the heartbeat process. After the highest number the count starts again at 1. Peers accept a
+ * lower generation from a node that was silent for a deadtime.
+ */
+export const generationAfter = (last: number): number => (last < highestGen ? last + 1 : 1)
