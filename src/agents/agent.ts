@@ -11,7 +11,7 @@ import type { DrbdFollower } from './drbd/events.ts'
 import type { DrbdNames } from './drbd/state.ts'
 import type { TextFiles } from './durableFiles.ts'
 import type { OpenDatabase } from './mysqlrole/session.ts'
-import type { Hindrance, Ran, ResourceProblem, Seen } from './results.ts'
+import type { Advice, Hindrance, Ran, ResourceProblem, Seen } from './results.ts'
 
 /** Time limits of the operations. A program that runs longer is killed, together with its child processes. */
 export interface Timeouts {
@@ -128,6 +128,8 @@ export interface BindContext {
   readonly operations?: Operations | undefined
   /** Two nodes that do not hear each other may both write to the data: no line in ha.cf prevents or accepts that. */
   readonly isUnfenced?: boolean
+  /** There is a witness or a third node, so two nodes never both win the vote that the other one is dead. */
+  readonly hasMajority?: boolean
   /** The group contains IPsrcaddr, see `lasts` in ServiceAddress. */
   readonly hasSource?: boolean
 }
@@ -172,7 +174,7 @@ export interface Bound {
   /** Checks without changing anything whether the stopped resource could start on this node. Left out if that cannot be checked. */
   ready?(host: Host): Promise<readonly Hindrance[]>
   /** Finds mistakes in the configuration of a running or stopped resource, for `tandem check --live`. */
-  advice?(host: Host): Promise<readonly Hindrance[]>
+  advice?(host: Host): Promise<readonly Advice[]>
   /**
    * Calls `failing` as soon as the host reports that the resource may have failed; `monitor` then checks it. Returns a function that ends
    * this.

@@ -144,6 +144,7 @@ export const bindContext = (
     !fencesItself &&
     unfencedTakeover === undefined &&
     !(nodes.length === 2 && splitPolicy === 'wait'),
+  hasMajority: nodes.length > 2,
   hasSource: group.resources.some(({ agent, args }) =>
     /(^|:)IPsrcaddr$/.test(agent === 'ocf' ? (args[0] ?? '') : agent),
   ),

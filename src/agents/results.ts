@@ -36,6 +36,9 @@ export interface Hindrance {
   readonly atBoot?: true
 }
 
+/** A finding of `tandem check --live`. A note is no problem. */
+export type Advice = Hindrance | { readonly level: 'note'; readonly text: string }
+
 export const cannot = (text: string): Hindrance => ({ level: 'error', text })
 export const might = (text: string): Hindrance => ({ level: 'warning', text })
 export const startsAtBoot = (text: string): Hindrance => ({ level: 'warning', text, atBoot: true })

@@ -114,6 +114,7 @@ export const drbd: Agent = {
           deadtimeMs: 'value' in deadtime ? deadtime.value : undefined,
           isNine: /^version: 9/m.test(host.read('/proc/drbd') ?? ''),
           isUnfenced: context.isUnfenced === true,
+          hasMajority: context.hasMajority === true,
         }
         const all = [...readConfig(ran.output)].filter(([name]) => wanted === 'all' || wanted.includes(name))
         return all.flatMap(([name, options]) => adviceFor(name, options, around))

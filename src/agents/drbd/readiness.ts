@@ -2,7 +2,7 @@
  * Finds problems of a DRBD resource on this node: a copy that must not be made primary, or options of DRBD that can lose data,
  * can hang, or compete with Tandem.
  */
-import { cannot, type Hindrance, might } from '../results.ts'
+import { type Advice, cannot, type Hindrance, might } from '../results.ts'
 import { type DrbdOperation, explainCommand, readState, resourceNames, runCommand } from './commands.ts'
 import { progressOf, sayProgress } from './report.ts'
 import {
@@ -120,7 +120,7 @@ function readinessIn({ host }: DrbdOperation, name: string, state: DrbdState): r
   ]
 }
 
-/** From a key such as `net.protocol` to its value without quotes. */
+/** From a key such as `net.protocol` to its value without quotes. The key `hosts` has the number of hosts of the resource. */
 type Options = ReadonlyMap<string, string>
 
 /**
@@ -131,8 +131,11 @@ export function readConfig(dump: string): ReadonlyMap<string, Options> {
   const common = new Map<string, string>()
   const resources = new Map<string, Map<string, string>>()
   const path: string[] = []
+  let hosts = 0
   for (const line of dump.split('\n').map(text => text.trim())) {
     if (line.startsWith('#')) continue
+    if (path.length === 0) hosts = 0
+    if (path.length === 1 && /^(on|floating)\s/.test(line)) keep([path[0]!, ''], `hosts ${++hosts};`)
     if (line.endsWith('{')) path.push(line.slice(0, -1).trim())
     else if (line === '}') path.pop()
     else if (path.length === 2 && !/\s/.test(path[1]!)) keep(path as [string, string], line)
@@ -156,9 +159,10 @@ export interface Circumstances {
   readonly isNine: boolean
   /** See `BindContext`. */
   readonly isUnfenced: boolean
+  readonly hasMajority: boolean
 }
 
-type Rule = (name: string, options: Options, around: Circumstances) => Hindrance | undefined
+type Rule = (name: string, options: Options, around: Circumstances) => Advice | undefined
 
 const net = (options: Options, key: string): string | undefined => options.get(`net.${key}`)
 const switchedOn = (value: string | undefined): boolean => value !== undefined && value !== 'no'
@@ -182,12 +186,7 @@ const rules: readonly Rule[] = [
   (name, options) => discards(name, options, 'after-sb-1pri', ['disconnect', 'consensus']),
   (name, options) => discards(name, options, 'after-sb-2pri', ['disconnect']),
   fencing,
-  (name, options, { isUnfenced }) =>
-    !isUnfenced || (options.get('options.quorum') ?? 'off') !== 'off'
-      ? undefined
-      : might(
-          `nothing protects ${name} if both nodes run, but do not hear each other: both may write to it, and later the changes of one node are lost. Write fence lines or unfenced_takeover no in ha.cf. Or, if DRBD 9 has a third node, write in the section options of ${name}: quorum majority;`,
-        ),
+  protection,
   (name, options) =>
     options.has('startup.become-primary-on')
       ? might(
@@ -217,8 +216,36 @@ function discards(name: string, options: Options, key: string, safe: readonly st
 const foreign = /\b(drbd-peer-outdater|crm-fence-peer\S*|stonith_admin-fence-peer\S*|rhcs_fence|outdate-peer\S*)/
 const ours = 'handlers { fence-peer "/usr/bin/tandem-drbd-fence"; }'
 
+const policyOf = (options: Options): string => options.get('disk.fencing') ?? net(options, 'fencing') ?? 'dont-care'
+
+/** Whether DRBD itself prevents two writers. Its handler only repeats what Tandem knows: of two nodes, each may call the other dead. */
+function protection(name: string, options: Options, around: Circumstances): Advice | undefined {
+  const quorum = options.get('options.quorum') ?? 'off'
+  const hosts = Number(options.get('hosts') ?? 2)
+  const hasQuorum = around.isNine && (quorum === 'majority' || quorum === 'all' || Number(quorum) > hosts / 2)
+  if (hasQuorum && (hosts < 3 || quorum === 'all' || Number(quorum) >= hosts))
+    return might(
+      `${name} has quorum ${quorum} with ${hosts} nodes, so it stops writing when one node dies; give it at least three nodes, and write in its section options: quorum majority;`,
+    )
+  const handler = options.get('handlers.fence-peer') ?? ''
+  const asksTandem =
+    policyOf(options) === 'resource-and-stonith' && /^(\S*\/)?tandem-drbd-fence( [^;|&]*)?$/.test(handler)
+  if (hasQuorum || (asksTandem && around.hasMajority)) {
+    const how = hasQuorum ? `a quorum of its ${hosts} nodes` : 'resource-and-stonith with tandem-drbd-fence'
+    return { level: 'note', text: `DRBD protects the data on ${name} against two writers, by ${how}` }
+  }
+  if (!around.isUnfenced) return undefined
+  const missing = [
+    ...(around.hasMajority ? [] : ['a witness to ha.cf']),
+    ...(asksTandem ? [] : [`"fencing resource-and-stonith" with the handler tandem-drbd-fence to ${name}`]),
+  ]
+  return might(
+    `nothing protects ${name} if both nodes run, but do not hear each other: both may write to it, and later the changes of one node are lost. Write fence lines or unfenced_takeover no in ha.cf. Or add ${missing.join(', and ')}. Or, if DRBD 9 has a third node, write in the section options of ${name}: quorum majority;`,
+  )
+}
+
 function fencing(name: string, options: Options): Hindrance | undefined {
-  const policy = options.get('disk.fencing') ?? net(options, 'fencing') ?? 'dont-care'
+  const policy = policyOf(options)
   const program = options.get('handlers.fence-peer')
   const found = program === undefined ? undefined : foreign.exec(program)?.[1]
   if (found !== undefined)
@@ -249,5 +276,5 @@ export function peerTimeoutMs(option: (key: 'ping-int' | 'ping-timeout' | 'timeo
   return intervalMs + (Number(option('ping-timeout') ?? 5) + Number(option('timeout') ?? 60)) * 100
 }
 
-export const adviceFor = (name: string, options: Options, around: Circumstances): readonly Hindrance[] =>
+export const adviceFor = (name: string, options: Options, around: Circumstances): readonly Advice[] =>
   rules.flatMap(rule => rule(name, options, around) ?? [])

@@ -41,6 +41,9 @@ resource r0 {
 
 resource r1 {
     protocol C;
+    on n2 {
+        node-id 1;
+    }
     on n1 {
         volume 0 {
             disk {
@@ -58,6 +61,7 @@ test('options of a resource take precedence over those of common', () => {
     ['net.after-sb-0pri', 'discard-zero-changes'],
     ['net.ping-int', '2'],
     ['handlers.split-brain', '/usr/lib/drbd/notify-split-brain.sh root'],
+    ['hosts', '1'],
     ['net.protocol', 'A'],
     ['net.allow-two-primaries', 'yes'],
     ['disk.fencing', 'resource-and-stonith'],
@@ -65,17 +69,21 @@ test('options of a resource take precedence over those of common', () => {
   ])
   expect(read.get('r1')!.get('net.ping-int')).toBe('9')
   expect(read.get('r1')!.get('protocol')).toBe('C')
+  expect(read.get('r1')!.get('hosts')).toBe('2')
   expect(read.get('r1')!.has('disk.fencing')).toBe(false)
 })
 
 const quick = { 'net.ping-int': '2', 'net.timeout': '20' }
 const advice = (
   options: Readonly<Record<string, string>>,
-  { isNine = false, deadtimeMs = 10_000, isUnfenced = false } = {},
+  { isNine = false, deadtimeMs = 10_000, isUnfenced = false, hasMajority = false } = {},
 ) =>
-  adviceFor('r0', new Map(Object.entries({ ...quick, ...options })), { deadtimeMs, isNine, isUnfenced }).map(
-    ({ level, text }) => `${level}: ${text}`,
-  )
+  adviceFor('r0', new Map(Object.entries({ ...quick, ...options })), {
+    deadtimeMs,
+    isNine,
+    isUnfenced,
+    hasMajority,
+  }).map(({ level, text }) => `${level}: ${text}`)
 
 describe('advice', () => {
   test('none for defaults and safe options', () => {
@@ -123,11 +131,22 @@ describe('advice', () => {
     ],
   ])('%j', (options, expected) => expect(advice(options)).toEqual([expect.stringContaining(expected)]))
 
-  test('without protection in ha.cf, only a quorum of DRBD prevents two writers', () => {
-    const open = { isUnfenced: true }
-    expect(advice({}, open)).toEqual([expect.stringContaining('warning: nothing protects r0')])
-    expect(advice({ 'options.quorum': 'majority' }, open)).toEqual([])
-  })
+  const handler = { 'net.fencing': 'resource-and-stonith', 'handlers.fence-peer': '/usr/bin/tandem-drbd-fence -t 90' }
+  test.each([
+    [{}, true, 'warning: nothing protects r0'],
+    [{ 'options.quorum': 'majority', hosts: '3' }, false, 'note: DRBD protects'],
+    [{ 'options.quorum': '2', hosts: '3' }, false, 'note: DRBD protects'],
+    [{ 'options.quorum': '2', hosts: '4' }, false, 'warning: nothing protects r0'],
+    [{ 'options.quorum': 'majority', hosts: '2' }, false, 'stops writing when one node dies'],
+    [handler, true, 'note: DRBD protects'],
+    [handler, false, 'Or add a witness to ha.cf.'],
+    [{ ...handler, 'net.fencing': 'resource-only' }, true, 'warning: nothing protects r0'],
+    [{ ...handler, 'handlers.fence-peer': 'tandem-drbd-fence -t 5; exit 7' }, true, 'warning: nothing protects r0'],
+  ])('without fence lines: %j, witness: %s', (options, hasMajority, text) =>
+    expect(
+      advice({ ...options, 'options.auto-promote': 'no' }, { isNine: true, isUnfenced: true, hasMajority }),
+    ).toEqual([expect.stringContaining(text)]),
+  )
 
   test('auto-promote exists in version 9 only', () => {
     expect(advice({}, { isNine: true })).toEqual([expect.stringContaining('auto-promote no;')])
