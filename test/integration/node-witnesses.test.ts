@@ -1,0 +1,53 @@
+/** One host is the witness of two pairs, with the same address and port. It runs the command of tandem-witness@.service twice. */
+import { mkdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { onTestFinished, test } from 'vitest'
+import {
+  configure,
+  key,
+  leased,
+  openNodes,
+  powerLoss,
+  runs,
+  startDaemon,
+  type TestNode,
+  untilStatus,
+  well,
+} from './nodeLab.ts'
+
+const unit = readFileSync('debian/tandem-witness@.service', 'utf8')
+
+/** The folders of an instance of the unit, below the folder of that host. */
+function instance(node: TestNode, name: string): TestNode {
+  const folder = (option: string): string => {
+    const path = join(node.host.dir, new RegExp(`--${option}-dir (\\S+)`).exec(unit)![1]!.replace('%i', name))
+    mkdirSync(option === 'config' ? join(path, 'resource.d') : path, { recursive: true })
+    return path
+  }
+  return { ...node, configDir: folder('config'), stateDir: folder('state'), runDir: folder('run') }
+}
+
+test('the active nodes of both pairs lose their power: the witness gives its vote in each', {
+  timeout: 120_000,
+}, async () => {
+  const lab = await openNodes(['web1', 'web2', 'db1', 'db2', 'gamma'])
+  onTestFinished(lab.close)
+  const pairs = ['web', 'db'].map((name, at) => {
+    const [active, waiting, witness] = [lab.node(`${name}1`), lab.node(`${name}2`), instance(lab.node('gamma'), name)]
+    const all = [active, waiting, witness]
+    const times = leased.replace(/initdead .*/, 'initdead 30s')
+    const haCf = `${times}node ${name}1 ${name}2\nwitness gamma\nucast eth0 ${all.map(({ host }) => host.address).join(' ')}\n`
+    for (const node of all) {
+      configure(node, {
+        haCf,
+        authkeys: key(`${at + 1}`),
+        ...(node !== witness && { haresources: `${name}1 svc::${name}\n` }),
+      })
+      startDaemon(lab, node)
+    }
+    return { group: `svc::${name}`, active, waiting, all }
+  })
+  for (const node of pairs.flatMap(({ all }) => all)) await untilStatus(node, 'the start', well, 60_000)
+  for (const { active } of pairs) await powerLoss(lab, active)
+  for (const { group, waiting } of pairs) await untilStatus(waiting, 'the take-over', runs(group, waiting.name), 20_000)
+})
