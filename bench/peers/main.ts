@@ -13,10 +13,10 @@ import { signed, verified } from '../../src/beat/keys.ts'
 import { nothingSaved } from '../../src/cluster/state.ts'
 import { fnv1a } from '../../src/config/digest.ts'
 import type { Saved } from '../../src/events.ts'
-import type { ClaimCache } from '../../src/membership/claims.ts'
 import { codebook } from '../../src/membership/codebook.ts'
 import type { Datagram } from '../../src/membership/datagram.ts'
 import { decode, encode } from '../../src/membership/packet.ts'
+import type { ReportCache } from '../../src/membership/report.ts'
 import { sameReport } from '../../src/membership/report.ts'
 import type { NodeId, Report } from '../../src/types.ts'
 import { nowMs, sleep } from '../shell.ts'
@@ -64,7 +64,7 @@ async function main({ configDir, broadcast, peers }: PeersOptions): Promise<void
     plan()
   }
 
-  const lately: ClaimCache = new Map()
+  const lately: ReportCache = new Map()
   const reports = new Map<NodeId, Report>()
   const receiver = createSocket({ type: 'udp4', reuseAddr: true, recvBufferSize: 4 << 20 })
   receiver.on('message', bytes => {

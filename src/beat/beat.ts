@@ -6,10 +6,11 @@ import { randomBytes } from 'node:crypto'
 import { fnv1a } from '../config/digest.ts'
 import { type BeatConfig, type BeatEffect, type BeatEvent, newBeat } from '../membership/beat-state.ts'
 import { beatStats, type Hearing, hearing } from '../membership/beatStats.ts'
-import type { ClaimCache } from '../membership/claims.ts'
 import { type Codebook, codebook } from '../membership/codebook.ts'
+import type { Datagram } from '../membership/datagram.ts'
 import { beatStep, nextBeatMs } from '../membership/heartbeat.ts'
 import { decode, encode, keyIdOf, saidVersions } from '../membership/packet.ts'
+import type { ReportCache } from '../membership/report.ts'
 import type { LinkName, Report, Timing } from '../types.ts'
 import { newLoadLimit, startAlarm } from './eventLoop.ts'
 import { newLineQueue, newLines } from './heardLines.ts'
@@ -43,7 +44,9 @@ interface Active {
   readonly settings: BeatSettings
   readonly book: Codebook
   readonly keys: SigningKeys
-  readonly claimCache: ClaimCache
+  readonly reportCache: ReportCache
+  /** Each broadcast comes back to its sender. These bytes need not be verified and parsed again. */
+  lastSent?: { readonly bytes: Buffer; readonly datagram: Datagram }
 }
 
 const statsEveryMs = 5_000
@@ -93,8 +96,11 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   function perform(effect: BeatEffect): void {
     if (effect.type === 'tell') tell(lineOf(effect.line))
     else if (effect.type === 'exit') shutDown()
-    else if (active !== undefined)
-      links.send(signed(active.keys, encode(active.book, active.keys.send, effect.datagram)))
+    else if (active !== undefined) {
+      const { datagram } = effect
+      active.lastSent = { datagram, bytes: signed(active.keys, encode(active.book, active.keys.send, datagram)) }
+      links.send(active.lastSent.bytes)
+    }
   }
 
   function onTimer(): void {
@@ -131,8 +137,10 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   function receive(link: LinkName, datagram: Buffer, { address }: { readonly address: string }): void {
     if (active === undefined || ending) return
     if (realtime) limitLoad()
+    const { lastSent } = active
+    if (lastSent?.bytes.equals(datagram)) return post({ type: 'datagram', datagram: lastSent.datagram, link })
     const bytes = verified(active.keys, datagram)
-    const result = 'refused' in bytes ? bytes : decode(active.book, bytes, active.claimCache)
+    const result = 'refused' in bytes ? bytes : decode(active.book, bytes, active.reportCache)
     if (!('refused' in result)) return post({ type: 'datagram', datagram: result, link })
     const mistake = refusals.count(result.refused, address)
     if (mistake === undefined) return
@@ -266,7 +274,7 @@ function activate(settings: BeatSettings): Active | string {
   if (settings.keys === undefined) return 'tandemd has sent no keys for signing heartbeats'
   const keys = readKeys(settings.keys)
   const failed = selfTest(keys, encode(book, keys.send, selfTestDatagram(settings)))
-  return failed === undefined ? { settings, book, keys, claimCache: new Map() } : `self-test failed: ${failed}`
+  return failed === undefined ? { settings, book, keys, reportCache: new Map() } : `self-test failed: ${failed}`
 }
 
 function configOf({ self, nodes, timing, links, gen, genGuessed }: BeatSettings, realtime: boolean): BeatConfig {

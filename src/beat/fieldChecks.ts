@@ -24,11 +24,12 @@ export type JsonObject = Readonly<Record<string, unknown>>
 
 /** The first field that fails its check, as text for the log; undefined: all pass. */
 export function wrongField(checks: Readonly<Record<string, Check>>, object: JsonObject, where: string) {
-  const wrong = Object.entries(checks).find(([name, check]) => !check(object[name]))
-  if (wrong === undefined) return undefined
-  const [name] = wrong
-  if (name === 'keys') return `${where}: keys cannot be read` // never print a part of a key
-  return `${where}: ${name} is ${JSON.stringify(object[name])?.slice(0, 80)}`
+  for (const name in checks) {
+    if (checks[name]!(object[name])) continue
+    if (name === 'keys') return `${where}: keys cannot be read` // never print a part of a key
+    return `${where}: ${name} is ${JSON.stringify(object[name])?.slice(0, 80)}`
+  }
+  return undefined
 }
 
 export const isObject = (value: unknown): value is JsonObject =>

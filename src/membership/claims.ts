@@ -39,13 +39,6 @@ export interface Claims {
 }
 
 /**
- * The latest claims of each sender as bytes and as objects, so that equal bytes need not be decoded again. Only for senders with
- * the same node list as this node. Create a new cache with each new codebook, because the same bytes then mean other nodes and
- * groups.
- */
-export type ClaimCache = Map<NodeId, { readonly bytes: Uint8Array; readonly read: Claims }>
-
-/**
  * Skips claims with a group or node that a reload has removed from the configuration. The manager replaces such claims at once.
  */
 export function writeClaims(
@@ -82,21 +75,16 @@ function reasonNumber(because: Reason): number {
   return index < 0 ? unknownReason : index
 }
 
-/** Reads the claims up to the end of the bytes. @param nodes the node list of the sender. */
+/**
+ * @param nodes the node list of the sender.
+ * @param before the previous claims of the sender. Those that are unchanged stay the same objects.
+ */
 export function readClaims(
   from: Reader,
   book: Codebook,
   nodes: readonly NodeId[],
-  sender: NodeId,
-  claimCache: ClaimCache | undefined,
+  before: Claims['claims'] | undefined,
 ): Claims {
-  const bytes = from.bytes.subarray(from.at)
-  const isKept = nodes === book.nodes
-  const before = isKept ? claimCache?.get(sender) : undefined
-  if (before !== undefined && from.fault === undefined && sameBytes(bytes, before.bytes)) {
-    from.at = from.bytes.length
-    return before.read
-  }
   const count = readByte(from)
   if (count > mostGroups) from.fault ??= 'malformed'
   const claims = new Map<GroupName, Claim>()
@@ -104,20 +92,14 @@ export function readClaims(
   for (let index = 0; index < count && from.fault === undefined; index += 1) {
     const group = groupAt(book, readUint(from, 4))
     const { claim, maintained } = readClaim(from, nodes)
-    claims.set(group, kept(before?.read.claims.get(group), claim))
+    claims.set(group, kept(before?.get(group), claim))
     if (maintained) inMaintenance.push(group)
   }
-  const read = { claims, maintained: inMaintenance }
-  if (isKept && from.fault === undefined && from.at === from.bytes.length)
-    claimCache?.set(sender, { bytes: bytes.slice(), read })
-  return read
+  return { claims, maintained: inMaintenance }
 }
 
 /** Returns the old object if both are equal, so that later code can compare objects by identity. */
 const kept = (was: Claim | undefined, now: Claim): Claim => (was !== undefined && sameClaim(was, now) ? was : now)
-
-const sameBytes = (a: Uint8Array, b: Uint8Array): boolean =>
-  a.length === b.length && a.every((byte, at) => byte === b[at])
 
 function readClaim(from: Reader, nodes: readonly NodeId[]): { readonly claim: Claim; readonly maintained: boolean } {
   const pair = readByte(from)

@@ -43,10 +43,10 @@ import {
   writeVarint,
   written,
 } from './bytes.ts'
-import type { ClaimCache } from './claims.ts'
 import { type Codebook, known, mostNodes, nodeAt, nodeOf } from './codebook.ts'
 import type { Datagram, Echo } from './datagram.ts'
 import { versionByte, versionsOf, type Wire, wire } from './datagram.ts'
+import type { ReportCache } from './report.ts'
 import { readReport, writeReport } from './report.ts'
 
 export const tagBytes = 32
@@ -126,13 +126,13 @@ function writeEcho(to: Writer, book: Codebook, echo: Echo): void {
 /**
  * Decodes a heartbeat, without the signature at its end. If it is refused, returns the reason. Never throws.
  *
- * @param claimCache a cache for claims. Each codebook needs its own.
+ * @param reportCache a cache for reports. Each codebook needs its own.
  * @param known the versions to accept.
  */
 export function decode(
   book: Codebook,
   bytes: Uint8Array,
-  claimCache?: ClaimCache,
+  reportCache?: ReportCache,
   known: Wire = wire,
 ): Datagram | { readonly refused: RefusedPacket } {
   if (keyIdOf(bytes) === undefined) return { refused: bytes.length > keyIdAt ? 'not-tandem' : 'truncated' }
@@ -154,7 +154,7 @@ export function decode(
   const keepaliveMs = readVarint(from)
   const nodes = readNodeList(from, book)
   const echoes = readEchoes(from, nodes)
-  const report = readReport(from, book, nodes, sender, claimCache)
+  const report = readReport(from, book, nodes, sender, reportCache)
   if (from.at !== bytes.length || flags > headerFlags.realtime) from.fault ??= 'malformed'
   if (from.fault !== undefined) return { refused: from.fault }
   const realtime = flags === headerFlags.realtime

@@ -11,14 +11,29 @@ import {
   writeUint,
   writeVarint,
 } from './bytes.ts'
-import { type ClaimCache, readClaims, readCounter, sameClaim, writeClaims } from './claims.ts'
+import { readClaims, readCounter, sameClaim, writeClaims } from './claims.ts'
 import { type Codebook, mostNodes, nodeAt } from './codebook.ts'
 
 const flags = ['suspension', ...nodeFlags] as const
 /** Added to the number of the split_policy if a list follows: the nodes that the sender has promised not to call dead. */
 const exemptFlag = 16
 
+/** A node sends the same report in many heartbeats, so it is encoded only once. */
+const encoded = new WeakMap<Report, { readonly book: Codebook; readonly bytes: Uint8Array }>()
+
 export function writeReport(to: Writer, book: Codebook, report: Report): void {
+  const { at } = to
+  const known = encoded.get(report)
+  if (known?.book === book && at + known.bytes.length <= to.bytes.length) {
+    to.bytes.set(known.bytes, at)
+    to.at += known.bytes.length
+    return
+  }
+  writeFields(to, book, report)
+  if (to.at <= to.bytes.length) encoded.set(report, { book, bytes: to.bytes.slice(at, to.at) })
+}
+
+function writeFields(to: Writer, book: Codebook, report: Report): void {
   const { suspension } = report
   const suspendedBy = suspension && book.indexOf.get(suspension.epoch.minter)
   writeFlags(to, flags, { ...report, suspension: suspendedBy !== undefined })
@@ -35,14 +50,37 @@ export function writeReport(to: Writer, book: Codebook, report: Report): void {
   writeClaims(to, book, report.claims, maintained)
 }
 
-/** @param nodes the node list of the sender. */
+/**
+ * The latest report of each sender as bytes and as an object, so that equal bytes need not be decoded again. Only for senders with
+ * the same node list as this node. Create a new cache with each new codebook, because the same bytes then mean other nodes and
+ * groups.
+ */
+export type ReportCache = Map<NodeId, { readonly bytes: Uint8Array; readonly report: Report }>
+
+/** Reads the rest of the bytes. @param nodes the node list of the sender. */
 export function readReport(
   from: Reader,
   book: Codebook,
   nodes: readonly NodeId[],
   sender: NodeId,
-  claimCache: ClaimCache | undefined,
+  reportCache: ReportCache | undefined,
 ): Report {
+  const bytes = from.bytes.subarray(from.at)
+  const cache = nodes === book.nodes ? reportCache : undefined
+  const before = cache?.get(sender)
+  if (before !== undefined && sameBytes(bytes, before.bytes)) {
+    from.at = from.bytes.length
+    return before.report
+  }
+  const report = readFields(from, book, nodes, before?.report)
+  if (from.fault === undefined && from.at === from.bytes.length) cache?.set(sender, { bytes: bytes.slice(), report })
+  return report
+}
+
+const sameBytes = (a: Uint8Array, b: Uint8Array): boolean =>
+  a.length === b.length && a.every((byte, at) => byte === b[at])
+
+function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], before: Report | undefined): Report {
   const { suspension: isSuspended, ...states } = readFlags(from, flags)
   const policy = readByte(from)
   const splitPolicy = splitPolicies[policy % exemptFlag]
@@ -55,7 +93,7 @@ export function readReport(
   const exempt = policy < exemptFlag ? {} : { exempt: [...readNodes(from, nodes)] }
   const pings = readByte(from)
   const suspended = isSuspended ? readSuspension(from, nodes) : undefined
-  const { claims, maintained } = readClaims(from, book, nodes, sender, claimCache)
+  const { claims, maintained } = readClaims(from, book, nodes, before?.claims)
   const suspension = suspended === undefined ? {} : { suspension: { ...suspended, groups: maintained } }
   const rules = { nodes, splitPolicy: splitPolicy ?? 'wait', configDigest, groupsDigest }
   return { ...states, ...rules, dead, idle, ...exempt, pings, claims, ...suspension }

@@ -1,9 +1,9 @@
 import { fc, test as property } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
-import type { ClaimCache } from '../../src/membership/claims.ts'
 import { codebook } from '../../src/membership/codebook.ts'
 import type { Datagram, Echo } from '../../src/membership/datagram.ts'
 import { decode, encode, keyIdOf, longestBytes, shortestBytes, tagBytes } from '../../src/membership/packet.ts'
+import type { ReportCache } from '../../src/membership/report.ts'
 import { reasons } from '../../src/reasons.ts'
 import {
   type Claim,
@@ -384,19 +384,19 @@ describe('for any heartbeat or bytes', () => {
       ),
     ],
     { numRuns: 300 },
-  )('the cache of claims does not change the result of decoding', rounds => {
-    const claimCache: ClaimCache = new Map()
+  )('the cache of reports does not change the result of decoding', rounds => {
+    const reportCache: ReportCache = new Map()
     for (const [datagram, changes, how] of rounds) {
       const bytes = encode(big, 9, datagram)
       const changed = how === 'cut' ? bytes.slice(0, -1) : how === 'longer' ? Uint8Array.of(...bytes, 0) : bytes.slice()
       for (const [at, value] of changes) if (at < changed.length) changed[at] = value
-      for (const one of [bytes, changed, bytes]) expect(decode(big, one, claimCache)).toEqual(decode(big, one))
+      for (const one of [bytes, changed, bytes]) expect(decode(big, one, reportCache)).toEqual(decode(big, one))
     }
   })
 
   property.prop([datagrams])('unchanged claims stay the same object', datagram => {
-    const claimCache: ClaimCache = new Map()
-    const read = (): Datagram => decode(big, encode(big, 9, datagram), claimCache) as Datagram
+    const reportCache: ReportCache = new Map()
+    const read = (): Datagram => decode(big, encode(big, 9, datagram), reportCache) as Datagram
     expect(read().report.claims).toBe(read().report.claims)
   })
 
