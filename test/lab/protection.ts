@@ -68,6 +68,7 @@ echo softdog >/etc/modules-load.d/softdog.conf
 modprobe softdog
 sed -i ${drbdEdits.join(' ')} /etc/drbd.d/r0.res
 drbdadm adjust r0
+systemctl stop systemd-logind dbus.socket dbus || :
 systemctl mask -q --no-reload ${unneeded.join(' ')}
 systemctl daemon-reload
 sync`

@@ -90,7 +90,7 @@ async function endure(pair: Pair, checkout: string, forMs: number): Promise<unde
     }
   }
   const steps = {
-    reload: `sed -i 's/^initdead 30/initdead 40/;t;s/^initdead 40/initdead 30/' /etc/ha.d/ha.cf && ${installed}/bin/tandem reload`,
+    reload: `for s in 40 30; do sed -i "s/^initdead.*/initdead $s/" /etc/ha.d/ha.cf && ${installed}/bin/tandem reload || exit; done`,
     // What dpkg does, and then the commands that the package prints.
     upgrade: `cp --remove-destination ${next}/*.cjs ${installed}/dist && cp -r --remove-destination /lab/host${checkout}/bin ${installed} &&
       systemctl daemon-reload && systemctl restart tandemd && systemctl restart tandem-beat`,
