@@ -1,6 +1,6 @@
 /** Fencing by power switches: two guests with management boards, Debian's `fence_redfish`, DRBD, and a client that writes. */
 import { group } from './files.ts'
-import { hostFaults } from './hostFaults.ts'
+import { freezeUserSpace, hostFaults } from './hostFaults.ts'
 import { type GuestName, other } from './laboratory.ts'
 import { ensure, groupIn, type Pair, sleep, statusOf, tandem, until, untilWell } from './pair.ts'
 import { type FencingScenario, offLimitMs } from './rounds.ts'
@@ -76,7 +76,7 @@ const scenarios: readonly PowerScenario[] = [
       isSpread: true,
       async fail({ pair }) {
         pair.lab.breakBoard('n2', fault)
-        await pair.lab.control('freeze', 'n2')
+        freezeUserSpace({ pair, active: 'n2' })
         await untilRefused(pair, 'n1', message)
         pair.lab.breakBoard('n2', undefined)
         await pair.lab.control('crash', 'n2')
@@ -90,7 +90,7 @@ const scenarios: readonly PowerScenario[] = [
       isSpread: true,
       async fail({ pair }) {
         pair.lab.breakBoard('n2', fault)
-        await pair.lab.control('freeze', 'n2')
+        freezeUserSpace({ pair, active: 'n2' })
         return 'n2'
       },
       repair: async ({ pair }) => pair.lab.breakBoard('n2', undefined),
@@ -111,7 +111,7 @@ const scenarios: readonly PowerScenario[] = [
         const { on = [], state } = groupIn(await statusOf(pair, 'n1')) ?? {}
         return on[0] === 'n2' && state === 'running'
       })
-      await lab.control('freeze', 'n2')
+      freezeUserSpace({ pair, active: 'n2' })
       await untilRefused(pair, 'n1', /it has not said "on" since n2 started: it may be wrong/)
       await lab.control('crash', 'n2')
       await tandem(pair, 'n1', 'fence confirm n2 --reason "pulled both plugs"')
@@ -147,7 +147,7 @@ const untilProblem = (pair: Pair, guest: GuestName, message: RegExp): Promise<un
 
 /** Waits until that node reports why it cannot switch off the other one. It must not have taken its group. */
 async function untilRefused(pair: Pair, guest: GuestName, message: RegExp): Promise<void> {
-  await untilProblem(pair, guest, new RegExp(`could not be switched off: .*${message.source}`, 's'))
+  await untilProblem(pair, guest, new RegExp(`could not be switched off: .*(${message.source})`, 's'))
   const on = groupIn(await statusOf(pair, guest))?.on ?? []
   ensure(!on.includes(guest), `${guest} has taken the group of a node that is not off`)
   ensure((await pair.lab.sh(guest, 'drbdadm role r0')).startsWith('Secondary'), `${guest} was promoted`)
