@@ -164,8 +164,12 @@ async function runRound(pair: Pair, writer: Writer, watch: Watch, scenario: Fenc
     })
   })
   const offAt = victim && watch.endedAt(victim, failedAt)
-  const startAt = survivor === active ? undefined : watch.startedAt(survivor)
-  if (survivor !== active) ensure(startAt! > offAt!, `${survivor} started the group before ${victim} was off or reset`)
+  const startAt =
+    survivor === active
+      ? undefined
+      : await until('the address in a sample', 30_000, async () => watch.startedAt(survivor))
+  if (startAt !== undefined)
+    ensure(startAt > offAt!, `${survivor} started the group ${offAt! - startAt} ms before ${victim} was off or reset`)
   await checkJournal(pair, survivor, [...writer.acknowledged.keys()])
   await scenario.repair?.(scene)
   if (victim !== undefined && (await lab.isOff(victim))) await lab.control('start', victim)

@@ -223,7 +223,7 @@ async function printDiagnosis({ lab, root }: Pair): Promise<void> {
   const command = `cat /proc/drbd; ${root}/bin/tandem status; tail -40 /var/log/ha-log; journalctl -t systemd -t tandem-watchdog -t tandem-last-resort -t tandem-beat -n 20 --no-pager; dmesg | tail -15`
   for (const guest of guests) {
     const { stdout } = await lab
-      .exec(guest, ['sh', '-c', `(${command}) 2>&1`], { timeout: 20_000 })
+      .exec(guest, ['sh', '-c', `(${command}) 2>&1`], { timeout: 90_000 })
       .catch(error => ({ stdout: String(error) }))
     console.error(`--- ${guest}\n${stdout}`)
   }

@@ -32,7 +32,7 @@ export interface Watch {
   samples(): number
   /** When that guest was last switched off or reset, if that was after `since`. Times are those of `Date.now`. */
   endedAt(guest: GuestName, since: number): number | undefined
-  /** When that guest last got the service address. */
+  /** When that guest first had the service address, after the other one last got it. */
   startedAt(guest: GuestName): number | undefined
   stop(): void
 }
@@ -50,7 +50,10 @@ export function startWatch(lab: Laboratory): Watch {
     violations: () => guests.flatMap(guest => overlaps(guest, seen[guest], seen[other(guest)])),
     samples: () => seen.n1.length + seen.n2.length,
     endedAt: (guest, since) => seen[guest].findLast(({ ms, isEnd }) => isEnd && ms >= since)?.ms,
-    startedAt: guest => seen[guest][seen[guest].findLastIndex(({ hasAddress }) => !hasAddress) + 1]?.ms,
+    startedAt(guest) {
+      const there = seen[other(guest)].findLast((one, at, all) => one.hasAddress && !all[at - 1]?.hasAddress)
+      return seen[guest].find(({ ms, hasAddress }) => hasAddress && ms > (there?.ms ?? 0))?.ms
+    },
     stop() {
       for (const end of ends) end.abort()
     },
