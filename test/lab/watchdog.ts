@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { freezeUserSpace, hang, hostFaults } from './hostFaults.ts'
 import { type GuestName, guests, other } from './laboratory.ts'
 import { ensure, type Pair, sleep, tandem, untilWell } from './pair.ts'
-import { installed } from './protection.ts'
+import { editHaCf, installed } from './protection.ts'
 import type { FencingScenario, Scene } from './rounds.ts'
 
 const healAll = ({ pair }: Scene) => Promise.all(guests.map(guest => pair.lab.control('heal', guest)))
@@ -86,11 +86,11 @@ async function endure(pair: Pair, checkout: string, forMs: number): Promise<unde
   const onEach = async (work: (guest: GuestName) => Promise<unknown>): Promise<void> => {
     for (const guest of guests) {
       await work(guest)
-      await sleep(15_000) // longer than the watchdog needs for a reset
+      await sleep(15_000)
     }
   }
   const steps = {
-    reload: `for s in 40 30; do sed -i "s/^initdead.*/initdead $s/" /etc/ha.d/ha.cf && ${installed}/bin/tandem reload || exit; done`,
+    reload: `for s in 70 60; do sed -i "s/^initdead.*/initdead $s/" /etc/ha.d/ha.cf && ${installed}/bin/tandem reload || exit; done`,
     // What dpkg does, and then the commands that the package prints.
     upgrade: `cp --remove-destination ${next}/*.cjs ${installed}/dist && cp -r --remove-destination /lab/host${checkout}/bin ${installed} &&
       systemctl daemon-reload && systemctl restart tandemd && systemctl restart tandem-beat`,
@@ -102,6 +102,9 @@ async function endure(pair: Pair, checkout: string, forMs: number): Promise<unde
   }
   const look = (guest: GuestName) => lab.sh(guest, 'cat /proc/sys/kernel/random/boot_id /sys/module/softdog/refcnt')
   const before = await Promise.all(guests.map(look))
+  // A guest needs up to 6 s to start tandem-beat. With a deadtime of 10 s, the last-resort stop would begin after 4 s.
+  await editHaCf(lab, checkout, 's/^deadtime.*/deadtime 30/; s/^warntime.*/warntime 10/; s/^initdead.*/initdead 60/')
+  await untilWell(pair)
   const begunMs = Date.now()
   for (let nth = 0; Date.now() < begunMs + forMs; nth += 1) {
     const [name, command] = Object.entries(steps)[nth % Object.keys(steps).length]!
