@@ -105,7 +105,7 @@ export async function repeatRounds(
   }
 }
 
-async function place(pair: Pair, name: string, guest: GuestName): Promise<void> {
+export async function place(pair: Pair, name: string, guest: GuestName): Promise<void> {
   if (groupIn(await statusOf(pair, guest), name)?.on[0] === guest) return
   await tandem(pair, guest, `move ${name} --to ${guest}`)
   await untilWell(pair)

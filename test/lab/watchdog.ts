@@ -3,11 +3,12 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { group, secondGroup } from './files.ts'
 import { freezeUserSpace, hang, hostFaults } from './hostFaults.ts'
 import { type GuestName, guests, other } from './laboratory.ts'
-import { ensure, type Pair, sleep, tandem, untilWell } from './pair.ts'
+import { ensure, sleep, tandem, untilWell } from './pair.ts'
 import { editHaCf, installed } from './protection.ts'
-import type { FencingScenario, Scene } from './rounds.ts'
+import { type FencingScenario, place, type Scene } from './rounds.ts'
 
 const healAll = ({ pair }: Scene) => Promise.all(guests.map(guest => pair.lab.control('heal', guest)))
 
@@ -60,7 +61,7 @@ export const watchdogScenarios = (checkout: string): readonly FencingScenario[] 
     name: 'endurance: the watchdog resets no node in 30 minutes of load, reloads, upgrades and killed daemons',
     protection: 'watchdog',
     isLong: true,
-    fail: ({ pair }) => endure(pair, checkout, 30 * 60_000),
+    fail: scene => endure(scene, checkout, 30 * 60_000),
   },
 ]
 
@@ -80,7 +81,7 @@ async function buildNext(checkout: string): Promise<string> {
 const load = `for i in 1 2 3 4; do timeout 8 sh -c 'while :; do :; done' & done
 timeout 8 sh -c 'while :; do dd if=/dev/zero of=/var/tmp/load bs=1M count=16 conv=fsync status=none; done'; wait`
 
-async function endure(pair: Pair, checkout: string, forMs: number): Promise<undefined> {
+async function endure({ pair, active: first }: Scene, checkout: string, forMs: number): Promise<undefined> {
   const { lab } = pair
   const next = await buildNext(checkout)
   const onEach = async (work: (guest: GuestName) => Promise<unknown>): Promise<void> => {
@@ -91,9 +92,10 @@ async function endure(pair: Pair, checkout: string, forMs: number): Promise<unde
   }
   const steps = {
     reload: `for s in 70 60; do sed -i "s/^initdead.*/initdead $s/" /etc/ha.d/ha.cf && ${installed}/bin/tandem reload || exit; done`,
-    // What dpkg does, and then the commands that the package prints.
+    // What dpkg does, and then the commands that the package prints. Without the pause, the last-resort stop would count both
+    // restarts as one, and guests are too slow for that.
     upgrade: `cp --remove-destination ${next}/*.cjs ${installed}/dist && cp -r --remove-destination /lab/host${checkout}/bin ${installed} &&
-      systemctl daemon-reload && systemctl restart tandemd && systemctl restart tandem-beat`,
+      systemctl daemon-reload && systemctl restart tandemd && sleep 15 && systemctl restart tandem-beat`,
     'full load': load,
     'kill -9 of tandemd': 'systemctl kill -s KILL --kill-who=main tandemd',
     'kill -9 of tandem-beat': 'systemctl kill -s KILL --kill-who=main tandem-beat',
@@ -115,6 +117,8 @@ async function endure(pair: Pair, checkout: string, forMs: number): Promise<unde
     console.log(`  ${((Date.now() - begunMs) / 60_000).toFixed(1)} min: ${name} on both nodes; ${active} is active`)
     await sleep(20_000)
   }
+  // A slow restart may outlast the lease of an address. A group may move then; only a reset is a failure.
+  for (const name of [group, secondGroup]) await place(pair, name, first)
   ensure((await tandem(pair, 'n1', '--version')).includes('99.0.0'), 'the new version is not installed')
   return undefined
 }
