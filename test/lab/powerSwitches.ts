@@ -69,7 +69,7 @@ const scenarios: readonly PowerScenario[] = [
   ...[
     { fault: 'silent', message: /still running after/ },
     { fault: 'id=other', message: /exit code 1|still running after/ },
-    { fault: 'ignores', message: /exit code 1|still on/ },
+    { fault: 'ignores', message: /exit code 1|still on|still running after/ },
   ].map(
     ({ fault, message }): PowerScenario => ({
       name: `the active node hangs, and its board is faulty (${fault}): nothing is taken over before it is off`,

@@ -72,16 +72,17 @@ export function startAttempt(options: AttemptOptions): Attempt {
   async function switchOff(one: PowerSwitch, untilMs: number): Promise<string | undefined> {
     let accepted = false
     orderedAtMs ??= clock.nowMs()
-    let why = 'there was no time left'
+    let why: string | undefined
     while (!cancel.aborted && clock.nowMs() < untilMs) {
       const refusal: string | undefined = accepted ? undefined : await one.switchOff({ untilMs, cancel })
       accepted ||= refusal === undefined
       const answer: Answer = await one.ask(boot, { untilMs, cancel })
       if (answer.isProof) return undefined // rule: order-is-no-proof
-      why = refusal ?? answer.why
+      // The time limit, in whole seconds, may have ended this try. Then the one before it has the real reason.
+      if (why === undefined || untilMs - clock.nowMs() >= 1_000) why = refusal ?? answer.why
       await pause(Math.min(orderAgainMs, Math.max(0, untilMs - clock.nowMs())))
     }
-    return why
+    return why ?? 'there was no time left'
   }
 
   async function run(): Promise<boolean> {

@@ -383,3 +383,11 @@ test('tandem fence test prints a line for each device, and fails if one is wrong
   await world.silence(deadS + 5)
   expect(await type('beta')).toMatchObject({ code: 0 })
 })
+
+test('the reason of a failure is the answer of the device, not the time limit that ended the last try', async () => {
+  const world = await newWorld()
+  await world.hear(5)
+  Object.assign(world.plugs['b']!, { order: 'refused', takes: 4 })
+  await world.silence(deadS + 29)
+  expect(texts(world)).toEqual(['error: beta could not be switched off: b: refused'])
+})
