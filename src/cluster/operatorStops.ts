@@ -56,10 +56,10 @@ export const newerStop = (ours: Halt, { halts }: Claim): Halt =>
 
 /**
  * Is the latest `tandem start` or `tandem stop` order for the group on the disk of this node? The group does not start before
- * that.
+ * that, unless the disk cannot be written: an order that is not saved can at worst stop the group again after a restart.
  */
 export const mayStartByDisk = ({ disk, groups }: Cluster, { name }: Group): boolean =>
-  (disk.saved.halts.get(name) ?? neverStopped).count === groups.get(name)!.halt.count
+  !disk.writable || (disk.saved.halts.get(name) ?? neverStopped).count === groups.get(name)!.halt.count // rule: full-disk-prevents-no-start
 
 /** The orders to save; the saved map itself if nothing changed. */
 export function stopsToSave({ disk, groups }: Cluster): Saved['halts'] {

@@ -62,7 +62,7 @@ class StopOrderRules extends ArbitrationRules {
       () => `${host.node} starts ${group}, which an operator stopped`,
     )
     this.check(
-      record.disksLost > 0 || onDisk(host, group) === count,
+      record.disksLost > 0 || !host.manager!.cluster.disk.writable || onDisk(host, group) === count,
       'S18',
       () => `${host.node} starts ${group} before the start order is on disk`,
     )

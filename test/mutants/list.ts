@@ -804,6 +804,12 @@ export const mutants: readonly Mutant[] = [
     becomes: 'if (nodes === undefined) return false',
   },
   { name: 'a group starts while an unlisted node stops it', rule: 'wait-for-stop-on-unlisted-node', becomes: '' },
+  {
+    name: 'a full disk keeps a group stopped',
+    rule: 'full-disk-prevents-no-start',
+    part: '!disk.writable || ',
+    becomes: '',
+  },
   { name: 'an old report blocks a group for ever', rule: 'removed-node-blocks-nothing', becomes: 'return true' },
   {
     name: 'with a witness, old data may start',
