@@ -173,7 +173,7 @@ async function prepareDevice(operation: FilesystemOperation, device: string): Pr
   const content = await contentOf(operation, device)
   if ('hangs' in content) return content.hangs
   if (/^(raid|crypto)$/.test(content.usage))
-    return `${device} holds ${content.type} data and no file system; write the device that is built on it, as in /dev/drbd0`
+    return `${device} holds ${content.type} data and no file system; in haresources, replace it with the device that is built on it, such as /dev/drbd0`
   const program = checkerFor(spec.fstype ?? content.type, spec.options)
   if (program === undefined) return undefined
   const checked = readCheck(await runForStart(operation, program, ['-p', device]), program, device)

@@ -49,7 +49,7 @@ export interface PeerCheck {
   ask(node: NodeId, groups: readonly GroupName[]): void
   /** The known addresses of the node itself, without service addresses. */
   addressesOf(node: NodeId): readonly string[]
-  /** Sentences about the peers that this node could not check if they became silent now. */
+  /** One warning for each peer that this node cannot reach with a check, for example because its address is unknown. */
   troubles(): readonly string[]
   /** Why this node could not take over that group from a silent peer; undefined: no reason is known. */
   lacking(group: GroupName): string | undefined

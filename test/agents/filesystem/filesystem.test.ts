@@ -55,7 +55,7 @@ describe('start', () => {
       [
         'blkid',
         exited(0, 'TYPE=drbd\nUSAGE=raid\n'),
-        '/dev/drbd0 holds drbd data and no file system; write the device',
+        '/dev/drbd0 holds drbd data and no file system; in haresources, replace it',
       ],
       ['blkid', hung, '/dev/drbd0 does not answer'],
       ['fsck.ext4', exited(4, 'UNEXPECTED INCONSISTENCY\n'), 'some errors were not corrected (exit code 4)'],
