@@ -81,7 +81,7 @@ export function judge(
   }
   if (echo === undefined) return hello
   if (session === undefined) return { type: 'open', echo }
-  if (!sameBoot) return nowMs - session.newestAtMs < silentKeepalives * keepaliveMs ? hello : { type: 'open', echo }
+  if (!sameBoot) return nowMs - session.newestAtMs < silentKeepalives * keepaliveMs ? hello : { type: 'open', echo } // rule: running-start-is-not-replaced
   return { type: datagram.seq > session.newest ? 'news' : 'copy', echo } // rule: only-newer-datagrams-count
 }
 

@@ -74,6 +74,7 @@ export class Law extends OneHolderRule {
       'S2',
       () => `${host.node} starts ${job.group}, which should run on ${assignment.owner}`,
     )
+    this.check(host.label === host.node, 'S1 copy', () => `${host.label}, a copy of a node, starts ${job.group}`)
     this.checkNotHalted(host, job)
     if (job.first === 0) {
       this.checkActivation(host, job.group)

@@ -142,7 +142,6 @@ export class OneHolderRule extends ColdStartRules {
   private readonly checkedDuplicates = new Set<string>()
 
   resourceAppeared(host: Host, name: GroupName): void {
-    this.check(host.label === host.node, 'S1 copy', () => `${name} starts on ${host.label}, a copy of ${host.node}`)
     const { nowMs } = this.world
     const group = host.groupOf(name)
     const here = instancesOf(host.machine, group)

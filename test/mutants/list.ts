@@ -810,6 +810,12 @@ export const mutants: readonly Mutant[] = [
     part: '!disk.writable || ',
     becomes: '',
   },
+  {
+    name: 'a copy of a node replaces the original',
+    rule: 'running-start-is-not-replaced',
+    part: 'silentKeepalives',
+    becomes: '0',
+  },
   { name: 'an old report blocks a group for ever', rule: 'removed-node-blocks-nothing', becomes: 'return true' },
   {
     name: 'with a witness, old data may start',
