@@ -60,7 +60,7 @@ const steps = [
   },
   {
     name: 'lab',
-    command: npm('test:lab', '--', '--iterations', '1', '--reboots', '0', '--only', 'deaths'),
+    command: npm('test:lab', '--', '--only', 'fencing by board: the active node loses its power'),
     limitSeconds: 300,
     count: ofLab,
   },
