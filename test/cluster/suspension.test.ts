@@ -11,6 +11,7 @@ import {
   unconfirmed,
 } from '../../src/cluster/suspension.ts'
 import { boot, type Cluster, step } from '../../src/cluster.ts'
+import { holdLimit } from '../../src/daemon/host/held.ts'
 import type { ClusterConfig, Effect, Event, Order, OwnSuspension } from '../../src/events.ts'
 import type { Claim, Group, GroupName, LinkName, Report, Suspension } from '../../src/types.ts'
 import { quiet, unmarked } from '../membership/beat-world.ts'
@@ -135,6 +136,15 @@ describe('a node without contact', () => {
     expect([one.cluster().standing.isolated, takenAtMs(one.cluster())]).toEqual(['alone', pingedAtMs + 10_990])
     one.wait(6_000)
     expect([one.cluster().standing.isolated, takenAtMs(one.cluster())]).toEqual(['alone', undefined])
+  })
+
+  test('with three nodes, the watchdog knows its limit before the contact is lost, and also when all others seem dead', () => {
+    const one = node({}, { nodes: [alpha, beta, 'gamma' as typeof beta] })
+    one.hear()
+    const limit = { takenAtMs: one.nowMs() - 10 + 10_000, supportMs: 10_000 }
+    expect(holdLimit(one.cluster())).toEqual(limit)
+    one.wait(200_000)
+    expect(holdLimit(one.cluster())).toEqual(limit)
   })
 
   test('keeps its groups until a deadtime and a lease before the earliest promised end', () => {
