@@ -1,6 +1,6 @@
 /** Starts and controls two virtual machines (guests) with a DRBD kernel, by the command `lab` and its client library. */
 import { spawn, spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -49,6 +49,8 @@ export interface Laboratory {
   ): Promise<void>
   /** Like `crash`, but also for a guest that is off, or is just being reset. */
   switchOff(guest: GuestName): Promise<void>
+  /** The kernel of the guest has begun a reset by softdog. User Mode Linux sometimes hangs there, after it has ended all processes. */
+  isResetting(guest: GuestName): boolean
   isOff(guest: GuestName): Promise<boolean>
   /** Drops everything between the guests, or ends that. They still reach this machine and the management boards. */
   separate(is: boolean): void
@@ -101,7 +103,12 @@ export async function openLaboratory(folder: string): Promise<Laboratory> {
     },
     control: async (command, guest, network) => void (await control({ command, node: guest, network }, { dir })),
     async switchOff(guest) {
-      while (!(await laboratory.isOff(guest))) await laboratory.control('crash', guest)
+      // `crash` fails if the kernel is just ending or starting.
+      while (!(await laboratory.isOff(guest))) await laboratory.control('crash', guest).catch(() => undefined)
+    },
+    isResetting(guest) {
+      const text = readFileSync(join(dir, guest, 'console.log'), 'latin1')
+      return text.lastIndexOf('softdog: Initiating system reboot') > text.lastIndexOf('LAB-BOOT')
     },
     async isOff(guest) {
       const { nodes } = await control({ command: 'status' }, { dir })

@@ -149,6 +149,7 @@ async function runRound(pair: Pair, writer: Writer, watch: Watch, scenario: Fenc
   if (victim !== undefined) {
     await until(`${victim} is off or reset`, offLimitMs, async () => {
       ensureOthersLive()
+      if (lab.isResetting(victim)) await lab.switchOff(victim)
       return watch.endedAt(victim, failedAt)
     })
     // After a reset, a guest would be back within deadtime. A real server needs minutes.
