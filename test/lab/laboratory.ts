@@ -103,8 +103,11 @@ export async function openLaboratory(folder: string): Promise<Laboratory> {
     },
     control: async (command, guest, network) => void (await control({ command, node: guest, network }, { dir })),
     async switchOff(guest) {
-      // `crash` fails if the kernel is just ending or starting.
-      while (!(await laboratory.isOff(guest))) await laboratory.control('crash', guest).catch(() => undefined)
+      while (!(await laboratory.isOff(guest))) {
+        // Not awaited: if the reset comes first, `crash` fails only after 20 s, and the guest boots meanwhile.
+        laboratory.control('crash', guest).catch(() => undefined)
+        await new Promise(resolve => setTimeout(resolve, 200))
+      }
     },
     isResetting(guest) {
       const text = readFileSync(join(dir, guest, 'console.log'), 'latin1')
