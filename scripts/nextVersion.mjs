@@ -27,7 +27,7 @@ const changes = [
     replacements: [['const format = { version: 1, readableBy: 1 }', 'const format = { version: 2, readableBy: 2 }']],
   },
   {
-    file: 'src/daemon/kept.ts',
+    file: 'src/daemon/savedState.ts',
     replacements: [
       [
         '  standby: v.boolean(),\n',

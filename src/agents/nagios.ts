@@ -3,7 +3,7 @@
  * whether the running daemon answers.
  */
 import type { Agent, BindContext, Bound, Host } from './agent.ts'
-import { type PerlRequest, runPerl } from './perl.ts'
+import { type PerlRequest, runPerl } from './agent.ts'
 import {
   done,
   explain,

@@ -1,6 +1,6 @@
 /** What agents and the programs that they run return. */
 import type { Outcome, Status } from '../types.ts'
-import { notInstalled } from './packages.ts'
+import { notInstalled } from './program.ts'
 
 export const done: Outcome = { ok: true }
 export const failed = (why: string): Outcome => ({ ok: false, why })

@@ -1,7 +1,7 @@
 /** Systemd units as resources. */
 
 import { type BindContext, type Bound, defaultTimeouts, type Host, timeoutsFor } from './agent.ts'
-import { installService } from './packages.ts'
+import { installService } from './program.ts'
 import {
   cannot,
   done,

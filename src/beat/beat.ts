@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { fnv1a } from '../config/digest.ts'
-import { type BeatConfig, type BeatEffect, type BeatEvent, newBeat } from '../membership/beat-state.ts'
+import { type BeatConfig, type BeatEffect, type BeatEvent, newBeat } from '../membership/beatState.ts'
 import { beatStats, type Hearing, hearing } from '../membership/beatStats.ts'
 import { type Codebook, codebook } from '../membership/codebook.ts'
 import type { Datagram } from '../membership/datagram.ts'
@@ -13,7 +13,6 @@ import { decode, encode, keyIdOf, saidVersions } from '../membership/packet.ts'
 import type { ReportCache } from '../membership/report.ts'
 import type { LinkName, Report, Timing } from '../types.ts'
 import { newLoadLimit, startAlarm } from './eventLoop.ts'
-import { newLineQueue, newLines } from './heardLines.ts'
 import { readKeys, type SigningKeys, selfTest, selfTestDatagram, signed, verified } from './keys.ts'
 import {
   type BeatSettings,
@@ -21,6 +20,8 @@ import {
   type FromBeat,
   fromWire,
   type HoldLimit,
+  newLineQueue,
+  newLines,
   refusedOf,
   type ToBeat,
 } from './lines.ts'

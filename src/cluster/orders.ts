@@ -1,6 +1,6 @@
 /** Orders of an operator. Each is answered at once: with the groups that will move, or with the reason for the refusal. */
 
-import { closestWord } from '../config/closestWord.ts'
+import { closestWord } from '../config/problem.ts'
 import type { Effect, Order, Scope, SuspensionOrder } from '../events.ts'
 import type { Note } from '../note.ts'
 import { isolatedText } from '../reasons.ts'

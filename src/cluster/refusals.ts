@@ -1,6 +1,6 @@
 /** What all orders share: the form of an answer, and the common reasons to refuse. */
 
-import { closestWord } from '../config/closestWord.ts'
+import { closestWord } from '../config/problem.ts'
 import type { Answer, Damage } from '../events.ts'
 import type { Reason } from '../reasons.ts'
 import type { Group, NodeId } from '../types.ts'

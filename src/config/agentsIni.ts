@@ -10,7 +10,6 @@ import {
   readIni,
   sectionCovers,
 } from './agentsIniSections.ts'
-import { closestWord } from './closestWord.ts'
 import type { HostFacts, SourceFile } from './inputs.ts'
 import type { Word } from './lines.ts'
 import {
@@ -22,7 +21,7 @@ import {
   readKeyValue,
 } from './operations.ts'
 import { checkSecretFile } from './permissions.ts'
-import { type Diagnostics, wholeFile } from './problem.ts'
+import { closestWord, type Diagnostics, wholeFile } from './problem.ts'
 
 export interface AgentsIniContext {
   /** The resources of all groups. */

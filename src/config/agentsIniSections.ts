@@ -8,10 +8,11 @@
  * systems, [Filesystem::/dev/drbd0] only those on that disk. The beginning ends before a `::`, or in an address before a `/`.
  * [default] covers all resources.
  */
-import { closestWord } from './closestWord.ts'
+
 import { type Word, wordAt } from './lines.ts'
 import { operationKeys } from './operations.ts'
 import type { Diagnostics } from './problem.ts'
+import { closestWord } from './problem.ts'
 import { addressAgents, bareAddress, readBareIpv6, splitArgs } from './resourceWord.ts'
 
 export interface IniKey {

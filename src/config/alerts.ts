@@ -1,10 +1,10 @@
 /** Reads the `alert` lines of ha.cf. Each line says how Tandem sends its messages to people: by mail or with a program. */
-import { closestWord } from './closestWord.ts'
+
 import type { Entry } from './entries.ts'
 import type { HostFacts } from './inputs.ts'
 import type { Word } from './lines.ts'
 import { writableByOthers } from './permissions.ts'
-import { type Diagnostics, rangeOf } from './problem.ts'
+import { closestWord, type Diagnostics, rangeOf } from './problem.ts'
 import type { AlertWay } from './settings.ts'
 
 /** The programs that send mail: `server` through the mail server of this host, `relay` through the relay that the line names. */

@@ -3,11 +3,11 @@
  * with any of the keys are accepted. All methods mean HMAC-SHA256: after `sha256` the key is 32 bytes in hexadecimal digits,
  * after Heartbeat's `md5` and `sha1` it is the text itself. Messages never contain a key.
  */
-import { closestWord } from './closestWord.ts'
+
 import type { SourceFile } from './inputs.ts'
 import { type Word, wordsByLine } from './lines.ts'
 import { checkKeyFile } from './permissions.ts'
-import { type Diagnostics, rangeOf, wholeFile } from './problem.ts'
+import { closestWord, type Diagnostics, rangeOf, wholeFile } from './problem.ts'
 import type { Keys } from './settings.ts'
 import { wholeNumber } from './values.ts'
 

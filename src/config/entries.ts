@@ -1,8 +1,8 @@
 /** Parses ha.cf into directives with their values, and checks each line without regard to the others. */
-import { closestWord } from './closestWord.ts'
+
 import { type Directive, type DirectiveRule, directives, isDirective, renamed } from './directives.ts'
 import { type Word, wordsByLine } from './lines.ts'
-import { type Diagnostics, rangeOf } from './problem.ts'
+import { closestWord, type Diagnostics, rangeOf } from './problem.ts'
 import type { Parsed } from './values.ts'
 
 export interface Entry {

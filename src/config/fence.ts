@@ -1,22 +1,24 @@
 /** Reads the `fence` lines of ha.cf. Each line has the programs that switch off a node when it is dead. */
 
 import type { NodeId } from '../types.ts'
-import { closestWord } from './closestWord.ts'
 import { type Entry, lastOf } from './entries.ts'
-import { checkParameters, parameterName, toolWithPassword, whyUnfit } from './fenceParameters.ts'
 import {
+  checkParameters,
   needsIpmitool,
   notForPower,
   packagesOf,
+  parameterName,
   refusedParameters,
+  toolWithPassword,
   unclearAboutOff,
   usualKeyFile,
+  whyUnfit,
 } from './fencePrograms.ts'
 import type { HostFacts } from './inputs.ts'
 import { part, type Word } from './lines.ts'
 import { findNode } from './nodes.ts'
 import { writableByOthers } from './permissions.ts'
-import { type Diagnostics, rangeOf } from './problem.ts'
+import { closestWord, type Diagnostics, rangeOf } from './problem.ts'
 import type { FenceDevice, FenceWay } from './settings.ts'
 import { isPasswordName, withoutKeys } from './untrustedText.ts'
 

@@ -1,21 +1,20 @@
 /** Reads ha.cf. Other files read some of its directives, for example `nodes.ts` and `fence.ts`. This file reads the rest. */
 
-import { type NodeId, type SplitPolicy, splitPolicies } from '../types.ts'
+import { type NodeId, type SplitPolicy, splitPolicies, type Timing } from '../types.ts'
 import { readAlerts } from './alerts.ts'
 import { directives } from './directives.ts'
 import { type Entry, lastOf, readEntries, readLast } from './entries.ts'
 import { fencesFailedStop, readFences } from './fence.ts'
-import type { HostFacts } from './inputs.ts'
+import type { HostFacts, WatchdogFacts } from './inputs.ts'
 import type { Word } from './lines.ts'
 import { peersOf, readLinks } from './links.ts'
 import { readNodes, readSpares } from './nodes.ts'
 import { hasPings, readDeadping, readPings } from './pings.ts'
-import { type Diagnostics, rangeOf, type TextRange, wholeFile } from './problem.ts'
+import { type Diagnostics, type ProblemText, rangeOf, type TextRange, wholeFile } from './problem.ts'
 import type { AddressFacts } from './serviceAddress.ts'
 import type { Respawn, Settings } from './settings.ts'
 import { mustStopWhenIsolated, readTiming } from './timing.ts'
-import { failback, oneOf, truth, word } from './values.ts'
-import { isReliable, readWatchdog } from './watchdog.ts'
+import { failback, oneOf, sayDuration, truth, word, writeDuration } from './values.ts'
 
 /** The settings that ha.cf contains. */
 export interface HaCf extends Omit<Settings, 'groups' | 'operations' | 'keys' | 'configDigest' | 'groupsDigest'> {
@@ -225,4 +224,72 @@ function readRespawn({ word, values }: Entry, { isExecutable }: HostFacts, diagn
     return []
   }
   return [{ user: user.text, program: program.text, args: args.map(arg => arg.text) }]
+}
+
+/**
+ * The time after which the device resets the host if it is not fed. It is half of deadtime, because some devices reset the host
+ * only after twice the time that was set. Whole seconds, because the devices accept no fractions.
+ */
+export const watchdogSeconds = ({ deadtimeMs }: Pick<Timing, 'deadtimeMs'>): number => Math.floor(deadtimeMs / 2_000)
+
+/** With a shorter time, a healthy host that is busy could be reset. */
+const leastSeconds = ({ keepaliveMs }: Timing): number => Math.ceil((2 * keepaliveMs) / 1_000) + 1
+
+/** Returns the path of the device; undefined: there is no valid line. */
+function readWatchdog(
+  entries: readonly Entry[],
+  timing: Timing,
+  host: HostFacts,
+  diagnostics: Diagnostics,
+): string | undefined {
+  const at = lastOf(entries, 'watchdog')
+  if (at === undefined) return undefined
+  const device = at.text
+  const least = leastSeconds(timing)
+  if (watchdogSeconds(timing) < least) {
+    const text = `deadtime ${sayDuration(timing.deadtimeMs)} is too short for a watchdog`
+    const why = 'the watchdog could reset a healthy node that is busy'
+    const fix = `write deadtime ${writeDuration(2_000 * least)} or more, or remove the line`
+    diagnostics.error('HA193', at, { text, why, fix })
+  }
+  if (host.watchdog === undefined) return device
+  const facts = host.watchdog(device)
+  if (facts === undefined) diagnostics.warning('HA194', at, missing(device))
+  else for (const problem of limitsOf(device, facts, entries)) diagnostics.warning('HA195', at, problem)
+  return device
+}
+
+/** Does the device reset this host however it hangs? Together with a witness, such a device counts as fencing. */
+function isReliable(device: string | undefined, host: HostFacts): boolean {
+  const facts = device === undefined ? undefined : host.watchdog?.(device)
+  return facts?.isHardware === true && !facts.isVirtual && !facts.isForSystemd && !facts.cannotStop
+}
+
+const missing = (device: string): ProblemText => ({
+  text: `there is no ${device}, so a node that hangs is not reset`,
+  why: 'no driver of a watchdog is loaded',
+  fix: 'load the driver of the hardware, such as iTCO_wdt or ipmi_watchdog. If there is none, type: modprobe softdog && echo softdog >/etc/modules-load.d/softdog.conf. softdog is weaker: it does not help if the kernel itself hangs',
+})
+
+function limitsOf(device: string, facts: WatchdogFacts, entries: readonly Entry[]): ProblemText[] {
+  const problems: ProblemText[] = []
+  if (facts.isForSystemd)
+    problems.push({
+      text: `systemd uses ${device} too`,
+      why: 'only one program can open it',
+      fix: 'remove RuntimeWatchdogSec from /etc/systemd/system.conf, type "systemctl daemon-reexec", then "systemctl restart tandem-watchdog"',
+    })
+  if (facts.cannotStop)
+    problems.push({
+      text: `${device} cannot be switched off`,
+      why: 'its driver has the option nowayout, so tandem-watchdog does not use it: it would reset a healthy host',
+      fix: 'load the driver with nowayout=0: write "options DRIVER nowayout=0" in /etc/modprobe.d/watchdog.conf, and reboot',
+    })
+  if (facts.isVirtual && !entries.some(({ directive }) => directive === 'fence'))
+    problems.push({
+      text: 'this host is a virtual machine, and a watchdog does not protect against a pause',
+      why: 'after a pause or a migration it would continue to run its groups, although another node has taken them over',
+      fix: 'write fence lines with the program of the hypervisor, or never pause this machine while tandemd runs',
+    })
+  return problems
 }

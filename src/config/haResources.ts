@@ -1,7 +1,6 @@
 /** Reads haresources. Each line is a group: `node name=web resource::argument::argument resource ...`, the name is optional. */
 
 import type { Group, GroupName, NodeId, Resource } from '../types.ts'
-import { closestWord } from './closestWord.ts'
 import { checkConflicts, type GroupLine, type PlacedResource, type TakenAddresses } from './conflicts.ts'
 import { isGroupName, readGroupName } from './groupNames.ts'
 import type { HostFacts } from './inputs.ts'
@@ -10,6 +9,7 @@ import { checkInterface } from './links.ts'
 import { findNode, takeoverNodes } from './nodes.ts'
 import { writableByOthers } from './permissions.ts'
 import type { Diagnostics } from './problem.ts'
+import { closestWord } from './problem.ts'
 import { addressAgents, bareAddress, type ResourceWord, readResourceWord } from './resourceWord.ts'
 import { readServiceAddress } from './serviceAddress.ts'
 

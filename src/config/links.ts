@@ -2,12 +2,11 @@
 
 import type { LinkName } from '../types.ts'
 import { canonicalIpv6, comparable, isInterfaceName, isIpv4, isIpv6, isMulticast } from './addresses.ts'
-import { closestWord } from './closestWord.ts'
 import type { Directive } from './directives.ts'
 import { allOf, type Entry, lastOf, readLast } from './entries.ts'
 import type { HostFacts } from './inputs.ts'
 import type { Word } from './lines.ts'
-import { type Diagnostics, rangeOf, wholeFile } from './problem.ts'
+import { closestWord, type Diagnostics, rangeOf, wholeFile } from './problem.ts'
 import type { Link } from './settings.ts'
 import { wholeNumber } from './values.ts'
 

@@ -1,10 +1,9 @@
 /** Reads the `node`, `witness` and `spare` lines of ha.cf, and finds the node that is this host. */
 
 import type { NodeId } from '../types.ts'
-import { closestWord } from './closestWord.ts'
 import { allOf, type Entry, lastOf } from './entries.ts'
 import type { Word } from './lines.ts'
-import { type Diagnostics, wholeFile } from './problem.ts'
+import { closestWord, type Diagnostics, wholeFile } from './problem.ts'
 
 /** The largest number of nodes: a heartbeat has no room for data about more nodes. */
 export const mostNodes = 16

@@ -1,9 +1,9 @@
 /** Prints problems as text with the wrong line, as JSON, or in the format of gcc for editors. It never prints keys or passwords. */
 import { methods } from './authKeys.ts'
-import { closestWord } from './closestWord.ts'
 import type { ConfigFiles, SourceFile } from './inputs.ts'
 import { operationKeys } from './operations.ts'
 import type { ConfigNote, ConfigProblem, TextRange } from './problem.ts'
+import { closestWord } from './problem.ts'
 import { isPasswordName, printable, withoutKeys } from './untrustedText.ts'
 
 export interface Look {

@@ -20,9 +20,9 @@ import type { Saved } from '../events.ts'
 import type { Job, LinkName, NodeId, Timing } from '../types.ts'
 import { keysHash } from './files/configuration.ts'
 import type { HeartbeatClient } from './heartbeat/heartbeatClient.ts'
-import { keptHalts } from './kept.ts'
 import type { Loop } from './loop.ts'
 import type { LocalResources } from './resources/localResources.ts'
+import { keptHalts } from './savedState.ts'
 import type { StateFile } from './stateFile.ts'
 
 /** What a reload needs of the running node. */

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import * as v from 'valibot'
 import { nowMs, withTimeLimit } from '../agents/clock.ts'
 import { writeDurably } from '../agents/durableFiles.ts'
-import { keptSaved } from './kept.ts'
+import { keptSaved } from './savedState.ts'
 
 /**
  * The format of state.json. To change it: raise `version`, and go on reading the previous version, because an upgraded node starts with

@@ -5,7 +5,7 @@
  * to see that, so such nodes are included. No decision depends on the statistics.
  */
 import type { LinkName, NodeId } from '../types.ts'
-import type { BeatCounts, BeatPeer, BeatState, LastEchoes } from './beat-state.ts'
+import type { BeatCounts, BeatPeer, BeatState, LastEchoes } from './beatState.ts'
 import { bootTag, type Datagram } from './datagram.ts'
 
 export interface PathStats {

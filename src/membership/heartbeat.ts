@@ -18,7 +18,7 @@ import {
   type BeatState,
   type Step,
   tell,
-} from './beat-state.ts'
+} from './beatState.ts'
 import { wire } from './datagram.ts'
 import { memoryMs, newPath, noRoundTrip, silentFor } from './path.ts'
 import { receive } from './reception.ts'

@@ -4,7 +4,7 @@
  * sender learns `boot`.
  */
 import type { LinkName, NodeId } from '../types.ts'
-import { type BeatPeer, complain, count, type FormerStart, type Step, setPeer, tell } from './beat-state.ts'
+import { type BeatPeer, complain, count, type FormerStart, type Step, setPeer, tell } from './beatState.ts'
 import { echoesAfter } from './beatStats.ts'
 import { bootTag, type Datagram, type Echo } from './datagram.ts'
 import type { Heard } from './membership.ts'

@@ -1,7 +1,7 @@
 /** Sends heartbeats: composes them from the state, and limits how many are sent between the regular ones. */
 
 import type { Report } from '../types.ts'
-import type { BeatPeer, News, Step } from './beat-state.ts'
+import type { BeatPeer, News, Step } from './beatState.ts'
 import { ageMs, bootTag, type Datagram, type Echo, managerAgeMs, versionToSend, wire } from './datagram.ts'
 import { managerGraceMs } from './membership.ts'
 import { send } from './path.ts'

@@ -1,6 +1,6 @@
 /** Simulates the heartbeat process of a host. It runs the real code, and can be paused and killed. */
 import { fnv1a } from '../config/digest.ts'
-import type { BeatEffect, BeatEvent, BeatLine } from '../membership/beat-state.ts'
+import type { BeatEffect, BeatEvent, BeatLine } from '../membership/beatState.ts'
 import { type Codebook, codebook } from '../membership/codebook.ts'
 import type { Datagram } from '../membership/datagram.ts'
 import { beatStep, nextBeatMs } from '../membership/heartbeat.ts'

@@ -2,7 +2,7 @@
 import { whyRefused } from '../cluster/newFiles.ts'
 import { boot } from '../cluster.ts'
 import type { Event } from '../events.ts'
-import { type BeatConfig, newBeat } from '../membership/beat-state.ts'
+import { type BeatConfig, newBeat } from '../membership/beatState.ts'
 import type { Group, GroupName, LinkName, NodeId } from '../types.ts'
 import { killAgents } from './agents.ts'
 import { codebookOf, resumeBeat, sendToBeat } from './beat.ts'

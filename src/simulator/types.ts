@@ -6,7 +6,7 @@
  */
 import type { Cluster } from '../cluster.ts'
 import type { Answer, AskOutcome, Effect, Event, Saved } from '../events.ts'
-import type { BeatEvent, BeatState } from '../membership/beat-state.ts'
+import type { BeatEvent, BeatState } from '../membership/beatState.ts'
 import type { Codebook } from '../membership/codebook.ts'
 import type { Datagram } from '../membership/datagram.ts'
 import type { Group, GroupName, Job, LinkName, NodeId } from '../types.ts'

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parseServiceAddress, type ServiceAddress } from '../../src/agents/address/serviceAddress.ts'
 import { parseMountSpec } from '../../src/agents/filesystem/mountSpec.ts'
-import { translate, translatedNames } from '../../src/agents/heartbeatNames.ts'
+import { translate, translatedNames } from '../../src/agents/ocf.ts'
 import { isProblem } from '../../src/agents/results.ts'
 
 /** Arguments in haresources, and the OCF parameters that the wrapper of Heartbeat 3.0.6 made of them. */

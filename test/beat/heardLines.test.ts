@@ -1,6 +1,13 @@
 import { describe, expect, test } from 'vitest'
-import { newHeard, newLineQueue, newLines } from '../../src/beat/heardLines.ts'
-import { type FromBeat, fromWire, toWire, type WireHeard } from '../../src/beat/lines.ts'
+import {
+  type FromBeat,
+  fromWire,
+  newHeard,
+  newLineQueue,
+  newLines,
+  toWire,
+  type WireHeard,
+} from '../../src/beat/lines.ts'
 import { type Claim, type GroupName, type LinkName, type NodeId, noNodeFlags, type Report } from '../../src/types.ts'
 
 const claim: Claim = {

@@ -11,7 +11,7 @@
  * If this simplifies too much, the search misses states. `hashCheck.ts` therefore looks for states that have the same hash and
  * behave differently.
  */
-import type { BeatState } from '../../src/membership/beat-state.ts'
+import type { BeatState } from '../../src/membership/beatState.ts'
 import { provedAtMs, sentAtMs } from '../../src/membership/path.ts'
 import { type At, nodes, other, type Setting } from './setting.ts'
 import type { Side, World } from './world.ts'

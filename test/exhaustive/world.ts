@@ -1,7 +1,7 @@
 /** A state of the search: the actual state of two nodes, the datagrams in flight, and how many faults may still happen. */
 import type { Cluster } from '../../src/cluster.ts'
 import type { Saved } from '../../src/events.ts'
-import type { BeatState } from '../../src/membership/beat-state.ts'
+import type { BeatState } from '../../src/membership/beatState.ts'
 import type { Datagram } from '../../src/membership/datagram.ts'
 import type { Job, NodeId } from '../../src/types.ts'
 import type { At, Bounds, Setting } from './setting.ts'

@@ -5,7 +5,7 @@ import {
   type BeatLine,
   type BeatState,
   newBeat,
-} from '../../src/membership/beat-state.ts'
+} from '../../src/membership/beatState.ts'
 import type { Datagram } from '../../src/membership/datagram.ts'
 import { beatStep, nextBeatMs } from '../../src/membership/heartbeat.ts'
 import type { Heard } from '../../src/membership/membership.ts'

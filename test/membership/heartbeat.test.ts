@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { newBeat } from '../../src/membership/beat-state.ts'
+import { newBeat } from '../../src/membership/beatState.ts'
 import { beatStep, nextBeatMs } from '../../src/membership/heartbeat.ts'
 import { newsAtOnce } from '../../src/membership/sending.ts'
 import type { GroupName, LinkName, NodeId, Report } from '../../src/types.ts'

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 import { afterAll, describe, expect, test } from 'vitest'
-import { bundledFolders, copyright, licenceOf } from '../../src/pages/copyright.ts'
+import { bundledFolders, copyright, licenceOf } from '../../src/pages/pages.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const { metafile } = await build({

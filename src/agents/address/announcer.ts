@@ -3,7 +3,7 @@
 import { ipv4Number, ipv6Words } from '../../config/addresses.ts'
 import type { Clock } from '../clock.ts'
 import type { LongLived } from '../longLived.ts'
-import { notInstalled } from '../packages.ts'
+import { notInstalled } from '../program.ts'
 
 /**
  * The program that sends frames. Input: lines `INTERFACE-INDEX FRAME-IN-HEX`, then a full stop; it answers the full stop by another

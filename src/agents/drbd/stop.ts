@@ -1,8 +1,8 @@
 /** Makes a DRBD resource secondary. It stays up, so that the copy on this node still receives what the next primary writes. */
 
 import type { Outcome } from '../../types.ts'
+import { runPerl } from '../agent.ts'
 import { unescapeOctal } from '../filesystem/mountinfo.ts'
-import { runPerl } from '../perl.ts'
 import { done, failed } from '../results.ts'
 import { type DrbdOperation, exitCodeOf, explainCommand, readState, runCommand, setRole } from './commands.ts'
 

@@ -1,5 +1,5 @@
 import { type Agent, type BindContext, type Bound, type Host, type Timeouts, timeoutsFor } from '../agent.ts'
-import { notInstalled } from '../packages.ts'
+import { notInstalled } from '../program.ts'
 import { cannot, type Hindrance, isProblem, might, type ResourceProblem, startsAtBoot } from '../results.ts'
 import { mountStatus, newErrorCheck, newReadCheck } from './health.ts'
 import { unescapeOctal } from './mountinfo.ts'

@@ -1,6 +1,6 @@
 /** Whether a file system is mounted and usable. */
 import type { Host } from '../agent.ts'
-import { runPerl } from '../perl.ts'
+import { runPerl } from '../agent.ts'
 import { processStat } from '../program.ts'
 import { explain, type Seen } from '../results.ts'
 import { describeMount, type Mount, pointsOf } from './mountinfo.ts'

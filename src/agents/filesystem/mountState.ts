@@ -1,6 +1,6 @@
 /** Where the file system of a resource is mounted, and what its device and directory are. */
 import type { Host } from '../agent.ts'
-import { type PerlRequest, runPerl } from '../perl.ts'
+import { type PerlRequest, runPerl } from '../agent.ts'
 import { explain, type Ran } from '../results.ts'
 import { isBelow, type Mount, parseMountinfo, topAt, unescapeOctal } from './mountinfo.ts'
 import { hasBlockDevice, type MountSpec, nameOf } from './mountSpec.ts'

@@ -4,7 +4,7 @@
  */
 import type { Outcome } from '../../types.ts'
 import type { Host } from '../agent.ts'
-import { type PerlRequest, runPerl } from '../perl.ts'
+import { type PerlRequest, runPerl } from '../agent.ts'
 import { done, explain, failed, lastLine, type Ran } from '../results.ts'
 import { mountStatus } from './health.ts'
 import { describeMount, isBelow, pointsOf, umountCommand } from './mountinfo.ts'

@@ -1,6 +1,6 @@
 /** Finds the processes that keep a file system busy, and signals them. Separate programs read /proc, because that may hang. */
 import type { Host } from '../agent.ts'
-import { runPerl } from '../perl.ts'
+import { runPerl } from '../agent.ts'
 import { type Mount, unescapeOctal } from './mountinfo.ts'
 
 export interface MountUser {

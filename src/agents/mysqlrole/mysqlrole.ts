@@ -1,8 +1,7 @@
 /** The agent that moves the role of the primary between databases that replicate. The servers run on all nodes. */
 
 import { type Agent, type BindContext, type Bound, type Host, type Timeouts, timeoutsFor } from '../agent.ts'
-import { notInstalled } from '../packages.ts'
-import { findProgram } from '../program.ts'
+import { findProgram, notInstalled } from '../program.ts'
 import { cannot, failed, type Hindrance, isProblem, might, type Seen } from '../results.ts'
 import { readState } from './databaseState.ts'
 import { demote } from './demote.ts'

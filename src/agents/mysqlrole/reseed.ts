@@ -1,8 +1,7 @@
 /** Replaces the data of this node's database by a copy of the primary: `tandem mysql reseed`. */
 
 import { type ChildProcess, spawn } from 'node:child_process'
-import { notInstalled } from '../packages.ts'
-import { findProgram, fixedEnvironment } from '../program.ts'
+import { findProgram, fixedEnvironment, notInstalled } from '../program.ts'
 import { type DatabaseState, readState } from './databaseState.ts'
 import { binlogState, formatGtids, hasReached, subtract } from './gtids.ts'
 import {

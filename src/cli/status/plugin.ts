@@ -6,8 +6,7 @@ import { groupCalled } from '../../config/groupNames.ts'
 import { type ExitCode, exit, type Status } from '../../daemon/control/protocol.ts'
 import { isDown, isHeard, isWell, verdictOf } from '../../daemon/status/standing.ts'
 import { clean, type Terminal } from '../terminal.ts'
-import { renderStatus } from './renderStatus.ts'
-import { readStatus } from './statusCommand.ts'
+import { readStatus, renderStatus } from './statusCommand.ts'
 import { groupRows } from './statusSentences.ts'
 
 /** The exit codes of plugins. They differ from those of all other commands. */

@@ -4,9 +4,9 @@ import { briefName, groupCalled } from '../../config/groupNames.ts'
 import { type ExitCode, exit, type GroupStatus, type Status } from '../../daemon/control/protocol.ts'
 import { isWell } from '../../daemon/status/standing.ts'
 import { ask } from '../client.ts'
-import { layoutOf, type Terminal } from '../terminal.ts'
+import { clean, type Layout, layoutOf, painter, type Terminal, type Tone, type Toned, wrap } from '../terminal.ts'
 import { renderLinks } from './renderLinks.ts'
-import { renderStatus } from './renderStatus.ts'
+import { deathSentences, type GroupRow, groupRows, type Level, type NodeRow, nodeRows } from './statusSentences.ts'
 
 export interface StatusOptions {
   readonly runDir: string
@@ -130,4 +130,139 @@ function showPage(read: Read, options: StatusOptions, terminal: Terminal): void 
   const shown = terminal.isTty && over > 0 ? [...lines.slice(0, rows - 3), `... ${over + 1} more lines`] : lines
   const at = read.ok ? `as of ${read.status.time}; ` : ''
   terminal.out(`${terminal.isTty ? homeAndClear : ''}${shown.join('\n')}\n${at}Ctrl-C ends\n`)
+}
+
+export interface RenderOptions extends Layout {
+  /** Wanted number of lines. Resources are left out until the page fits, but never a reason or a command. */
+  readonly height: number
+  /** Only this group, with all its details. */
+  readonly group?: string | undefined
+}
+
+type Piece = string | Toned
+type Line = readonly Piece[]
+
+const levels: readonly Level[] = ['all', 'troubled', 'none']
+
+/** The status as text: problems first, then nodes and groups with the worst at the top, and last what happens if a node dies. */
+export function renderStatus(status: Status, options: RenderOptions): string {
+  const shown = options.group === undefined ? status : { ...status, groups: onlyGroup(status, options.group) }
+  let lines: readonly Line[] = []
+  for (const level of levels) {
+    lines = page(shown, level, options.width)
+    if (lines.length <= options.height) break
+  }
+  const paint = painter(options.color)
+  const paintPiece = (piece: Piece): string => (typeof piece === 'string' ? piece : paint(piece))
+  return lines.map(line => `${line.map(paintPiece).join('').trimEnd()}\n`).join('')
+}
+
+function onlyGroup(status: Status, name: string): Status['groups'] {
+  return status.groups.filter(group => group.name === name)
+}
+
+function page(status: Status, level: Level, width: number): Line[] {
+  const nodes = nodeRows(status)
+  const groups = groupRows(status, level)
+  return [
+    ...headline(status, width),
+    ...problems(status, width),
+    [],
+    ...nodeTable(nodes, width),
+    [],
+    ...groupTable(status, groups, width),
+    ...(groups.length > 0 ? [[]] : []),
+    ...deathSentences(status).flatMap(tail => paragraph('', '  ', tail.text, tail.tone, width)),
+  ]
+}
+
+function headline(status: Status, width: number): Line[] {
+  const lead = `cluster ${clean(status.cluster)}   `
+  const tone = status.state === 'ok' ? 'good' : 'bad'
+  return paragraph(lead, '  ', status.headline, tone, width)
+}
+
+function problems(status: Status, width: number): Line[] {
+  const listed = status.problems.filter(problem => problem.fix !== undefined || !status.headline.includes(problem.text))
+  return listed.flatMap(({ level, text, fix }) => [
+    ...paragraph(`  ${level.padEnd(9)}`, ' '.repeat(11), text, level === 'error' ? 'bad' : 'warn', width),
+    ...(fix ? paragraph(' '.repeat(11), ' '.repeat(16), `fix: ${fix}`, 'plain', width) : []),
+  ])
+}
+
+function nodeTable(rows: readonly NodeRow[], width: number): Line[] {
+  const cells = rows.map(row => [row.name, { text: row.state, tone: row.tone }])
+  return table(['node', 'state'], cells, rows, width)
+}
+
+function groupTable({ nodes }: Status, rows: readonly GroupRow[], width: number): Line[] {
+  const isWitness = nodes.some(({ here, witness }) => here && witness)
+  if (isWitness) return [['the witness does not know the groups: type this command on another node']]
+  if (rows.length === 0) return [['no groups: haresources is empty']]
+  const cells = rows.map(row => [row.name, { text: row.state, tone: row.tone }, row.place, row.since])
+  return table(['group', 'state', 'on', 'for'], cells, rows, width)
+}
+
+/**
+ * Aligned columns, with the sentences of each row to their right. On a narrow terminal the sentences are below the row, and only
+ * a short first one stays on the right. A name that is too long for its column gets a line of its own.
+ */
+function table(
+  titles: readonly string[],
+  cells: readonly (readonly Piece[])[],
+  rows: readonly { readonly sentences: readonly Toned[] }[],
+  width: number,
+): Line[] {
+  const sizes = titles.map((title, i) =>
+    Math.min(i === 0 ? 30 : 60, Math.max(title.length, ...cells.map(row => plain(row[i] ?? '').length))),
+  )
+  const taken = sizes.reduce((sum, size) => sum + size + 2, 0)
+  const indent = width - taken >= 50 ? taken : 4
+  const lines: Line[] = [[{ text: cellsLine(titles, sizes).map(plain).join(''), tone: 'dim' }]]
+  rows.forEach((row, r) => {
+    const [name = '', ...others] = cells[r] ?? []
+    const long = plain(name).length > (sizes[0] ?? 0)
+    const head = cellsLine([long ? '' : name, ...others], sizes)
+    const [first, ...rest] = row.sentences.flatMap(({ text, tone }, i) => {
+      const beside = i === 0 && clean(text).length <= width - taken
+      const wrapped = beside ? [clean(text)] : wrap(text, width - indent)
+      return wrapped.map(line => ({
+        text: line,
+        tone,
+        beside: beside || indent === taken,
+      }))
+    })
+    if (long) lines.push([plain(name).slice(0, width)])
+    lines.push(cut(first?.beside ? [...head, first] : head, width))
+    const below = first === undefined || first.beside ? rest : [first, ...rest]
+    lines.push(...below.map(line => [' '.repeat(indent), line]))
+  })
+  return lines
+}
+
+function cellsLine(cells: readonly Piece[], sizes: readonly number[]): Line {
+  return cells.map((cell, i) => {
+    const text = `${plain(cell).padEnd(sizes[i] ?? 0)}  `
+    return typeof cell === 'string' ? text : { ...cell, text }
+  })
+}
+
+/** Cuts a line that is still too long. */
+function cut(line: Line, width: number): Line {
+  let left = width
+  return line.map(piece => {
+    const text = plain(piece).slice(0, Math.max(0, left))
+    left -= text.length
+    return typeof piece === 'string' ? text : { ...piece, text }
+  })
+}
+
+function paragraph(lead: string, indent: string, text: string, tone: Tone, width: number): Line[] {
+  const start = lead.slice(0, width - 20)
+  const [head = '', ...more] = wrap(text, width - indent.length, width - start.length)
+  return [[start, { text: head, tone }], ...more.map((line): Line => [indent, { text: line, tone }])]
+}
+
+function plain(piece: Piece): string {
+  return typeof piece === 'string' ? piece : piece.text
 }

@@ -1,4 +1,4 @@
-/** The sentences of `tandem status` about nodes, groups, and what happens if a node dies. renderStatus.ts lays them out. */
+/** The sentences of `tandem status` about nodes, groups, and what happens if a node dies. statusCommand.ts lays them out. */
 import type {
   GroupState,
   GroupStatus,

@@ -1,12 +1,12 @@
 /** The connection of tandemd to the heartbeat process. Lines that arrive become events; settings and reports are sent. */
 
 import { nowMs } from '../../agents/clock.ts'
-import { newHeard } from '../../beat/heardLines.ts'
 import {
   type BeatSettings,
   type BeatStats,
   type FromBeat,
   type HoldLimit,
+  newHeard,
   type ToBeat,
   toWire,
 } from '../../beat/lines.ts'

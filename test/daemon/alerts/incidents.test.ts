@@ -1,8 +1,8 @@
 /** Which messages people get: alpha watches web, which runs here, and db, which runs on beta. */
 import { describe, expect, test } from 'vitest'
 import type { AlertWay } from '../../../src/config/settings.ts'
+import { programFor } from '../../../src/daemon/alerts/alerts.ts'
 import { calmMs, newWatch } from '../../../src/daemon/alerts/incidents.ts'
-import { programFor } from '../../../src/daemon/alerts/send.ts'
 import type { LinkStatus, StatusProblem } from '../../../src/daemon/control/protocol.ts'
 import { newRecorder, newStamp } from '../../../src/daemon/records/recorder.ts'
 import { statusOf } from '../../../src/daemon/status.ts'
