@@ -166,7 +166,8 @@ export class PowerSwitches {
     if (!host.powered) return
     world.log(`${by.node} switches ${target} off`)
     const shot = shots.get(by.node)
-    if (shot?.by === target && !hasHeardSince(by, target, shot.atMs))
+    // A host without its daemons could not have run the groups, so switching it off costs no service.
+    if (shot?.by === target && host.restarts && !hasHeardSince(by, target, shot.atMs))
       world.rules.violated('S18', `${by.node} and ${target} have switched each other off`)
     shots.set(target, { by: by.node, atMs: world.nowMs })
     host.powerOff()
