@@ -120,7 +120,7 @@ export function judge(c: Cluster, nowMs: number): Standing {
   const silences = new Map<NodeId, Silence>()
   const dead = [...members.peers.values()].filter(peer => peer.health === 'dead')
   if (dead.length > 0) {
-    const judged = { ...c, standing: { ...standing, startsNothing, idleUntilMs } }
+    const judged = { ...c, standing: { ...standing, startsNothing, saidSoUntilMs, idleUntilMs } }
     for (const peer of dead) silences.set(peer.node, silenceOf(judged, peer, nowMs))
   }
   const same =

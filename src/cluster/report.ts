@@ -124,7 +124,7 @@ function hold(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     const want = wanted(c, group)
     // `stay`: a resource has failed too often, and the resources before it keep running. `isSurelyHere`: haresources differs
     // between the nodes, but no other living node can be running a resource of this group.
-    const isSurelyHere = isOnlyHere(c, group) && whyOtherFiles(c, group) === undefined // rule: no-address-back-with-other-files
+    const isSurelyHere = isOnlyHere(c, group) && areReportsFresh(c) && whyOtherFiles(c, group) === undefined // rule: no-address-back-with-other-files
     const keeps = (want === 'run' && run.failed === undefined) || want === 'stay' || isSurelyHere
     // In maintenance, do not add a missing address again: an operator may have removed it by hand.
     return keeps && run.job?.op !== 'stop' && !isInMaintenance(c, group.name) // rule: no-lease-renewal-while-stopping
@@ -138,6 +138,10 @@ function hold(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   })
   return { ...c, heldAtMs: nowMs }
 }
+
+/** Does the last report of each living peer still show what runs there? */
+const areReportsFresh = ({ members }: Cluster): boolean =>
+  [...members.peers.values()].every(({ health, doubtful }) => health === 'dead' || (health === 'up' && !doubtful)) // rule: no-address-back-by-old-report
 
 /**
  * Orderly shutdown: when everything is stopped, report that, and end the daemon as soon as all living peers know it. If they do

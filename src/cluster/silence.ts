@@ -85,7 +85,8 @@ export const isUnproven = ({ members }: Cluster, peer: Peer): boolean =>
   members.turnAtMs - members.traces.get(peer.node)!.unprovenAtMs < deadtimeOf(members, peer)
 
 export const hasPromised = ({ members, standing }: Cluster, peer: Peer): boolean =>
-  standing.startsNothing || members.turnAtMs - standing.idleUntilMs < deadtimeOf(members, peer)
+  standing.startsNothing ||
+  members.turnAtMs - Math.max(standing.idleUntilMs, standing.saidSoUntilMs) < deadtimeOf(members, peer)
 
 export const isOtherList = ({ config }: Cluster, nodes: readonly NodeId[]): boolean =>
   nodes.length !== config.nodes.length || nodes.some((node, at) => node !== config.nodes[at])

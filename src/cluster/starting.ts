@@ -16,7 +16,7 @@ import { whyUnable } from './hosting.ts'
 import { startsThereFirst } from './newestData.ts'
 import { silenceFor, silences, type Text } from './silence.ts'
 import { acceptanceOf, type Cluster, keyOnBoot, type Silence } from './state.ts'
-import { byMajority, isPair, safeUntilMs, supportedAtMs } from './votes.ts'
+import { byMajority, isPair, knowsWeStart, safeUntilMs, supportedAtMs } from './votes.ts'
 
 /** A group that this node would start, and one other node. */
 interface Case {
@@ -82,6 +82,14 @@ const constraints: readonly Constraint[] = [
     code,
     when: ({ silence }: Case) => silence === code, // rule: silent-peer-forbids-start
   })),
+  {
+    code: 'unwritable',
+    of: 'dead',
+    when: ({ c, group, peer }) => reliesOnFullDisk(c, peer) && c.groups.get(group.name)!.run.live === 0, // rule: no-start-with-full-disk-beside-silent-peer
+    says: (_, node) =>
+      `this node cannot write its state folder, and ${node}, which is silent, may have kept the group for that reason; repair the state folder`,
+    override: 'two-holders',
+  },
   {
     code: 'stale',
     of: 'dead',
@@ -184,6 +192,9 @@ function isToRestart(c: Cluster, { name }: Group): boolean {
   return run.toRestart !== undefined || run.up < run.had // rule: restart-beside-silent-peer
 }
 
+/** In a pair, a node keeps its groups unheard if its peer reports that it cannot write its state folder. */
+const reliesOnFullDisk = (c: Cluster, { gen }: Peer): boolean => !c.disk.writable && !byMajority(c) && gen > 0
+
 /** Does that node know of the same move as this one? */
 function isAgreed(c: Cluster, { name }: Group, claim: Claim | undefined): boolean {
   const ours = c.groups.get(name)!.assignment
@@ -212,11 +223,9 @@ export function isReleasedBy({ members, config }: Cluster, { name }: Group, { no
  * May that peer take a group that this node has stopped? It may if this node has reported that it starts nothing, and the peer
  * may still rely on that.
  */
-function mayTakeOurs({ members, standing, config }: Cluster, peer: Peer): boolean {
-  const { startsNothing, saidSoUntilMs } = standing
-  const { echoedSentAtMs = Number.NEGATIVE_INFINITY } = members.traces.get(peer.node)!
-  const knows = echoedSentAtMs > saidSoUntilMs && peer.report?.idle.has(config.self) === false
-  return startsNothing || (!knows && members.turnAtMs - saidSoUntilMs < deadtimeOf(members, peer))
+function mayTakeOurs(c: Cluster, peer: Peer): boolean {
+  const { startsNothing, saidSoUntilMs } = c.standing
+  return startsNothing || (!knowsWeStart(c, peer) && c.members.turnAtMs - saidSoUntilMs < deadtimeOf(c.members, peer))
 }
 
 /**

@@ -18,6 +18,7 @@ import type { Note } from '../note.ts'
 import { compareEpochs, isPlausible, sameEpoch } from '../resources/epoch.ts'
 import type { GroupName, NodeId, Suspension, Timing } from '../types.ts'
 import { type Cluster, noEffects } from './state.ts'
+import { knowsWeStart } from './votes.ts'
 
 /** Until when other nodes may rely on the suspensions so far. A new order does not shorten that time. */
 export const boundEndAfter = (was: OwnSuspension | undefined): number =>
@@ -173,8 +174,10 @@ export function isInMaintenance(c: Cluster, group: GroupName): boolean {
 
 const keyOf = (group: GroupName, { node }: Peer): string => `${group}/${node}`
 
+/** May that silent peer run the group? Only a peer that has confirmed `tandem disarm` is known to take nothing new. */
 export function mayRun(c: Cluster, group: GroupName, peer: Peer): boolean {
   if (!takesNothing(c, peer) || isOwnedBy(c, group, peer) || !saysStopped(group, peer)) return true
+  if (!knowsWeStart(c, peer)) return true // rule: released-group-may-run-on-silent-peer
   return c.silentHolders.has(keyOf(group, peer)) // rule: silent-peer-keeps-earlier-groups
 }
 

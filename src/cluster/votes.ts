@@ -63,6 +63,12 @@ export function safeUntilMs(c: Cluster, { node, deadtimeMs }: Peer): number {
   return Math.max(countedAtMs, startsNothingAtMs) + Math.max(holdingTimes(c).deadtimeMs, deadtimeMs)
 }
 
+/** Has that peer confirmed that this node starts groups again? Until then it may take groups that this node has stopped. */
+export function knowsWeStart({ members, standing, config }: Cluster, { node, report }: Peer): boolean {
+  const { echoedSentAtMs = Number.NEGATIVE_INFINITY } = members.traces.get(node)!
+  return !standing.startsNothing && echoedSentAtMs > standing.saidSoUntilMs && report?.idle.has(config.self) === false
+}
+
 /** When the newest probe that any ping node answered was sent. */
 export const pingedAtMs = ({ outside }: Cluster): number =>
   Math.max(Number.NEGATIVE_INFINITY, ...outside.pings.values())

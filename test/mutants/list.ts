@@ -1212,4 +1212,19 @@ export const mutants: readonly Mutant[] = [
     rule: 'owner-that-runs-it-keeps-it',
     becomes: 'const runsOnBoth = false',
   },
+  {
+    name: 'a node with a full disk starts a group that its silent peer has kept',
+    rule: 'no-start-with-full-disk-beside-silent-peer',
+    becomes: 'when: () => false,',
+  },
+  {
+    name: 'while disarmed a node starts a group that it had released',
+    rule: 'released-group-may-run-on-silent-peer',
+    becomes: '',
+  },
+  {
+    name: 'after a pause an address comes back because of an old report',
+    rule: 'no-address-back-by-old-report',
+    becomes: 'true',
+  },
 ]
