@@ -126,7 +126,10 @@ class Fencers extends PowerSwitches {
 /** fencing.json. The dates of proofs are only for `tandem status`, so they are not kept. */
 function fileInMemory(): ProvenFile {
   const boots = new Map<string, string | undefined>()
+  const offBoots = new Map<string, string | undefined>()
   return {
+    offBootOf: node => offBoots.get(node),
+    saveOff: (node, boot) => void offBoots.set(node, boot),
     bootOf: line => boots.get(line),
     save: (line, boot) => void boots.set(line, boot),
     proofOf: () => ({}),

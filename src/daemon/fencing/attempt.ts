@@ -1,6 +1,8 @@
 /** Switches off one dead node, and confirms it. */
 import type { Clock } from '../../agents/clock.ts'
-import type { Answer, PowerSwitch } from './powerSwitch.ts'
+import type { Cluster } from '../../cluster.ts'
+import type { NodeId } from '../../types.ts'
+import type { Answer, PowerSwitch, ProvenFile } from './powerSwitch.ts'
 
 export interface AttemptOptions {
   /** The `fence` lines of the node, in order. */
@@ -104,4 +106,42 @@ export function startAttempt(options: AttemptOptions): Attempt {
     confirmed(orderedAtMs === undefined ? undefined : clock.nowMs() - orderedAtMs)
   })
   return { cancel: () => controller.abort() }
+}
+
+export interface Reboots {
+  look(c: Cluster): void
+  /** Was that node off, so that it may be booting now, and can this node wait for it? */
+  isSpared(node: NodeId): boolean
+}
+
+const bootMs = 600_000
+
+/**
+ * After a restart or a pause of the manager, the core no longer trusts an earlier "off", and asks for fencing again. If an operator has
+ * switched the node on meanwhile, an order would end its boot. So it gets `bootMs` without orders, unless a group waits for it.
+ */
+export function watchReboots(proven: () => ProvenFile | undefined, clock: Clock): Reboots {
+  const sparedAtMs = new Map<NodeId, number>()
+  let state: Cluster | undefined
+  const isWaitedFor = ({ config, groups }: Cluster, node: NodeId): boolean =>
+    config.groups.some(({ name, resources }) => {
+      const { assignment, run } = groups.get(name)!
+      return assignment.owner === node || (assignment.owner === config.self && run.up < resources.length)
+    })
+  return {
+    look(c) {
+      state = c
+      for (const { node, boot, fenced, health, doubtful } of c.members.peers.values()) {
+        if (fenced === undefined && (health !== 'up' || doubtful)) continue
+        proven()?.saveOff(node, fenced && boot)
+        sparedAtMs.delete(node)
+      }
+    },
+    isSpared(node) {
+      const peer = state?.members.peers.get(node)
+      if (peer === undefined || proven()?.offBootOf(node) !== peer.boot || isWaitedFor(state!, node)) return false
+      if (!sparedAtMs.has(node)) sparedAtMs.set(node, clock.nowMs())
+      return clock.nowMs() - sparedAtMs.get(node)! < bootMs
+    },
+  }
 }

@@ -8,7 +8,7 @@ import type { Settings } from '../../config/settings.ts'
 import type { Heard } from '../../membership/membership.ts'
 import type { NodeId } from '../../types.ts'
 import type { FenceStatus, NodeStatus, StatusProblem } from '../control/protocol.ts'
-import { type Attempt, startAttempt } from './attempt.ts'
+import { type Attempt, startAttempt, watchReboots } from './attempt.ts'
 import { openFencePrograms, sayDevice } from './fenceProgram.ts'
 import {
   openPowerSwitch,
@@ -97,6 +97,7 @@ export function openFencer(options: FencerOptions): Fencer {
   void tools.proven.then(file => {
     proven = file
   })
+  const reboots = watchReboots(() => proven, clock)
 
   function end(node: NodeId): void {
     targets.get(node)?.attempt.cancel()
@@ -158,6 +159,7 @@ export function openFencer(options: FencerOptions): Fencer {
       for (const peer of peers.values())
         if (peer.fenced?.by !== 'switch') saidOff.delete(peer.node)
         else if (!saidOff.has(peer.node)) saidOff.set(peer.node, { atMs: clock.nowMs() })
+      reboots.look(c)
       keepaliveMs = c.config.timing.keepaliveMs
       for (const [node, { isOrdered }] of targets) {
         const peer = peers.get(node)
@@ -175,7 +177,8 @@ export function openFencer(options: FencerOptions): Fencer {
       say('ERROR', `${liedText(from)}; ${liedFix(from)}`)
       void saveProof(from, { why: liedText(from) })
     },
-    fence(node, holdOffMs) {
+    fence(node, turnInMs) {
+      const holdOffMs = reboots.isSpared(node) ? Number.POSITIVE_INFINITY : turnInMs
       const before = targets.get(node)
       if (before?.isOrdered) return
       const orderAtMs = clock.nowMs() + holdOffMs

@@ -140,13 +140,16 @@ export interface Progress {
 }
 
 /**
- * fencing.json in the state folder: which power switches have said that their node is on, and when fencing of each node was last
- * proven.
+ * fencing.json in the state folder: which power switches have said that their node is on, which nodes are off, and when fencing of
+ * each node was last proven.
  */
 export interface ProvenFile {
   /** In which boot of the node that fence line last said "on"; undefined: it never did, or that no longer counts. */
   bootOf(line: string): string | undefined
   save(line: string, boot: string | undefined): void
+  /** Which boot of that node was confirmed to be off; undefined: the node has been heard since. */
+  offBootOf(node: NodeId): string | undefined
+  saveOff(node: NodeId, boot: string | undefined): void
   /** @param lines all fence lines of the node: with other power switches, an earlier proof does not count. */
   proofOf(lines: string): Proof
   /** Resolves when the proof is on disk, or cannot be written. */
@@ -168,6 +171,7 @@ const StoredProof = v.object({
 const Stored = v.object({
   version: v.literal(1),
   on: v.record(v.string(), v.string()),
+  off: v.optional(v.record(v.string(), v.string()), {}),
   proofs: v.optional(v.record(v.string(), StoredProof), {}),
 })
 
@@ -175,8 +179,9 @@ const Stored = v.object({
 export async function openProvenFile(path: string, say: (text: string) => void): Promise<ProvenFile> {
   const read = await readFile(path, 'utf8')
     .then(text => v.parse(Stored, JSON.parse(text)))
-    .catch(() => ({ on: {}, proofs: {} }))
+    .catch(() => ({ on: {}, off: {}, proofs: {} }))
   const boots = new Map<string, string>(Object.entries(read.on))
+  const offBoots = new Map<string, string>(Object.entries(read.off))
   const proofs = new Map<string, Proof>(Object.entries(read.proofs))
   let changed = false
   let writing: Promise<void> | undefined
@@ -185,7 +190,13 @@ export async function openProvenFile(path: string, say: (text: string) => void):
   async function write(): Promise<void> {
     while (changed) {
       changed = false
-      const text = JSON.stringify({ version: 1, on: Object.fromEntries(boots), proofs: Object.fromEntries(proofs) })
+      const [on, off] = [Object.fromEntries(boots), Object.fromEntries(offBoots)]
+      const text = JSON.stringify({
+        version: 1,
+        on,
+        ...(offBoots.size > 0 && { off }),
+        proofs: Object.fromEntries(proofs),
+      })
       await writeDurably(path, `${text}\n`).catch((error: Error) =>
         say(
           `${path} cannot be written (${error.message}): after a restart, tandemd does not know that the power switches work`,
@@ -201,14 +212,18 @@ export async function openProvenFile(path: string, say: (text: string) => void):
     return writing
   }
 
+  function saveIn(map: Map<string, string>, key: string, boot: string | undefined): void {
+    if (map.get(key) === boot) return
+    if (boot === undefined) map.delete(key)
+    else map.set(key, boot)
+    void saveAll()
+  }
+
   return {
     bootOf: line => boots.get(line),
-    save(line, boot) {
-      if (boots.get(line) === boot) return
-      if (boot === undefined) boots.delete(line)
-      else boots.set(line, boot)
-      void saveAll()
-    },
+    save: (line, boot) => saveIn(boots, line, boot),
+    offBootOf: node => offBoots.get(node),
+    saveOff: (node, boot) => saveIn(offBoots, node, boot),
     proofOf: lines => proofs.get(lines) ?? {},
     saveProof(lines, proof) {
       proofs.set(lines, proof)

@@ -391,3 +391,34 @@ test('the reason of a failure is the answer of the device, not the time limit th
   await world.silence(deadS + 29)
   expect(texts(world)).toEqual(['error: beta could not be switched off: b: refused'])
 })
+
+/** beta was fenced and is switched on again. A new manager on alpha has its groups, and still knows the last heartbeat of beta. */
+async function restartedWorld(isGroupWaiting: boolean): Promise<World> {
+  const before = await newWorld()
+  await before.hear(5)
+  await before.silence(deadS + 5)
+  expect(before.events.at(-1)).toMatch(/beta is fenced/)
+  before.core.obey()
+  await vi.waitFor(() => expect(readFileSync(join(stateDir, 'fencing.json'), 'utf8')).toContain('"off":{"beta"'))
+  const world = await newWorld()
+  world.core.hear()
+  world.view = c => {
+    const peers = new Map(c.members.peers).set(beta, { ...c.members.peers.get(beta)!, doubtful: true })
+    return { ...c, members: { ...c.members, peers }, ...(!isGroupWaiting && { groups: before.core.cluster().groups }) }
+  }
+  return world
+}
+
+test('a restarted manager gives a node that was off 10 minutes to boot', async () => {
+  const world = await restartedWorld(false)
+  await world.silence(590)
+  expect(world.events).toEqual([])
+  await world.silence(150)
+  expect(world.events).toEqual([expect.stringMatching(/off b$/), expect.stringMatching(/beta is fenced$/)])
+})
+
+test('a restarted manager switches a booting node off again if a group waits for that', async () => {
+  const world = await restartedWorld(true)
+  await world.silence(deadS + 5)
+  expect(world.events).toEqual([expect.stringMatching(/off b$/), expect.stringMatching(/beta is fenced$/)])
+})
