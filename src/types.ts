@@ -160,6 +160,8 @@ export const nodeFlags = [
   'fences',
   /** ha.cf of a peer lacks some nodes, and these run only their own groups; see `areUnlistedSettled`. */
   'unlistedSettled',
+  /** The node has a writable DRBD copy that is not connected to the other copy. */
+  'unreplicated',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
 export type NodeFlags = Readonly<Record<NodeFlag, boolean>>

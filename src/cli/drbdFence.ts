@@ -26,7 +26,7 @@ program itself. Write in the configuration of DRBD:
 
 Exit codes, as defined by DRBD:
   4  the disk of the peer is outdated
-  5  the peer is dead
+  5  the peer is dead, or silent and unable to take over
   6  the peer is active, and can use its disk: DRBD does not promote the resource
      here, and marks the disk of this node as outdated
   7  the peer was fenced
@@ -145,10 +145,17 @@ export function fenceAnswer(status: Status, peer: string, resource: string, wait
       return { code: fenceCodes.dead, why: `${node.name} was shut down in good order` }
     case 'believed':
       return { code: fenceCodes.dead, why: `${node.name} is dead` }
+    case 'barred':
     case 'doubted': {
+      const isPrimary = status.drbd?.some(one => one.resource === resource && one.role === 'Primary') ?? false
+      if (isPrimary && node.death === 'barred')
+        return {
+          code: fenceCodes.dead,
+          why: `${node.name} is silent, and gets no majority to take over from this node`,
+        }
       // Wait that long only if this node is primary: a waiting promotion blocks all other commands for this DRBD resource.
-      const untilOff = status.drbd?.some(one => one.resource === resource && one.role === 'Primary') ?? false
-      return { later: fenceCodes.unknown, why: `${node.name} sends no heartbeats, but may be alive`, untilOff }
+      const why = `${node.name} sends no heartbeats, but may be alive`
+      return { later: fenceCodes.unknown, why, untilOff: isPrimary }
     }
     default:
       return node.state === 'up'

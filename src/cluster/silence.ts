@@ -226,10 +226,12 @@ const mayLive: SilenceText = {
   override: 'two-holders',
 }
 
-const notFencedText = ({ members, config }: Cluster, node: NodeId): string =>
-  members.peers.get(node)!.gen === 0 && config.nodes.length === 2
+function notFencedText(c: Cluster, node: NodeId): string {
+  if (isExempt(c, node)) return `${silences.exempt.says(c, node)}; so this node does not switch ${node} off`
+  return c.members.peers.get(node)!.gen === 0 && c.config.nodes.length === 2
     ? `${node} has not been heard since this node started, and may have switched this node off, so this node does not switch ${node} off`
     : `${node} is dead, and it is not confirmed yet that it is off`
+}
 
 /** Why groups must not be taken from a silent node, in words for operators. */
 export const silences: Readonly<Record<Exclude<Silence, 'free'>, SilenceText>> = {
@@ -251,7 +253,7 @@ export const silences: Readonly<Record<Exclude<Silence, 'free'>, SilenceText>> =
   },
   exempt: {
     says: (_, node) =>
-      `${node} is silent, but may still run its groups: it may go on alone, because another node was away when ${node} was last heard`,
+      `${node} is silent, but may still run its groups: it may go on alone, because it had lost contact with another host`,
     override: 'two-holders',
   },
   'no-ping': {

@@ -4,6 +4,9 @@
  * A pair with a witness is a cluster of three nodes. There, the last node that works must not stop its groups when the other two are
  * away, for example because beta is under repair and the witness is restarted. So a node that hears only one other node exempts
  * it: it promises, on disk, not to call that node dead. The promise ends only after the exempt node has heard that it ends.
+ *
+ * The witness also exempts a node that has lost its partner and has a writable DRBD copy, even if the witness hears both. The partner
+ * then cannot take over with old data, so DRBD may go on writing.
  */
 
 import type { ClusterConfig, Saved } from '../events.ts'
@@ -87,6 +90,13 @@ export const isPair = ({ nodes, witness }: Pick<ClusterConfig, 'nodes' | 'witnes
 
 const isAway = ({ health, report }: Peer): boolean => health === 'dead' || report?.leaving === true
 
+/** On the witness: has that node lost its partner, or is it exempt already, while it writes data that the partner does not get? */
+function writesAlone({ config, exempt }: Cluster, { node, health, doubtful, report }: Peer): boolean {
+  if (config.self !== config.witness || report?.unreplicated !== true) return false
+  if (exempt.has(node)) return true // rule: exemption-lasts-until-replication
+  return health === 'up' && !doubtful && [...report.dead].some(one => one !== config.self)
+}
+
 /** Begins and ends exemptions; see the top of this file. */
 export function updateExempt(c: Cluster, nowMs: number): Cluster {
   const { config, members } = c
@@ -100,6 +110,8 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
     const isLast = config.witness !== undefined && node !== config.witness && others.every(isAway)
     if (left) exempt.delete(node)
     else if (isLast && health === 'up' && !doubtful && !isAway(peer)) exempt.set(node, Number.POSITIVE_INFINITY)
+    else if (writesAlone(c, peer))
+      exempt.set(node, Number.POSITIVE_INFINITY) // rule: witness-exempts-sole-writer
     else if (endedAtMs === undefined || isLast) continue
     else if (endedAtMs === Number.POSITIVE_INFINITY) {
       const isOver = health !== 'dead' && others.some(one => one.health === 'up')

@@ -8,6 +8,7 @@ import { shortagesOf } from '../cluster/hosting.ts'
 import { differing } from '../cluster/learn.ts'
 import { stoppedText } from '../cluster/operatorStops.ts'
 import { disarmText } from '../cluster/suspensionOrders.ts'
+import { isExempt } from '../cluster/votes.ts'
 import type { Cluster } from '../cluster.ts'
 import { leaseSeconds } from '../lease.ts'
 import type { Hearing } from '../membership/beatStats.ts'
@@ -205,7 +206,8 @@ function peerStatus(c: Cluster, peer: Peer, around: Surroundings): NodeStatus {
 function deathOf(c: Cluster, peer: Peer): NonNullable<NodeStatus['death']> {
   if (peer.left) return 'left'
   if (peer.fenced) return 'fenced'
-  return (c.standing.silences.get(peer.node) ?? 'free') === 'free' ? 'believed' : 'doubted'
+  if ((c.standing.silences.get(peer.node) ?? 'free') === 'free') return 'believed'
+  return isExempt(c, c.config.self) ? 'barred' : 'doubted'
 }
 
 function whyOf(c: Cluster, peer: Peer, silentS: number): string | undefined {

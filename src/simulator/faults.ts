@@ -188,6 +188,12 @@ const actions: Readonly<Record<string, Action>> = {
   unready: (world, words) => setReadiness(world, 'unready', words),
   /** `outdated NODE GROUP yes`: the data of the group on this node are outdated. `no`: they are up to date. */
   outdated: (world, words) => setReadiness(world, 'outdated', words),
+  /** `unreplicated NODE yes`: the node has a writable DRBD copy without connection. `no`: it has none. */
+  unreplicated(world, [name, is]) {
+    const host = world.host(name as NodeId)
+    host.feed({ type: 'flags', flags: is === 'yes' ? ['unreplicated'] : [] })
+    return host.manager !== undefined
+  },
   leave(world, [name]) {
     const host = world.host(name as NodeId)
     host.feed({ type: 'leave' })

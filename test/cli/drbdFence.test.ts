@@ -58,6 +58,13 @@ describe('the answer to DRBD', () => {
     expect(fenceAnswer(withRole('Secondary'), 'beta', 'r0', 30_000)).toMatchObject({ untilOff: false })
   })
 
+  test('a silent peer that cannot take over: a frozen disk goes on, but nothing is promoted', () => {
+    const withRole = (role: string): Status =>
+      ({ ...status(dead('barred')), drbd: [{ resource: 'r0', role }] }) as unknown as Status
+    expect(fenceAnswer(withRole('Primary'), 'beta', 'r0', 0)).toMatchObject({ code: 5 })
+    expect(fenceAnswer(withRole('Secondary'), 'beta', 'r0', 30_000)).toMatchObject({ later: 1 })
+  })
+
   test.each([
     ['outdated, by a report from after the question', 'r1', 0.2, 1_300, { code: 4 }],
     ['outdated, by a report from before the question or too soon after it', 'r1', 0.4, 1_300, { later: 1 }],

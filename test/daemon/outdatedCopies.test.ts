@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { drbdFollower } from '../../src/agents/drbd/events.ts'
 import { absorbLine, type DrbdStates } from '../../src/agents/drbd/state.ts'
+import type { Cluster } from '../../src/cluster.ts'
 import { careForCopies, drbdCopies } from '../../src/daemon/resources/copies.ts'
 import type { ClusterConfig } from '../../src/events.ts'
-import type { Outcome } from '../../src/types.ts'
+import type { NodeId, Outcome } from '../../src/types.ts'
 import { bindDrbd, type FakeDrbd, fakeHost, snapshot } from '../agents/drbd/fakeDrbd.ts'
 import { fakeChildren, fakeClock } from '../agents/fakes.ts'
 import { beta, groups, newCore, web } from './cores.ts'
@@ -11,16 +12,18 @@ import { beta, groups, newCore, web } from './cores.ts'
 /** beta works with r0, and here is its copy. Time is that of the core. */
 function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, config: Partial<ClusterConfig> = {}) {
   let answer = firstAnswer
+  let view = (c: Cluster): Cluster => c
   const core = newCore([], config)
   const { drbd } = fakeHost({ connection: 'Connecting', ...more })
   const outdated: string[] = []
   const resumed: string[] = []
   const said: string[] = []
+  const unreplicated: boolean[] = []
   const clock = fakeClock(core.nowMs())
   const end = careForCopies({
     groups,
     clock: { nowMs: () => clock.nowMs(), after: (ms, call) => clock.after(ms, call) },
-    state: () => core.cluster(),
+    state: () => view(core.cluster()),
     copies(group) {
       let states: DrbdStates = new Map()
       for (const line of snapshot(drbd).split('\n')) states = absorbLine(states, line)[0]
@@ -38,6 +41,7 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
     },
     say: text => said.push(text),
     post: event => core.post(event),
+    unreplicated: is => unreplicated.push(is),
   })
   return {
     core,
@@ -45,7 +49,12 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
     outdated,
     resumed,
     said,
+    unreplicated,
     end,
+    /** Changes what the checks see of the core. */
+    see(next: typeof view) {
+      view = next
+    },
     repair() {
       answer = { ok: true }
     },
@@ -199,4 +208,43 @@ test('a resource of `drbddisk` without names still counts after it was taken dow
   expect(copies.of(web)).toEqual([['r0', expect.objectContaining({ role: 'Secondary' })]])
   children.events!.line('destroy resource name:r0')
   expect(copies.of(web)).toEqual([['r0', undefined]])
+})
+
+describe('the nodes do not hear each other, and a witness hears both', () => {
+  test.each([
+    [{ role: 'Primary' }, true],
+    [{ role: 'Primary', connection: 'Connected' }, false],
+    [{ role: 'Secondary' }, false],
+  ] as const)('%o is reported as unreplicated: %s', async (drbd, is) => {
+    const { pass, unreplicated } = lab(drbd)
+    await pass(1_000, 'stopped')
+    expect(new Set(unreplicated)).toEqual(new Set([is]))
+  })
+
+  test('the copy here is marked as outdated as soon as the witness lets the owner go on alone', async () => {
+    const { pass, see, outdated } = lab()
+    const gamma = 'gamma' as NodeId
+    const withWitness = (exempt: readonly NodeId[]) => (c: Cluster) => {
+      const peer = c.members.peers.get(beta)!
+      const witness = { ...peer, node: gamma, report: { ...peer.report!, exempt } }
+      const group = c.groups.get(web)!
+      return {
+        ...c,
+        config: { ...c.config, witness: gamma },
+        groups: new Map(c.groups).set(web, { ...group, assignment: { ...group.assignment, owner: beta } }),
+        members: {
+          ...c.members,
+          peers: new Map(c.members.peers).set(gamma, witness),
+          traces: new Map(c.members.traces).set(gamma, c.members.traces.get(beta)!),
+        },
+      }
+    }
+    await pass(1_000, 'stopped')
+    see(withWitness([]))
+    await pass(15_000, undefined)
+    expect(outdated).toEqual([])
+    see(withWitness([beta]))
+    await pass(1_000, undefined)
+    expect(outdated).toEqual(['r0'])
+  })
 })

@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { group, secondGroup } from './files.ts'
 import { freezeUserSpace, hang, hostFaults } from './hostFaults.ts'
 import { type GuestName, guests, other } from './laboratory.ts'
-import { ensure, sleep, tandem, untilWell } from './pair.ts'
+import { ensure, sleep, tandem, until, untilWell } from './pair.ts'
 import { editHaCf, installed } from './protection.ts'
 import { type FencingScenario, place, type Scene } from './rounds.ts'
 
@@ -23,14 +23,14 @@ const scenarios: readonly Omit<FencingScenario, 'protection'>[] = [
     repair: healAll,
   },
   {
-    // DRBD freezes the disk meanwhile, because the other node may take over later (docs/data.md).
-    name: 'all links between the nodes are cut, and the witness hears both: nothing moves, and writes go on after the repair',
-    async fail({ pair }) {
+    name: 'all links between the nodes are cut, and the witness hears both: writes go on, and the other copy is outdated',
+    async fail({ pair, active }) {
       pair.lab.separate(true)
-      await sleep(25_000)
-      pair.lab.separate(false)
+      const isOutdated = async () => (await pair.lab.sh(other(active), 'drbdadm dstate r0')).startsWith('Outdated')
+      await until('the other copy is outdated', 60_000, isOutdated, 2_000)
       return undefined
     },
+    repair: async ({ pair }) => pair.lab.separate(false),
   },
   {
     name: 'two faults: the manager hangs, and then its node is cut off',

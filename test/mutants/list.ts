@@ -853,6 +853,17 @@ export const mutants: readonly Mutant[] = [
     becomes: '',
   },
   {
+    name: 'the witness lets a node with old data take over from a node that has written alone',
+    rule: 'witness-exempts-sole-writer',
+    part: 'writesAlone(c, peer)',
+    becomes: 'false',
+  },
+  {
+    name: 'the promise to a node that writes alone ends before its data are replicated again',
+    rule: 'exemption-lasts-until-replication',
+    becomes: '',
+  },
+  {
     name: 'a node that does not hear the witness starts nothing',
     rule: 'unheard-witness-forbids-nothing',
     part: 'peer.node === config.witness || ',

@@ -113,8 +113,8 @@ export interface NodeStatus {
   readonly witness?: true
   /** Why the node is in this state, as text; absent if the node is fine. */
   readonly why?: string
-  /** Of a dead node. left: it was shut down. believed: its groups may be taken. doubted: it may be alive. */
-  readonly death?: 'left' | 'fenced' | 'believed' | 'doubted'
+  /** left: it was shut down. believed: its groups may be taken. doubted: it may be alive. barred: the same, but it cannot take over. */
+  readonly death?: 'left' | 'fenced' | 'believed' | 'doubted' | 'barred'
   readonly standby: boolean
   readonly leaving: boolean
   readonly generation?: number

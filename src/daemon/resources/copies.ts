@@ -118,6 +118,8 @@ export interface CopyCareOptions {
   say(text: string): void
   /** Called when the state of the data of a group differs from what the core knows. */
   post(event: Extract<Event, { type: 'outdated' }>): void
+  /** Called at each check: does this node have a writable copy that is not connected? */
+  unreplicated(is: boolean): void
 }
 
 const lookEveryMs = 500
@@ -149,6 +151,8 @@ export function careForCopies(options: CopyCareOptions): () => void {
   let ended = false
 
   async function look(): Promise<void> {
+    const states = options.groups.flatMap(({ name }) => options.copies(name))
+    options.unreplicated(states.some(([, state]) => state?.role === 'Primary' && !isConnected(state)))
     for (const one of options.groups) {
       const { name: group } = one
       const copies = options.copies(group)
@@ -210,9 +214,18 @@ export function careForCopies(options: CopyCareOptions): () => void {
 const mayGrowOld = (state: DrbdState): boolean =>
   !isConnected(state) && !state.splitBrain && state.role !== 'Primary' && /^(UpToDate|Consistent)$/.test(diskOf(state))
 
-/** Another node that runs the group, according to a report that its manager made after `afterMs`. */
-function holderAfter({ members, groups }: Cluster, group: GroupName, afterMs: number): string | undefined {
-  if (groups.get(group)!.run.live > 0) return undefined
+/**
+ * Another node that runs the group, according to a report that its manager made after `afterMs`. Or the dead owner of the group, if
+ * the witness lets it go on alone.
+ */
+function holderAfter({ config, members, groups }: Cluster, group: GroupName, afterMs: number): string | undefined {
+  const { run, assignment } = groups.get(group)!
+  if (run.live > 0) return undefined
+  const witness = config.witness && members.peers.get(config.witness)
+  const owner = members.peers.get(assignment.owner)
+  // An owner that this node has never heard may have replicated until its death.
+  if (witness && owner?.health === 'dead' && owner.gen > 0 && witness.report?.exempt?.includes(owner.node))
+    return owner.node
   for (const { node, health, sick, report } of members.peers.values()) {
     const trace = members.traces.get(node)!
     if (health !== 'up' || sick || trace.saidAtMs <= afterMs) continue

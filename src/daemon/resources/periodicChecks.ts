@@ -9,7 +9,7 @@ import { isInMaintenance } from '../../cluster/suspension.ts'
 import type { Cluster } from '../../cluster.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Event } from '../../events.ts'
-import type { GroupName } from '../../types.ts'
+import type { GroupName, NodeFlag } from '../../types.ts'
 import type { HeartbeatClient } from '../heartbeat/heartbeatClient.ts'
 import { noPeerHeard } from '../status/hearing.ts'
 import { careForCopies } from './copies.ts'
@@ -38,7 +38,14 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
   const { groups, operations } = settings
   const { copies, monitor, follow, ready } = resources
   const shared = { clock: monotonicClock, state, say }
-  const shortages = startShortageChecks(monotonicClock, resources.shortages, say, post)
+  /** The event `flags` replaces all flags, so it must have those of both sources. */
+  let short: readonly NodeFlag[] = []
+  let isUnreplicated = false
+  const postFlags = (): void => post({ type: 'flags', flags: isUnreplicated ? [...short, 'unreplicated'] : short })
+  const shortages = startShortageChecks(monotonicClock, resources.shortages, say, ({ flags }) => {
+    short = flags
+    postFlags()
+  })
   const readiness = startReadinessChecks({ ...shared, groups, ready, follow, post })
   const data = startDataReports({ ...shared, reporting: resources.reporting() })
   const ends = [
@@ -51,6 +58,11 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
       outdate: copies.outdate,
       resume: copies.resume,
       post,
+      unreplicated(is) {
+        if (is === isUnreplicated) return
+        isUnreplicated = is
+        postFlags()
+      },
     }),
     data.end,
     shortages.end,
