@@ -855,8 +855,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'the witness lets a node with old data take over from a node that has written alone',
     rule: 'witness-exempts-sole-writer',
-    part: 'writesAlone(c, peer)',
-    becomes: 'false',
+    part: 'exempt.set(node, Number.POSITIVE_INFINITY)',
+    becomes: 'continue',
   },
   {
     name: 'the promise to a node that writes alone ends before its data are replicated again',
