@@ -35,8 +35,8 @@ export type Order =
   /** This node takes these groups. If a safety check forbids that, `accept` must name the risk. */
   | { readonly verb: 'takeover'; readonly scope: Scope; readonly accept?: Damage; readonly reason?: string }
   /**
-   * Node `to` gets the group, wherever it runs now. `accept` overrides the safety checks of this order. It overrides those before
-   * the start only if `to` is this node, because each node makes its own checks before it starts a group.
+   * Moves the group to node `to`. `accept` overrides the safety checks on this node only: if `to` is another node, that node still
+   * makes its own checks before it starts the group.
    */
   | {
       readonly verb: 'move'
@@ -77,8 +77,8 @@ export type SuspensionOrder =
 /** The suspension, with details that this node stores and does not report. */
 export interface OwnSuspension extends Suspension {
   /**
-   * The latest end time of all earlier suspensions. Until then no groups are taken from a silent node that has not confirmed the
-   * present suspension: that node may still rely on an earlier one.
+   * The latest planned end of all earlier suspensions. An unreachable node may not know that they were ended or replaced. So until
+   * this time its groups are not taken over, unless it has confirmed the present suspension.
    */
   readonly boundEndMs: number
   /**
@@ -118,12 +118,11 @@ export interface Known extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
   /** ha.cf listed ping nodes. */
   readonly pings: boolean
   /**
-   * With these settings this node may have reported that it starts nothing, and other nodes may rely on that; see
-   * `startsNothing`.
+   * These settings allow the flag `startsNothing`, with which this node promises to start no groups. Other nodes may rely on that.
    */
   readonly promises: boolean
   readonly splitPolicy: SplitPolicy
-  /** The other node of a pair. After a third node is added, it stays here until it reports the new list of nodes. */
+  /** The other node of a pair. After a third node is added, this stays set until the other node has the new ha.cf too. */
   readonly partner?: string | undefined
 }
 
@@ -177,7 +176,10 @@ export type Event =
   | { readonly type: 'saved'; readonly saved: Saved }
   | { readonly type: 'not-saved'; readonly why: string }
   | { readonly type: 'fenced'; readonly node: NodeId }
-  /** A power switch says that a late node is off. It was asked at `askedAtMs`, when that `boot` of the node was the last one heard. */
+  /**
+   * The power switch of a node with late heartbeats says "off". `askedAtMs`: when it was asked. `boot`: the boot ID in the last
+   * heartbeat of the node before that.
+   */
   | { readonly type: 'off'; readonly node: NodeId; readonly boot: string; readonly askedAtMs: number }
   /** The ping node `name` has answered a probe. `atMs`: when that probe was sent. */
   | { readonly type: 'ping'; readonly name: string; readonly atMs: number }
@@ -187,8 +189,8 @@ export type Event =
    */
   | { readonly type: 'carrier'; readonly device: string; readonly up: boolean; readonly groups: readonly GroupName[] }
   /**
-   * The check that began at `atMs` whether a silent node is alive has ended. `by`: what answered, or why nothing could be
-   * checked.
+   * The result of a check whether a silent node is alive. `atMs`: when the check began. `by`: what answered, or why nothing could
+   * be checked.
    */
   | {
       readonly type: 'asked'

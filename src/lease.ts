@@ -25,12 +25,11 @@ export function leaseSeconds({ keepaliveMs, deadtimeMs }: Timing): number {
 /** How late the kernel may remove an address with a lease of that length, with a small reserve. */
 export const leaseMarginMs = (seconds: number): number => 1_250 + (seconds * 1_000) / 8 + 100 // rule: lease-margin-covers-kernel-delay
 
-/** The most recent contact with the peer, in a cluster of two nodes. */
+/** The last contact with the other node of a pair. */
 export interface Contact {
   /**
-   * When the newest heartbeat of the peer arrived, even if the manager of the peer was down. Such a peer does not count as
-   * silent: a new manager there can take over at once, because the heartbeat process there knows how long this node has been
-   * silent.
+   * When the last heartbeat of the peer arrived. It counts even if the peer's manager is down: a new manager there may take over at
+   * once, because it learns from its heartbeat process how long this node has been silent.
    */
   readonly heardAtMs: number
   /** The peer takes no group from this node before this time. */
@@ -40,9 +39,9 @@ export interface Contact {
 /**
  * Until when this node may keep its service addresses, by the monotonic clock.
  *
- * A peer that is heard confirms the heartbeats of this node, and takes nothing until a deadtime after the last confirmed one. A
- * silent peer confirms nothing. Then this node keeps its addresses as long as its own heartbeat process works and, if ping nodes
- * are configured, one of them answers. `pingedAtMs` is when the newest answered probe was sent.
+ * While the peer is reachable, it acknowledges the heartbeats of this node, and takes nothing over until a deadtime after the last
+ * acknowledged one. If the peer is silent, this node keeps its addresses as long as its own heartbeat process works and, if ping
+ * nodes are configured, one of them answers. `pingedAtMs` is when the newest answered probe was sent.
  */
 export function holdUntil(
   contacts: readonly Contact[],
@@ -80,8 +79,8 @@ export function holdWhileSupported(supportedAtMs: number, timing: Timing, beatAt
 }
 
 /**
- * How long a peer must be silent before `holdUntil` no longer expects it to confirm heartbeats. Until then, only confirmed
- * heartbeats renew a lease. So at least one second of the lease must be left at that time.
+ * After this much silence of the peer, `holdUntil` extends leases without its acknowledgements. Before that, the leases run down.
+ * So this time must end while at least one second of the lease is left.
  */
 export function silentAfterMs(timing: Timing): number {
   const { keepaliveMs, warntimeMs, deadtimeMs } = timing

@@ -1,4 +1,4 @@
-/** Decisions and observations as records. Log lines, status lines and alerts are made from them; no text is parsed back. */
+/** Notes: the decisions and observations of the core, as structured data. Log lines, status and alerts are generated from them. */
 import type { Change } from './membership/membership.ts'
 import type { Fenced, Isolation, Reason } from './reasons.ts'
 import type { Assignment, ClaimState, Epoch, GroupName, Health, Job, LinkName, NodeId, SplitPolicy } from './types.ts'

@@ -142,9 +142,8 @@ export const nodeFlags = [
   /** The node cannot write its state folder, so it takes no groups. */
   'unwritable',
   /**
-   * The node may be cut off. So it starts no group that it has stopped, until at least a deadtime after this report. A peer that
-   * it does not hear may still receive the report. That peer then knows that its groups are not taken over, and need not stop
-   * them.
+   * A promise of a node that may be cut off: for at least a deadtime after this report, it starts no group that is stopped there.
+   * If the network fails in one direction only, the peer still receives the promise, and need not stop its own groups.
    */
   'startsNothing',
   /**
@@ -158,7 +157,10 @@ export const nodeFlags = [
   'lowMemory',
   /** ha.cf of the node has `fence` lines: it takes groups from a silent node only when that node is off. */
   'fences',
-  /** ha.cf of a peer lacks some nodes, and these run only their own groups; see `areUnlistedSettled`. */
+  /**
+   * Some nodes are missing in the ha.cf of a peer, and the sender confirms that they run only their own groups; see
+   * `areUnlistedSettled`.
+   */
   'unlistedSettled',
   /** The node has a writable DRBD copy that is not connected to the other copy. */
   'unreplicated',

@@ -63,7 +63,7 @@ export interface RunRequest {
   readonly onlyRoots?: true
   /** When this is aborted, the program is not started, or is ended like one that exceeds its time limit. */
   readonly cancel?: AbortSignal
-  /** It may leave processes that go on writing to its output. */
+  /** The program may start background processes that keep writing to its output after it has ended. */
   readonly mayStay?: boolean
 }
 
@@ -95,14 +95,13 @@ export interface Host {
   /** Opens a connection to a MariaDB or MySQL database. */
   openDatabase: OpenDatabase
   /**
-   * The latest time, on the monotonic clock, at which a silent node may still have been alive: one keepalive interval after its
-   * most recent heartbeat.
-   * undefined: unknown, for example in a command that runs without the manager.
+   * The latest time (monotonic clock) at which that node may still have been alive: its last heartbeat plus one keepalive.
+   * Undefined if unknown, for example in a command that runs without the manager.
    */
   livedUntilMs(node: string): number | undefined
   /** Files that survive a reboot. */
   readonly lasting: TextFiles
-  /** Files that are lost at a reboot. A full folder prevents no write: see `keepUnsaved`. */
+  /** Files that are lost at a reboot. If the folder is full, the text is kept in memory instead: see `keepUnsaved`. */
   readonly sinceBoot: TextFiles
   isExecutable(path: string): boolean
   exists(path: string): boolean
@@ -126,9 +125,9 @@ export interface BindContext {
   readonly directives: ReadonlyMap<string, string>
   /** The section of agents.ini for this resource. */
   readonly operations?: Operations | undefined
-  /** Two nodes that do not hear each other may both write to the data: no line in ha.cf prevents or accepts that. */
+  /** True if both nodes could write to the data after a network split, and ha.cf neither prevents that nor accepts the risk. */
   readonly isUnfenced?: boolean
-  /** There is a witness or a third node, so two nodes never both win the vote that the other one is dead. */
+  /** The cluster has a witness or a third node. So after a network split, at most one side has the majority and takes over. */
   readonly hasMajority?: boolean
   /** The group contains IPsrcaddr, see `lasts` in ServiceAddress. */
   readonly hasSource?: boolean
@@ -151,7 +150,9 @@ export interface Bound {
   readonly timeouts: Timeouts
   /** How the program bin/last-resort stops the resource after the manager has died. */
   readonly lastStop?: (host: Pick<Host, 'exists' | 'addresses'>) => LastStop | undefined
-  /** Why the resource has no usable agent at this moment. Left out if it always has one. */
+  /**
+   * Returns why the agent cannot be used at this moment, for example because its script was removed. Missing if that cannot happen.
+   */
   noAgent?(): NoAgent | undefined
   /** Set for a service address: consecutive addresses are added and removed in one batch. */
   readonly address?: ServiceAddress
@@ -169,7 +170,7 @@ export interface Bound {
   /** Also succeeds if the resource is already stopped. */
   stop(host: Host): Promise<Outcome>
   monitor(host: Host): Promise<Seen>
-  /** Problems found by `monitor` that are no failure of the resource; `tandem status` shows them. */
+  /** Problems that `monitor` found, but that do not count as a failure of the resource; `tandem status` shows them. */
   troubles?(): readonly ResourceTrouble[]
   /** Checks without changing anything whether the stopped resource could start on this node. Left out if that cannot be checked. */
   ready?(host: Host): Promise<readonly Hindrance[]>
@@ -234,7 +235,7 @@ export interface Told {
   readonly problems: readonly string[]
   /** What happens to the data if the node that runs the resource dies now. */
   readonly ifDies?: string
-  /** Set instead of `ifDies` if no other node could take over now: the reason. */
+  /** Why no other node could take over now. If this is set, `ifDies` is not. */
   readonly lacking?: string
 }
 
@@ -262,7 +263,7 @@ export interface Agent {
   bind(args: readonly string[], context: BindContext): Bound | ResourceProblem
 }
 
-/** The operation that needs the program. */
+/** The start, stop or check for which `runPerl` runs a program. */
 export interface PerlRequest {
   /** The resource as written in haresources. */
   readonly resource: string

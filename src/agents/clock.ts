@@ -22,7 +22,7 @@ export const clocks = (): Clocks => ({
   wallMs: Date.now(),
 })
 
-/** Settles like `work`, or rejects with `why` after the limit. The work itself continues. */
+/** Returns the result of `work`, or rejects with `why` if it takes longer than the limit. The work is not cancelled. */
 export function withTimeLimit<T>(work: Promise<T>, limitMs: number, why: string): Promise<T> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error(why)), limitMs)

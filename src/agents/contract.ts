@@ -63,7 +63,7 @@ export interface StepResult {
 export interface ContractResult {
   readonly trials: readonly StepResult[]
   readonly breaches: readonly Breach[]
-  /** Why the test is incomplete; undefined: it is complete. With the first two reasons, nothing was started. */
+  /** Why the test ended early; undefined if it is complete. With the first two values, the test started nothing. */
   readonly endedBy: 'runs-already' | 'cannot-tell' | 'interrupted' | undefined
   /** The status after the last step. */
   readonly left: Seen['status']

@@ -72,8 +72,8 @@ export function textFiles(folder: string): TextFiles {
 }
 
 /**
- * The same files, for a folder that may be full: what cannot be written is kept in memory, because a record must not make a start or
- * stop fail. It is lost if the process ends before a later `write` of that file succeeds.
+ * Wraps `TextFiles` for a folder that may be full. Text that cannot be written is kept in memory, because a full disk must not make
+ * a start or stop fail. That text is lost if the process ends before a later `write` of that file succeeds.
  */
 export function keepUnsaved(files: TextFiles, note: (text: string) => void): TextFiles {
   const unsaved = new Map<string, string>()

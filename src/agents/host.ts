@@ -136,7 +136,7 @@ function createKeeper(
   return keeper
 }
 
-/** Runs work of the same name one after the other. */
+/** Returns a function that queues tasks by name: two tasks with the same name never run at the same time. */
 export function oneAtATime(): <T>(name: string, work: () => Promise<T>) => Promise<T> {
   const last = new Map<string, Promise<unknown>>()
   return (name, work) => {

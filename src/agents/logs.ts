@@ -76,8 +76,8 @@ const otherMemory = '/dev/shm'
  * If the log folder is full, the output goes to a file without a name in /dev/shm. Otherwise the output would be lost: many
  * scripts fail if they cannot print, and a resource counts as stopped if its status check prints nothing.
  *
- * The output of a program that may leave processes behind (`mayStay`) is then lost, because a file without a name cannot be
- * truncated later.
+ * Exception: if the program may start background processes (`mayStay`), its output is discarded. Such a process could fill a file
+ * without a name, which nothing can truncate.
  */
 function openFile(path: string, mayStay: boolean): number {
   if (!isFull(dirname(path))) return openSync(path, flags, 0o600)
@@ -95,7 +95,7 @@ function isFull(folder: string): boolean {
   return (blocks > 0 && bavail * bsize < longestOutput) || (files > 0 && ffree === 0)
 }
 
-/** Each round checks only this many of the files that do not grow, because a hundred resources have several hundred files. */
+/** How many idle log files one call checks. A hundred resources have several hundred files, too many to check each time. */
 const atOnce = 20
 
 /**

@@ -62,8 +62,8 @@ export interface LongLivedOptions {
 const burst = 5
 const refillMs = 1_000
 /**
- * The last part of the time limit for an answer has a timer of its own. If this process was delayed, the answer may have arrived
- * and not been read: the event loop then reads it between the two timers.
+ * The time limit for an answer is split over two timers, and this is the second one. If this process was paused, the answer may be
+ * waiting unread when the first timer fires. The event loop then reads it before the second one.
  */
 const lastWaitMs = 20
 

@@ -212,7 +212,7 @@ export function readMainConfig(text: string): MainConfig | undefined {
   }
 }
 
-/** The default paths of the query socket: in the folder of the command file. */
+/** The default paths of the query socket, which is in the same folder as the command file. */
 const defaultSockets = (commandFile = ''): readonly string[] =>
   commandFile === '' ? [] : ['nagios.qh', 'naemon.qh'].map(name => commandFile.replace(/[^/]*$/, name))
 

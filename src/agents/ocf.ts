@@ -53,8 +53,8 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
     },
     async stop(host) {
       const ran = await runScript(host, script, 'stop')
-      // An agent that refused the start, because a program is missing, may refuse the stop too. That counts as stopped: a failed
-      // stop would keep the group from starting on the other nodes, which may have the program.
+      // If the start failed because a program is not installed, the stop may fail for the same reason. Treat that as a successful
+      // stop. A failed stop would block the group on all nodes, even on those that have the program.
       return refused && isRefusal(ran) ? done : outcomeOf(ran, explainOcf)
     },
     async monitor(host) {
@@ -70,8 +70,8 @@ const needed: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   // By default, the monitor of Delay waits 30 s, which is longer than the time limit of a monitor.
   Delay: { OCF_RESKEY_mondelay: '0' },
   // The stop of IPsrcaddr expects only one primary address on the interface: that of the host. Service addresses have the mask
-  // /32, which makes them primary too. So this command runs `ip` and hides them. Its Perl code has no blanks, because the agent
-  // splits the text at blanks.
+  // /32, which makes them primary too. So the agent gets this wrapper for `ip`, which leaves the service addresses out of the
+  // output. Its Perl code has no blanks, because the agent splits the text at blanks.
   IPsrcaddr: {
     IP2UTIL: 'perl -e print(grep{$ARGV[-1]ne"primary"||!/deprecated|lft\\s\\dsec/}`ip\\x20@ARGV`);exit($?>>8) --',
   },
@@ -98,7 +98,7 @@ function ocfEnvironment(
     OCF_RESOURCE_PROVIDER: provider,
     OCF_RESOURCE_TYPE: type,
     OCF_CHECK_LEVEL: '0',
-    // 0 = a probe: the agent does not assume that the resource runs.
+    // An interval of 0 tells the agent that this is a probe: the resource may well be stopped.
     OCF_RESKEY_CRM_meta_interval: '0',
     OCF_RESKEY_CRM_meta_timeout: String(limitMs),
     OCF_RESKEY_CRM_meta_name: action,

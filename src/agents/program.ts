@@ -81,8 +81,8 @@ export function beginningOf(path: string): string {
 export const filesHere = { isExecutable, exists: existsSync }
 
 /**
- * The command that starts a program with the default umask, priority and limits. The manager has others, which a child would
- * inherit.
+ * The command that starts a program with the default umask, priority and limits. The manager runs with different ones, which its
+ * children would otherwise inherit.
  */
 export function withDefaultLimits(file: string, args: readonly string[]): readonly [string, readonly string[]] {
   const reset = [...resets()]
@@ -139,8 +139,8 @@ export const startTimeOf = (pid: number): string => readProcessStat(pid)?.startT
 const mostLinks = 40
 
 /**
- * The owners of a file or folder and of all folders that lead to it, also through symbolic links: each of them could replace it.
- * Empty if it does not exist or cannot be read.
+ * Returns owner and mode of a file and of all its parent folders, following symbolic links. The owner of any of these folders could
+ * replace the file. Empty if it does not exist or cannot be read.
  */
 export function ownedOf(path: string): readonly Owned[] {
   const folders = new Set<string>()
@@ -165,7 +165,7 @@ function readOwner(path: string): Owned {
   return { path, uid, gid, mode: mode & 0o7777 }
 }
 
-/** Which Debian package has a program, a service or an OCF agent, for messages. */
+// The Debian packages of programs, services and OCF agents, so that messages can say what to install.
 
 /** The package of a program, by its name without the folder. */
 const programs: Readonly<Record<string, string>> = {

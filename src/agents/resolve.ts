@@ -33,9 +33,9 @@ export function resolve(resource: Resource, context: BindContext, files: Files):
 }
 
 /**
- * All agents on this host that a word in haresources can mean; the first one counts. The order: built-in agents, `ocf::` and
- * `systemd::`; a script in resource.d; built-in agents that yield to such a script; the OCF agent for a name of Heartbeat; a
- * systemd unit; an init script. Yields a problem if the arguments are wrong.
+ * Lists all agents on this host that match a resource in haresources. The first one is used. The order: built-in agents, `ocf::`
+ * and `systemd::`; a script in resource.d; built-in agents that such a script can override; the OCF agent for a name of Heartbeat;
+ * a systemd unit; an init script. Yields a problem if the arguments are wrong.
  *
  * A systemd unit goes before an init script of the same name, because systemctl shows it and its package maintains it. Units that
  * systemd generates from init scripts do not count: they are in none of the searched folders.

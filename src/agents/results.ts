@@ -36,7 +36,7 @@ export interface Hindrance {
   readonly atBoot?: true
 }
 
-/** A finding of `tandem check --live`. A note is no problem. */
+/** A finding of `tandem check --live`. A note is only information, not a problem. */
 export type Advice = Hindrance | { readonly level: 'note'; readonly text: string }
 
 export const cannot = (text: string): Hindrance => ({ level: 'error', text })

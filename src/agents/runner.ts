@@ -26,8 +26,8 @@ export type RunProgram = (request: RunRequest) => Promise<Ran>
 export function runner(logDir: string, clock: Clock): RunProgram {
   mkdirSync(logDir, { recursive: true, mode: 0o700 })
   /**
-   * The record files of the starts and stops that this process is running. New requests do not wait for these, only for
-   * operations that an earlier manager has left running.
+   * Each running start or stop has a record file. These are the files of this process. Any other such file belongs to an operation
+   * of the previous manager, and a new request must wait for that operation.
    */
   const running = new Set<string>()
   return async request => {
@@ -82,7 +82,7 @@ async function untilEnd(
     env: fixedEnvironment(request.env),
     extendEnv: false,
     ...(request.input === undefined ? { stdin: 'ignore' } : { input: request.input }),
-    // Any descriptor works, but the types allow only 1 and 2.
+    // execa accepts any file descriptor here, but its type declarations allow only 1 and 2.
     stdout: log.fd as 1,
     stderr: log.fd as 1,
     reject: false,
@@ -182,14 +182,14 @@ function recordRunning(path: string, pid: number, action: string): () => void {
   try {
     writeFileSync(path, `${pid} ${startTime(pid)} ${action}\n`, { mode: 0o600 })
   } catch {
-    // The run folder is full. Only a manager that starts during this operation would need the file.
+    // The run folder is full. Continue without the file: it is needed only if the manager restarts during this operation.
   }
   return () => rmSync(path, { force: true })
 }
 
 /**
- * Waits for an operation that an earlier manager has left running, up to the time limit of this request. After that, an action
- * that only reads is refused with the returned reason. For `start` and `stop`, the earlier operation is killed.
+ * Waits for an operation that an earlier manager has left running, up to the time limit of this request. If it still runs then, a
+ * `start` or `stop` kills it, and a status check is refused with the returned reason.
  */
 async function waitForEarlier(
   path: string,

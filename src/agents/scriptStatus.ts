@@ -39,7 +39,7 @@ export interface ScriptStatus {
   ask(script: ScriptBound): Promise<Seen>
   /** Call it after a successful start. */
   started(script: Bound): Promise<void>
-  /** Whether the script has shown on this node that it knows `status`. */
+  /** Whether the script has ever given a clear answer to `status` on this node. */
   isProven(): boolean
   troubles(): readonly ResourceTrouble[]
 }
@@ -80,7 +80,8 @@ export function scriptStatus(resource: string, host: Host, recorded: () => Recor
     async started(script) {
       answers = 0
       unmonitored = undefined
-      // Ask at once: a service that ends soon after its start counts as failed only if the script has reported `running` before.
+      // Ask for the status right after the start. Until the script has said `running` once, its answers are not trusted, and a
+      // crash of the service would go unnoticed.
       if (!isProven()) learn(await script.monitor(host))
     },
     async ask(script) {

@@ -5,8 +5,8 @@
  * If the agent was a script and the script is gone, a built-in agent of the same name replaces it. If there is none, the resource
  * may still run: its status is unknown, and it cannot be stopped.
  *
- * A node that may not run the group reports a resource as running only if the manager started it there before haresources
- * changed. Anything else that runs there under the same name does not belong to the cluster.
+ * On a node that is not allowed to run the group, a service of the same name does not belong to the cluster, and counts as stopped.
+ * Exception: the manager started it there before haresources was changed.
  */
 import type { Outcome, Resource } from '../types.ts'
 import { type BindContext, type Bound, defaultTimeouts, type Host, type NoAgent, neverStops } from './agent.ts'
@@ -69,7 +69,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
   const isForeign = (): boolean => !isHome && (record.read() ?? (record.startedEarlier() ? 'started' : '')) === ''
 
   let working = false
-  /** The number of starts and stops. A monitor that ran at the same time as one of them proves nothing. */
+  /** Counts starts and stops. If it changes during a status check, the result of that check may be outdated. */
   let changes = 0
   async function change(work: () => Promise<Outcome>): Promise<Outcome> {
     working = true
@@ -157,8 +157,8 @@ function recordOf(resource: string, host: Host) {
     read,
     state: (): Recorded => (read() ? (text()?.includes('\nunsure') ? 'unsure' : 'started') : 'stopped'),
     /**
-     * If the run folder is full, the next monitor tries again. The risk: the manager may end before that. After that, a running
-     * resource counts as stopped if its script has no working `status` or was removed.
+     * Writes the record. If the run folder is full, the next status check tries again. If the manager ends before that, the record
+     * is lost, and a running resource counts as stopped if its script was removed or has no working `status`.
      */
     write: (agent: string, unsure?: 'unsure'): Promise<void> =>
       host.sinceBoot.write(recordFile, [agent, ...(unsure ? [unsure] : []), ''].join('\n')),

@@ -46,7 +46,7 @@ interface Active {
   readonly book: Codebook
   readonly keys: SigningKeys
   readonly reportCache: ReportCache
-  /** Each broadcast comes back to its sender. These bytes need not be verified and parsed again. */
+  /** The last datagram sent. A broadcast comes back to its sender, and is recognised by these bytes without being parsed. */
   lastSent?: { readonly bytes: Buffer; readonly datagram: Datagram }
 }
 
@@ -78,7 +78,9 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   })
   const alarm = startAlarm(nowMs, onTimer)
   const watchdog = await openWatchdogLink(runDir)
-  /** undefined: no manager has told it yet. The watchdog then keeps the limit of the previous heartbeat process. */
+  /**
+   * How long this node may keep its groups. Undefined until the manager sends it; the watchdog keeps its previous limit until then.
+   */
   let holdLimit: HoldLimit | undefined
   const manager = await listen(runDir, { onConnect: greetManager, onLine: take })
 
@@ -191,7 +193,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     holdLimit = { takenAtMs, supportMs }
     manager.tell(queue.allowWaiting(calm ? active?.settings.timing.warntimeMs : undefined))
     post({ type: 'alive', turnMs })
-    tellWatchdog() // at once: the connection may have come back just before the limit
+    tellWatchdog() // without delay: contact may have returned just before the watchdog would reset the host
   }
 
   function useReport({ report, turnMs }: Extract<ToBeat, { type: 'report' }>): void {

@@ -27,7 +27,9 @@ export interface Endpoint {
   readonly signature: string
 }
 
-/** `own`: a `ucast` line with an address of this node, which is normal if all nodes have the same ha.cf. */
+/**
+ * The addresses of a link, or why it has none. `own`: the `ucast` line names this node itself, which is normal in a shared ha.cf.
+ */
 export type EndpointOrReason = Endpoint | { readonly missing: string } | { readonly own: true }
 
 export interface AddressPreferences {
@@ -104,7 +106,10 @@ function multicast(
   return endpoint(link, own, six ? `${link.group}%${link.device}` : link.group)
 }
 
-/** First choice: the address that the peers send to. Then the current one, then one that does not look like a service address. */
+/**
+ * Chooses the local address of a link. Prefers the address that the peers send to, then the one in use, then any that does not look
+ * like a service address.
+ */
 function choose(
   infos: readonly NetworkInterfaceInfo[],
   preferences: AddressPreferences,
@@ -119,7 +124,7 @@ function choose(
 }
 
 const isFree = (info: NetworkInterfaceInfo, { avoid }: AddressPreferences): boolean => !avoid.has(info.address)
-/** Most service addresses have /32 or /128. */
+/** False for the masks /32 and /128, which most service addresses have. */
 const hasSubnet = (info: NetworkInterfaceInfo): boolean => prefix(info) < (info.family === 'IPv4' ? 32 : 128)
 const mostOthers = 3
 

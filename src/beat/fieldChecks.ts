@@ -1,7 +1,6 @@
 /**
- * Checks for the fields of the JSON messages between the manager and the heartbeat process. It also has the checks of reports,
- * which messages in both directions contain. The type `FieldChecks` demands a check for each field, so a new field in `types.ts`
- * does not compile without one.
+ * Checks for the fields of the JSON messages between the manager and the heartbeat process. The type `FieldChecks` requires a check
+ * for each field, so a new field in `types.ts` does not compile without one.
  */
 import { isPrintable } from '../config/untrustedText.ts'
 import { highestCounter } from '../membership/claims.ts'

@@ -16,12 +16,12 @@ export type ToBeat =
   /** The content of the next heartbeats; a change is sent at once. `turnMs`: when the manager decided it. */
   | { readonly type: 'report'; readonly report: WireReport; readonly turnMs: number }
   /**
-   * The manager is alive: sent after each `turn` line, at least once a keepalive. `calm`: until the next
-   * report, lines without news may wait, see `LineQueue`.
+   * Shows that the manager is alive. It sends this at least once per keepalive, as the answer to each `turn` line. `calm`: until
+   * the next report, the heartbeat process may delay lines that contain no change; see `LineQueue`.
    */
   | ({ readonly type: 'alive'; readonly turnMs: number; readonly calm?: boolean } & HoldLimit)
   | { readonly type: 'stats?' }
-  /** From `bin/last-resort` instead of a manager: all groups are stopped here, and this node has left the cluster. */
+  /** Sent by `bin/last-resort` after the manager has died: all groups are stopped here, and this node has left the cluster. */
   | { readonly type: 'left' }
   /** Send the last report a few times, then exit with code 0. */
   | { readonly type: 'end' }
@@ -32,7 +32,7 @@ export interface BeatSettings {
   readonly nodes: readonly NodeId[]
   readonly timing: Timing
   readonly links: readonly Link[]
-  /** Counts the starts of the heartbeat process. Saved to disk before it is sent. A running process keeps its first number. */
+  /** Counts the starts of the heartbeat process. Saved to disk before it is sent. A running process ignores later values. */
   readonly gen: number
   /** The state folder was lost or cannot be written: a peer may correct `gen` once to a higher value. */
   readonly genGuessed: boolean
@@ -158,7 +158,7 @@ function changedClaims(was: Report['claims'], now: Report['claims']): WireClaims
   return changed
 }
 
-/** The suspension without the fields that only this node needs. */
+/** The part of a suspension (`tandem disarm`, `tandem maintenance`) that is sent to the other nodes. */
 const sharedPart = ({ epoch, disarmedEndMs, maintainedEndMs, groups }: Suspension): Suspension => {
   return { epoch, disarmedEndMs, maintainedEndMs, groups }
 }
@@ -186,13 +186,14 @@ export function refusedOf(counts: BeatCounts, unread: Readonly<Record<string, nu
   return Object.fromEntries(Object.entries({ ...refused, ...unread }).filter(([, times]) => times > 0))
 }
 
-/** What the manager knows of the time at which another node may start the groups of this node. Empty: contact does not limit it. */
+/** The deadline for the watchdog: from when another node may start the groups of this node. Empty if there is no such deadline. */
 export interface HoldLimit {
   /** By the monotonic clock. */
   readonly takenAtMs?: number | undefined
   /**
-   * With a witness, or three and more nodes: each heartbeat that enough peers have counted extends the limit to this long after it
-   * was sent. tandem-beat computes that itself, so that the limit stays right while the manager hangs or is restarted.
+   * Only with a witness or at least three nodes. When a majority has acknowledged a heartbeat of this node, the deadline moves to
+   * this long after that heartbeat was sent. tandem-beat computes that itself, so that the limit stays right while the manager
+   * hangs or is restarted.
    */
   readonly supportMs?: number | undefined
 }
@@ -234,8 +235,9 @@ export function newHeard(): (line: WireHeard) => Heard | undefined {
 }
 
 /**
- * Delays lines without news until a line with news follows, which is at the latest the next `turn` line. The manager of a large
- * cluster then wakes up once for each keepalive, not once for each peer: waking up costs more than reading the lines.
+ * Holds back lines about heartbeats that changed nothing. They are sent with the next important line, at the latest after one
+ * keepalive. The manager of a large cluster then wakes up once for each keepalive, not once for each peer: waking up costs more
+ * than reading the lines.
  */
 export interface LineQueue {
   /** Returns the lines to send now, in their order: none, or all that have waited and this one. */

@@ -60,7 +60,7 @@ function makeRoom(reportedMs: Map<string, number>, nowMs: number): boolean {
 
 export interface DatagramHeader {
   readonly keyId: number | undefined
-  /** Of the protocol. */
+  /** The protocol version. */
   readonly version: number
 }
 

@@ -24,7 +24,7 @@ export function notifier(
     try {
       write(socket, lines.join('\n'))
     } catch {
-      // The service manager is busy. The next message will do.
+      // The service manager is busy. Losing this message is harmless, because another one follows soon.
     }
   }
 }

@@ -53,8 +53,8 @@ export function openLink(link: Link, endpoint: Endpoint, { onDatagram, onBroken 
 
 /**
  * Opens one socket for each address of this node that the ha.cf of the peer may name, and connects it to the peer. All sockets
- * send until a datagram from the peer arrives. After that, only the socket that received it sends. A host that forges the address
- * of the peer can make more sockets send, but cannot stop the right one.
+ * send until a datagram from the peer arrives. After that, only the socket that received it sends. A forged datagram can make
+ * additional sockets send, but cannot stop the right one.
  */
 function openUnicast(endpoint: Endpoint, listener: Listener): OpenLink {
   const connected = new Set<Socket>()
@@ -70,7 +70,7 @@ function openUnicast(endpoint: Endpoint, listener: Listener): OpenLink {
     socket.bind({ address, port: endpoint.port, exclusive: true }, () => {
       attempt(listener, () => socket.connect(endpoint.port, endpoint.target))
     })
-    // Not the callback of `connect`: Node.js calls it after a failure too, and then emits no error.
+    // Do not use the callback of `connect`: Node.js calls it after a failure too, and then emits no error.
     socket.on('connect', () => connected.add(socket))
     return socket
   })

@@ -18,12 +18,15 @@ export interface LastSigns extends HoldLimit {
 /** How many milliseconds after the heartbeat of `sentMs` another node may start the groups of this node, if it hears no later one. */
 export function takenInMs(signs: LastSigns, timing: Timing, sentMs: number): number {
   const { managerTurnMs, takenAtMs = Number.POSITIVE_INFINITY } = signs
-  // Other nodes accept heartbeats without an active manager only for the grace time. The last of them is up to a keepalive older.
+  // If our manager hangs, peers accept our heartbeats only for a grace time. The last accepted one may be a keepalive before its
+  // end.
   const lastSignMs = Math.min(sentMs, managerTurnMs + managerGraceMs(timing) - timing.keepaliveMs)
   return Math.min(lastSignMs + timing.deadtimeMs, Math.max(takenAtMs, supportEndMs(signs))) - sentMs
 }
 
-/** Until then, the peers that may call this node dead are no majority. Like `supportedAtMs` in `src/cluster/votes.ts`. */
+/**
+ * The earliest time at which a majority of the nodes could declare this node dead. Like `supportedAtMs` in `src/cluster/votes.ts`.
+ */
 function supportEndMs({ peers = [], supportMs }: LastSigns): number {
   const newestFirst = peers.flatMap(({ lastHeard }) => lastHeard?.echoedSentAtMs ?? []).sort((a, b) => b - a)
   const countedMs = newestFirst[Math.floor(peers.length / 2) - 1]
@@ -33,7 +36,7 @@ function supportEndMs({ peers = [], supportMs }: LastSigns): number {
 export interface WatchdogLink {
   /** `bin/watchdog` is connected, so it has opened the device. */
   isOpen(): boolean
-  /** @param inMs see `takenInMs`; undefined: this node has left the cluster in order, so no limit applies any more. */
+  /** @param inMs see `takenInMs`; undefined: this node has shut down cleanly, so no limit applies any more. */
   tell(inMs: number | undefined, timing: Timing): void
   close(): void
 }

@@ -178,7 +178,7 @@ function hblinkstatus(call: Call, status: Status): number {
   return link.state === 'up' ? code.ok : code.fail
 }
 
-/** Always offline: Tandem has no clients that register, as Heartbeat had. */
+/** Always answers `offline`. In Heartbeat, programs could register as clients; Tandem has no such interface. */
 function clientstatus(call: Call): number {
   if (call.words.length < 2) return lacking(call, 'No enough parameter.')
   call.terminal.out('offline\n')
@@ -187,7 +187,7 @@ function clientstatus(call: Call): number {
 
 /**
  * The answer of `rscstatus`: which groups run on this node. local: at least one that normally runs here. foreign: only others.
- * After a failed start the answer of Heartbeat was wrong; this one is not.
+ * Unlike Heartbeat, this does not count a group whose start has failed.
  */
 function holding(status: Status): string {
   if (status.groups.some(({ state }) => state === 'starting' || state === 'stopping')) return 'transition'

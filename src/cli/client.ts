@@ -190,7 +190,7 @@ function undoHint(order: Order): string | undefined {
   }
 }
 
-/** `14:05:10`, with the date if it is not today. */
+/** The time of day after this delay, such as `14:05:10`; with the date if it is not today. */
 function clockAfter(ms: number): string {
   const [now, then] = [new Date(), new Date(Date.now() + ms)]
   const day = now.toDateString() === then.toDateString() ? '' : `${dayOf(then.toISOString())} `

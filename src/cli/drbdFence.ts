@@ -168,7 +168,7 @@ function answerForLive(node: NodeStatus, group: GroupStatus | undefined, waitedM
   const ageMs = 1_000 * (node.managerAgeS ?? Number.POSITIVE_INFINITY)
   if (group?.outdatedOn.includes(node.name) && waitedMs - ageMs >= freshReportMs)
     return { code: fenceCodes.outdated, why: `${node.name} is up, and reports that its disk is outdated` }
-  // With `active`, DRBD refuses the promotion and marks the copy on this node as outdated. So answer `active` only
+  // If we answer `active`, DRBD refuses the promotion and marks the copy on this node as outdated. So answer `active` only
   // if the peer could start the group: otherwise no node might have a usable copy.
   return group?.couldStartOn.includes(node.name)
     ? { later: fenceCodes.active, why: `${node.name} is up, and could start ${group.name}` }

@@ -37,11 +37,11 @@ function logBesideDrbd(text: string): void {
   try {
     writeFileSync('/dev/kmsg', `<4>${text}`)
   } catch {
-    // Only root may write there, and no container. The exit code, which DRBD waits for, does not depend on this message.
+    // The write fails without root, and in containers. The exit code, which DRBD waits for, does not depend on this message.
   }
 }
 
-// A reader that closes the pipe early (`tandem status | head -1`) is no error.
+// A reader that closes the pipe early (`tandem status | head -1`) is not an error.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error
   process.exit()

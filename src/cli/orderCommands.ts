@@ -179,7 +179,7 @@ const withOverrides = (command: Command): Command =>
     )
     .option('--reason <text>', overrideReasonText)
 
-/** The safety check that is overridden, if any. It requires a reason, because people will ask for it later. */
+/** The safety check that is overridden, if any. An override requires --reason, so that the history shows why it was used. */
 export function overrideIn(flags: OverrideFlags, command: Command): { accept?: Damage; reason?: string } {
   const { acceptTwoHolders, acceptStaleDisk, acceptOutage, reason } = flags
   const set = { 'two-holders': acceptTwoHolders, 'stale-disk': acceptStaleDisk, outage: acceptOutage }

@@ -7,7 +7,7 @@ import { type Diagnostics, type TextRange, wholeFile } from './problem.ts'
 import type { ResourceWord } from './resourceWord.ts'
 import { type AddressFacts, checkOwner } from './serviceAddress.ts'
 
-/** The largest number of groups: a heartbeat has no room for data about more. */
+/** The largest number of groups: a heartbeat has no room for more. */
 export const mostGroups = 100
 
 /** A resource and its place in haresources. */

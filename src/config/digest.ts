@@ -14,5 +14,5 @@ export function fnv1a(text: string): number {
 export const thingOf = ({ name, address, args: [first = name] }: Resource): string =>
   address ? `address ${first.replace(/^\[([^\]]*)\].*$/, '$1').split('/')[0]}` : name
 
-/** A hash of the resources. It is equal on two nodes if the group has the same resources there, in the same order. */
+/** A hash of the resources. Two nodes get the same hash if the group has the same resources there, in the same order. */
 export const contentsOf = ({ resources }: Group): number => fnv1a(resources.map(thingOf).join('\n'))

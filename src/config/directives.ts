@@ -22,7 +22,7 @@ export type DirectiveSupport =
       readonly because: string
       readonly fix: string
       readonly unless?: RegExp
-      /** A better `fix` for these values of a line. */
+      /** Returns advice that fits the values on this line better than the general `fix`. */
       readonly fixFor?: (values: readonly string[]) => string
     }
 

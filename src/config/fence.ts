@@ -125,7 +125,7 @@ function readDevice(program: Word, words: readonly Word[], diagnostics: Diagnost
   return { device: { program: program.text, parameters }, files }
 }
 
-/** The first of all elements with the same key. */
+/** Removes duplicates: of several elements with the same key, only the first one stays. */
 function firstOf<T>(all: readonly T[], keyOf: (one: T) => string): T[] {
   return [...new Map(all.toReversed().map(one => [keyOf(one), one])).values()].toReversed()
 }

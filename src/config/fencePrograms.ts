@@ -50,8 +50,8 @@ export function packagesOf(program: string): readonly string[] {
 export const needsIpmitool = (program: string): boolean => /^fence_(ipmilan(plus)?|ilo[345]|idrac|imm)$/.test(program)
 
 /**
- * Is this a program for management boards? If a board says "off", that counts as soon as the node is late. A hypervisor is not
- * asked so early: it may also say "off" for a machine that moves to another host, and such a machine is late too.
+ * Is this a program for management boards (IPMI, Redfish)? Tandem asks a board as soon as heartbeats are late, and believes its
+ * "off". It does not ask a hypervisor so early: during a live migration heartbeats are late too, and the old host may say "off".
  */
 export const isForBoard = (program: string): boolean => {
   const name = program.slice(program.lastIndexOf('/') + 1)
@@ -154,7 +154,7 @@ export const insteadOfStonithHost = ([, type = '', ...values]: readonly string[]
 function adviceFor(type: string, values: readonly string[]): string {
   const plugin = Object.hasOwn(plugins, type) ? plugins[type] : undefined
   if (plugin === undefined) return fenceInstead
-  // If a value is missing, the others may be in the wrong place, and one of them is the password.
+  // If a value is missing, we cannot tell which of the others is the password. So do not show any of them.
   const isComplete = values.length >= plugin.takes.length
   const advice = plugin.instead(name => (isComplete ? values[plugin.takes.indexOf(name)]! : name.toUpperCase()))
   return isComplete ? advice : `${advice}, with your values for the words in capital letters`
@@ -207,19 +207,19 @@ export function checkParameters(program: Word, words: readonly Word[], meta: Met
     const wanted = value.startsWith('@') ? undefined : wantedInstead(value.replace(/^"(.*)"$/, '$1'), parameter)
     if (wanted) warn(word, `wrong value for ${written}`, `${program.text} does not accept it`, `write ${wanted}`)
   }
-  // Programs for management boards call ip optional, because one of these two parameters can replace it.
+  // The metadata of these programs list `ip` as optional, but it is required unless one of these two parameters is given.
   const needsIp = known.has('port_as_ip') && !['port_as_ip', 'target'].some(name => given.has(known.get(name)!))
   for (const parameter of new Set(known.values())) {
     const { name, required, summary } = parameter
     const isNeeded = (required || (name === 'ip' && needsIp)) && parameter.default === undefined && name !== 'action'
     if (!isNeeded || given.has(parameter) || misspelt.has(parameter)) continue
-    if (name === 'plug' && program.text.endsWith('fence_drac5')) continue // its metadata are wrong: only blades need it
+    if (name === 'plug' && program.text.endsWith('fence_drac5')) continue // wrong metadata: only blade servers need `plug`
     const fix = `add ${name}=VALUE${summary && ` (${summary})`}`
     warn(program, `${program.text} needs the parameter ${name}`, 'it cannot switch off the node without it', fix)
   }
 }
 
-/** An old name such as `ipaddr` leads to the parameter that has replaced it. */
+/** The parameters by name. An old name such as `ipaddr` maps to the parameter that has replaced it. */
 const byName = (parameters: readonly Parameter[]): ReadonlyMap<string, Parameter> =>
   new Map(
     parameters.map(one => [parameterName(one.name), parameters.find(({ obsoletes }) => obsoletes === one.name) ?? one]),

@@ -232,7 +232,7 @@ function readRespawn({ word, values }: Entry, { isExecutable }: HostFacts, diagn
  */
 export const watchdogSeconds = ({ deadtimeMs }: Pick<Timing, 'deadtimeMs'>): number => Math.floor(deadtimeMs / 2_000)
 
-/** With a shorter time, a healthy host that is busy could be reset. */
+/** The shortest watchdog timeout. With a shorter one, a busy but healthy host could be reset. */
 const leastSeconds = ({ keepaliveMs }: Timing): number => Math.ceil((2 * keepaliveMs) / 1_000) + 1
 
 /** Returns the path of the device; undefined: there is no valid line. */
@@ -259,7 +259,7 @@ function readWatchdog(
   return device
 }
 
-/** Does the device reset this host however it hangs? Together with a witness, such a device counts as fencing. */
+/** Does the watchdog device reset this host even if its kernel hangs? Together with a witness, such a device counts as fencing. */
 function isReliable(device: string | undefined, host: HostFacts): boolean {
   const facts = device === undefined ? undefined : host.watchdog?.(device)
   return facts?.isHardware === true && !facts.isVirtual && !facts.isForSystemd && !facts.cannotStop

@@ -42,7 +42,7 @@ export interface WatchdogFacts {
   readonly isHardware: boolean
   /** systemd uses the same device (`RuntimeWatchdogSec`). */
   readonly isForSystemd: boolean
-  /** The driver was loaded with `nowayout`: the device resets the host even after it was closed in order. */
+  /** The driver was loaded with `nowayout`: the device resets the host even after a clean close. */
   readonly cannotStop: boolean
   /** The host is a virtual machine. */
   readonly isVirtual: boolean
@@ -85,7 +85,7 @@ export interface HostFacts {
   meaning?(resource: Resource): string | undefined
   /** A program, followed by all its parent folders. Empty if it does not exist or cannot be executed. */
   programAt?(path: string): readonly Owned[]
-  /** Runs a fence program, which takes seconds on a busy host: only `tandem check` does that. Undefined: it has no metadata. */
+  /** Asks a fence program for its metadata; undefined if it has none. That can take seconds, so only `tandem check` does it. */
   fenceMetaData?(path: string): MetaData | undefined
   /** A file, followed by all its parent folders. Empty if it does not exist. */
   fileAt?(path: string): readonly Owned[]

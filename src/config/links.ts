@@ -17,8 +17,8 @@ const firstUnprivilegedPort = 1024
 const portNumber = wholeNumber(1, 65_535)
 
 /**
- * `udpport` applies to a kind of link only if it stands before the first line of that kind, as in Heartbeat. So a cluster that
- * comes from Heartbeat keeps the port that its firewall allows.
+ * The UDP port of a link. As in Heartbeat, `udpport` has no effect on `bcast` (or `ucast`) if it comes after the first such line.
+ * So a cluster that is migrated from Heartbeat keeps the port that its firewall allows.
  */
 function portOf(kind: Directive, entries: readonly Entry[]): number {
   const first = entries.findIndex(({ directive }) => directive === kind)
@@ -254,8 +254,8 @@ function reportNoLinks(diagnostics: Diagnostics): void {
 }
 
 /**
- * Reports that no `ucast` line leads to another node. All nodes have the same file, so a line with the name of this host is
- * skipped. Here that applies to all lines, because /etc/hosts maps each name to 127.x.
+ * Reports that no `ucast` line leads to another node. This happens if /etc/hosts maps all their names to 127.x: each line then
+ * seems to name this host, and is skipped.
  */
 function reportOnlyOwn(diagnostics: Diagnostics): void {
   if (diagnostics.problems.some(({ code }) => code === 'HA141' || code === 'HA142' || code === 'HA109')) return

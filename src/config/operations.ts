@@ -14,7 +14,7 @@ export interface AgentKey {
   readonly kind: KeyKind
   /** As written in agents.ini. Undefined: there is no default, or it depends on the agent. */
   readonly default: string | undefined
-  /** Half a sentence for agents.ini(5) and `tandem agent describe`. */
+  /** A short description for agents.ini(5) and `tandem agent describe`. */
   readonly summary: string
 }
 

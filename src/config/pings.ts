@@ -1,6 +1,6 @@
 /**
- * Reads the ping nodes of ha.cf: `ping ADDRESS ...` and `ping_group NAME ADDRESS ...`. They are hosts outside the cluster. If
- * none of them answers a node, the node knows that its own connection has failed.
+ * Reads the ping nodes of ha.cf: `ping ADDRESS ...` and `ping_group NAME ADDRESS ...`. They are hosts outside the cluster. A node
+ * that reaches none of them knows that its own network connection has failed.
  */
 
 import type { NodeId } from '../types.ts'

@@ -69,7 +69,7 @@ export function readSettings(files: ConfigFiles, host: HostFacts, given?: Keys):
       settingsProblem(resource, own) {
         const { homes } = groups.find(({ resources }) => resources.includes(resource))!
         if (!haCf || !homes.includes(haCf.self)) return undefined
-        // All nodes that may run the resource report a mistake, even if it concerns only one of them.
+        // Report a mistake on every node that may run the resource, even if it affects only one of them.
         const problems = [haCf.self, ...homes].map(node => host.settingsProblem?.(resource, own, node))
         return problems.find(text => text !== undefined)
       },
@@ -92,8 +92,8 @@ export function readSettings(files: ConfigFiles, host: HostFacts, given?: Keys):
 }
 
 /**
- * Warns about groups with data that two nodes may write to at the same time. Not about DRBD: it may protect itself, which `tandem
- * check --live` reads from its configuration.
+ * Warns about groups with data that two nodes may write to at the same time. Groups with DRBD are skipped, because DRBD may have
+ * its own protection; `tandem check --live` checks that.
  */
 function checkProtection(haCf: HaCf, groups: readonly Group[], diagnostics: Diagnostics): void {
   const { nodes, fences, splitPolicy, unfencedTakeover } = haCf
@@ -162,7 +162,7 @@ function configDigest(haCf: HaCf, operations: OperationsByResource): number {
   // Empty if all limits have their defaults. Then the hash is the same as in older versions, which did not have these limits.
   // With a witness, the hash of the groups covers the limits instead, because the witness has no agents.ini.
   const limits = haCf.witness ? ['witness', haCf.witness] : limitsToCompare(operations)
-  // The same holds for fence lines. Their passwords are left out, because the hash could help to guess them.
+  // Fence lines also add nothing if there are none. Their passwords are left out, because the hash could help to guess them.
   const fences = [...haCf.fences].flatMap(([node, ways]) => ways.map(way => `fence ${sayFence(node, way)}`))
   if (haCf.fencesFailedStop) fences.push('failed_stop fence')
   const data = haCf.unfencedTakeover === undefined ? [] : [`unfenced_takeover ${haCf.unfencedTakeover}`]

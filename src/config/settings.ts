@@ -61,7 +61,7 @@ export interface FenceDevice {
   readonly parameters: ReadonlyMap<string, string>
 }
 
-/** The devices of one way to switch a node off. All of them must report "off", for example both sockets of a server. */
+/** The devices of one `fence` line, for example both power sockets of a server. The node is off only if all of them say so. */
 export type FenceWay = readonly FenceDevice[]
 
 /**
@@ -95,8 +95,8 @@ export interface Settings {
   /** What a node does when it no longer hears the other one. Only for two nodes: of three or more, the majority continues. */
   readonly splitPolicy: SplitPolicy
   /**
-   * False: without fencing, groups with data are not taken from a silent node. True, or undefined because ha.cf has no such line:
-   * `splitPolicy` decides.
+   * The line `unfenced_takeover`; undefined if it is missing. If false and there is no fencing, no node takes over a group with
+   * data from a node that sends no heartbeats. Otherwise `splitPolicy` decides.
    */
   readonly unfencedTakeover?: boolean
   /** Nodes that can take over the groups of all others, in the order of ha.cf. */
@@ -115,7 +115,9 @@ export interface Settings {
   readonly fencesFailedStop?: true
   /** The device that resets this host if it hangs, such as `/dev/watchdog`. */
   readonly watchdog?: string
-  /** There is a witness, and a hardware watchdog resets this host before the other node takes over. It only silences warnings. */
+  /**
+   * True if a witness and a hardware watchdog together replace fencing. Used only to leave out the warnings about missing fencing.
+   */
   readonly fencesItself?: true
   readonly realtime: boolean
   /** The group of users that can read the status. Undefined: only root. */

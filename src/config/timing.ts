@@ -126,7 +126,7 @@ function usableWarntime(
     risks.push(
       `heartbeats are sent every ${say(keepaliveMs)}, more often than keepalive says, because some may be lost`,
     )
-  // If deadtime needs a warning anyway, its advice also corrects a warntime that is too late. So there is no second warning.
+  // Do not warn about warntime if there is already a warning about deadtime: following its advice corrects both.
   const isExplained = risks.length > 0 && isLate
   if (isExplained && isChanged) risks.push(`warntime ${say(used)} is used`)
   if (risks.length > 0)

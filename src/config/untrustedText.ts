@@ -12,8 +12,8 @@ export const isPasswordName = (name: string): boolean =>
   /pass|pasw|pwd|secret|token|communit|api_?key|_kg$/i.test(name) && !/[_-](script|file)$/i.test(name)
 
 /**
- * Replaces keys and passwords by asterisks. Keys, because an operator may have pasted a key of authkeys into another file: no other
- * text in these files has 48 hexadecimal digits in a row. Passwords of the form `password=secret`, but not `password=@/FILE`.
+ * Replaces keys and passwords by asterisks. A key is any run of 48 or more hexadecimal digits: an operator may have pasted one from
+ * authkeys into another file. A password is the value in `password=secret`, but not in `password=@/FILE`.
  */
 export const withoutKeys = (text: string): string =>
   text

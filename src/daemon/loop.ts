@@ -55,8 +55,8 @@ export function startLoop(
   }
 
   /**
-   * Sets the timer for the next step of the core. If the present timer fires earlier, it stays, and `wake` sets the next one.
-   * Otherwise each heartbeat would restart the timer.
+   * Sets the timer for the next step of the core. A timer that would fire too early is left alone, and `wake` sets the next one.
+   * That avoids restarting the timer at each heartbeat.
    */
   function plan(): void {
     const atMs = nextStepMs(state)

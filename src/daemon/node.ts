@@ -131,7 +131,7 @@ export function startNode(options: NodeOptions): Node {
       case 'note':
         return noted(effect.note)
       case 'exit':
-        leaving = true // `settled` then ends this object: the last report must be sent first
+        leaving = true // `settled` exits later, after the last report has been sent
         return
     }
   }

@@ -1,4 +1,4 @@
-/** What the manager gives to the object that runs this node, and what it can ask of that object. */
+/** The interface between `main.ts` and `node.ts`: the options of `startNode`, and the `Node` that it returns. */
 import type { ConfigProblem } from '../config/problem.ts'
 import type { Keys, Settings } from '../config/settings.ts'
 import type { Order, Saved } from '../events.ts'
@@ -63,8 +63,8 @@ export interface Node extends ReloadableNode {
   /** Runs the core once although nothing has happened. This shows the watchdog of systemd that the process still works. */
   poke(): void
   /**
-   * Ends the work of this object. The resources and the heartbeat process keep running, and the next `Node` object or the next
-   * tandemd manages them.
+   * Stops this object, for a reload or a restart. The resources and the heartbeat process keep running, and the next `Node` object
+   * or the next tandemd manages them.
    */
   detach(): void
 }

@@ -85,7 +85,7 @@ async function whyRefusedWhenIdle(
  * that the group stays stopped. Returns why that failed; undefined: it is on disk.
  */
 async function carryHalts(c: Cluster, next: Settings, stateFile: Pick<StateFile, 'save'>): Promise<string | undefined> {
-  const present = stopsToSave(c) // orders that are being written belong to it, so this write does not undo them
+  const present = stopsToSave(c) // includes orders that are still being saved, so that this write does not undo them
   const halts = carriedHalts(present, c.config.groups, next.groups)
   if (halts === present) return undefined
   return stateFile.save({ halts: keptHalts(halts) }).then(
@@ -195,7 +195,10 @@ export async function peersLostBy(
 const hasLatePeer = ({ members }: Cluster): boolean =>
   [...members.peers.values()].some(({ health }) => health === 'late')
 
-/** Waits with the old settings until one of these peers is heard (true: the new settings cut it off) or all are dead (false). */
+/**
+ * Waits with the old settings for the peers that fell silent during the trial. True if one of them sends heartbeats again: the new
+ * settings had cut it off. False if all of them are dead.
+ */
 async function anyAlive(peers: readonly NodeId[], state: () => Cluster): Promise<boolean> {
   const before = state().members
   for (;;) {

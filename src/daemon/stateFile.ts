@@ -69,7 +69,9 @@ export async function openStateFile(stateDir: string): Promise<StateFile> {
   /** Changes that are not on disk yet, including those of a failed write. The next write contains them. */
   let owed: Partial<StoredState> = {}
   let last: Promise<void> = Promise.resolve()
-  /** The write that has not begun. It takes all pending changes, so that no queue of writes forms while a disk hangs. */
+  /**
+   * The next write, which waits for the running one. All new changes join it, so that writes do not pile up while the disk hangs.
+   */
   let next: Promise<void> | undefined
   let writtenAtMs = Number.NEGATIVE_INFINITY
   let failed: (why: string) => void = () => undefined

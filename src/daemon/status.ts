@@ -282,7 +282,7 @@ function liveProblems(c: Cluster, around: Surroundings): StatusProblem[] {
     found.push({ level: 'error', code: 'LINK', text: `no heartbeats over ${name}: ${why}` })
   for (const peer of c.members.peers.values()) {
     if (peer.health !== 'up') continue
-    // The witness need not have all links: one of them is usually a cable between the two nodes.
+    // Missing links of the witness are normal: one link is usually a direct cable between the two other nodes.
     const hasAllLinks = peer.node !== c.config.witness && c.config.self !== c.config.witness
     const settled = hasAllLinks && around.nowMs - peer.upSinceMs > c.config.timing.deadtimeMs
     for (const { name, state } of around.links(peer.node)) {

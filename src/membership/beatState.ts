@@ -29,7 +29,7 @@ export type BeatEvent =
   /** The content of the next heartbeats. `turnMs`: when the manager decided it. */
   | { readonly type: 'report'; readonly report: Report; readonly turnMs: number }
   | { readonly type: 'alive'; readonly turnMs: number }
-  /** A new manager has connected. It gets what the previous one knew. */
+  /** A new manager has connected. It gets the state of the links and the last heartbeat of each peer. */
   | { readonly type: 'attach' }
   | { readonly type: 'end' }
   | { readonly type: 'datagram'; readonly datagram: Datagram; readonly link: LinkName }
@@ -104,8 +104,8 @@ export interface FormerStart {
   readonly gen: number
   readonly lastSeq: number
   /**
-   * The number of the first heartbeat that this node sent after a newer start of the peer had replaced this one. If the old start
-   * still echoes it, two machines have the same name.
+   * The number of our first heartbeat after the peer restarted. If the old process acknowledges it, that process is still running,
+   * so two machines have the same node name.
    */
   readonly nextSeq: number
 }
@@ -131,7 +131,7 @@ export interface BeatCounts {
    */
   readonly ownName: number
   readonly unknownNode: number
-  /** Heartbeats that do not repeat the current `boot` of this node. They may be old ones that were recorded and sent again. */
+  /** Heartbeats that do not echo the boot ID of this node, so they may be replayed ones. */
   readonly hello: number
   readonly gen: number
   readonly sameName: number
@@ -150,7 +150,7 @@ export interface BeatState {
   readonly gen: number
   /** A peer has refused `gen` as too low, and this process has raised it. */
   readonly raised: boolean
-  /** A peer counts the heartbeats of this process as signs of life, so `gen` must not change any more. */
+  /** A peer has accepted the heartbeats of this process, so its generation (`gen`) must not be corrected any more. */
   readonly trusted: boolean
   readonly report: Report | undefined
   readonly managerTurnMs: number

@@ -69,7 +69,10 @@ function byCodePoint(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0
 }
 
-/** Throws if a name has no number in the codebook. That would be a bug: heartbeats and codebook come from the same settings. */
+/**
+ * Returns the number of a name, and throws if it has none. That would be a bug: heartbeats and codebook come from the same
+ * settings.
+ */
 export function known<Value>(value: Value | undefined, what: string): Value {
   if (value === undefined) throw new Error(`cannot encode a heartbeat: ${what} is not in the lists of this cluster`)
   return value

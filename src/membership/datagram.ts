@@ -1,7 +1,7 @@
 /** The content of a heartbeat, and its protocol version. `packet.ts` encodes it, and the simulator uses it without encoding. */
 import type { NodeId, Report } from '../types.ts'
 
-/** Shows a peer that its heartbeats arrive, and up to which number. */
+/** An acknowledgement inside a heartbeat: it tells a peer which of its heartbeats arrived last. */
 export interface Echo {
   readonly peer: NodeId
   /**
@@ -14,8 +14,8 @@ export interface Echo {
   /** The time since that heartbeat arrived. The peer subtracts it to compute the round-trip time on the network. */
   readonly ageMs: number
   /**
-   * True: that heartbeat counted as a sign of life. False: it may have been an old one that was delayed, or recorded and sent
-   * again, or this node refuses the peer.
+   * Whether this node accepted that heartbeat as a sign of life. False if it may have been delayed or replayed, or if this node
+   * refuses the peer.
    */
   readonly counted: boolean
   /** Set if the heartbeats of the peer are refused: its generation (count of starts) must be higher than this. */

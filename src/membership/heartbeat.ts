@@ -76,9 +76,9 @@ function leave(step: Step): void {
 }
 
 /**
- * Reports to a new manager which links are up, and the latest heartbeat of each peer. The `turn` after them shows which peers
- * have died since, so that the manager need not wait initdead for them. If this node has left the cluster, the earlier heartbeats
- * no longer count, because the other nodes have taken over its groups.
+ * Reports to a new manager which links are up, and the latest heartbeat of each peer. From their times the manager sees which peers
+ * have died, and need not wait initdead for them. If this node had left the cluster, the old heartbeats are not passed on, because
+ * the other nodes have taken over its groups since.
  */
 function informManager(step: Step): void {
   const saidGoodbye = step.state.report?.left === true
@@ -92,7 +92,10 @@ function informManager(step: Step): void {
   tell(step, { type: 'turn', atMs: step.nowMs, lateMs: 0 }) // rule: recall-ends-with-tick
 }
 
-/** Other nodes may have taken over the groups of a dead node. Only groups that it failed to stop still count. */
+/**
+ * The last report of a dead node, without the groups that it ran: other nodes may have taken them over. Groups that it failed to
+ * stop stay in the report.
+ */
 const withoutHoldings = (report: Report): Report => ({
   ...report,
   claims: new Map([...report.claims].filter(([, claim]) => claim.state === 'blocked')),
@@ -128,7 +131,7 @@ function turn(step: Step, lateMs: number, paused: boolean): void {
   }
 }
 
-/** Forgets the former delays and pauses when the longest of them is too old. */
+/** Adds a delay of this process to the statistics. They start anew when the longest recorded delay is too old. */
 function withDelay(before: BeatCounts, lateMs: number, paused: boolean, nowMs: number): BeatCounts {
   const isOld = nowMs - before.longestLateAtMs >= memoryMs
   const pauses = (isOld ? 0 : before.pauses) + (paused ? 1 : 0)

@@ -63,7 +63,7 @@ export const hasWaited = ({ timing }: Membership, atMs: number, nowMs: number): 
   nowMs - atMs > judgeWithinMs(timing) // rule: no-deaths-by-delayed-tick
 
 function excuse(m: Membership, atMs: number, lateMs: number, paused: boolean): Membership {
-  // Never set these times back: a heartbeat that is newer than a delayed `turn` may have been processed already.
+  // Never move these times backwards: this event may have been delayed, and a newer heartbeat may have been processed already.
   const later = (ms: number): number => Math.max(ms, paused ? atMs : Math.min(atMs, ms + lateMs)) // rule: receive-times-only-grow
   const give = (trace: Trace): Trace => ({
     ...trace,

@@ -15,7 +15,7 @@ export interface Heard {
   readonly seq: number
   /** When the heartbeat arrived, in milliseconds of the monotonic clock. */
   readonly atMs: number
-  /** The report shows the state of the sender at this time or later. */
+  /** The earliest time at which the sender can have written the report, by the clock of this node. */
   readonly saidAtMs: number
   readonly link: LinkName
   /** When this node sent the newest heartbeat that the peer has counted as a sign of life. Undefined: there is none. */
@@ -28,7 +28,7 @@ export interface Heard {
   readonly report: Report
 }
 
-/** The knowledge about a peer that decisions use. It stays the same object while no field changes. */
+/** The facts about a peer on which decisions depend. The object is replaced only if a field changes. */
 export interface Peer {
   readonly node: NodeId
   readonly health: Health
@@ -58,8 +58,8 @@ export const deadtimeOf = ({ timing }: Pick<Membership, 'timing'>, { deadtimeMs 
   Math.max(timing.deadtimeMs, deadtimeMs)
 
 /**
- * The silence after which a peer is late. If its ha.cf has a longer keepalive than ours, the difference is added to warntime,
- * but the ratio of warntime to deadtime does not grow.
+ * How long a peer may be silent before it counts as late. A peer with a longer keepalive than ours gets the difference as extra
+ * time, but at most the same share of its deadtime as our warntime is of ours.
  */
 export function warntimeOf(m: Pick<Membership, 'timing'>, peer: Pick<Peer, 'deadtimeMs' | 'keepaliveMs'>): number {
   const { keepaliveMs, warntimeMs, deadtimeMs } = m.timing
@@ -80,7 +80,7 @@ export interface Trace {
    * time. Until a deadtime after it, the peer cannot declare this node dead.
    */
   readonly countedAtMs: number
-  /** The latest report of the peer shows its state at this time or later. */
+  /** The earliest time at which the peer can have written its latest report, by the clock of this node. */
   readonly saidAtMs: number
   /** When the peer last reported that it starts no groups. */
   readonly startsNothingAtMs: number
@@ -160,7 +160,7 @@ export function join(timing: Timing, others: readonly NodeId[], nowMs: number): 
   }
 }
 
-/** Applies a heartbeat. It has no effect if a newer one has been applied, or if a power switch has since fenced its sender. */
+/** Updates a peer from its heartbeat. Ignores the heartbeat if a newer one is known, or its sender was fenced since. */
 export function hear(m: Membership, heard: Heard): readonly [Membership, readonly Change[]] {
   const peer = m.peers.get(heard.from)
   const trace = m.traces.get(heard.from)
@@ -212,7 +212,7 @@ function meet(
   const isOld = turnAtMs - heard.atMs >= timing.warntimeMs
   const heardOf = isOld ? (peer.health === 'unseen' ? 'late' : peer.health) : healthAfter[peer.health].heard
   const health = saysLeft ? (left ? 'dead' : 'late') : managerLives ? heardOf : peer.health
-  // Until the peer has counted a heartbeat of this manager, it may still act on a report of the previous manager.
+  // Until the peer has acknowledged a heartbeat sent after our restart, it may still act on what we reported before the restart.
   const doubtful = health !== 'dead' && (heard.echoedSentAtMs ?? Number.NEGATIVE_INFINITY) < bornAtMs // rule: report-must-know-this-manager
   const sick = heard.managerAgeMs >= timing.warntimeMs
   const { node } = peer
@@ -262,7 +262,7 @@ export function hearUnproven(m: Membership, node: NodeId, atMs: number, nodes: r
   return { ...m, traces: new Map(m.traces).set(node, { ...trace, unprovenAtMs: atMs, unprovenNodes: nodes }) }
 }
 
-/** Marks a silent peer as fenced and dead. If only an operator has confirmed it, later heartbeats of the peer still count. */
+/** Marks a silent peer as fenced and dead. If only an operator has confirmed that, a later heartbeat revives the peer. */
 export function markFenced(m: Membership, node: NodeId, fenced: Fenced): Membership {
   const peer = m.peers.get(node)
   if (peer?.health !== 'dead' && peer?.health !== 'late') return m

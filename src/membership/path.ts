@@ -67,7 +67,7 @@ export const silentFor = (path: Path, deadtimeMs: number, nowMs: number): boolea
 export const windowWidth = 1024
 const mostHoles = 64
 
-/** Which heartbeats have arrived since a start of the peer, by their numbers: the newest one, and the missing ones before it. */
+/** The sequence numbers received from a peer since its last start, stored as the highest number and the gaps below it. */
 export interface Window {
   readonly newest: number
   /** Ranges of missing numbers, both ends included, the oldest first. */
@@ -129,7 +129,7 @@ export interface RoundTrip {
   /** When the latest heartbeat arrived, and its round-trip time. */
   readonly atMs: number
   readonly delayMs: number
-  /** How much was subtracted from the measured time, because the clocks of the two nodes may differ in speed. */
+  /** The allowance for clock drift between the two nodes that was subtracted from the measured round-trip time. */
   readonly driftMs: number
   /** Since when the heartbeats of the peer have been delayed. Undefined: the latest one was not delayed. */
   readonly lateSinceMs: number | undefined
@@ -152,7 +152,7 @@ const clockDrift = 0.001
 
 interface Delay {
   readonly trip: RoundTrip
-  /** The heartbeat is delayed, but a pause of its sender may be the cause. */
+  /** True if the heartbeat seems delayed, but the cause may be a pause of its sender and not the network. */
   readonly isDoubtful: boolean
 }
 
@@ -164,7 +164,8 @@ export function delayOf(before: RoundTrip, echo: Echo, sent: Sent, timing: Timin
     ? (sentAtMs(sent, seq) ?? Math.max(before.sentAtMs, earliestMs(sent, seq, timing)))
     : before.sentAtMs
   const tookMs = nowMs - mineAtMs - ageMs
-  // A peer that does not hear this node echoes the same heartbeat for hours. The drift of the clocks in that time is no delay.
+  // If our heartbeats do not reach the peer, it acknowledges the same one for hours. Do not mistake the clock drift in that time
+  // for a delay.
   const mostDriftMs = isNewer ? clockDrift * ageMs : before.driftMs + clockDrift * (nowMs - before.atMs) // rule: steady-delay-stays-a-delay
   const driftMs = Math.min(mostDriftMs, tookMs)
   const delayMs = tookMs - driftMs
@@ -209,7 +210,7 @@ export function sentAtMs({ seq, older, newer }: Sent, asked: number): number | u
 const earliestMs = (sent: Sent, asked: number, { keepaliveMs }: Timing): number =>
   (sentAtMs(sent, sent.seq) ?? 0) - Math.max(0, sent.seq - asked) * keepaliveMs
 
-/** Like `sentAtMs`, but only for heartbeats that showed that this node is alive. */
+/** Like `sentAtMs`, but only for heartbeats sent while the manager was active: only these show that this node is alive. */
 export function provedAtMs(sent: Sent, asked: number): number | undefined {
   const ms = entry(sent, asked)
   return ms === undefined || ms < 0 ? undefined : ms

@@ -60,7 +60,7 @@ function receiveFrom(step: Step, index: number, peer: BeatPeer, datagram: Datagr
       receiveNews(step, index, peer, datagram, link, verdict.echo)
       break
     case 'open':
-      // If the sender is not running now, an attacker has sent an old heartbeat again, from an earlier start of the peer.
+      // If nothing shows that the sender is running now, this is a replayed heartbeat from before the last restart of the peer.
       if (peer.session !== undefined && !isRunning(step, peer, datagram, verdict.echo))
         receiveHello(step, index, peer, datagram) // rule: no-session-by-recording
       else open(step, index, peer, datagram, link, verdict.echo)
@@ -69,14 +69,13 @@ function receiveFrom(step: Step, index: number, peer: BeatPeer, datagram: Datagr
 
 function open(step: Step, index: number, peer: BeatPeer, datagram: Datagram, link: LinkName, echo: Echo): void {
   receiveNews(step, index, withoutSession(step, peer), datagram, link, echo)
-  // The peer learns at once that its first heartbeat has counted.
+  // Answer at once, so that the peer learns that its first heartbeat was accepted.
   reply(step, index)
 }
 
 /**
- * Whether a peer has restarted and lost its state folder, so that its generation (count of starts) is not higher than before. The
- * heartbeat does not come from a second machine with the same name, because the known start of the peer has been silent for a
- * deadtime.
+ * Whether a peer has restarted and lost its state folder, so that its generation (count of starts) is not higher than before. A
+ * second machine with the same name would look alike, so the previous process of the peer must have been silent for a deadtime.
  */
 function hasLostGeneration(step: Step, peer: BeatPeer, datagram: Datagram, echo: Echo | undefined): echo is Echo {
   return isSilent(step, peer) && isRunning(step, peer, datagram, echo)
@@ -88,8 +87,8 @@ function isSilent({ config, nowMs }: Step, { silentSinceMs, session }: BeatPeer)
 }
 
 /**
- * Whether the peer is a virtual machine that was reverted to a snapshot with its memory. Then it repeats numbers that it has used
- * before, but it echoes later heartbeats of this node than at that time.
+ * Whether the peer is a virtual machine that was reverted to a snapshot with its memory. Such a peer uses old sequence numbers
+ * again, like a replay, but acknowledges recent heartbeats of this node.
  */
 const wasReverted = (step: Step, peer: BeatPeer, echo: Echo): boolean =>
   isSilent(step, peer) && echo.seq > peer.trip.receivedSeq
@@ -104,8 +103,8 @@ const hasReceived = ({ state }: Step, sinceSeq: number, { echoes }: Datagram): b
   echoes.some(({ boot, seq }) => boot === bootTag(state.boot) && seq >= sinceSeq)
 
 /**
- * Called when a newer start of a peer has replaced an older one, but the older one is still running. So the newer one is another
- * machine with the same name, and the older one counts again.
+ * Handles a peer that seemed to have restarted, although its old process is still sending. The "restart" was a second machine with
+ * the same name, so switch back to the old process.
  */
 function restore(step: Step, index: number, peer: BeatPeer, { boot, gen, lastSeq }: FormerStart): void {
   const session = { boot, gen, newest: lastSeq, newestAtMs: step.nowMs, counted: false }
@@ -116,8 +115,8 @@ function restore(step: Step, index: number, peer: BeatPeer, { boot, gen, lastSeq
 
 function receiveHello(step: Step, index: number, peer: BeatPeer, datagram: Datagram): void {
   count(step, 'hello')
-  // This start of the peer is known, but this heartbeat does not show that the peer has received one of this node. A usual
-  // heartbeat is enough as an answer: the peer will acknowledge it.
+  // We know this process of the peer, but its heartbeat acknowledges none of ours. Answer with a normal heartbeat, which it can
+  // acknowledge.
   if (datagram.boot === peer.session?.boot) {
     reply(step, index)
     return
@@ -135,10 +134,7 @@ function receiveHello(step: Step, index: number, peer: BeatPeer, datagram: Datag
   reply(step, index, datagram)
 }
 
-/**
- * Forgets the known start of the peer, because a new one replaces it. The new start has not received any earlier heartbeats of
- * this node.
- */
+/** Forgets the session of a peer that has restarted. Its new process has received none of our earlier heartbeats. */
 function withoutSession({ state }: Step, peer: BeatPeer): BeatPeer {
   const { boot = '', gen = 0, newest: lastSeq = 0 } = peer.session ?? {}
   const former = boot === '' ? undefined : { boot, gen, lastSeq, nextSeq: state.sent.seq + 1 }
@@ -253,8 +249,7 @@ function receiveOwn(step: Step, datagram: Datagram): void {
 }
 
 /**
- * Whether the heartbeat comes from a new start of the peer that is running now. Such a start has recently received a heartbeat of
- * this node.
+ * Whether a restarted peer sent this heartbeat just now. It then acknowledges a recent heartbeat of ours, which a replay cannot.
  */
 function isRunning(
   { state, config, nowMs }: Step,

@@ -188,8 +188,9 @@ export function sameNodes(a: ReadonlySet<NodeId>, b: ReadonlySet<NodeId>): boole
 }
 
 /**
- * For a deadtime after this time, the sender of a heartbeat cannot call this node dead: it has counted a heartbeat that this node
- * sent then. Or it has just ended its promise not to call this node dead, but must keep it until it counts a later heartbeat.
+ * Returns a time after which the sender cannot declare this node dead for one deadtime. Usually it is when this node sent the
+ * heartbeat that the sender has acknowledged. If the sender has just withdrawn a promise not to declare this node dead, that
+ * promise still binds it until it accepts a later heartbeat.
  *
  * @param peers all other nodes
  */

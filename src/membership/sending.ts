@@ -58,7 +58,7 @@ function echoes(peers: readonly BeatPeer[], nowMs: number, answerTo: NodeAnswer 
   return all
 }
 
-/** If another machine has the name of this node, returns an echo that shows that machine that there are two of them. */
+/** If another machine uses the name of this node, returns an acknowledgement for it, so that it detects the conflict too. */
 function twinEcho({ state: { twin }, config, nowMs }: Step): readonly Echo[] {
   if (twin === undefined || nowMs - twin.atMs >= config.timing.deadtimeMs) return []
   const { boot, seq, atMs } = twin

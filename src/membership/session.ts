@@ -25,7 +25,7 @@
  */
 import { bootTag, type Datagram, type Echo } from './datagram.ts'
 
-/** A start of the heartbeat process of a peer, from which a heartbeat has arrived that no attacker can have replayed. */
+/** One run of a peer's heartbeat process, from which at least one heartbeat has arrived that cannot be a replay. */
 export interface Session {
   readonly boot: string
   readonly gen: number
@@ -36,8 +36,8 @@ export interface Session {
 }
 
 /**
- * A start of the heartbeat process of a peer that is known only from heartbeats that an attacker may have replayed. This node
- * answers them, but they do not count as signs of life.
+ * One run of a peer's heartbeat process, known only from heartbeats that could be replays. This node answers them, but they do not
+ * count as signs of life.
  */
 export interface Candidate {
   readonly boot: string
@@ -58,8 +58,7 @@ export type Verdict =
 const hello: Verdict = { type: 'hello' }
 
 /**
- * A newer start of a peer replaces the older one only when the older one has been silent for this many keepalives. So the loss of
- * a single heartbeat has no effect.
+ * A restart of a peer is accepted only when its old process has been silent for this many keepalives: more than one lost heartbeat.
  */
 const silentKeepalives = 2.5
 
@@ -86,8 +85,8 @@ export function judge(
 }
 
 /**
- * Returns the newest start of a peer from which no proven heartbeat has arrived. An old heartbeat that an attacker sends again
- * has a lower generation or number, so it does not replace that start.
+ * Updates the `Candidate` of a peer with a heartbeat that could be a replay. An actual replay has a lower generation or sequence
+ * number, and changes nothing.
  */
 export function candidateAfter(now: Candidate | undefined, datagram: Datagram, nowMs: number): Candidate {
   const { boot, gen, seq } = datagram
@@ -95,7 +94,9 @@ export function candidateAfter(now: Candidate | undefined, datagram: Datagram, n
   return isOlder ? now : { boot, gen, seq, atMs: nowMs }
 }
 
-/** A node without a state folder guesses its generation, and corrects it with its first heartbeats. Is that time over? */
+/**
+ * Whether the generation of the peer is final. A node that has lost its state guesses it, and corrects it in its first heartbeats.
+ */
 export const isSettled = ({ seq }: Datagram): boolean => seq > 5
 
 /** The highest number of answers to one peer in a second. An attacker may send many heartbeats in its name. */

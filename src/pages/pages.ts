@@ -1,4 +1,4 @@
-/** Generates files for the Debian package: manual pages, bash completion and debian/copyright. `scripts/deb.mjs` calls this. */
+/** Generates the manual pages, the bash completion and debian/copyright for `scripts/deb.mjs`. */
 
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -13,9 +13,8 @@ export interface Run {
   readonly up: number
   readonly live: number
   /**
-   * Resources before this position were running here at some time after the last stop of the group. If one of them fails, it may
-   * restart although other nodes do not answer or agree, because this node has claimed the group all the time. Less than `up`:
-   * the last stop was interrupted.
+   * Resources before this position have run here since the last stop of the group. This node may restart them without the consent
+   * of other nodes, because it never released the group. If this is less than `up`, the last stop was interrupted.
    */
   readonly had: number
   readonly job: Job | undefined

@@ -1,8 +1,11 @@
-/** What is worse for a group: to run on two nodes, or on none. It decides what two nodes that do not hear each other may do. */
+/**
+ * Classifies groups by what is worse for them: to run on two nodes, or on none. That decides what a node may start after a network
+ * split.
+ */
 import type { Group, Resource } from '../types.ts'
 
 /**
- * at-least-one: two copies are harmless and none is an outage, as with an address. at-most-one: two copies can destroy data, as
+ * at-least-one: running on two nodes destroys nothing, as with an address. at-most-one: running on two nodes can destroy data, as
  * with a disk or a database.
  */
 export type SafetyClass = 'at-least-one' | 'at-most-one'

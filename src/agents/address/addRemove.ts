@@ -6,7 +6,7 @@ import { changeAndShow, deleteLine, replaceLine, type ShownInterfaces, showWithR
 import { askTwice, type KeeperState, keepSecondaries, reasonOf } from './keeperState.ts'
 import { find, findAnywhere, ownAddressText, type PlacedAddress, place, type ServiceAddress } from './serviceAddress.ts'
 
-/** From this number of new addresses on, each is announced as soon as it is added, because adding all takes noticeable time. */
+/** A batch with at least this many new addresses takes noticeable time. So each address is announced as soon as it is added. */
 const many = 50
 
 /** Adds all addresses in one batch and announces the new ones. From then on, this node holds them and renews their leases. */
@@ -16,7 +16,8 @@ export async function addNow(state: KeeperState, wanted: readonly ServiceAddress
   state.remember(before.interfaces)
   const placed = placeAll(state, wanted, before)
   if (isProblem(placed)) return failed(placed.problem)
-  // Refuse an address of the host itself: a lease that ends, or a stop of the group, would remove it and cut the host off.
+  // Refuse the host's own address. Tandem would later remove it (at a stop, or when its lease ends), and the host would be
+  // unreachable.
   const own = wanted.flatMap(one => find(one, before.interfaces)).find(one => one.own)
   if (own) return failed(ownAddressText(own))
   for (const one of placed) keepSecondaries(state, one)
@@ -52,8 +53,8 @@ function placeAll(
   const isService = (address: string): boolean => names.has(address) || held.has(address)
   const placed: PlacedAddress[] = []
   for (const one of wanted) {
-    // Add a lost address to its former interface again. Do not choose the interface by the routes: while the former one is being
-    // reconfigured, they may lead to another.
+    // Add a lost address to the interface that had it before. While that interface is being reconfigured, the routing table may
+    // point to a different one, so do not use it here.
     const device = held.get(one.address)?.placed.device
     const returns = find(one, interfaces).length === 0 && interfaces.some(shown => shown.device === device)
     const routes = routesTo.get(one.address) ?? []
@@ -65,8 +66,8 @@ function placeAll(
 }
 
 /**
- * Adds the addresses or renews their leases. Each call computes the length of the lease anew, because a second attempt comes
- * later than the first.
+ * Adds the addresses or renews their leases. The lease is computed at each call, because less time is left for it at a second
+ * attempt.
  */
 async function write(
   state: KeeperState,

@@ -6,8 +6,8 @@ import type { LongLived } from '../longLived.ts'
 import { notInstalled } from '../program.ts'
 
 /**
- * The program that sends frames. Input: lines `INTERFACE-INDEX FRAME-IN-HEX`, then a full stop; it answers the full stop by another
- * one. In Perl, because Node has no packet sockets, and perl-base is essential on Debian.
+ * The program that sends frames. Input: lines `INTERFACE-INDEX FRAME-IN-HEX`, then a line with only ".". It prints "." when it has
+ * sent them. Written in Perl, because Node has no packet sockets, and perl-base is essential on Debian.
  */
 export const frameSender = `
 $| = 1;
@@ -69,7 +69,7 @@ export function announcer(options: AnnouncerOptions): Announcer {
   let cancel = (): void => {}
   /** Addresses that `announceOnce` has still to announce. */
   const waiting = new Set<string>()
-  /** Addresses that `announceOnce` has announced since the last `announce`: their first frame is not sent again. */
+  /** Addresses that `announceOnce` has already announced. The next `announce` skips their first frame. */
   let announced = new Set<string>()
   let isSending = false
   let saidMissing = false

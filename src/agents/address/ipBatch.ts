@@ -1,6 +1,6 @@
 /**
- * Changes and questions for the long-lived `ip -force -j -batch -`. `ip` does not acknowledge changes. So every batch ends with a
- * question, and the answer shows whether the changes took effect.
+ * Builds commands for `ip -force -j -batch -`, which runs as a permanent child process. `ip` prints nothing when a change succeeds.
+ * So every batch ends with a query, and its output shows whether the changes took effect.
  */
 import { edgesOf } from '../../config/addresses.ts'
 import type { LongLived, NoAnswer } from '../longLived.ts'
@@ -10,9 +10,9 @@ import { type PlacedAddress, type ServiceAddress, subnetContains } from './servi
 /**
  * Adds the address or renews its lease; `leaseSeconds` undefined = no lease.
  *
- * IPv6: never preferred, or it would become the source address of every unbound socket. Not probed for duplicates, because that
- * takes more than a second. IPv4: without a lease it is marked as deprecated. That only distinguishes it from an address of the host
- * itself (`isOwn` in ipOutput.ts).
+ * An IPv6 address gets `preferred_lft 0`, or it would become the source address of every unbound socket. It also gets `nodad`,
+ * because the check for duplicates takes more than a second. An IPv4 address without a lease is marked as deprecated, only so that
+ * `isOwn` (ipOutput.ts) can tell it from the host's own addresses.
  */
 export function replaceLine(placed: PlacedAddress, leaseSeconds: number | undefined): string {
   const { family, address, prefix, device, writtenPrefix, lasts } = placed
@@ -42,7 +42,7 @@ export function deleteLine({ address, prefix, device }: Pick<ShownAddress, 'addr
   return `addr del ${address}/${prefix} dev ${device}\n`
 }
 
-/** `ip` answers this question only if a route leads to the address. */
+/** The query for the route to an IPv6 address. `ip` prints nothing if there is no route. */
 const routeLine6 = (address: string): string => `route get ${address}\n`
 
 /** match: routes that cover the network. root: routes to parts of it. `ip` always answers, perhaps with an empty list. */
@@ -59,14 +59,14 @@ function showLines(devices: Iterable<string>): string {
 
 const isLoopback = (line: string): boolean => /^\[\{"ifindex":\d+,"ifname":"lo",/.test(line)
 
-/** `ip` answers this question with one line that has all interfaces, and never with an empty list. */
+/** The query for all interfaces. `ip` answers with one line of JSON, which is never an empty list. */
 const showAllLine = 'addr show\n'
 const isInterfaces = (line: string): boolean => line.startsWith('[{"ifindex":')
 
 interface RouteQuestions {
-  /** The questions for `ip`, which answers each with one line. */
+  /** The queries for `ip`. It answers each with one line. */
   readonly lines: readonly string[]
-  /** @param answers to these lines, in their order; later lines are ignored */
+  /** Parses the answers of `ip` to `lines`, which come in the same order. Additional lines are ignored. */
   read(answers: readonly string[]): Map<string, readonly Route[]>
 }
 

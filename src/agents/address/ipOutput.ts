@@ -128,7 +128,7 @@ function readJson(line: string): readonly unknown[] {
   }
 }
 
-/** The properties of an address by which `isOwn` judges. */
+/** The properties from which `isOwn` decides whether an address belongs to the host itself. */
 interface AddressTraits {
   readonly family: 4 | 6
   readonly prefix: number
@@ -143,8 +143,8 @@ interface AddressTraits {
 }
 
 /**
- * Whether an address belongs to the host itself. The kernel does not record which program has configured an address, but cluster
- * managers configure theirs in ways that hosts do not.
+ * Whether an address belongs to the host itself. The kernel does not record which program has configured an address, so this
+ * function looks for the settings that are typical of cluster managers.
  *
  * @param all the addresses of its interface.
  */

@@ -71,7 +71,7 @@ async function deviceReadiness(host: Host, resource: string, device: string): Pr
     : []
 }
 
-/** A thousand addresses on one interface are checked at once: they share the answer of one `ip link show`. */
+/** How long the output of `ip link show` is reused, so that a thousand addresses on one interface need only one call. */
 const reuseForMs = 5
 interface LinkAnswer {
   readonly ran: Promise<Ran>

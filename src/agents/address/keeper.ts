@@ -33,8 +33,8 @@ export interface AddressKeeper {
   /** After a restart of the manager: holds again those addresses that are still on this node, and returns the status of all. */
   adopt(wanted: readonly ServiceAddress[]): Promise<readonly Seen[]>
   /**
-   * Renews the leases of all held addresses, at most up to this monotonic instant. An address that has expired or was removed is added
-   * again if at least a second of lease is left and `mayRestore` allows it.
+   * Renews the leases of all held addresses, but not beyond this time (monotonic clock). A missing address is added again if its
+   * lease can last at least a second and `mayRestore` allows it.
    */
   renew(holdUntilMs: number, mayRestore?: (address: string) => boolean, longer?: LongerHold): Promise<void>
   remove(wanted: readonly ServiceAddress[]): Promise<Outcome>
@@ -48,7 +48,7 @@ export interface AddressKeeper {
   isMissing(address: string): boolean
   /** One sentence for each held address that is not on its interface. */
   troubles(): readonly string[]
-  /** Whether the address belongs to the host itself, and is no service address, by the last output of `ip`. */
+  /** Whether the last output of `ip` shows the address as the host's own, and not as a service address. */
   isOwn(address: string): boolean
   /** Everything `ip addr` shows. */
   show(): Promise<readonly ShownAddress[] | { readonly problem: string }>
@@ -161,8 +161,9 @@ function adoptOne(state: KeeperState, wanted: ServiceAddress, interfaces: readon
 }
 
 /**
- * `running`: the address is on an interface that is up and has a carrier. If it is on any other interface, its status is
- * `unknown` and not `stopped`, so that no other node takes it over.
+ * An address is `running` if its interface is up and has a carrier. If that interface is down, has no carrier, or is not the one in
+ * haresources, the status is `unknown`. `stopped` would be wrong: another node would then add the address while it still exists
+ * here.
  */
 function judge(wanted: ServiceAddress, interfaces: readonly Interface[]): Seen {
   const shown = find(wanted, interfaces)[0]

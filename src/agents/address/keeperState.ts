@@ -36,9 +36,9 @@ export interface Held {
   readonly placed: PlacedAddress
   /** When the kernel removes the address, according to the last output of `ip`; undefined = never. */
   readonly validUntilMs: number | undefined
-  /** Why the address is not on its interface, as reported; undefined = it is there. */
+  /** The logged reason why the address is missing from its interface; undefined if it is not missing. */
   readonly gone: string | undefined
-  /** Since when it is not there. */
+  /** Since when the address is missing. */
   readonly goneSinceMs?: number
   /** Why the address could not be added again, as last reported. */
   readonly lost?: string
@@ -69,11 +69,14 @@ export interface KeeperState extends Pick<KeeperOptions, 'clock' | 'ip' | 'lease
   remember(interfaces: readonly Interface[]): readonly Interface[]
   /** This node holds the address from now on. */
   hold(wanted: ServiceAddress, placed: PlacedAddress, shown: ShownAddress): void
-  /** Sets until when addresses may be held. The new instant may be earlier than the one before. */
+  /** Sets the time until which this node may keep its addresses. It may be earlier than the previous limit. */
   allowUntil(holdUntilMs: number, longer?: LongerHold): void
   /** Whether a missing address may be added again: not while its group is being stopped, or may run on another node. */
   mayRestore: (address: string) => boolean
-  /** The longest lease allowed at this moment, in whole seconds; under 1 = none. undefined before the first `allowUntil`. */
+  /**
+   * The longest lease allowed at this moment, in whole seconds; less than 1 if no address may be held. Undefined before the first
+   * call of `allowUntil`.
+   */
   leaseSecondsNow(address?: string): number | undefined
 }
 

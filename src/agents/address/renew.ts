@@ -68,7 +68,8 @@ const answerMs = 250
 
 function reportGone({ held, clock, report }: KeeperState, one: Held, interfaces: readonly Interface[]): void {
   const { address, device } = one.placed
-  // A lease begins with the command, but this node counts it from the answer of `ip`, which comes a little later.
+  // The kernel starts the lease when it gets the command, but we start counting when `ip` answers. So it may end a little earlier
+  // than we expect.
   const expired = one.validUntilMs !== undefined && clock.nowMs() >= one.validUntilMs - answerMs
   const elsewhere = findAnywhere(one.placed, interfaces)[0]
   const text = elsewhere
@@ -77,7 +78,7 @@ function reportGone({ held, clock, report }: KeeperState, one: Held, interfaces:
       ? `the kernel removed ${address} from ${device}, because Tandem did not renew its lease in time`
       : `${address} was removed from ${device} by another program`
   const nowMs = clock.nowMs()
-  // A manager that hung notices an expired lease late.
+  // If the manager hung, the lease may have expired some time ago.
   const goneSinceMs = one.goneSinceMs ?? (expired ? Math.min(one.validUntilMs, nowMs) : nowMs)
   held.set(address, { ...one, gone: text, goneSinceMs })
   if (!isHere(one)) return

@@ -14,8 +14,8 @@ export interface ServiceAddress {
   readonly label?: string
   readonly broadcast?: string
   /**
-   * Has no lease, because IPsrcaddr may have made it the source of routes: the kernel removes these routes together with the address,
-   * even the default route of the host, and nothing brings them back.
+   * True if the address must not get a lease. The agent IPsrcaddr may have made it the source address of routes, even of the
+   * default route. If the lease expired, the kernel would delete these routes for good.
    */
   readonly lasts?: boolean
 }
@@ -96,9 +96,9 @@ export interface PlacedAddress {
 }
 
 /**
- * If the host has an address of its own in the subnet, the service address is configured /32 (/128). It then is not the primary
- * address of the subnet, and the kernel removes no other address when it expires. If the service address is the only one in the
- * subnet, it needs the mask from haresources.
+ * Chooses the interface and the mask. If the host has its own address in the subnet, the service address gets the mask /32 (/128).
+ * Otherwise it could become the primary address of the subnet, and the kernel would remove the other addresses together with it. If
+ * the service address is the only one in the subnet, it needs the mask from haresources.
  */
 export function place(wanted: ServiceAddress, around: HostNetwork): PlacedAddress | ResourceProblem {
   const present = find(wanted, around.interfaces)[0]
@@ -158,7 +158,7 @@ export const ownAddressText = ({ address, prefix, device }: ShownAddress): strin
 export const otherInterfaceText = (address: string, device: string, written: string | undefined): string =>
   `${address} is on ${device} instead of ${written}`
 
-/** An index of the addresses of each interface: a takeover may look up a thousand addresses among a thousand. */
+/** A lookup table of the addresses of each interface. A linear search is too slow for a take-over of a thousand addresses. */
 const indexes = new WeakMap<readonly ShownAddress[], ReadonlyMap<string, readonly ShownAddress[]>>()
 
 function byAddress({ addresses }: Interface): ReadonlyMap<string, readonly ShownAddress[]> {

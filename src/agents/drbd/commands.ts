@@ -10,11 +10,11 @@ export interface DrbdOperation {
   /** As written in haresources. */
   readonly resource: string
   readonly action: 'start' | 'stop' | 'monitor'
-  /** The monotonic instant at which the whole operation has to be over. */
+  /** The deadline of the whole operation, by the monotonic clock. */
   readonly untilMs: number
 }
 
-/** Enough for every command that does not wait for the peer. */
+/** The default time limit. It is enough for every command that does not wait for the other node. */
 const usualLimitMs = 10_000
 
 export function runCommand(
@@ -122,7 +122,7 @@ export async function readState(
   return { state: isUp(state) ? state : undefined }
 }
 
-/** @param names at most one; none: all resources. */
+/** Asks the kernel for the state of one resource, or of all resources if `names` is empty. */
 async function readStates(
   operation: DrbdOperation,
   names: readonly string[],

@@ -170,11 +170,11 @@ export function judgeState(name: string, state: DrbdState | undefined): Seen {
   return { status: 'running', why: `${failure}; the group stays, because no other node has an UpToDate disk` }
 }
 
-/** Returns the worst status of several resources. Of two equal ones, the one with an explanation. */
+/** Returns the worst status of several resources. If two are equally bad, prefers the one that has an explanation. */
 export function worstOf(seen: readonly Seen[]): Seen {
   const rank = ({ status, why }: Seen): number => ['running', 'stopped', 'unknown'].indexOf(status) * 2 + (why ? 1 : 0)
   const worst = seen.reduce((a, b) => (rank(b) > rank(a) ? b : a), { status: 'running' })
-  // Where some resources still run, `stopped` would let another node start them.
+  // If some of the resources still run, do not report `stopped`: another node would then start them too.
   const some = worst.status === 'stopped' && seen.some(({ status }) => status === 'running')
   return some ? { ...worst, status: 'unknown' } : worst
 }
@@ -182,7 +182,7 @@ export function worstOf(seen: readonly Seen[]): Seen {
 /** Whether resources run here: `running` means primary with a usable disk. */
 export interface DrbdMonitor {
   look(operation: DrbdOperation, name: string): Promise<Seen>
-  /** One problem for each resource, if the most recent check could not read the state of that resource. */
+  /** A problem for each resource whose state the last check could not read. */
   problems(): readonly DrbdProblem[]
   /** Removes all problems from `problems`, because the resources are being stopped. */
   forget(): void
@@ -190,7 +190,7 @@ export interface DrbdMonitor {
 
 /**
  * After `drbdsetup` has failed or hung, wait this long before it is started again. Processes that hang in the kernel cannot be
- * killed, so they would add up.
+ * killed, so they would pile up.
  */
 const retryAfterMs = 30_000
 

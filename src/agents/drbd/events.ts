@@ -46,7 +46,7 @@ export function drbdFollower({ clock, spawnChild, isLoaded, readLog }: FollowerO
     onEnd() {
       following = false
       snapshot = undefined
-      notify(states.keys()) // followers then check the resources with commands
+      notify(states.keys()) // the subscribers then run commands to check their resources
       cancel = clock.after(retryMs, begin)
     },
   })
@@ -115,7 +115,7 @@ export function drbdFollower({ clock, spawnChild, isLoaded, readLog }: FollowerO
   }
 }
 
-/** A snapshot does not show a split brain, so it is carried over from before. */
+/** The initial output of `drbdsetup events2` does not mention split brains, so copy them from the previous state. */
 function keepSplits(before: DrbdStates, now: DrbdStates): DrbdStates {
   return new Map(
     [...now].map(([name, state]) => [
@@ -127,8 +127,8 @@ function keepSplits(before: DrbdStates, now: DrbdStates): DrbdStates {
 
 /**
  * Whether the kernel log ends with an unresolved split brain of that resource. Modules 8.4 and 9 write
- * `block drbd0: Split-Brain detected but unresolved, dropping connection!` and `drbd r0/0 drbd0 beta: ..`. A later line that
- * shows a connection or a solution ends it.
+ * `block drbd0: Split-Brain detected but unresolved, dropping connection!` and `drbd r0/0 drbd0 beta: ..`. The split brain is over
+ * if a later line says that the nodes have connected or resolved it.
  */
 export function logSaysSplit(log: string, name: string, { volumes }: Pick<DrbdState, 'volumes'>): boolean {
   const minors = [...volumes.values()].flatMap(({ minor }) => minor ?? [])

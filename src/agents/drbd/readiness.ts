@@ -19,7 +19,7 @@ import {
 
 type Promotable =
   | { readonly is: 'yes'; readonly note?: string }
-  /** Not yet: waiting a moment may help. */
+  /** The copy cannot be made primary yet, but that may change in a moment. */
   | { readonly is: 'wait'; readonly why: string }
   | { readonly is: 'no'; readonly why: string }
 
@@ -218,7 +218,10 @@ const ours = 'handlers { fence-peer "/usr/bin/tandem-drbd-fence"; }'
 
 const policyOf = (options: Options): string => options.get('disk.fencing') ?? net(options, 'fencing') ?? 'dont-care'
 
-/** Whether DRBD itself prevents two writers. Its handler only repeats what Tandem knows: of two nodes, each may call the other dead. */
+/**
+ * Checks whether DRBD itself prevents two nodes from writing. The fence-peer handler alone is not enough: it only asks Tandem, and
+ * without a witness each of two nodes may consider the other one dead.
+ */
 function protection(name: string, options: Options, around: Circumstances): Advice | undefined {
   const quorum = options.get('options.quorum') ?? 'off'
   const hosts = Number(options.get('hosts') ?? 2)

@@ -16,7 +16,7 @@ export interface DrbdReport {
   readonly role: string
   readonly disk: string
   readonly splitBrain: boolean
-  /** Why I/O is frozen; absent: it is not. */
+  /** Why I/O is frozen; missing if it is not frozen. */
   readonly suspended?: string
   /** Absent: no resync is running. */
   readonly resync?: ResyncProgress
@@ -119,7 +119,10 @@ function syncProblem(name: string, state: DrbdState, isPrimary: boolean, progres
   }
 }
 
-/** Why no node could take over the resource now; undefined: one could. The primary judges its peers, any other node itself. */
+/**
+ * Why no node could take over the resource now; undefined if one could. On the primary this checks the disks of the peers, on a
+ * secondary its own disk.
+ */
 export function whyNoTakeOver(name: string, state: DrbdState): string | undefined {
   if (state.splitBrain) return `${name} has a split brain`
   if (state.role !== 'Primary')

@@ -136,7 +136,7 @@ type BroughtUp =
 
 /**
  * Brings a resource up if it is down, and returns its state.
- * @param attach also attach a detached disk. False outside a start: an operator may have detached it on purpose.
+ * @param attach whether to attach a detached disk. Only a start does that: an operator may have detached it on purpose.
  */
 export async function bringUp(operation: DrbdOperation, name: string, attach = true): Promise<BroughtUp> {
   const { host } = operation
@@ -183,7 +183,8 @@ export async function bringAllUp(operation: DrbdOperation, names: readonly strin
 
 /**
  * Marks the copy on this node as outdated in its meta data, so that DRBD refuses to make it primary before a resync.
- * `drbdadm outdate` also exits with 0 where it changes nothing (connected, primary), so the state afterwards decides.
+ * `drbdadm outdate` exits with 0 even if it changes nothing (the resource is connected or primary), so this checks the state
+ * afterwards.
  */
 export async function outdate(operation: DrbdOperation, name: string): Promise<Outcome> {
   const ran = await runCommand(operation, 'drbdadm', ['outdate', name])

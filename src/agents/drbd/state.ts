@@ -1,6 +1,6 @@
 /**
- * The state of DRBD resources, read from the lines of `drbdsetup events2`. Modules 8.4 and 9 use the same words; 9 also names
- * its peers, may have several, and shows the progress of a resync. Pure.
+ * The state of DRBD resources, read from the lines of `drbdsetup events2`. DRBD 8.4 and 9 print the same format. DRBD 9 can have
+ * several peers, prints their names, and shows the progress of a resync. Pure.
  */
 
 /** Disk states, the worst first; an unknown one counts as the worst. */
@@ -48,7 +48,7 @@ export interface DrbdState {
   readonly volumes: ReadonlyMap<string, Volume>
   /** By the peer's node id. */
   readonly connections: ReadonlyMap<string, Connection>
-  /** DRBD has reported a split brain that no policy solved, and has not connected since. */
+  /** DRBD has reported a split brain that it could not resolve automatically, and has not connected since. */
   readonly splitBrain: boolean
 }
 
@@ -136,7 +136,7 @@ function withConnection(state: DrbdState, fields: Fields, gone: boolean): DrbdSt
     role: fields.get('role') ?? before?.role ?? 'Unknown',
     volumes: before?.volumes ?? new Map(),
   }))
-  // Nodes only connect once the split brain is solved.
+  // A connection proves that the split brain is resolved: DRBD refuses to connect before that.
   return { ...state, connections, splitBrain: state.splitBrain && fields.get('connection') !== 'Connected' }
 }
 

@@ -71,7 +71,7 @@ if (open my $in, '<', '/proc/swaps') { while (<$in>) { print "swap $1\n" if m{^(
 print "end\n";
 `
 
-/** `the mount on /data, dd (123)` */
+/** Describes what keeps the devices open, for example `the mount on /data, dd (123)`. */
 async function holdersOf(operation: DrbdOperation, minors: readonly number[]): Promise<string> {
   const { host, resource, action, untilMs } = operation
   const request = { resource, action, withinMs: Math.max(500, untilMs - host.clock.nowMs()) }

@@ -8,8 +8,8 @@ import { type MountSpec, nameOf } from './mountSpec.ts'
 import type { MountState } from './mountState.ts'
 
 /**
- * Judges by the list of mounts, without access to the file system itself. A file system that is mounted read-only, hidden or
- * elsewhere is `unknown` and not `stopped`, because no other node may use the device then.
+ * Returns the status from the list of mounts, without touching the file system itself. A file system that is mounted read-only,
+ * hidden or elsewhere is `unknown` and not `stopped`, because no other node may use the device then.
  */
 export function mountStatus(spec: MountSpec, { ours, elsewhere, top, directory, paths }: MountState): Seen {
   const name = nameOf(spec.source)

@@ -20,9 +20,12 @@ export interface MountState {
   readonly paths: Paths | undefined
 }
 
-/** What the paths of a resource are. A separate program reads them, because access to a dead device or server may hang. */
+/**
+ * The type and the real path of the device and of the mount point. A separate program looks them up, because access to a dead
+ * device or server may hang.
+ */
 export interface Paths {
-  /** undefined: the source is a name and no path. */
+  /** Undefined if the source is not a path, such as `tmpfs`. */
   readonly source: PathInfo | undefined
   readonly directory: PathInfo
   /** The device numbers (`major:minor`) of mounted btrfs devices, by path: for btrfs, mountinfo shows a number of its own. */
@@ -132,8 +135,8 @@ const isType = ({ fstype }: Mount, wanted: string): boolean => {
 }
 
 /**
- * Arguments: the source (a path, TAG=value or nothing), the directory, further devices. A tag is looked up by the link of udev;
- * findfs, which reads every disk, runs only where there is no such link.
+ * Arguments: the source (a path, TAG=value or nothing), the directory, further devices. A label or UUID is looked up in the links
+ * of udev. findfs runs only if there is no such link, because it reads every disk.
  */
 const pathProgram = String.raw`
 use strict; use Cwd ();

@@ -70,7 +70,7 @@ export function deepestFirst(mounts: readonly Mount[], roots: readonly Mount[]):
 
 export const isBelow = (path: string, directory: string): boolean => path.startsWith(`${directory}/`)
 
-/** `/dev/drbd0 (ext4)` */
+/** Describes a mount for messages, for example `/dev/drbd0 (ext4)`. */
 export const describeMount = ({ source, fstype }: Mount): string =>
   source === fstype ? source : `${source} (${fstype})`
 
@@ -89,9 +89,9 @@ export function hiderOf(mounts: readonly Mount[], mount: Mount): Mount | undefin
   return undefined
 }
 
-/** `/data, /srv/www` */
+/** Lists the mount points for messages, for example `/data, /srv/www`. */
 export const pointsOf = (mounts: readonly Mount[]): string => mounts.map(({ point }) => point).join(', ')
 
-/** The command that unmounts all of them, the newest mount first: it may be on an older one. */
+/** The command that unmounts all of them, the newest first, because it may be mounted on top of an older one. */
 export const umountCommand = (mounts: readonly Mount[]): string =>
   ['umount', ...mounts.map(({ point }) => point).reverse()].join(' ')

@@ -16,7 +16,7 @@ export type StartPlan =
   | { readonly type: 'refused'; readonly why: string }
   | {
       readonly type: 'mount'
-      /** The argument of mount(8): the device itself where haresources has a label or UUID. */
+      /** The source argument of mount(8). If haresources has a label or UUID, this is the device that has it. */
       readonly source: string
       /** True if the directory is missing. The start then creates it, as the OCF agent does. */
       readonly makeDirectory: boolean
@@ -118,7 +118,7 @@ export interface FilesystemOperation {
   /** As written in haresources. */
   readonly resource: string
   readonly spec: MountSpec
-  /** The monotonic instant at which the whole operation has to be over. */
+  /** The deadline of the whole operation, by the monotonic clock. */
   readonly untilMs: number
   /** Called when a program does not end in time: it may still be checking or mounting. */
   hung(): void

@@ -22,9 +22,9 @@ export interface MountUsers {
   readonly kernel: readonly string[]
   /** One process of each other mount namespace in which the file system is mounted too. */
   readonly namespaces: readonly { readonly pid: number; readonly command: string }[]
-  /** Ancestors of the manager, which must not be ended. */
+  /** The parent, grandparent and so on of the manager. These processes must not be killed. */
   readonly managerAncestors: readonly number[]
-  /** The search did not finish, as a process hangs in the kernel. */
+  /** The search did not finish, because a process hangs in the kernel. */
   readonly cut: boolean
 }
 

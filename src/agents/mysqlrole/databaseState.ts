@@ -6,7 +6,7 @@ import { type Flavour, flavourOf, type Statements, statementsFor } from './state
 export interface DatabaseState {
   readonly version: string
   readonly flavour: Flavour
-  /** Marks the transactions that this server wrote: its number (MariaDB) or its UUID (MySQL). */
+  /** The server ID (MariaDB) or UUID (MySQL). It is part of the GTID of each transaction that this server wrote. */
   readonly server: string
   /** Only replication and privileged accounts can write. */
   readonly readOnly: boolean
@@ -77,7 +77,7 @@ export async function readState(session: Session): Promise<DatabaseState> {
 }
 
 /**
- * @param variables by name in lower case, like `status`.
+ * @param variables the system variables of the server. Their names are in lower case, like those in `status`.
  * @param rows one for each source from which the database replicates.
  */
 export function stateOf(

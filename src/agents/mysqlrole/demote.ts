@@ -55,7 +55,9 @@ function writtenHere({ flavour, gtids, server }: DatabaseState): string {
   return formatGtids(flavour, new Map([...gtids].filter(([name]) => isWrittenBy(flavour, name, server))))
 }
 
-/** If another database answers, it may be promoted from now on. So the stored role `primary` is no longer valid. */
+/**
+ * Ends a demotion. If another database answers, it may now become the primary, so this node stops recording its own as `primary`.
+ */
 async function finish(pair: Pair): Promise<Outcome> {
   const { others } = await readOthers(pair)
   if ([...others.values()].some(other => other !== undefined))
@@ -86,7 +88,7 @@ async function killClients({ settings }: Pair, session: Session): Promise<void> 
     try {
       await session.query(`KILL ${Number(row['id'])}`)
     } catch (error) {
-      if (!(error instanceof DatabaseError) || error.kind !== 'error') throw error // else it has ended by itself
+      if (!(error instanceof DatabaseError) || error.kind !== 'error') throw error // otherwise the session has already ended
     }
   }
 }

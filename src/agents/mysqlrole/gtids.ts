@@ -1,7 +1,7 @@
 /**
  * Sets of transactions, written as GTIDs (global transaction ids). MariaDB numbers transactions per domain and server: `0-1-206`
- * is domain 0, server 1, number 206. MySQL writes intervals per server: `UUID:1-5:7`. Here both are intervals by name, so that
- * they can be compared in the same way.
+ * is domain 0, server 1, number 206. MySQL writes intervals per server: `UUID:1-5:7`. This file stores both forms as intervals per
+ * server, so that the same code can compare them.
  */
 import type { Flavour } from './statements.ts'
 
@@ -10,7 +10,7 @@ type Interval = readonly [number, number]
 /** Transaction numbers by `domain-server` (MariaDB) or UUID (MySQL). Intervals are sorted and do not touch; no entry is empty. */
 export type Gtids = ReadonlyMap<string, readonly Interval[]>
 
-/** Ignores words that are no GTIDs. */
+/** Parses a list of GTIDs, and ignores all other words. */
 export function parseGtids(flavour: Flavour, text: string): Gtids {
   const words = text.split(',').map(word => word.trim())
   return collect(words.flatMap(word => (flavour === 'MariaDB' ? parseMariadbWord(word) : parseMysqlWord(word))))

@@ -14,13 +14,13 @@ export interface Sighting {
   /** Monotonic time of the last check that found the primary writable. */
   readonly atMs: number
   /**
-   * Monotonic time of the first check after `atMs` that did not find the primary writable. If the primary was first silent and
-   * then closed (see `lost`): time of the first check that found it closed.
+   * When a check first found that the primary was no longer writable (monotonic clock). If the primary first gave no answer and was
+   * later found read-only or stopped, this is the time of that later check.
    */
   readonly lostAtMs?: number
-  /** Monotonic time of the last check that found the primary closed (see `lost`). Checks without an answer do not change this. */
+  /** When a check last found the primary read-only or stopped (monotonic clock). Checks without an answer do not change this. */
   readonly closedAtMs?: number
-  /** The result of the last check, unless the primary was writable. closed: it was read-only, or no process listened. */
+  /** What the last check found if the primary was not writable. `closed` means read-only or stopped. */
   readonly lost?: 'closed' | 'silent'
   /** At `atMs`, every commit that the primary acknowledged was also on this node. */
   readonly inSync: boolean
@@ -38,7 +38,7 @@ export interface Acceptance {
   readonly at: string
 }
 
-/** Survives a reboot. */
+/** What this node remembers about the role of its database, also over a reboot. */
 export interface Memory {
   /**
    * primary: this node has promoted its database. After a demotion, this stays `primary` until another database answers, because
@@ -66,7 +66,7 @@ const nothing: Memory = { role: 'unknown' }
 export interface MemoryFiles {
   memory(): Memory
   remember(change: Partial<Memory>): Promise<void>
-  /** Records a new role, and forgets what concerned only the former one: `forced`, `errant` and `lacks`. */
+  /** Records a new role. Clears `forced`, `errant` and `lacks`, which applied only to the previous role. */
   begin(role: Memory['role']): Promise<void>
   /** Accepts a loss of data for the next promotion, if it follows within ten minutes. */
   accept(acceptance: Acceptance): Promise<void>
@@ -98,7 +98,7 @@ export function memoryFiles(
     try {
       await lasting.write(file, text)
     } catch (error) {
-      lasting.remove(file) // the old text may allow a promotion that the new one forbids
+      lasting.remove(file) // an outdated record could allow a promotion that the new one forbids
       throw error
     }
   }

@@ -100,8 +100,8 @@ export async function executeSlowly(
 }
 
 /**
- * Waits until a record of the present role is written. If the disk is full, the change of the role still succeeds: without a record,
- * the rules only refuse more promotions.
+ * Waits until the new role is saved on disk. If the disk is full, the role changes anyway. That is safe: a missing record can only
+ * cause a later promotion to be refused.
  */
 export async function recorded({ host, resource }: Pair, writing: Promise<void>): Promise<void> {
   const why = await whyNotRecorded(writing)

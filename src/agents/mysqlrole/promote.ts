@@ -19,10 +19,10 @@ import { canBeOverridden, type Decision, decidePromotion, hasAppliedAll } from '
 import { DatabaseError, type Session } from './session.ts'
 import { type Statement, type Statements, statementsFor, unsupported } from './statements.ts'
 
-/** Throws a DatabaseError. */
+/** Promotes the database of this node, or returns why that is refused. Throws a DatabaseError if the database reports an error. */
 export function promote(pair: Pair): Promise<Outcome> {
   return withOwn(pair, async session => {
-    // Read this database first. The state of the primary is read later, so it has at least the same transactions.
+    // Read this database before the primary. In the other order, it could seem to have transactions that the primary lacks.
     const own = await readState(session)
     const old = unsupported(own.version)
     if (old !== undefined) return failed(old)
@@ -169,7 +169,7 @@ async function takeRole(
   return done
 }
 
-/** Waits until all is applied. If the applier is stopped without an error, the relay log was applied from its files. */
+/** Waits until all received transactions are applied. A thread stopped without an error means: applied from the files. */
 async function applyRest(pair: Pair, session: Session): Promise<'applied' | 'late' | { readonly failure: string }> {
   const untilMs = pair.host.clock.nowMs() + pair.settings.drainTimeoutMs
   for (;;) {

@@ -124,8 +124,8 @@ function refuseIfBehind(own: DatabaseState, others: Others): Decision | undefine
 }
 
 /**
- * Decides about a replica if its source answers: either the move is planned, or only tandemd has failed on the node of the
- * source. No transaction can be lost.
+ * Decides whether a replica may be promoted while the old primary still answers. That happens in a planned move, or if only tandemd
+ * has failed there. The replica can then fetch all transactions, so none is lost.
  */
 function decideWithSource(
   { own, settings }: Situation,
@@ -173,8 +173,8 @@ function errantSince(own: DatabaseState, { has, writer }: Sighting): string | un
 }
 
 /**
- * The transactions that the source never had. Those that the source wrote itself do not count: it may have written more after
- * it was last seen.
+ * The transactions on this replica that its primary never had. Transactions that the primary wrote are never among them, even if
+ * they are newer than our last check of the primary.
  */
 export const errantIn = ({ flavour, gtids }: DatabaseState, sourceHas: Gtids, writer: string): Gtids =>
   new Map([...subtract(gtids, sourceHas)].filter(([name]) => !isWrittenBy(flavour, name, writer)))

@@ -133,8 +133,8 @@ async function dropAll(session: Session): Promise<void> {
 }
 
 /**
- * Waits until this replica reaches the position that the source had after the copy. Under load, it might never reach the current
- * one.
+ * Waits until this replica reaches the position that the primary had when the copy ended. It does not wait for the current
+ * position, because a busy primary may always be ahead.
  */
 async function catchUp(
   pair: Pair,

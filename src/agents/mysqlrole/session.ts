@@ -74,7 +74,7 @@ export const openDatabase: OpenDatabase = async (address, withinMs) => {
     ...(socket === undefined ? { host, port } : { socketPath: socket }),
     user,
     ...(password === undefined ? {} : { password }),
-    connectTimeout: withinMs + 1_000, // `limited` ends first, with a better message
+    connectTimeout: withinMs + 1_000, // our own time limit (`limited`) expires first, and has a clearer message
     dateStrings: true,
     supportBigNumbers: true,
   })

@@ -93,7 +93,7 @@ export interface HostPort {
 export interface MysqlSettings extends Credentials {
   /** The argument in haresources; part of file names. */
   readonly name: string
-  /** By node. */
+  /** The address of the database of each node. */
   readonly addresses: ReadonlyMap<string, HostPort>
   readonly socket: string
   readonly replicationPassword: string

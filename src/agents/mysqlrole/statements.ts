@@ -1,6 +1,6 @@
 /**
  * The SQL statements and client programs for each server: MariaDB 10.11 and later, MySQL 8.0.22 and later. `npm run test:mysql`
- * tests the statements for MariaDB. Those for MySQL follow its manual, and were never run.
+ * tests the statements for MariaDB. Those for MySQL follow its manual, but were never tested against a real server.
  */
 export type Flavour = 'MariaDB' | 'MySQL'
 

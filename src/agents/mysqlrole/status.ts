@@ -93,7 +93,7 @@ function prospect(situation: Situation): Pick<Told, 'ifDies' | 'lacking'> {
 
 const noAnswer = 'it does not answer'
 
-/** All nodes except that of the primary, and why each could not be promoted if the primary died now; undefined: it could. */
+/** For each node without the primary: why its database could not be promoted if the primary died now, or undefined if it could. */
 export function findSuccessors(situation: Situation, primary: string): (readonly [string, string | undefined])[] {
   const { node, own, others } = situation
   const all = new Map<string, DatabaseState | undefined>([[node, own], ...others])

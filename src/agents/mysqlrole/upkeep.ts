@@ -99,8 +99,8 @@ const formatInterval = ({ flavour }: DatabaseState, name: string, [first, last]:
   flavour === 'MariaDB' ? `${name}-${last}` : `${name}:${first}-${last}`
 
 /**
- * A primary that does not answer may still take writes. A primary that is now read-only or not running may have taken writes
- * until this check, but takes none from now on.
+ * Updates the record of a primary that is no longer seen writable. If it does not answer, it may still accept writes. If it is
+ * read-only or stopped, it may have accepted writes until now, but accepts no more.
  */
 function sightingOfLost({ sighting, others, notRunning }: Situation, nowMs: number): Sighting | undefined {
   if (sighting === undefined) return undefined
@@ -158,7 +158,7 @@ async function recordSuccessors({ memory, settings, host }: Pair, { own, others 
   const answers = { ...memory.answers(), ...Object.fromEntries(answering) }
   await memory.saveAnswers(answers)
   const isRecent = (node: string): boolean => nowMs - answers[node]! <= 2 * settings.semiSyncTimeoutMs
-  // The role too: the disk may have been full when this database was promoted.
+  // Save the role again too: that may have failed at the promotion, because the disk was full.
   await memory.remember({ role: 'primary', successors: Object.keys(answers).filter(isRecent) })
 }
 

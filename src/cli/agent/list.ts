@@ -47,7 +47,7 @@ const titles: Readonly<Partial<Record<Kind | 'built in', string>>> = {
   ocf: 'OCF agents',
 }
 
-/** Units of systemd itself, hidden unless a filter asks for them: no cluster runs them. */
+/** Units that belong to systemd itself. No cluster runs them, so they are listed only if a filter matches them. */
 const ofSystemd = /^(systemd-|initrd-|dbus-org\.)/
 
 function renderSources(sources: readonly AgentSource[], filtered: boolean, { width, color }: Layout): string {

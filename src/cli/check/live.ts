@@ -90,7 +90,7 @@ function checkLive(settings: Settings, options: LiveOptions): Promise<LiveResult
     const given = files.map(file => ({ file, found: factsFromFile(file) }))
     const compared = await Promise.all(
       settings.nodes
-        .filter(node => node !== settings.self && ![node, settings.self].includes(settings.witness!)) // not the witness
+        .filter(node => node !== settings.self && ![node, settings.self].includes(settings.witness!)) // the witness runs no resources
         .map(async node => {
           const own = given.find(({ found }) => 'facts' in found && found.facts.node === node)
           return compareWith(node, mine, own?.found ?? (ssh ? await factsBySsh(host, node) : notAsked))

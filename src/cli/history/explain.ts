@@ -9,14 +9,14 @@ import { fenceWords } from '../status/statusSentences.ts'
 import { clean, clockOf, dayOf, failOn, layoutOf, list, span, type Terminal, wrap } from '../terminal.ts'
 import { asJson, type Found, type FoundRecords, findRecords, type ReadOptions, reportSource } from './records.ts'
 
-/** The output of `tandem explain --format json`. Version 1 may get more fields, and loses none. */
+/** The output of `tandem explain --format json`. Later releases may add fields to version 1, but remove none. */
 export interface Explanation {
   readonly schema: 'tandem/explain/v1'
   /** The node that wrote the records. */
   readonly node: string
   readonly source: 'daemon' | 'files'
   readonly group: string
-  /** The record of the decision that put the group on its present node. Missing if the records do not go back that far. */
+  /** The present state of the group. */
   readonly now?: GroupStatus
   /** The record (code `assigned`) of the decision that put the group on its present node; missing if older than all records. */
   readonly decision?: HistoryRecord

@@ -76,8 +76,8 @@ interface EventRecords {
 }
 
 /**
- * Selects the records of one move. Later starts of the group without a new decision, for example after a reboot, have the same
- * event and are left out. If the decision itself is not recorded, selects the last start.
+ * Selects the records of one move. If the group is started again later without a move, for example after a reboot, those records
+ * have the same event ID; they are left out. If the decision itself is not recorded, selects the last start.
  */
 function recordsOfEvent(records: readonly HistoryRecord[], event: string): EventRecords | undefined {
   const ofEvent = records.filter(record => record.event === event)
@@ -159,7 +159,7 @@ function spanOf({ job, code, claim, peer, atMs }: HistoryRecord, decision: Histo
 /** A gap of less than 1 ms between two phases is not shown as a wait: it counts for the second phase. */
 const gapMs = 1
 
-/** Phases without gaps, so that their sum is the duration of the move. */
+/** Fills the gaps between the phases with waits, so that the durations add up to that of the whole move. */
 function linked(spans: readonly Span[], fromMs: number, own: readonly HistoryRecord[]): readonly Phase[] {
   const phases: Phase[] = []
   let atMs = fromMs

@@ -112,7 +112,7 @@ async function waitUntilReady(
   const untilMs = pair.host.clock.nowMs() + timeoutS * 1_000
   const goal = await withDatabaseOf(pair, from, readState)
   for (;;) {
-    // Read the replica first: then the state of the primary, read later, has at least the transactions of the replica.
+    // Read the replica before the primary. In the other order, it could seem to have transactions that the primary lacks.
     const own = await withDatabaseOf(pair, to, readState)
     const theirs = await withDatabaseOf(pair, from, readState)
     const refusal = refusalOf(pair, own, from, to, theirs)

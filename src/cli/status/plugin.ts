@@ -35,8 +35,8 @@ export async function pluginCommand(
 }
 
 /**
- * Without a daemon this node takes over nothing, and no program checks its resources: that is CRITICAL. If this user
- * may not read the status, the state of the cluster is UNKNOWN.
+ * The result if there is no status. A daemon that does not run is CRITICAL: nothing monitors this node, and it cannot take over. If
+ * this user may not read the status, the state of the cluster is UNKNOWN.
  */
 function withoutStatus({ code, why }: { readonly code: number; readonly why: string }): [State, string] {
   if (code !== exit.refused) return ['CRITICAL', firstLine('CRITICAL', why)]

@@ -133,7 +133,7 @@ function showPage(read: Read, options: StatusOptions, terminal: Terminal): void 
 }
 
 export interface RenderOptions extends Layout {
-  /** Wanted number of lines. Resources are left out until the page fits, but never a reason or a command. */
+  /** The number of lines available. If the page is too long, resources are left out, but never explanations or commands. */
   readonly height: number
   /** Only this group, with all its details. */
   readonly group?: string | undefined

@@ -110,7 +110,7 @@ export function openAlerts({ stateDir, runDir, say }: AlertsOptions): Alerts {
       if (isFirst) void begin()
     },
     add(record) {
-      // Without `alert` lines records are ignored. Otherwise a line that is added later would report old incidents.
+      // Ignore records while ha.cf has no `alert` line. Otherwise adding a line later would send messages about old incidents.
       if (waysOf(settings).length > 0) watch.add(record)
     },
     problems() {
@@ -230,7 +230,7 @@ function mailText(to: readonly string[], message: Message, { node }: Sender): st
     `Subject: ${subjectOf(message).replace(/[^ -~]/g, '?')}`,
     `Date: ${new Date(message.atMs).toUTCString().replace('GMT', '+0000')}`,
     `Message-ID: <${message.id}@${node}>`,
-    'Auto-Submitted: auto-generated', // RFC 3834: no absence notice answers it
+    'Auto-Submitted: auto-generated', // RFC 3834: prevents out-of-office replies
     'MIME-Version: 1.0',
     'Content-Type: text/plain; charset=utf-8',
     'Content-Transfer-Encoding: 8bit',

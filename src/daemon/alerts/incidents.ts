@@ -9,7 +9,7 @@ import type { HistoryRecord } from '../records/record.ts'
 import { begunText, type Condition, conditionOf, conditionsOf, endedText, keyOf, type Message } from './message.ts'
 
 export interface Incident {
-  /** The condition as it was reported, or as it is now if it was not reported yet. */
+  /** The condition as described in the message that was sent; before that, its present form. */
   readonly condition: Condition
   readonly sinceMs: number
   /** The last time at which the condition was present. */
@@ -70,12 +70,12 @@ export function follow(
     begun: begun.map(({ condition }) => condition),
     begunBy,
     ended: ended.map(({ condition }) => condition),
-    // The node that reported the beginning also reports the end: a node that was dead does not know the incident.
+    // The node that reported the start of an incident also reports its end. Another node may have been down, and not know of it.
     endedBy: teller(c, ended[0]?.by),
   }
 }
 
-/** The given node if it can send messages, otherwise the first one that can. */
+/** Chooses the node that sends a message: the given node if it is able to, otherwise the first one that is. */
 const teller = (c: Cluster, node: NodeId | undefined): NodeId =>
   node !== undefined && canTell(c, node) ? node : (firstTeller(c) ?? c.config.self)
 

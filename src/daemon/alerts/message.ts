@@ -32,8 +32,8 @@ export const keyOf = ({ kind, about }: Condition): string => `${kind} ${about}`
 const minuteMs = 60_000
 
 /**
- * Returns the condition that a record reports, if the status may no longer show it: a group has moved because of a failure, or
- * ran on two nodes for a moment.
+ * Turns a history record into a condition to report. This is for brief events that the status may no longer show: a group has moved
+ * because of a failure, or ran on two nodes for a moment.
  */
 export function conditionOf({ code, group, peer, move, node }: HistoryRecord): Condition | undefined {
   if (code === 'both-hold' && group !== undefined && peer !== undefined) {

@@ -50,7 +50,7 @@ const messagesMax = 100
 const oldestMs = 24 * 60 * 60_000
 /** How long to keep a message that another node has to send. If that node is still alive then, it has sent the message. */
 const takeOverMs = 10 * 60_000
-/** The least time between the starts of two programs. To start a hundred at once would block the manager for a moment. */
+/** The minimum time between the starts of two alert programs. Starting a hundred at once would block the manager for a moment. */
 const paceMs = 50
 
 interface Item extends Queued {
@@ -160,7 +160,7 @@ export function openAlertFile(path: string, say: (text: string) => void) {
   let writing = false
   let hasFailed = false
 
-  /** Writes only once at a time, so that a hanging disk blocks only one of the threads that Node.js has for files. */
+  /** Runs only one write at a time, so that a hanging disk blocks only one of the threads that Node.js has for files. */
   async function write(): Promise<void> {
     writing = true
     while (next !== undefined) {

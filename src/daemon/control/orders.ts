@@ -27,7 +27,7 @@ interface Waiting {
   readonly tell: (line: object) => void
   readonly end: (result: Result) => void
   groups: readonly GroupName[] | undefined
-  /** What the core says if no group moves. */
+  /** The message for the operator if the order moves no group. */
   text: string | undefined
   readonly arrivedMs: Map<GroupName, number>
   /** For an order that all nodes must confirm: a sentence with the nodes that have not confirmed it yet. */
@@ -249,7 +249,7 @@ function troubleOf(c: Cluster, name: GroupName, order: Order): string | undefine
 const haltedSummary = (c: Cluster, group: GroupName): string =>
   `${group} is stopped everywhere${unheard(c)}; to start it on ${ownerOf(c, group)}, type: tandem start ${group}`
 
-/** The exception in "is stopped everywhere except perhaps on beta": a node that is not heard may not know of the stop. */
+/** Returns " except perhaps on beta" for the message "web is stopped everywhere": an unreachable node may not know of the stop. */
 function unheard({ members }: Cluster): string {
   const silent = [...members.peers.values()].filter(({ health, left }) => health === 'dead' && !left)
   const names = silent.map(({ node }) => node).join(', ')

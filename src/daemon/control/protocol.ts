@@ -113,7 +113,7 @@ export interface NodeStatus {
   readonly witness?: true
   /** Why the node is in this state, as text; absent if the node is fine. */
   readonly why?: string
-  /** left: it was shut down. believed: its groups may be taken. doubted: it may be alive. barred: the same, but it cannot take over. */
+  /** left: shut down. believed: its groups may be taken. doubted: it may be alive. barred: may be alive, but cannot take over. */
   readonly death?: 'left' | 'fenced' | 'believed' | 'doubted' | 'barred'
   readonly standby: boolean
   readonly leaving: boolean
@@ -176,7 +176,7 @@ export interface GroupStatus {
   readonly takeovers?: { readonly count: number; readonly totalS: number }
   /** What happens if the node that runs the group dies: "if alpha dies now: web starts on beta about 10 s later". */
   readonly ifDies: string
-  /** What resources with data of their own (mysqlrole) report about all nodes: roles, lag, semi-sync. A sentence each. */
+  /** Sentences about the replicated databases (mysqlrole) of the group on all nodes: roles, lag, semi-sync. */
   readonly data?: readonly string[]
 }
 
@@ -250,7 +250,7 @@ export interface StatusProblem {
   readonly fix?: string
 }
 
-/** `tandem status --json`. Times are ISO 8601 with zone, durations are seconds. Version 1 may get more fields, and loses none. */
+/** `tandem status --json`. Times are ISO 8601 with zone, durations are seconds. Later releases may only add fields. */
 export interface Status {
   readonly schema: 'tandem/status/v1'
   readonly version: string

@@ -31,8 +31,8 @@ export function whyNoData(
   const [after] = step(c, { type: 'order', id: 0, order }, nowMs)
   for (const { group, was, now } of movesBetween(c, after)) {
     const on = holders(c, groupOf(c, group))
-    // Ask only about groups that run: a stopped group loses nothing if its start fails. For a move between two other nodes, this
-    // node cannot check the data.
+    // Check only running groups: if a stopped group fails to start on the new node, no service is lost. For a move between two
+    // other nodes, this node cannot check the data.
     const known = on.includes(self) ? now.owner !== self : now.owner === self
     const why = on.length > 0 && was.owner !== now.owner && known ? lacking(group) : undefined
     if (why !== undefined)
@@ -110,7 +110,7 @@ function stepsOf(c: Cluster, name: GroupName, owner: NodeId): readonly string[] 
   return [...stops.map(node => `  ${node} stops ${stopOrder(c, name)}`), ...starts]
 }
 
-/** Everything that an order changes except owners. */
+/** Describes the effects of an order other than moves, such as standby or cleared failures. */
 function changesOf(before: Cluster, after: Cluster): readonly string[] {
   const { self } = before.config
   const standby = before.standby === after.standby ? [] : [standbyText(self, after.standby)]

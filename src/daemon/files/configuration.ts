@@ -77,7 +77,8 @@ export function settingsAtStart(
   if (isSame && present !== undefined) return present
   return {
     settings: hasSameKeys ? older.settings : { ...older.settings, keys: keysAsBefore },
-    // The same files were valid before. So their errors are about this host, for example a missing interface, and are reported.
+    // The files have not changed since they were valid. So report their errors: they are about this host, such as a missing
+    // interface.
     problems: isSame ? problems : older.problems,
     from: isSame ? 'new' : present === undefined ? 'old' : 'changed',
     presentKeys: keys,
@@ -158,7 +159,7 @@ export interface StoredFiles {
   readonly keys: string | undefined
 }
 
-/** Shows whether the keys have changed, without storing them. */
+/** A hash of the keys, with which a change can be detected without storing the keys themselves. */
 export const keysHash = (keys: Keys): string => createHash('sha256').update(keysText(keys)).digest('hex')
 
 const keysText = ({ send, secrets }: Keys): string =>

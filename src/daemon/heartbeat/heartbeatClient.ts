@@ -50,7 +50,10 @@ export interface HeartbeatClientOptions {
 
 export interface HeartbeatClient {
   publish(report: Report): void
-  /** Sets whether the heartbeat process may delay reports of unchanged peers. Called after all waiting events were processed. */
+  /**
+   * Sets whether the heartbeat process may hold back heartbeats that contain no change. Called after all waiting events were
+   * processed.
+   */
   calm(isCalm: boolean): void
   /** undefined: no heartbeat process is connected. */
   pid(): number | undefined
@@ -65,8 +68,8 @@ export interface HeartbeatClient {
   /** Requests fresh statistics. Resolves when they have arrived, or soon after without them. */
   refresh(): Promise<void>
   /**
-   * Uses the keys, the links and the cluster name of these settings for a trial. Until `restore`, no `turn` events are posted, so
-   * silent peers are not declared dead. Resolves with the time from which on the settings are in use.
+   * Switches the heartbeat process to the keys, links and cluster name of these settings, as a trial. No peer is declared dead
+   * until `restore` is called. Resolves with the time at which the settings took effect.
    */
   tryOut(next: Settings): Promise<number>
   /** Ends the trial: the settings from before it are in use again. */
@@ -148,7 +151,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   }
 
   function saveGeneration(generation: number): void {
-    void stateFile.save({ generation }).catch(() => undefined) // the next save of the core reports a fault of the disk
+    void stateFile.save({ generation }).catch(() => undefined) // a disk error is reported when the core next saves its state
   }
 
   /**
@@ -282,7 +285,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
         then()
       }
       if (!connection.connected()) {
-        connection.endUnconnected() // tandemd was stopped within the time that the heartbeat process needs to start
+        connection.endUnconnected() // tandemd was stopped before the heartbeat process had finished starting
         return ended()
       }
       send({ type: 'end' })

@@ -46,7 +46,7 @@ export function linkStatus(settings: Settings, stats: BeatStats | undefined, pee
   })
 }
 
-/** Whether a `ucast` link does not lead to this peer: it leads to this node itself, or another peer is heard over it. */
+/** True if a `ucast` link is not meant for this peer: its address belongs to this node or to another peer. */
 function leadsElsewhere(stats: BeatStats | undefined, name: LinkName, peer: NodeId): boolean {
   const isOwn = stats?.links.some(({ link, own }) => link === name && own) ?? false
   const others = stats?.peers.filter(({ node }) => node !== peer) ?? []
@@ -92,12 +92,17 @@ export interface HeartbeatTroubles {
   problems(): readonly StatusProblem[]
 }
 
-/** A trouble has ended if it was not reported for this time. The heartbeat process reports each one at most once a minute. */
+/**
+ * A problem is over if it was not reported again within this time. The heartbeat process reports each one at most once a minute.
+ */
 const toldLastsMs = 90_000
-/** A trouble has ended if its counter has not grown for this time. The counters arrive every 5 s. */
+/** A problem is over if its counter has not grown for this time. The counters arrive every 5 s. */
 const countLastsMs = 12_000
 
-/** The counters of refused datagrams for each trouble. A trouble without a counter is shown until `toldLastsMs` has passed. */
+/**
+ * Which counters of refused datagrams belong to each configuration problem. A problem without a counter simply expires after
+ * `toldLastsMs`.
+ */
 const countedAs: Readonly<Partial<Record<Trouble['code'], readonly string[]>>> = {
   'wrong-key': ['wrong-key', 'unknown-key'],
   'wrong-cluster': ['wrong-cluster'],

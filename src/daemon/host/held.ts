@@ -57,8 +57,8 @@ export function watchHeldGroups(
 }
 
 /**
- * For `bin/watchdog`: how long the file may list groups. If a majority decides, there is a limit also while all is well, because the
- * manager may hang when this node is cut off.
+ * The deadline for `bin/watchdog`, which resets the host if groups still run here after it. With three or more nodes there is
+ * always a deadline, even while all is well, because the manager might hang just when this node is cut off.
  */
 export function holdLimit(c: Cluster): HoldLimit {
   if (!byMajority(c)) return { takenAtMs: takenAtMs(c) }
@@ -120,7 +120,7 @@ export function heldFileText(
   { timing, beatPid, groups, untouched, lastStops }: HeldGroups,
   startTimeOf: (pid: number) => string,
 ): string {
-  // Peers treat a node without a manager as alive for this time. If its addresses have no leases, there is no limit.
+  // How long the peers wait for a dead manager to come back before they take over. Without address leases they wait for ever.
   const graceMs = managerGraceMs(timing)
   const lines = [
     ['timing', timing.keepaliveMs, timing.deadtimeMs, ...(Number.isFinite(graceMs) ? [graceMs] : [])],

@@ -48,7 +48,7 @@ export function openJournal(
   const show = (date: Date, level: Level, text: string): void =>
     out(toJournal ? `<${priorities[level]}>${text}\n` : `${lineOf(date, node, pid, level, text, true)}\n`)
 
-  /** Reports each failing log once until it works again, and only to standard output. */
+  /** Reports on standard output that a log cannot be written. It does not repeat that until the log has worked again. */
   const complain = (about: string, text: string): void => {
     if (complained.has(about)) return
     complained.add(about)

@@ -1,5 +1,5 @@
 /**
- * Learns with which hardware addresses a peer answers ARP, for each interface of this host. This is done while the peer is up. If
+ * Learns the hardware (MAC) addresses of each peer, by ARP on each interface of this host. This is done while the peer is up. If
  * the peer is silent later, and another host answers for a service address, this node can tell the two apart. Otherwise it would
  * conclude that the peer is alive, and would not take over, although the peer is dead.
  *
@@ -119,7 +119,10 @@ export function learnHardwareAddresses({ groups, addressesOf, notes, tools }: Ha
       if (service !== undefined) ask({ address: service, device, from }, judge)
     })
 
-    /** Judges answers for a service address: an unknown one may be from another network card of the peer, or another host. */
+    /**
+     * Decides which host has answered ARP for a service address. An unknown MAC address may be a second network card of the peer,
+     * or a foreign host.
+     */
     function judge(answers: readonly string[]): void {
       const before = knownOf(peer).devices[device] ?? []
       if (answers.length === 0 || answers.some(one => before.includes(one))) return

@@ -112,7 +112,7 @@ export interface CarrierWatch {
 
 /** The kernel drops events when too many come at once, so the interfaces are also listed from time to time. */
 const listEveryMs = 30_000
-/** An `ip monitor` that has just been started needs this long until it listens. */
+/** After a restart, `ip monitor` needs this long before it reports events. The interfaces are listed again then. */
 const listAgainMs = 2_000
 
 export function watchCarrier(options: CarrierOptions): CarrierWatch {
@@ -125,7 +125,7 @@ export function watchCarrier(options: CarrierOptions): CarrierWatch {
   const devices = new Map<string, Set<GroupName>>()
   for (const { device, group } of services) if (device !== undefined) place(device, group)
   const down = new Set<string>()
-  /** Interfaces with an event since the listing began. The listing is ignored for them: it may show their earlier state. */
+  /** Interfaces that changed while `ip` was listing all of them. Its output may be outdated for these, and is ignored. */
   const changed = new Set<string>()
   let stopListing: (() => void) | undefined
   let cancelNext = (): void => {}

@@ -1,4 +1,7 @@
-/** Asks all questions about a silent node at once on the service network, and combines the answers. */
+/**
+ * Checks whether a node that sends no heartbeats is alive: runs all probes (ARP, ping, TCP) at once, and combines their results.
+ * The code calls such a probe a question.
+ */
 import type { Clock } from '../../agents/clock.ts'
 import { type LocalInterface, listInterfaces } from './interfaces.ts'
 import { type StartProbe, sshPort, type TryConnect } from './probe.ts'
@@ -55,7 +58,7 @@ export function askAll(
     then(finding)
   }
 
-  /** Whether ARP asks for the same address and can tell which host answers. */
+  /** Whether there is also an ARP probe for this address. Unlike ping, ARP shows which host has answered. */
   const isAskedByArp = ({ how, address }: PeerQuestion): boolean =>
     how !== 'arp' && questions.some(one => one.how === 'arp' && one.peer !== undefined && one.address === address)
 
@@ -73,7 +76,8 @@ export function askAll(
   }
 
   /**
-   * Does not finish early: after "unable" the core asks again at once, and would start one check after the other without a pause.
+   * Reports the result at the end of the time limit, and not earlier even if no probe could be sent. After the result "unable" the
+   * core starts the next check at once, so an early result would cause a busy loop.
    */
   function conclude(): void {
     if (atEnd !== undefined && questions.every(one => one.how === 'connect' || findings.has(one))) finish(verdict())
@@ -129,8 +133,8 @@ export function askAll(
 }
 
 /**
- * If a foreign host has the service address, its answers to pings and connections say nothing about the peer. But if the same
- * hardware address also answers for the peer itself, it belongs to the peer, which then has other hardware than before.
+ * Ignores answers to ping and TCP that come from a foreign host with the service address. Exception: if the same MAC address also
+ * answers for the peer's own address, it is the peer with a new network card.
  */
 function withoutForeignHosts(findings: ReadonlyMap<PeerQuestion, Finding>): ReadonlyMap<PeerQuestion, Finding> {
   const ofNode = [...findings.values()].flatMap(one => (one.is === 'answered' && one.hardware ? one.hardware : []))
@@ -183,7 +187,7 @@ function judge(
   }
   const failed = results.find(one => one.is === 'unable')
   if (counted.length === 0) return unable('no address of the node is known: add it to /etc/hosts')
-  // Some addresses of a node may be unreachable from here, for example its IPv6 address, so one silent address of the node is enough.
+  // It is enough that one address of the node was probed without an answer. Others, such as its IPv6 address, may have no route.
   const needed = counted.some(({ of }) => of === 'service') ? results.length : 1
   if (failed !== undefined && results.filter(({ is }) => is === 'silent').length < needed) return failed
   if (cut !== undefined) return unable(`${cut} may have lost its carrier meanwhile`)

@@ -32,7 +32,7 @@ export interface PingFigures {
   readonly name: string
   readonly address: string
   readonly replies: number
-  /** Lines that are no output of ping, and damaged replies. */
+  /** Lines that do not look like output of ping, and damaged replies. */
   readonly invalid: number
   /** Lines that were dropped because too many came at once. */
   readonly unread: number
@@ -98,8 +98,8 @@ function openPing(name: string, address: string, options: PingsOptions): Ping {
   }
 
   /**
-   * Whether this host itself has answered, which says nothing about the network. An address that this host had once counts as its
-   * own for ever: without carrier the system no longer lists the address, but still answers pings to it.
+   * Whether this host itself has answered, which says nothing about the network. Any address that this host has ever had counts as
+   * its own. An interface without carrier is no longer listed, but the host still answers its own pings to that address.
    */
   function isOwn(from: string): boolean {
     if (clock.nowMs() - ownReadAtMs >= ownEveryMs) {
@@ -192,7 +192,7 @@ export type PingLine =
       /** The time from sending the request until ping read the reply. Because of `-U`, it includes delays on this host. */
       readonly tookMs: number
     }
-  /** Normal lines that are no replies: headings, requests without an answer, errors of routers, the summary. */
+  /** Normal lines other than replies: headings, requests without an answer, errors of routers, the summary. */
   | { readonly type: 'other' }
   /** Not a line that the ping of iputils prints, or a damaged reply. */
   | { readonly type: 'invalid' }

@@ -1,6 +1,6 @@
 /**
- * Chooses the questions that show whether a silent node is alive, or whether another host has the addresses of a group. Reads the
- * answers from the output of ping and arping (iputils). Pure.
+ * Chooses the probes ("questions": ARP, ping or a TCP connection) that show whether a silent node is alive, or whether another host
+ * has the addresses of a group. Reads the answers from the output of ping and arping (iputils). Pure.
  */
 import type { ServiceAddress } from '../../agents/address/serviceAddress.ts'
 import { interfaceFor, type LocalInterface } from './interfaces.ts'
@@ -11,7 +11,7 @@ export type PeerQuestion =
       readonly of: AddressOwner
       readonly address: string
       readonly device: string
-      /** Only an answer of this hardware counts; undefined: every answer counts. */
+      /** Only an answer from these hardware addresses counts; undefined: every answer counts. */
       readonly peer?: PeerHardware | undefined
     }
   | { readonly how: 'ping'; readonly of: AddressOwner; readonly address: string; readonly device: string | undefined }
@@ -31,9 +31,8 @@ export interface PeerHardware {
 }
 
 /**
- * The questions for which a missing answer is a sign that the node is dead. These are the questions about addresses of groups. If
- * there are none: the ARP requests for the node itself. If there are none either: the pings to the node, although a firewall may
- * drop them. For all other questions a missing answer means nothing.
+ * Selects the probes for which no answer suggests that the node is dead. It takes the first of these sets that is not empty: probes
+ * of service addresses, ARP requests for the node's own addresses, pings to the node (a firewall may drop those).
  */
 export function decisive(questions: readonly PeerQuestion[]): readonly PeerQuestion[] {
   const asked = questions.filter(({ how }) => how !== 'connect')
@@ -72,7 +71,10 @@ export function questionsFor(
 
 const connect = (of: AddressOwner, address: string): PeerQuestion => ({ how: 'connect', of, address })
 
-/** In the own subnet ARP is best: every host answers it, whatever its firewall does. IPv6 has no ARP, so ping is used. */
+/**
+ * For an address in a local subnet ARP is best: every host answers it, whatever its firewall does. IPv6 has no ARP, so ping is
+ * used.
+ */
 function aboutService(
   { address, family, device }: ServiceAddress,
   interfaces: readonly LocalInterface[],

@@ -120,15 +120,15 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
   }
 
   /**
-   * Groups that have resources other than addresses. Their disks may be in use although no address answers, so the silent host
-   * itself must be asked too.
+   * Groups that contain more than addresses. They may still use their disks when no address answers, so the host itself must be
+   * probed too.
    */
   const more = settings.groups.filter(({ resources }) => resources.some(({ address }) => !address))
   const unknown = (): readonly NodeId[] => names.unknown().filter(node => addressesOf(node).length === 0)
 
   /**
-   * The interface of the only known addresses of a node, if no service address is on that interface. It may be a direct cable
-   * between the nodes. Such a cable loses its carrier when that node loses power, and then the node cannot be checked.
+   * Detects a peer that is reachable only over an interface without service addresses, and returns that interface. It may be a
+   * direct cable, which loses its carrier when the peer loses power. The peer could then not be probed.
    */
   function apart(node: NodeId): string | undefined {
     const interfaces = activeInterfaces()

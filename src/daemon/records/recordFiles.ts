@@ -73,7 +73,7 @@ export async function openRecords(stateDir: string, options: RecordsOptions = {}
       if ((await sizeOf(files.current)) + text.length > maxBytes) await rotate(stateDir, text)
       else await append(files.current, torn ? `\n${text}` : text, 'a')
       torn = false
-      waiting.splice(0, batch.length) // records that were added meanwhile are behind them
+      waiting.splice(0, batch.length) // records added during the write stay in the queue
       if (troubled) tell(undefined)
       troubled = false
     } catch (error) {
@@ -194,7 +194,7 @@ async function isTorn(file: string): Promise<boolean> {
 interface FoundRecords {
   /** Oldest first. */
   readonly records: readonly HistoryRecord[]
-  /** Lines that were no valid records: incomplete after a crash, or damaged. */
+  /** How many lines were not valid records: incomplete after a crash, or damaged. */
   readonly skipped: number
 }
 

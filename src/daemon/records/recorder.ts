@@ -93,10 +93,7 @@ export function newRecorder(stamp: Stamp, add: (record: HistoryRecord) => void):
 
 const eventNow = (c: Cluster, group: GroupName): string => eventId(group, c.groups.get(group)!.assignment.epoch)
 
-/**
- * Whether the move may have been decided long before this node learnt of it. That is so for each move in the first report of a
- * peer, which contains the last move of every group.
- */
+/** Whether the move may be old. The first report of a peer contains the last move of every group, however long ago that was. */
 function isEarlier(c: Cluster, toldBy: NodeId | undefined, nowMs: number): boolean {
   const peer = toldBy === undefined ? undefined : c.members.peers.get(toldBy)
   return peer !== undefined && nowMs - peer.upSinceMs < c.config.timing.keepaliveMs / 2

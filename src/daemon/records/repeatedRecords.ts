@@ -101,7 +101,7 @@ export function recordOnce(past: Promise<readonly HistoryRecord[]>, add: (record
  */
 const keyOf = ({ event, move }: HistoryRecord): string => `${event} ${move!.to}`
 
-/** Is the node still up since the same start, or was it not heard since it died or left? */
+/** True if the record repeats the previous one about that node: the node is still up without a restart, or is still down. */
 function isSameNews(before: HistoryRecord, { code, boot, generation, lastHeardAtMs = 0 }: HistoryRecord): boolean {
   if (before.boot !== boot) return false
   if (code === 'node-up') return ['node-up', 'node-restarted'].includes(before.code) && before.generation === generation

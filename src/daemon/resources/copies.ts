@@ -123,11 +123,13 @@ export interface CopyCareOptions {
 }
 
 const lookEveryMs = 500
-/** If the other node is heard this long after DRBD has lost the connection to it, its death was not the reason for the loss. */
+/**
+ * If the other node still sends heartbeats this long after DRBD lost the connection, it is alive, and only replication is broken.
+ */
 const afterMs = 1_000
 /** If a copy could not be marked as outdated, this node tries again after this time. */
 const retryMs = 10_000
-/** After a node was fenced, DRBD has this time to hear of it from its handler, and to continue by itself. */
+/** After fencing, wait this long for the fence-peer handler to unfreeze DRBD. After that, tandemd does it. */
 const handlerMs = 5_000
 
 /**

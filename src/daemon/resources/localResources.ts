@@ -100,7 +100,7 @@ export function openLocalResources(
 
   async function perform(job: Job): Promise<Outcome> {
     const outcome = await performJob(job, bounds.get(job.group) ?? [], host)
-    tellLapsed(job.group) // the job may have brought a missing address back, which is not reported to `passOn`
+    tellLapsed(job.group) // a job that adds a missing address again causes no call of `passOn`
     return outcome
   }
 

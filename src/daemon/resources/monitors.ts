@@ -91,8 +91,7 @@ function watch(options: MonitorOptions, group: Group, at: number, everyMs: numbe
   function judge(before: Run, { status, why, blind }: Seen): void {
     if (ended || running() !== before) return // the result is outdated
     if (blind) {
-      // Do not report a failure: the core would then stop resources of this group in vain, because what prevents this check also
-      // prevents a stop.
+      // Do not report a failure. The core would try to stop the resource, but whatever prevents the check also prevents a stop.
       if (why !== blindWhy) options.say(`${name} of ${group.name} cannot be checked: ${why}`)
       blindWhy = why
       return

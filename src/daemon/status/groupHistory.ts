@@ -24,7 +24,9 @@ interface Seen {
   /** The nodes that hold the group, and its state on each. */
   readonly where: string
   readonly sinceMs: number | undefined
-  /** The state of the group on every node was known. Only then does the next difference mean that the state has changed. */
+  /**
+   * True if the state of the group was known on every node. Otherwise a difference may be new information and not a real change.
+   */
   readonly sure: boolean
 }
 

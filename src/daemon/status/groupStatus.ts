@@ -110,7 +110,7 @@ function mayRunUnheard(c: Cluster, group: Group): boolean {
   return peer?.health === 'dead' && !peer.left && peer.gen > 0 && !isFree(c, group, peer)
 }
 
-/** Why no node takes the group over, whichever node dies: an operator has suspended that. */
+/** The explanation if `tandem disarm` or `tandem maintenance` prevents a take-over of the group. */
 function stillText(c: Cluster, { name }: Group): string | undefined {
   if (c.standing.maintained.has(name)) return maintenanceMeaning(c, [name])
   return c.standing.disarmed ? disarmedMeaning(c) : undefined

@@ -64,7 +64,7 @@ export function hearingOf(about: HearingFacts): HearingStatus {
   }
 }
 
-/** Rows of this node and of the nodes that it hears. What the others hear now is unknown here. */
+/** One row for this node, and one for each peer whose heartbeats arrive. Nothing current is known about the other peers. */
 function rowsOf({ self, timing, forMs, hearing }: HearingFacts): Rows {
   const { words, awakeMs } = hearing
   const ages = new Map(words.map(({ node, ageMs }) => [node, ageMs]))
@@ -89,8 +89,8 @@ function stateOf({ timing }: HearingFacts, rows: Rows, listener: NodeId, node: N
 }
 
 /**
- * A node that was heard more recently than this is alive. This limit is usually warntime. It is shorter if warntime is close to
- * deadtime, because another node could then already consider the silent node dead.
+ * A node counts as alive here if its last heartbeat is younger than this, usually warntime. The limit is lower if warntime is close
+ * to deadtime, so that a node that has just died is not mistaken for a network fault.
  */
 const freshMs = ({ keepaliveMs, warntimeMs, deadtimeMs }: Timing): number =>
   Math.min(warntimeMs, Math.max(2 * keepaliveMs, deadtimeMs - 2 * keepaliveMs))

@@ -85,8 +85,9 @@ export const isFailed = ({ state }: GroupStatus): boolean => ['failed', 'blocked
 export const isServing = ({ state }: GroupStatus): boolean => state === 'running' || state === 'alone'
 
 /**
- * Clients have no service, and no operator has stopped the group. A group that may run on a node that is not heard counts as down:
- * this node cannot tell whether clients reach it. A group that a restarted tandemd is checking does not, because it usually runs.
+ * True if clients have no service, although no operator has stopped the group. That includes a group on an unreachable node,
+ * because we cannot tell whether it works. It excludes a group that a restarted tandemd is still checking, because that usually
+ * runs.
  */
 export const isDown = (group: GroupStatus): boolean =>
   !isServing(group) && group.state !== 'halted' && !(group.state === 'unknown' && group.on.length > 0)
