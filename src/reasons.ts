@@ -98,6 +98,10 @@ const texts = {
     rule: 'If the configuration files of a node have errors, it uses an older copy of them. A group that does not run there yet goes to the first other node of its line in haresources that can run it.',
     because: (_, former) => `${former} used an older copy of its configuration files`,
   },
+  'other-files': {
+    rule: 'While haresources differs between two nodes, all groups with different lines must run on the same node.',
+    because: (owner, former) => `${former} could not start it, because haresources on ${owner} is different`,
+  },
   unknown: {
     rule: 'During an upgrade, a node with a later version of tandem may move a group for a reason that this version does not know.',
     because: () => 'a later version of tandem decided this, for a reason that this version does not know',

@@ -99,7 +99,7 @@ export function hasOtherFiles(c: Cluster, group: Group, peer: Peer): boolean {
 }
 
 /** Does that peer list other resources under the name of this group? */
-function describesOtherwise(c: Cluster, { name }: Group, { report }: Peer): boolean {
+export function describesOtherwise(c: Cluster, { name }: Group, { report }: Peer): boolean {
   if (report === undefined || report.groupsDigest === c.config.groupsDigest) return false
   return !isAlike(c, name, report.claims.get(name))
 }

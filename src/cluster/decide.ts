@@ -17,6 +17,7 @@ import { forgetReadiness, namesOf } from './learn.ts'
 import { assign, isAnyUnseen, movesToSave, runsOnlyHere } from './moves.ts'
 import { newestToSave, updateNewest } from './newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stopsToSave } from './operatorStops.ts'
+import { whyOtherFiles } from './refusals.ts'
 import { mightStart, nextAskMs } from './silence.ts'
 import { obstacles } from './starting.ts'
 import {
@@ -68,7 +69,9 @@ export function wanted(c: Cluster, group: Group): Want {
   // The group was running when this manager started: it keeps running until this node knows the owner.
   const isUndecided = run.live > 0 && isUnmoved(c, group) && (isAnyUnseen(c) || runsOnlyHere(c, group) !== undefined)
   if (isUndecided) return 'keep' // rule: keep-running-until-peers-are-known
-  return isOnlyHere(c, group) ? 'keep' : 'stop'
+  // Without its address the group serves no client, and keeps its owner from starting it.
+  const isUseless = c.lapsed.has(group.name) && whyOtherFiles(c, group) !== undefined // rule: group-without-address-is-released
+  return isOnlyHere(c, group) && !isUseless ? 'keep' : 'stop'
 }
 
 /**

@@ -8,8 +8,8 @@ import type { Peer } from '../membership/membership.ts'
 import type { Note } from '../note.ts'
 import type { Reason } from '../reasons.ts'
 import { forgetFailures, holds, type Run } from '../resources/run.ts'
-import type { Assignment, Group, NodeId } from '../types.ts'
-import { isOnlyHere, isOnUnlistedNode } from './changedFiles.ts'
+import type { Assignment, Group, GroupName, NodeId } from '../types.ts'
+import { describesOtherwise, isOnlyHere, isOnUnlistedNode, otherLines } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
 import { betterThere, isAsGood, pingsReachedBy } from './connectivity.ts'
 import { decisionOf } from './decision.ts'
@@ -17,15 +17,16 @@ import { successorAfterFailures } from './failures.ts'
 import { homeOfDuplicate } from './heldAddresses.ts'
 import { candidates, canRun, lacksCapacity, lastResorts, leavesToOthers, successors } from './hosting.ts'
 import { mayTakeNewest, startsHereFirst } from './newestData.ts'
+import { isStoppedByOperator } from './operatorStops.ts'
 import { isFree, silence } from './silence.ts'
 import { isReleasedBy, obstacles } from './starting.ts'
-import { acceptanceOf, type Cluster, isUnmoved, nextCounter, withGroup } from './state.ts'
+import { acceptanceOf, type Cluster, groupOf, isUnmoved, nextCounter, withGroup } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
 
 type To = (c: Cluster, group: Group, nowMs: number) => NodeId | undefined
 
 const rules: readonly (readonly [because: Reason, to: To])[] = [
-  ['adopted', runsOnlyHere],
+  ['adopted', foundHere],
   ['adopted', completedHere],
   ['newest-data', hasNewestData], // rule: group-goes-to-newest-data
   ['duplicate-address', homeOfDuplicate], // rule: duplicate-goes-to-its-home
@@ -39,6 +40,7 @@ const rules: readonly (readonly [because: Reason, to: To])[] = [
   ['start-failed', given((_, __, run) => run.failed !== undefined && run.givenUp === undefined && !holds(run))],
   ['resource-failed', given((c, group, run) => !holds(run) && successorAfterFailures(c, group) !== undefined)],
   ['old-files', given((c, group, run) => run.failed === undefined && leavesToOthers(c, group))],
+  ['other-files', runsOtherLines], // rule: group-follows-other-lines
   // Another node can serve the group better, or is its home.
   ['carrier-lost', servedBetter('carrier-lost')],
   ['ping-lost', servedBetter('ping-lost')],
@@ -91,6 +93,17 @@ export function runsOnlyHere(c: Cluster, group: Group): NodeId | undefined {
     return peer.health !== 'dead' && state !== undefined && state !== 'stopped' && state !== 'unknown'
   })
   return elsewhere ? undefined : self
+}
+
+/**
+ * Like `runsOnlyHere`. But if only later resources of the group run here, this node first waits until its peers have checked
+ * their resources: with a different haresources, one of them may run the rest.
+ */
+function foundHere(c: Cluster, group: Group): NodeId | undefined {
+  const isChecking = ({ health, report }: Peer): boolean =>
+    health !== 'dead' && report?.claims.get(group.name)?.state === 'unknown'
+  const waits = c.groups.get(group.name)!.run.up === 0 && [...c.members.peers.values()].some(isChecking) // rule: part-is-not-adopted-during-check
+  return waits ? undefined : runsOnlyHere(c, group)
 }
 
 /**
@@ -173,6 +186,28 @@ function given(isSo: (c: Cluster, group: Group, run: Run) => boolean): To {
 }
 
 /**
+ * While haresources differs, only one node can run the groups with different lines. If another node runs some and this node none,
+ * this node cannot start the group, but that node can. The group makes this move only once in a row.
+ */
+function runsOtherLines(c: Cluster, group: Group): NodeId | undefined {
+  const { run, assignment } = c.groups.get(group.name)!
+  if (holds(run) || assignment.because === 'other-files' || !mayGive(c, group)) return undefined
+  if (isStoppedByOperator(c, group.name)) return undefined
+  return successors(c, group).find(node => {
+    const lines = otherLines(c, c.members.peers.get(node)!)
+    const runsThere = (name: GroupName): boolean => {
+      const claim = claimOf(c, groupOf(c, name), node)
+      return claim?.assignment.owner === node && (claim.state === 'running' || claim.state === 'starting')
+    }
+    return lines.includes(group.name) && lines.some(runsThere) && !lines.some(name => holds(c.groups.get(name)!.run))
+  })
+}
+
+/** Could that node start the group as it runs here? A move that is not necessary goes only to such a node. */
+const isReady = (c: Cluster, group: Group, node: NodeId): boolean =>
+  !claimOf(c, group, node)?.unready && !describesOtherwise(c, group, c.members.peers.get(node)!) // rule: no-optional-move-to-other-line
+
+/**
  * The best of the nodes that can serve the group better than this one: first those with carrier, then those that reach the most
  * ping nodes, then the order of `homes`. This node waits until both nodes have noticed the difference. If another node has
  * been better for a deadtime meanwhile, that one gets the group.
@@ -182,7 +217,7 @@ function servedBetter(because: 'carrier-lost' | 'ping-lost'): To {
     if (c.connectivity.differences.size === 0 || !mayGive(c, group)) return undefined
     const better = (node: NodeId) => betterThere(c, group, node)
     const rank = (node: NodeId): number => (claimOf(c, group, node)?.dark ? -1 : pingsReachedBy(c, node))
-    const able = successors(c, group).filter(node => !claimOf(c, group, node)?.unready && better(node) !== undefined)
+    const able = successors(c, group).filter(node => isReady(c, group, node) && better(node) !== undefined)
     const [best, ...others] = able.toSorted((a, b) => rank(b) - rank(a)) // rule: hand-over-to-best-node
     if (best === undefined) return undefined
     const to = better(best)!.is !== 'new' ? best : others.find(node => better(node)!.is === 'old') // rule: wait-for-best-but-not-forever
@@ -199,7 +234,7 @@ function homeThatIsBack(c: Cluster, group: Group, nowMs: number): NodeId | undef
   const peer = c.members.peers.get(home)
   if (!c.config.autoFailback || peer === undefined || !mayGive(c, group)) return undefined
   if (c.groups.get(group.name)!.assignment.by === 'operator') return undefined // rule: no-failback-against-order
-  const isFit = !lacksCapacity(c, home) && !claimOf(c, group, home)?.unready && isAsGood(c, group, home) // rule: failback-only-to-fit-home
+  const isFit = !lacksCapacity(c, home) && isReady(c, group, home) && isAsGood(c, group, home) // rule: failback-only-to-fit-home
   const isLongUp = nowMs >= peer.upSinceMs + c.config.timing.deadtimeMs
   return isFit && isLongUp && successors(c, group).includes(home) ? home : undefined
 }

@@ -21,6 +21,7 @@ import {
   type Verdict,
   whyBlocked,
   whyOtherFiles,
+  whyOtherLine,
 } from './refusals.ts'
 import { accepting, whyNotTaken } from './starting.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
@@ -132,7 +133,7 @@ function takeover(c: Cluster, { scope, accept }: Extract<Order, { verb: 'takeove
     const against =
       whyBlocked(c, group) ?? // rule: no-takeover-of-blocked-group
       (notTaken && `${group.name} cannot be taken: ${notTaken}`) ??
-      (comes ? unreadyText(c, group, c.config.self, accept) : undefined)
+      (comes ? (whyOtherFiles(c, group) ?? unreadyText(c, group, c.config.self, accept)) : undefined) // rule: no-takeover-with-other-files
     if (against !== undefined) return [c, refuse(against)]
   }
   let next: Cluster = { ...c, standby: false, accepted: accepting(c, wanted, accept) }
@@ -163,7 +164,7 @@ function giveAway(c: Cluster, scope: Scope): Verdict {
     if (successor === undefined) return [c, refuse(noHeir(c, group))]
     const against = startsHereFirst(c, group)
       ? newestHereText(c, group, successor)
-      : unreadyText(c, group, successor, undefined)
+      : (whyOtherLine(c, group) ?? unreadyText(c, group, successor, undefined)) // rule: no-give-away-with-other-line
     if (against !== undefined) return [c, refuse(against)]
     const given = give(next, group, successor, home === undefined ? 'give-away' : 'failback-order')
     if (given === undefined) return [c, refuse(noEpoch)]

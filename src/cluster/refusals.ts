@@ -4,7 +4,7 @@ import { closestWord } from '../config/problem.ts'
 import type { Answer, Damage } from '../events.ts'
 import type { Reason } from '../reasons.ts'
 import type { Group, NodeId } from '../types.ts'
-import { hasOtherFiles, otherFilesText } from './changedFiles.ts'
+import { describesOtherwise, hasOtherFiles, otherFilesText } from './changedFiles.ts'
 import { claimOf, holders } from './claims.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
 
@@ -43,8 +43,17 @@ export function whyBlocked(c: Cluster, group: Group): string | undefined {
 
 /** Why the group must not be moved now: a living node has a different haresources, and may run a resource of the group. */
 export function whyOtherFiles(c: Cluster, group: Group): string | undefined {
-  const other = [...c.members.peers.values()].find(peer => peer.health === 'up' && hasOtherFiles(c, group, peer))
+  const other = [...c.members.peers.values()].find(peer => peer.health !== 'dead' && hasOtherFiles(c, group, peer))
   return other && otherFilesText(other.node)
+}
+
+/** Why this node does not give the group away: a living node lists other resources for it. */
+export function whyOtherLine(c: Cluster, group: Group): string | undefined {
+  const other = [...c.members.peers.values()].find(peer => peer.health !== 'dead' && describesOtherwise(c, group, peer))
+  return (
+    other &&
+    `haresources on ${other.node} has another line for ${group.name} than here: make the files equal, then type on both: tandem reload`
+  )
 }
 
 /** Suggests the most similar name in haresources, or lists all. */

@@ -592,7 +592,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'failback to a home that is not ready',
     rule: 'failback-only-to-fit-home',
-    part: '!claimOf(c, group, home)?.unready',
+    part: 'isReady(c, group, home)',
     becomes: 'true',
   },
   {
@@ -1237,5 +1237,37 @@ export const mutants: readonly Mutant[] = [
     name: 'after a pause an address comes back because of an old report',
     rule: 'no-address-back-by-old-report',
     becomes: 'true',
+  },
+  {
+    name: 'with another line a node takes a group while its holder reloads',
+    rule: 'part-is-not-adopted-during-check',
+    becomes: 'const waits = false',
+  },
+  {
+    name: 'with another line a group without its address is kept',
+    rule: 'group-without-address-is-released',
+    becomes: 'const isUseless = false',
+  },
+  {
+    name: 'a group waits for equal files although another node could start it',
+    rule: 'group-follows-other-lines',
+    becomes: '',
+  },
+  {
+    name: 'a group is given away although another node has another line for it',
+    rule: 'no-give-away-with-other-line',
+    part: 'whyOtherLine(c, group) ?? ',
+    becomes: '',
+  },
+  {
+    name: 'failback goes to a node with another line for the group',
+    rule: 'no-optional-move-to-other-line',
+    becomes: '!claimOf(c, group, node)?.unready',
+  },
+  {
+    name: 'a takeover stops a group that another line keeps from starting',
+    rule: 'no-takeover-with-other-files',
+    part: 'whyOtherFiles(c, group) ?? ',
+    becomes: '',
   },
 ]
