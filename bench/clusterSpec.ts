@@ -1,8 +1,7 @@
 /** Clusters that a case describes itself: number of hosts, configuration files, network. */
-import type { Host } from './host.ts'
 import { type Lab, openLab } from './lab.ts'
 import { type Files, type Status, type Timing, tandem, writeFiles } from './product.ts'
-import { nowMs, sleep, until } from './shell.ts'
+import { nowMs, sleep } from './shell.ts'
 import type { Testbed } from './testbed.ts'
 
 export interface ClusterSpec {
@@ -15,11 +14,9 @@ export interface ClusterSpec {
   readonly probeMs: number
   readonly prefix?: number
   readonly heartbeatLink?: boolean
-  /** Start one node after the other. Sixteen nodes that start at once would overload the processor of one machine. */
-  readonly oneByOne?: boolean
 }
 
-/** Long enough for sixteen nodes on one machine. */
+/** Long enough for a thousand addresses on a busy machine. */
 const startLimitMs = 600_000
 
 /** The three time limits as lines of ha.cf. */
@@ -28,7 +25,7 @@ export const timingLines = ({ keepaliveMs, warntimeMs, deadtimeMs }: Timing): st
 
 /** Builds the laboratory, starts all daemons and waits until they are idle. The caller must close `lab`, also after an error. */
 export async function startCluster(root: string, spec: ClusterSpec, opened: (lab: Lab) => void): Promise<Testbed> {
-  const { names, timing, files, address, probeMs, prefix, heartbeatLink, oneByOne } = spec
+  const { names, timing, files, address, probeMs, prefix, heartbeatLink } = spec
   const lab = await openLab({
     names,
     observerScript: `${root}/bench/observer.pl`,
@@ -38,19 +35,10 @@ export async function startCluster(root: string, spec: ClusterSpec, opened: (lab
   opened(lab)
   for (const host of lab.hosts) writeFiles(host, `${root}/etc-examples/demo`, files)
   const testbed: Testbed = { lab, product: tandem(root), timing, address, say: () => {}, live: false }
-  for (const host of lab.hosts) {
-    testbed.product.start(host)
-    if (oneByOne) await until(`the first checks on ${host.name}`, startLimitMs, () => hasProbed(testbed, host), 200)
-  }
+  for (const host of lab.hosts) testbed.product.start(host)
   await waitUntilIdle(testbed, startLimitMs)
   if (probeMs > 0) lab.observer.probe(probeMs, address)
   return testbed
-}
-
-/** True if the node knows which of its resources run. */
-async function hasProbed({ product }: Testbed, host: Host): Promise<boolean> {
-  const own = await product.status(host)
-  return own?.groups.every(group => group.state !== 'unknown' || group.on.length === 0) ?? false
 }
 
 /** What keeps the cluster from being idle, according to this status. Undefined if it is idle. */

@@ -1,6 +1,6 @@
 /**
  * The case `oneOfMany`: a cluster of one real node and up to fifteen simulated ones, which share one process (`peers/`). It measures the
- * load of one machine in a large cluster. In the case `scale`, one machine has the load of all nodes.
+ * load of one machine in a large cluster.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import type { HistoryRecord } from '../src/daemon/records/record.ts'

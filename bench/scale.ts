@@ -1,15 +1,9 @@
-/**
- * The case `scale`: clusters of 2 to 16 nodes with 1 to 100 groups. Measures the processor time for each keepalive,
- * and the fail-over after the loss of one node.
- */
-import { type ClusterSpec, startCluster, timingLines, waitUntilIdle } from './clusterSpec.ts'
-import type { Host } from './host.ts'
-import { crash, hostNamed, type Lab, reboot } from './lab.ts'
-import { history, type Timing } from './product.ts'
-import type { Cost, FailOver } from './scaleReport.ts'
-import { closeOnSignal } from './setup.ts'
-import { nowMs, peek, sleep, until } from './shell.ts'
-import { note, type Testbed } from './testbed.ts'
+/** Large clusters for measurements: their configuration, and the processor time and memory that they need while idle. */
+import { type ClusterSpec, timingLines } from './clusterSpec.ts'
+import type { Timing } from './product.ts'
+import type { Cost } from './scaleReport.ts'
+import { nowMs, peek, sleep } from './shell.ts'
+import type { Testbed } from './testbed.ts'
 import { memoryOf, processorSeconds, secondsOf } from './usage.ts'
 
 export const timing: Timing = { keepaliveMs: 1000, warntimeMs: 3000, deadtimeMs: 10_000 }
@@ -52,69 +46,7 @@ export function clusterOf(nodes: number, groups: number, homes: Homes, successor
     address: addressOf(0),
     probeMs: 0,
     prefix: 16,
-    oneByOne: true,
   }
-}
-
-export interface ScalePlan {
-  readonly root: string
-  readonly nodes: readonly number[]
-  readonly groups: readonly number[]
-  /** Length of each measurement of processor time. */
-  readonly seconds: number
-  /** Number of node failures in the largest cluster, for each value of `Homes`. */
-  readonly losses: number
-  say(text: string): void
-}
-
-export interface Scale {
-  readonly costs: readonly Cost[]
-  /** First with the homes `shared`, then with `one`. */
-  readonly failOvers: readonly (readonly FailOver[])[]
-}
-
-export async function runScale({ root, nodes, groups, seconds, losses, say }: ScalePlan): Promise<Scale> {
-  let lab: Lab | undefined
-  closeOnSignal(async () => lab?.close())
-  const within = async <T>(spec: ClusterSpec, work: (testbed: Testbed) => Promise<T>): Promise<T> => {
-    try {
-      const testbed = await startCluster(root, spec, opened => {
-        lab = opened
-      })
-      return await work(testbed)
-    } finally {
-      await lab?.close()
-    }
-  }
-  const measureFailOvers = async (testbed: Testbed, homes: Homes, count: number): Promise<FailOver[]> => {
-    const found: FailOver[] = []
-    for (let i = 0; i < Math.min(losses, testbed.lab.hosts.length - 1); i++) {
-      const one = await measureFailOver(
-        testbed,
-        homes === 'one' ? hostWithMostAddresses(testbed) : testbed.lab.hosts[i + 1]!,
-        count,
-      )
-      found.push(one)
-      say(`scale: failure of one of ${testbed.lab.hosts.length} nodes: ${JSON.stringify(one)}`)
-    }
-    return found
-  }
-  const [mostNodes, mostGroups] = [Math.max(...nodes), Math.max(...groups)]
-  const costs: Cost[] = []
-  let shared: FailOver[] = []
-  for (const n of nodes) {
-    for (const g of groups) {
-      await within(clusterOf(n, g, 'shared'), async testbed => {
-        costs.push(await cost(testbed, g, seconds))
-        say(`scale: ${JSON.stringify(costs.at(-1))}`)
-        if (n === mostNodes && g === mostGroups) shared = await measureFailOvers(testbed, 'shared', g)
-      })
-    }
-  }
-  const one = await within(clusterOf(mostNodes, mostGroups, 'one'), testbed =>
-    measureFailOvers(testbed, 'one', mostGroups),
-  )
-  return { costs, failOvers: [shared, one] }
 }
 
 /** After this time the start, the first announcements and the compilation of frequent code are over. */
@@ -155,58 +87,5 @@ export async function cost({ lab, product }: Testbed, groups: number, seconds: n
     pssMib: mean(memory.map(({ pssKib }) => pssKib)) / 1024,
     dirtyMib: mean(memory.map(({ dirtyKib }) => dirtyKib)) / 1024,
     loadAverage: Number((peek('/proc/loadavg') ?? '').split(' ')[0]),
-  }
-}
-
-const addressesOn = ({ lab }: Testbed, groups: number, host: Host): string[] =>
-  Array.from({ length: groups }, (_, i) => addressOf(i)).filter(address =>
-    lab.observer.holders(address).includes(host.name),
-  )
-
-function hostWithMostAddresses(testbed: Testbed): Host {
-  const counts = testbed.lab.hosts.map(host => addressesOn(testbed, 1000, host).length)
-  return testbed.lab.hosts[counts.indexOf(Math.max(...counts))]!
-}
-
-async function measureFailOver(testbed: Testbed, failedNode: Host, groups: number): Promise<FailOver> {
-  const { lab, product } = testbed
-  const moving = addressesOn(testbed, groups, failedNode)
-  lab.observer.forget()
-  // Record a heartbeat of each node, then wait until a random part of a heartbeat interval.
-  await sleep(1500 + Math.random() * timing.keepaliveMs)
-  product.release(failedNode)
-  const faultMs = note(testbed, `power loss of ${failedNode.name}`, await crash(lab, failedNode))
-  const taken = () =>
-    lab.observer.holdings.filter(one => one.held && one.host !== failedNode.name && one.atMs > faultMs)
-  await until(`${moving.length} addresses on other nodes`, 3 * timing.deadtimeMs, () => taken().length >= moving.length)
-  await sleep(3000)
-  const holdings = taken()
-  const dueMs = (host: string): number => {
-    const beats = lab.observer.beats.filter(one => one.from === failedNode.name && one.to === host)
-    return beats.findLast(one => one.atMs <= faultMs + 1)!.atMs + timing.deadtimeMs
-  }
-  const after = holdings.map(one => one.atMs - dueMs(one.host)).sort((a, b) => a - b)
-  const announced = holdings.map(({ host, address, atMs }) => {
-    const all = lab.observer.announcements
-    const first = all.find(one => one.host === host && one.address === address && one.atMs > faultMs)
-    return (first?.atMs ?? atMs + 60_000) - dueMs(host)
-  })
-  const newOwners = [...new Set(holdings.map(({ host }) => host))]
-  const running: number[] = []
-  for (const name of newOwners) {
-    const records = await history(hostNamed(lab, name), ['group-running'])
-    running.push(...records.filter(({ atMs }) => atMs > faultMs).map(({ atMs }) => atMs - dueMs(name)))
-  }
-  await reboot(lab, failedNode)
-  product.start(failedNode)
-  await waitUntilIdle(testbed, 600_000)
-  return {
-    nodes: lab.hosts.length,
-    groups,
-    moved: moving.length,
-    firstAddressMs: after[0]!,
-    lastAddressMs: after.at(-1)!,
-    announcedMs: Math.max(...announced),
-    runningMs: Math.max(...running),
   }
 }

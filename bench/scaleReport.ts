@@ -1,4 +1,4 @@
-/** Formats the results of the case `scale`. */
+/** Tables, curves and targets for the measurements of large clusters. */
 import { type Curve, plot } from './plot.ts'
 import { cell, spread } from './stats.ts'
 
@@ -39,20 +39,6 @@ const totalMs = ({ beatMs, managerMs, helpersMs }: Cost): number => beatMs + man
 export const percentOf = (cost: Cost): number => (totalMs(cost) / cost.keepaliveMs) * 100
 
 const fixed = (value: number, digits: number): string => value.toFixed(digits)
-
-export function costTable(costs: readonly Cost[]): readonly string[] {
-  return [
-    '| nodes | groups | beat ms | manager ms | helpers ms | sum, % of a core | worst node, % | datagram, bytes | PSS MiB | private dirty MiB | load average |',
-    '|---|---|---|---|---|---|---|---|---|---|---|',
-    ...costs.map(one => {
-      const times = [one.beatMs, one.managerMs, one.helpersMs].map(ms => fixed(ms, 2))
-      const shares = [percentOf(one), one.worstPercent].map(percent => fixed(percent, 2))
-      const memory = [one.pssMib, one.dirtyMib].map(mib => fixed(mib, 1))
-      const cells = [one.nodes, one.groups, ...times, ...shares, one.datagramBytes, ...memory, one.loadAverage]
-      return `| ${cells.join(' | ')} |`
-    }),
-  ]
-}
 
 const marks = 'abcdefghij'
 
@@ -102,26 +88,6 @@ export function failOverTable(failOvers: readonly (readonly FailOver[])[]): read
 }
 
 const tenth = (ms: number): number => Math.round(ms * 10) / 10
-
-/** All of it, as Markdown. */
-export function scaleText(costs: readonly Cost[], failOvers: readonly (readonly FailOver[])[]): string {
-  const largest = costs.at(-1)!
-  return [
-    ...costTable(costs),
-    '',
-    `Processor time of a node in percent of a core, keepalive ${largest.keepaliveMs} ms:`,
-    '',
-    '```',
-    ...costPlot(costs),
-    '```',
-    '',
-    ...growth(costs),
-    '',
-    'Power loss of one node. Times start at its last heartbeat plus deadtime:',
-    '',
-    ...failOverTable(failOvers),
-  ].join('\n')
-}
 
 /** The targets that were missed, as text. */
 export function misses(costs: readonly Cost[], failOvers: readonly FailOver[]): readonly string[] {

@@ -3,8 +3,6 @@ import { runManyAddresses, wrongOf } from './manyAddresses.ts'
 import { type Part, parts, runOneOfMany } from './oneOfMany.ts'
 import { missesOf, oneOfManyText } from './oneOfManyReport.ts'
 import { rounds } from './rounds.ts'
-import { runScale } from './scale.ts'
-import { misses, scaleText } from './scaleReport.ts'
 import { runTally, tally, tallyText } from './tally.ts'
 
 export interface Study {
@@ -31,9 +29,8 @@ type Values = Readonly<Record<string, string | boolean | undefined>>
 export const usageOfStudies = `  repeated cases, run only if named:
     ${Object.keys(rounds).join(' ')}: --count N rounds (default 100), --pairs N laboratories at the same time (default 1)
   measurements, run only if named:
-    scale: --nodes 2,4,8,16 --groups 1,10,100 --seconds 30 (length of each measurement)
-           --losses 5 (number of node failures in the largest cluster)
-    oneOfMany: the same with one real node among simulated ones; --losses 20
+    oneOfMany: one real node among simulated ones; --nodes 2,4,8,16 --groups 1,10,100
+           --seconds 30 (length of each measurement) --losses 20 (number of node failures in the largest cluster)
            --parts ${parts.join()} runs only these parts; --rows FILE adds the results to this file and prints all that are
            in it, so that a measurement can have several runs; --parts none only prints
     addresses1000: one group with many addresses; --many 1000, --runs N`
@@ -41,23 +38,9 @@ export const usageOfStudies = `  repeated cases, run only if named:
 const say = (text: string): void => console.error(`# ${text}`)
 
 export const studies: Readonly<Record<string, (root: string, values: Values) => Promise<Study>>> = {
-  scale,
   oneOfMany,
   addresses1000,
   ...Object.fromEntries(Object.keys(rounds).map(name => [name, countedStudy(name)])),
-}
-
-async function scale(root: string, values: Values): Promise<Study> {
-  const figures = await runScale({
-    root,
-    nodes: list(values, 'nodes', 16),
-    groups: list(values, 'groups', 100),
-    seconds: positive(values, 'seconds', 3600),
-    losses: positive({ losses: '5', ...values }, 'losses', 15),
-    say,
-  })
-  const text = scaleText(figures.costs, figures.failOvers)
-  return { figures, text, failures: misses(figures.costs, figures.failOvers.flat()) }
 }
 
 async function oneOfMany(root: string, values: Values): Promise<Study> {

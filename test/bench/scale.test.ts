@@ -3,7 +3,6 @@ import { addressOf, clusterOf } from '../../bench/scale.ts'
 import {
   type Cost,
   costPlot,
-  costTable,
   type FailOver,
   failOverTable,
   growth,
@@ -40,9 +39,8 @@ describe('the report', () => {
     expect(percentOf({ ...cost(2, 1, 1.5), keepaliveMs: 500 })).toBeCloseTo(0.8)
   })
 
-  test('one line for each cluster, and a curve for each number of groups', () => {
+  test('the plot has a curve for each number of groups', () => {
     const costs = [cost(2, 1, 1.5), cost(16, 1, 3), cost(2, 100, 2), cost(16, 100, 7)]
-    expect(costTable(costs)[2]).toBe('| 2 | 1 | 1.50 | 2.00 | 0.50 | 0.40 | 0.70 | 900 | 23.4 | 20.8 | 0.1 |')
     const drawn = costPlot(costs)
     expect(drawn.filter(line => line.endsWith('a')).length).toBe(2)
     expect(drawn).toContain('   b  100 groups')
