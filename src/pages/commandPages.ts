@@ -20,6 +20,19 @@ const files = [
 ] as const
 const fileList = section('FILES', ...files.map(([path, text]) => tagged(bold(path), text)))
 
+/** The words that the page uses without explaining them again. */
+const terms = [
+  ['resource', 'something that Tandem starts and stops, such as an IP address, a file system or a service'],
+  ['service address', 'an IP address that moves with its group; clients connect to it'],
+  ['heartbeat', 'a small network message that each node sends regularly, to show that it is alive'],
+  ['hear, silent', 'a node hears another one if it receives its heartbeats; otherwise the other node is silent'],
+  ['dead', 'a node counts as dead when it has been silent for deadtime, which is set in ha.cf(5)'],
+  ['fail-over', 'another node takes over the groups of a dead node'],
+  ['fencing', 'switching off a dead node before a fail-over, so that it cannot write to shared data any more'],
+  ['power switch', 'a device that can switch a node off: a management board, a hypervisor or a switched socket'],
+  ['order', 'a command that changes something in the cluster, such as "tandem move"'],
+] as const
+
 /** Every command without sub-commands, with the words that call it. */
 export function leaves(
   command: Command,
@@ -50,8 +63,9 @@ function after(command: Command): string {
   return text
 }
 
+/** `stop` and `start` check their argument themselves, for a better message. Only its description says that it is required. */
 const argumentText = (argument: Command['registeredArguments'][number]): string =>
-  argument.required ? `<${argument.name()}>` : `[${argument.name()}]`
+  argument.required || argument.description.startsWith('required:') ? `<${argument.name()}>` : `[${argument.name()}]`
 
 function commandPart({ words, command }: { words: readonly string[]; command: Command }): string {
   const args = command.registeredArguments
@@ -69,7 +83,8 @@ function commandPart({ words, command }: { words: readonly string[]; command: Co
 /** The text of the page about a command; if it has sub-commands, about each of them. */
 function commandParts(command: Command): readonly string[] {
   const parts = leaves(command, [command.name()]).map(commandPart)
-  return command.commands.length === 0 ? parts : [...parts, prose(after(command))]
+  const shared = command.commands.length === 0 ? '' : prose(after(command))
+  return shared === '' ? parts : [subsection(roff(command.name()), shared), ...parts]
 }
 
 /** The list of exit codes at the end of `tandem --help`. */
@@ -89,6 +104,7 @@ export function tandemPage(program: Command, version: string): string {
         'The command tandem shows what runs where and why, and moves, stops and starts groups. For this it talks to the daemon of this node, tandemd(8). A command that changes something waits until the change is done, and returns the result as its exit status.',
       ),
     ),
+    section('TERMS', ...terms.map(([term, text]) => tagged(bold(term), text))),
     section(
       'OPTIONS',
       ...program.options.map(optionItem),
@@ -133,7 +149,7 @@ export function tandemdPage(version: string): string {
       tagged(bold('2'), 'wrong usage'),
       tagged(
         bold('6'),
-        'could not start, because the files in /etc/ha.d have errors, and tandemd has no saved copy of correct files; to see the errors, type: tandem check',
+        'could not start: the files in /etc/ha.d have errors, and tandemd has no copy of an earlier, correct version. To see the errors, type: tandem check',
       ),
     ),
     section(
@@ -160,11 +176,19 @@ export function tandemdPage(version: string): string {
         'restarts both processes, while all resources keep running. Type this after an upgrade of Tandem, on one node after the other, because the upgrade itself does not restart them.',
       ),
       tagged(
+        bold('tandem-watchdog.service'),
+        'feeds the watchdog device of this host. tandemd starts this service if ha.cf has a watchdog line.',
+      ),
+      tagged(
+        bold('tandem-witness@NAME.service'),
+        'lets this host be the witness of several clusters, with one service for each. It reads ha.cf and authkeys from /etc/ha.d/witness/NAME.',
+      ),
+      tagged(
         bold('tandem-last-resort.service'),
         'stops all resources of this node if tandemd has ended and does not come back in time, so that another node can start them safely. systemd starts this service when it is needed. To see what it did, type: journalctl -u tandem-last-resort',
       ),
       paragraph(
-        'If tandemd crashes, systemd starts it again, and all resources keep running. If tandemd has not responded for a quarter of deadtime (see ha.cf(5)), systemd kills it and starts it again in the same way.',
+        'If tandemd crashes, systemd starts it again, and all resources keep running. The same happens if tandemd hangs for a quarter of deadtime (see ha.cf(5)).',
       ),
       paragraph(
         'When tandemd starts again, systemd may log "Found left-over process". Ignore this warning: these processes belong to the running resources.',
@@ -184,8 +208,8 @@ export function clStatusPage(version: string): string {
       paragraph(
         'This command is for existing scripts: it has the same sub-commands, output and exit codes as cl_status of Heartbeat 3.0.6. If you want to see the state of the cluster yourself, type "tandem status", which shows more.',
       ),
-      verbatim(clStatusUsage.trimEnd()),
     ),
+    section('SUB-COMMANDS', prose(clStatusUsage.replace(/^usage: .*/, ''))),
     seeAlso('tandem(8)'),
   )
 }
@@ -208,7 +232,7 @@ export function movePage(name: 'hb_takeover' | 'hb_standby', version: string): s
       tagged(bold('all'), 'all groups; this is the default'),
       tagged(bold('local'), 'the groups that normally run on this node'),
       tagged(bold('foreign'), 'the groups that normally run on another node'),
-      tagged(bold('failback'), `the same as ${failback}`),
+      tagged(bold('failback'), `the same as "${failback}"`),
       tagged(
         bold('--wait'),
         'wait until the groups have moved, and return the same exit codes as tandem(8): 0 if they have moved, 1 after a failure, 4 if the daemon has refused the order',

@@ -2,12 +2,22 @@
 import { builtins } from '../agents/resolve.ts'
 import { type Directive, type DirectiveRule, directives } from '../config/directives.ts'
 import { type AgentKey, operationKeys } from '../config/operations.ts'
-import { bold, page, paragraph, roff, section, seeAlso, tagged, verbatim } from './roff.ts'
+import { bold, page, paragraph, prose, roff, section, seeAlso, tagged, verbatim } from './roff.ts'
 
 const checkText =
   'To check the file, type "tandem check". For each mistake it shows the line, the reason, and how to correct it.'
+/** The example file without its comments, which would repeat the page. */
 const example = (name: string, text: string): string =>
-  section('EXAMPLE', paragraph(`This is /usr/share/doc/tandem/examples/${name}:`), verbatim(text.trimEnd()))
+  section(
+    'EXAMPLE',
+    verbatim(
+      text
+        .split('\n')
+        .filter(line => /^[^#]/.test(line))
+        .join('\n'),
+    ),
+    paragraph(`The file /usr/share/doc/tandem/examples/${name} has this example with comments.`),
+  )
 const rules = Object.entries(directives) as readonly (readonly [Directive, DirectiveRule])[]
 const supportedAs = (is: DirectiveRule['support']['is']) => rules.filter(([, rule]) => rule.support.is === is)
 /** A refused directive with one allowed value is shown as `crm (except "crm no")`. */
@@ -24,6 +34,7 @@ export function haCfPage(version: string, sample: string): string {
       paragraph(
         'This file has the same format as in Linux-HA Heartbeat, so Tandem can read the ha.cf of an existing Heartbeat cluster. The file must be the same on all nodes. Each line has one directive with its values. The order of the lines matters only for udpport. Text after a # is a comment. Times are in seconds, such as 1 or 1.5, or have a unit, such as 500ms, 2s or 5m.',
       ),
+      paragraph('The four times must be in this order: keepalive < warntime < deadtime <= initdead.'),
       paragraph(checkText),
     ),
     section('DIRECTIVES', ...supportedAs('supported').map(one => tagged(term(one), directiveTexts[one[0]] ?? ''))),
@@ -35,7 +46,7 @@ export function haCfPage(version: string, sample: string): string {
     section(
       'REFUSED',
       paragraph(
-        'Tandem does not start if ha.cf has one of these directives, because you may rely on a function that Tandem does not have. Three lines are allowed, because they switch such a function off: "crm no", "pacemaker no" and "autojoin none".',
+        'These directives switch on functions of Heartbeat that Tandem does not have. Tandem refuses to start with them, so that you do not rely on a function that is missing. Three lines are allowed, because they switch such a function off: "crm no", "pacemaker no" and "autojoin none".',
       ),
       ...supportedAs('refused').map(one => tagged(term(one), because(one))),
     ),
@@ -61,10 +72,25 @@ export function haResourcesPage(version: string, sample: string): string {
     section(
       'DESCRIPTION',
       paragraph(
-        'This file has the same format as in Linux-HA Heartbeat, so Tandem can read the haresources of an existing Heartbeat cluster. The file must be the same on all nodes. Each line defines a group. It begins with the home of the group, which is the node on which the group normally runs. The resources of the group follow. With name=web the group gets the name web; without name=, it has the name of its first resource. The resources of a group always run together on one node. They start from left to right, and stop from right to left. A backslash at the end of a line continues the line.',
+        'This file has the same format as in Linux-HA Heartbeat, so Tandem can read the haresources of an existing Heartbeat cluster. The file must be the same on all nodes.',
       ),
       paragraph(
-        'A resource is an IP address, or the name of an agent with its arguments, separated by "::". An agent is a program that starts and stops a resource. Tandem looks for the name in this order: the built-in agents below, scripts in /etc/ha.d/resource.d, OCF agents with the name of a resource script of Heartbeat (such as apache or LVM), systemd units, and init scripts. For example, nginx usually means the systemd unit nginx.service. To choose a unit or an OCF agent yourself, write systemd::UNIT or ocf::PROVIDER:TYPE::NAME=VALUE.',
+        'Each line defines a group: resources that always run together on one node. They start from left to right, and stop from right to left. NODE is the home of the group: the node on which it normally runs. GROUP is its name in commands and messages; without name=, the group has the name of its first resource. A backslash at the end of a line continues the line.',
+      ),
+      paragraph(
+        'A resource is an IP address, or the name of an agent with its arguments, separated by "::". An agent is a program that starts and stops a resource. Tandem looks for an agent of that name in this order:',
+      ),
+      prose(`
+  1. the built-in agents below
+  2. scripts in /etc/ha.d/resource.d
+  3. OCF agents that replace a script of Heartbeat, such as apache or LVM
+  4. systemd units: nginx means nginx.service
+  5. init scripts in /etc/init.d`),
+      paragraph(
+        'Exception: a script in resource.d with the name Filesystem, nagios, naemon, icinga or webui is used instead of the built-in agent. To choose a systemd unit or an OCF agent yourself, write systemd::UNIT or ocf::PROVIDER:TYPE::NAME=VALUE.',
+      ),
+      paragraph(
+        'Write an address with its mask and interface, as in 10.0.0.100/24/eth0 or [2001:db8::10]/64/eth0. It moves between the nodes, so it must not be the permanent address of a node. Arguments cannot contain blanks, quotes or variables.',
       ),
       paragraph(checkText),
     ),
@@ -100,7 +126,16 @@ export function authKeysPage(version: string, sample: string): string {
       ),
       tagged(
         bold('NUMBER crc'),
-        'defines no key, so any host can forge heartbeats. Tandem accepts this line only with "allow_insecure_auth yes" in ha.cf. Otherwise it ignores the line, or reports an error if the auth line selects it',
+        'signs without a secret key, so any host can forge heartbeats. This works only with "allow_insecure_auth yes" in ha.cf. Without that setting, the line is an error if the auth line selects it, and is ignored otherwise',
+      ),
+    ),
+    section(
+      'CHANGING THE KEY',
+      paragraph(
+        'To change the key without an outage, edit the file on all nodes in three steps. After each step, type "tandem reload" on all nodes.',
+      ),
+      prose(
+        '  1. Type "tandem key new" once, and add the new key as a line "2 sha256 KEY".\n  2. Replace "auth 1" by "auth 2".\n  3. Remove the line of key 1.',
       ),
     ),
     example('authkeys', sample.replace(/\b[0-9a-f]{64}\b/g, '(64 hexadecimal digits)')),
@@ -118,7 +153,16 @@ export function agentsIniPage(version: string, sample: string): string {
     section(
       'DESCRIPTION',
       paragraph(
-        'This file is optional. Its sections have settings for resources: [default] for all resources, [Filesystem] for all file systems, and [Filesystem::/dev/drbd0] only for the file system on that device. So the name of a section is a resource as written in haresources, or the beginning of one. If several sections set the same key for a resource, the section with the longest name takes effect. If the file contains a password, it must belong to root and have mode 0600.',
+        'This file is optional. It sets time limits, checks and other options of the resources in haresources. If it contains a password, it must belong to root and have mode 0600.',
+      ),
+      paragraph(
+        'The name of a section says to which resources it applies: [default] to all, [Filesystem] to all file systems, and [Filesystem::/dev/drbd0] only to the file system on that device. In general, write a resource as in haresources, or only its beginning. If several sections set the same key for a resource, the section with the longest name takes effect.',
+      ),
+      paragraph(
+        'The keys retries, failover_limit and forget_after must have the same values on all nodes, because they decide when a group moves. Other keys may differ.',
+      ),
+      paragraph(
+        'A "#" or ";" at the start of a line or after a blank starts a comment, but not inside quotes. Times are in seconds, or have a unit, such as 500ms, 2s, 5m or 1h.',
       ),
       paragraph(checkText),
     ),
@@ -144,9 +188,9 @@ export const directiveTexts: Readonly<Partial<Record<Directive, string>>> = {
   deadtime:
     'if no heartbeat of a node arrives on any link for this time, the node counts as dead, and other nodes start its groups; default: 30 s',
   warntime:
-    'if no heartbeat of a node arrives for this time, the other nodes log a warning. With a ping line, or with three or more nodes, a node that is cut off from the cluster stops its groups after the same time. Default: half of deadtime',
+    'if no heartbeat of a node arrives for this time, the other nodes log a warning. Default: half of deadtime\n\nIt has a second effect if ha.cf has a ping line, or three or more nodes: a node that has been cut off from the cluster for this time stops its groups',
   initdead:
-    'after its start, a node waits at most this long for the first heartbeat of another node, and then treats that node as dead. Default: if deadtime is 10 s or less, twice deadtime, but at least 12 s; otherwise the same as deadtime',
+    'after its start, a node waits at most this long for the first heartbeat of another node, and then treats that node as dead. The default depends on deadtime: 12 s for a deadtime of up to 6 s, twice deadtime for one of up to 10 s, and otherwise the same as deadtime',
   udpport:
     'UDP port for the heartbeats of bcast and ucast; write this line above all bcast and ucast lines; default: 694',
   bcast: 'send heartbeats as broadcasts on these interfaces',
@@ -158,7 +202,7 @@ export const directiveTexts: Readonly<Partial<Record<Directive, string>>> = {
   mcast6: 'like mcast, for an IPv6 group',
   node: 'the nodes of the cluster, with the names that "uname -n" prints on them',
   auto_failback:
-    'where a group runs after a fail-over. on: it returns to the first node of its line in haresources when that node has been up for deadtime. off: it stays on the new node until you move it. legacy: the same as on. Default: off',
+    'whether a group returns to its home, the first node of its line in haresources, after a fail-over. Default: off\n\non: the group returns when its home has been up for deadtime. legacy means the same.\n\noff: the group stays on the new node until you move it.',
   nice_failback: 'a directive of old versions of Heartbeat; it has no effect: write auto_failback instead',
   logfile:
     'write the log, with the decisions of Tandem and their reasons, to this file; under systemd, the journal has the log even without this line',
@@ -168,21 +212,21 @@ export const directiveTexts: Readonly<Partial<Record<Directive, string>>> = {
   realtime:
     'on: the heartbeat process has real-time priority, so that a busy host still sends heartbeats in time; default: on',
   respawn:
-    'run this program as USER while tandemd runs, and start it again if it ends. Exception: if the program is ipfail of Heartbeat, Tandem does not run it, because that function is built in. Tandem then moves groups away from a node that reaches fewer ping nodes than another node',
+    'run this program as USER while tandemd runs, and start it again if it ends.\n\nIf the program is ipfail of Heartbeat, Tandem does not run it, but does its work itself: it moves groups away from a node that reaches fewer ping nodes than another node.',
   alert:
-    'send messages to people, for example when a group is down or has moved because of a failure. mail: send a mail to these addresses through the mail server of this host, or through RELAY if the line ends with "via RELAY". program: run this program as root; its standard input has the subject, then the message. mon: run an alert script that was written for the monitoring tool mon. Tandem sends each message through all alert lines at once, and tries again until one of them succeeds. One node sends a message for the whole cluster. If that node dies within 10 minutes, another node sends the message again, because it may not have been delivered. To send a test message, type: tandem alert test',
+    'send messages to people, for example when a group is down or has moved because of a failure.\n\nmail: send a mail to these addresses through the mail server of this host, or through RELAY if the line ends with "via RELAY".\n\nprogram: run this program as root. It gets the subject and then the message on its standard input.\n\nmon: run an alert script that was written for the monitoring tool mon.\n\nTandem sends each message through all alert lines at once, and tries again until one of them succeeds. Only one node sends each message. If that node dies within 10 minutes, another node sends it again, in case it was not delivered. To send a test message, type: tandem alert test',
   fence:
-    'how Tandem switches off NODE when it is dead. Other nodes take over its groups only when its power switch has confirmed that it is off. Write at least one line for each node; without fence lines there is no fencing. PROGRAM is a program of the package fence-agents, such as fence_redfish or fence_ipmilan for management boards, or the path of another program with the same protocol. "man fence_redfish" lists the parameters. A value @FILE means the first line of that file: write passwords there, with mode 0600. If a node has several lines, Tandem tries them in this order. If a server gets power from two sockets, put both on one line: PROGRAM PARAMETERS + PROGRAM PARAMETERS. The node is off only when both report "off". Example: fence alpha fence_redfish ip=10.1.0.11 username=ha password=@/etc/ha.d/fence.key',
+    'how Tandem switches off NODE when it is dead. Other nodes take over its groups only when its power switch has confirmed that it is off. Write at least one line for each node; without fence lines, Tandem never switches a node off.\n\nPROGRAM is a program of the package fence-agents, such as fence_redfish or fence_ipmilan for management boards, or the path of another program with the same protocol. "man fence_redfish" lists the parameters. In place of a password, write @FILE: Tandem then reads the password from the first line of that file, which must have mode 0600.\n\nIf a node has several fence lines, Tandem tries them from top to bottom. If a server gets power from two sockets, put both on one line: PROGRAM PARAMETERS + PROGRAM PARAMETERS. The node is off only when both report "off".\n\nExample: fence alpha fence_redfish ip=10.1.0.11 username=ha password=@/etc/ha.d/fence.key',
   failed_stop:
-    'what happens when a running node cannot stop a group. block: no node starts the group until you type "tandem clear" or "tandem fence off". fence: after deadtime, another node switches that node off, and all its groups move. This needs fence lines. The group stays blocked if one of these groups could not run elsewhere, a node is away or has other files, a power switch is faulty, stops have failed on two nodes, or an operator has stopped the group or suspended fail-over. Default: block',
+    'what happens when a running node cannot stop a group. Default: block\n\nblock: no node starts the group until you type "tandem clear" or "tandem fence off".\n\nfence: after deadtime, another node switches that node off and takes over all its groups. This needs fence lines.\n\nEven with fence, the node stays on and the group stays blocked in these cases: one of its groups could not run on another node; a node is down or has different configuration files; a power switch is faulty; stops have failed on two nodes; an operator has stopped the group or suspended fail-over.',
   watchdog:
-    'the watchdog device of this host, usually /dev/watchdog. If the host hangs for half of deadtime, the device resets it before another node takes over. The service tandem-watchdog also resets the host if this node is cut off or tandemd has ended, and the groups could not be stopped before another node may start them. The line may differ between the nodes. After you have changed DEVICE, type: systemctl restart tandem-watchdog. Default: no watchdog',
+    'the watchdog device of this host, usually /dev/watchdog. If the host hangs for half of deadtime, the device resets it before another node takes over. Default: no watchdog\n\nThe host is also reset if it cannot stop its groups before another node takes them over, after it was cut off or tandemd has ended.\n\nThis line may differ between the nodes. After you have changed DEVICE, type: systemctl restart tandem-watchdog',
   allow_insecure_auth:
-    'yes: accept insecure keys in authkeys, which are crc and keys of less than 16 bytes, with a warning; default: no',
+    'yes: accept the method crc and keys of less than 16 bytes in authkeys, with a warning. Other hosts can then forge heartbeats. Default: no',
   split_policy:
-    'only with two nodes: what a node does when it has received no heartbeat of the other node for deadtime. take: it takes over the groups of the other node. ask: it first checks the network, and takes over only if it reaches a ping node but not the other node. wait: it does not take over until you order it; "tandem status" then shows the command to type. Default: ask if ha.cf has ping nodes, otherwise take',
+    'only with two nodes: what a node does when it has received no heartbeat of the other node for deadtime. Default: ask if ha.cf has a ping line, otherwise take\n\ntake: it takes over the groups of the other node.\n\nask: it first checks the network, and takes over only if it reaches a ping node but not the other node.\n\nwait: it does not take over until you order it; "tandem status" then shows the command to type.',
   unfenced_takeover:
-    'only without fence lines: what happens to groups with a disk, a file system, DRBD or a replicated database when their node is silent. no: no other node takes them over until you order it, because the silent node may still write to the same data; "tandem status" then shows the command to type. Other groups still move. yes: they move like other groups. Default: yes, with a warning',
+    'only without fence lines: whether groups with data (a disk, a file system, DRBD or a replicated database) move automatically when their node stops sending heartbeats. That node may still be writing to the data. Default: yes, with a warning\n\nyes: they move like other groups.\n\nno: they move only when you order it; "tandem status" then shows the command to type. Groups without data still move automatically.',
   ping: 'ping nodes: hosts outside the cluster that are always up, such as the router of the clients. In a cluster of two nodes, a node that reaches neither the other node nor a ping node stops its groups, and takes over no groups',
   ping_group: 'several addresses that together count as one ping node: it is reachable if at least one of them answers',
   deadping:
@@ -191,7 +235,7 @@ export const directiveTexts: Readonly<Partial<Record<Directive, string>>> = {
   metrics:
     'write metrics for Prometheus to this file every 15 s; the textfile collector of node_exporter reads the file; the file name must end in .prom; default: no file',
   witness:
-    'only with two other nodes: a third host that votes on which node is dead, and never runs groups. A node that hears neither the other node nor the witness stops its groups, and the other node takes them over. The witness needs only ha.cf and authkeys, the same as on the nodes',
+    'only with two other nodes: a third host that helps to decide which node is dead, and never runs groups. A node that receives heartbeats from neither the other node nor the witness stops its groups, and the other node takes them over. The witness needs only ha.cf and authkeys, the same as on the nodes',
   spare:
-    'only with three or more nodes: the nodes that take over the groups of a dead node, the first choice first. If no spare can run a group, or there is no spare line, the group moves to a node on which other groups normally run. If the cluster has neither spares nor such nodes, the group can move to any node',
+    'only with three or more nodes: the nodes that take over the groups of a dead node, in the order of preference.\n\nIf no spare can run a group, it moves to another node that begins a line in haresources. If there are neither spares nor such nodes, it can move to any node.',
 }

@@ -14,8 +14,9 @@ export function roff(text: string): string {
 
 export const bold = (text: string): string => `\\fB${roff(text)}\\fR`
 export const paragraph = (text: string): string => `.PP\n${roff(text)}\n`
-/** A term, already formatted, with its indented description. */
-export const tagged = (term: string, text: string): string => `.TP\n${term}\n${roff(text)}\n`
+/** A term, already formatted, with its indented description. An empty line in the text begins a new paragraph. */
+export const tagged = (term: string, text: string): string =>
+  `.TP\n${term}\n${roff(text).replaceAll('\n\n', '\n.IP\n')}\n`
 /** Indented text with its own line breaks. */
 export const verbatim = (text: string): string => `.PP\n.in +4\n.nf\n${roff(text)}\n.fi\n.in\n`
 export const section = (title: string, ...parts: readonly string[]): string => `.SH ${title}\n${parts.join('')}`
@@ -38,15 +39,27 @@ export function page({ name, section: number, about, version }: Page, ...parts: 
   return `${title}${plain}${section('NAME', `${roff(name)} \\- ${roff(about)}\n`)}${parts.join('')}`
 }
 
-/** Paragraphs, with indented blocks and tables as verbatim text. */
+/**
+ * Converts the text of a `--help` to paragraphs, lists and tables, which man wraps to the width of the terminal. An indented line is
+ * an item of a list or table, or a command. A line with a deeper indentation continues the one above it.
+ */
 export const prose = (text: string): string =>
   text
-    .trim()
-    .split(/\n\s*\n/)
-    .map(block =>
-      /^ {2,}/m.test(block) ? verbatim(block.replace(/^\n+/, '').replace(/^ {2}/gm, '')) : paragraph(block),
-    )
+    .replace(/\n {3,}/g, ' ')
+    .split(/\n\s*\n|\n(?= {2})/)
+    .filter(part => part.trim() !== '')
+    .map(part => (part.startsWith('  ') ? item(part.trim()) : paragraph(part.trim())))
     .join('')
+
+function item(line: string): string {
+  const [, mark, text = ''] = /^(-|\d\.) (.*)$/s.exec(line) ?? []
+  if (mark !== undefined) return `.IP ${mark === '-' ? '\\(bu' : mark} 3\n${roff(text)}\n`
+  const [, term, meaning = ''] = /^(?!tandem )(.*?) {2,}(.*)$/s.exec(line) ?? []
+  return term === undefined ? commandLine(line) : tagged(bold(term), meaning)
+}
+
+/** An indented command. If it is too long for the terminal, the rest is indented further. */
+const commandLine = (line: string): string => `.PP\n.in +8\n.ti -4\n${roff(line)}\n.in\n`
 
 export const seeAlso = (...pages: readonly string[]): string =>
   section(

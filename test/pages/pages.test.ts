@@ -14,7 +14,7 @@ import { leaves } from '../../src/pages/commandPages.ts'
 import { subcommands } from '../../src/pages/completion.ts'
 import { directiveTexts } from '../../src/pages/filePages.ts'
 import { pages } from '../../src/pages/pages.ts'
-import { roff } from '../../src/pages/roff.ts'
+import { prose, roff } from '../../src/pages/roff.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const all = pages(file => readFileSync(join(root, file), 'utf8'), '1.2.3')
@@ -73,6 +73,20 @@ test('no page shows a real key, which readers might copy', () =>
 
 test('roff escapes text that looks like a request', () => {
   expect(roff(".so /etc/passwd\n'quoted'\n\\fBbold -x")).toBe('\\&.so /etc/passwd\n\\(aqquoted\\(aq\n\\efBbold \\-x')
+})
+
+test.each([...all].filter(([name]) => name.includes('.')))('%s fits into 80 columns', (_, text) => {
+  // man does not wrap these lines, and indents them by 11 columns.
+  const unwrapped = [...text.matchAll(/^\.nf\n(.*?)\n\.fi$/gms)].flatMap(([, lines = '']) => lines.split('\n'))
+  expect(unwrapped.filter(line => line.replace(/\\(\(..|.)/g, '?').length > 69)).toEqual([])
+})
+
+test('lists, tables and commands in a help text become those of man', () => {
+  const help = '\nSteps:\n  1. one\n     more\n  - point\n\n  all  every group\n\n  tandem arm  # done'
+  expect(prose(help).split('\n')).toEqual([
+    ...['.PP', 'Steps:', '.IP 1. 3', 'one more', '.IP \\(bu 3', 'point', '.TP', '\\fBall\\fR', 'every group'],
+    ...['.PP', '.in +8', '.ti -4', 'tandem arm  # done', '.in', ''],
+  ])
 })
 
 describe('completion in bash', () => {
