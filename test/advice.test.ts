@@ -49,7 +49,7 @@ const told = files.flatMap(name =>
 const runDir = mkdtempSync(join(tmpdir(), 'tandem-advice-'))
 afterAll(() => rmSync(runDir, { recursive: true }))
 
-test('there is much of it', () => expect(told.length).toBeGreaterThan(120))
+test('the search finds the commands that messages recommend', () => expect(told.length).toBeGreaterThan(120))
 
 test.each(told)('$name says: tandem $text', async ({ text, mistake }) => {
   const words = commandIn(text)

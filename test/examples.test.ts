@@ -20,7 +20,7 @@ const ofThisPlace = ['HA003', 'HA141', 'HA218', 'HA210', 'HA311', 'HA312', 'HA31
 const allWritten = agentsIni.split('# --- Databases')[0]!.replace(/^#(\w+ =|\[\w+\]$)/gm, '$1')
 
 describe('etc-examples', () => {
-  test('has nothing that check objects to, but what belongs to the place it lies in', async () => {
+  test('passes tandem check, except for problems that come from the location of the files', async () => {
     const dir = mkdtempSync(join(tmpdir(), 'tandem-examples-'))
     try {
       cpSync(examples, dir, { recursive: true })
@@ -32,7 +32,7 @@ describe('etc-examples', () => {
     }
   })
 
-  test.each(recipes)('the recipe %s has nothing that check objects to either', async recipe => {
+  test.each(recipes)('the recipe %s passes tandem check', async recipe => {
     const dir = mkdtempSync(join(tmpdir(), 'tandem-recipe-'))
     try {
       cpSync(join(examples, recipe), dir, { recursive: true })
@@ -50,7 +50,7 @@ describe('etc-examples', () => {
     }
   })
 
-  test('agents.ini is obeyed', () => {
+  test('the values in agents.ini take effect', () => {
     expect(read(agentsIni).settings?.operations.get('web')).toMatchObject({
       startTimeoutMs: 120_000,
       stopTimeoutMs: 60_000,
@@ -63,14 +63,14 @@ describe('etc-examples', () => {
     for (const { name } of operationKeys) expect(agentsIni).toMatch(new RegExp(`^#?${name} = `, 'm'))
   })
 
-  test('agents.ini explains every key of every agent that needs some, with what holds without it', () => {
+  test('agents.ini explains every key of each agent, with its default', () => {
     for (const { name, default: usual } of mysqlKeys) {
       expect(agentsIni).toMatch(new RegExp(`^#${name} = `, 'm'))
       if (usual !== undefined) expect(agentsIni).toContain(`#${name} = ${usual}\n`)
     }
   })
 
-  test('agents.ini with every line written says what holds without it', () => {
+  test('the commented lines of agents.ini show the defaults', () => {
     const { settings, problems } = read(allWritten)
     expect(problems.map(({ code }) => code)).toEqual(['HA408']) // the section [Filesystem] matches no resource of the example
     const address = settings!.operations.get('IPaddr2::10.0.0.100/24/eth0')!

@@ -71,7 +71,7 @@ test('a choice can be read back from its text, and the number of faults is limit
   expect(choices(setting!, mended, true)).not.toContain(cut)
 })
 
-test('the table of hashes takes each once, and grows', () => {
+test('the hash table stores each hash once, and grows when it is full', () => {
   const table = new Table(4)
   for (let n = 0; n < 1_000; n++) expect(table.add(n % 7, n)).toBe(true)
   for (let n = 0; n < 1_000; n++) expect(table.add(n % 7, n)).toBe(false)

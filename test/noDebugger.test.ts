@@ -40,7 +40,7 @@ test('a debugger that was opened before ends the process', async () => {
   expect(code).toBe(1)
 })
 
-test.each(['daemon', 'beat', 'cli'])('it is the first that the program in src/%s runs', async part => {
+test.each(['daemon', 'beat', 'cli'])('the program in src/%s imports it before all other files', async part => {
   const entry = `src/${part}/main.ts`
   const { metafile } = await build({
     absWorkingDir: root,

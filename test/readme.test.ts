@@ -45,7 +45,7 @@ describe('the example files of the README, with agents.ini of docs/configure.md'
 
   test('have no problem', () => expect(problems).toEqual([]))
 
-  test('say what the text around them says', () => {
+  test('have the settings that the README describes', () => {
     expect(settings?.timing).toMatchObject({
       keepaliveMs: 1000,
       warntimeMs: 3000,
@@ -58,7 +58,7 @@ describe('the example files of the README, with agents.ini of docs/configure.md'
   })
 })
 
-test('the README is read in five minutes', () => {
+test('the README is short', () => {
   expect(read('README.md').split('\n').length).toBeLessThanOrEqual(150)
 })
 
@@ -133,7 +133,7 @@ function isCall(from: Command, text: string): boolean {
   return flags.every(flag => options.some(({ long, short }) => flag === long || flag === short))
 }
 
-test('these checks find what they are about', () => {
+test('the checks below detect a dead link and an unknown command', () => {
   const text =
     '# One `x`\n[a](README.md) [b](docs/gone.md) [c](#one-x) [d](#two) [e](README.md#gone) [f](https://x.org/)\n'
   expect(deadLinks('README.md', text)).toEqual(['docs/gone.md', '#two', 'README.md#gone'])

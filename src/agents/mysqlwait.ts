@@ -1,4 +1,4 @@
-/** The agent that delays the start of a group until a database on other servers takes writes. */
+/** The agent that delays the start of a group until a database on other servers accepts writes. */
 import { type AgentKey, usualOperations } from '../config/operations.ts'
 import { type Agent, type BindContext, type Bound, type Host, type Timeouts, type Told, timeoutsFor } from './agent.ts'
 import { type Credentials, credentialsKey, readCredentials } from './mysqlrole/credentials.ts'
@@ -14,7 +14,7 @@ const usage = 'mysqlwait::ADDRESS[:PORT]'
 const timeouts: Timeouts = { startMs: 300_000, stopMs: 20_000, monitorMs: 20_000 }
 /** The interval between two requests to the database while a start waits. */
 const askAgainMs = 1_000
-/** How often the database is asked, so that `tandem status` can show whether it takes writes. */
+/** How often the database is asked, so that `tandem status` can show whether it accepts writes. */
 const lookEveryMs = 5_000
 
 export const keys: readonly AgentKey[] = [
@@ -156,24 +156,24 @@ async function waitFor(database: Database, resource: string, limitMs: number, ho
   for (;;) {
     const { notReady } = await ask(host, database)
     if (notReady === undefined) {
-      if (last !== undefined) host.note(`${resource}: the database takes writes now, so the start continues`)
+      if (last !== undefined) host.note(`${resource}: the database accepts writes now, so the start continues`)
       return undefined
     }
-    if (notReady !== last) host.note(`${resource}: the start waits until the database takes writes: ${notReady}`)
+    if (notReady !== last) host.note(`${resource}: the start waits until the database accepts writes: ${notReady}`)
     last = notReady
     if (host.clock.nowMs() + askAgainMs > untilMs)
-      return `the database took no writes within start_timeout ${limitMs / 1_000} s: ${notReady}`
+      return `the database accepted no writes within start_timeout ${limitMs / 1_000} s: ${notReady}`
     await new Promise<void>(resolve => void host.clock.after(askAgainMs, resolve))
   }
 }
 
 const statusOf = ({ place }: Database, { notReady }: Answer, held: boolean): Told => ({
-  lines: [notReady ?? `the database at ${place} takes writes`],
+  lines: [notReady ?? `the database at ${place} accepts writes`],
   problems: held && notReady ? [notReady] : [],
 })
 
 function hindrances({ notReady, fix }: Answer): readonly Hindrance[] {
   if (notReady === undefined) return []
   if (fix !== undefined) return [cannot(`${notReady}: ${fix}`)]
-  return [might(`a start would wait until the database takes writes: ${notReady}`)]
+  return [might(`a start would wait until the database accepts writes: ${notReady}`)]
 }

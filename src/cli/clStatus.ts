@@ -258,24 +258,23 @@ function parseOptions(args: readonly string[], letters: string): Options {
 
 export const clStatusUsage = `usage: cl_status SUB-COMMAND [OPTION...] [ARGUMENT...]
 
-hbstatus [-v]             whether the daemon runs on this node; with -v also the
-                          state of all nodes and heartbeat links
-listnodes [-v]            the names of all nodes; with -v also their state and links
-listnodes -n              the names of all nodes
-listnodes -p              prints nothing, because ping nodes are not listed
-nodestatus NODE           active, dead, or init (no heartbeat received yet)
-nodetype NODE             always prints "normal"
-nodeweight NODE           always prints "100"
-nodesite NODE             always prints an empty line
-listhblinks NODE [-v]     the heartbeat links of NODE; with -v also their state
-hblinkstatus NODE LINK    the state of a heartbeat link: up or dead
-clientstatus NODE CLIENT  always prints "offline"
-rscstatus                 which groups run on this node:
-                            none, or all
-                            local: some, and at least one of them normally runs here
-                            foreign: some, and all of them normally run elsewhere
-                            transition: a group is starting or stopping now
-hbparameter -p NAME       the value of a directive in ha.cf, such as deadtime
+  hbstatus [-v]             whether the daemon runs on this node; with -v also the
+                            state of all nodes and heartbeat links
+  listnodes [-v]            the names of all nodes; with -v also their state and links
+  listnodes -n              the names of all nodes
+  listnodes -p              prints nothing, because ping nodes are not listed
+  nodestatus NODE           active, dead, or init (no heartbeat received yet)
+  nodetype NODE             always prints "normal"
+  nodeweight NODE           always prints "100"
+  nodesite NODE             always prints an empty line
+  listhblinks NODE [-v]     the heartbeat links of NODE; with -v also their state
+  hblinkstatus NODE LINK    the state of a heartbeat link: up or dead
+  clientstatus NODE CLIENT  always prints "offline"
+  rscstatus                 which groups run on this node: "none", "all", "local" (some, and at
+                            least one of them normally runs here), "foreign" (some, and all of
+                            them normally run elsewhere), or "transition" (a group is starting
+                            or stopping now)
+  hbparameter -p NAME       the value of a directive in ha.cf, such as deadtime
 
-With -m each answer is a sentence.
+With the option -m, each sub-command prints a whole sentence instead of a single word.
 `

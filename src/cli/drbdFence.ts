@@ -142,7 +142,7 @@ export function fenceAnswer(status: Status, peer: string, resource: string, wait
     case 'fenced':
       return { code: fenceCodes.fenced, why: `${node.name} has been fenced` }
     case 'left':
-      return { code: fenceCodes.dead, why: `${node.name} was shut down in good order` }
+      return { code: fenceCodes.dead, why: `${node.name} was shut down cleanly` }
     case 'believed':
       return { code: fenceCodes.dead, why: `${node.name} is dead` }
     case 'barred':

@@ -9,8 +9,8 @@ import { clean, dayOf, failOn, layoutOf, list, span, type Terminal, wrap } from 
 
 const aboutStatus = `
 For each other node, the command shows when this node last asked the power switches of that node,
-what they said, and when fencing was last proven. Fencing of a node is proven when this node has
-switched it off: with "tandem fence prove", or because it was dead.
+what they said, and when this node last switched it off: with "tandem fence prove", or because it
+was dead. Only that proves that fencing works.
 
 Exit codes: 0 no problem is known, 6 fencing of a node does not work.`
 
@@ -25,11 +25,11 @@ two running nodes are swapped. To find that too, type: tandem fence prove
 Exit codes: 0 each power switch answered as it should, 1 at least one did not.`
 
 const aboutOff = `
-Use this command if a node hangs or could not stop a group. Other nodes cannot start its groups
-before it is off. The node loses its power at once. When its power switch says that it is off,
+Use this command if a node hangs or could not stop a group, because its groups cannot start
+elsewhere while it runs. The node loses its power at once. When its power switch confirms that,
 other nodes start its groups.
 
-A node in good health is switched off only with --accept-outage.
+A healthy node is switched off only with --accept-outage.
 
   tandem fence off beta --reason "hangs since the update"`
 
@@ -37,14 +37,14 @@ const aboutProve = `
 The node on which you type the command tests each other node, one after the other. It
   1. checks that the cluster is healthy, and moves the groups of the tested node away
   2. switches the tested node off with its power switches, as if it were dead
-  3. checks that only the tested node stops sending heartbeats: cables may be swapped
+  3. checks that the right node has lost its power: only it must stop sending heartbeats
   4. switches the tested node on again, waits until it is back, and moves its groups back
 
 Each move interrupts a group for a moment, and automatic fail-over is suspended until the tested
 node is back. If you press Ctrl-C, tandemd still completes the test that has begun. If tandemd
 is restarted, it switches the tested node on again. Only one node at a time can run a test.
 
-To test fencing of the node on which you type the command, type it on another node too.
+A node cannot test itself. So afterwards type the command on another node too.
 
 Exit codes: 0 fencing works, 1 a step has failed, 4 refused.`
 
@@ -56,16 +56,15 @@ take over. With three or more nodes, type it on each running node.
 
 If the node runs after all, its groups may run on two nodes, which can destroy their data.
 
-The command is refused if the node is not dead. It counts until the node is heard again.
+The command is refused unless the node has been silent for deadtime. The confirmation is valid
+until the node sends heartbeats again.
 
   tandem fence confirm beta --reason "pulled both plugs"`
 
 export function addFence(program: Command, terminal: Terminal, finish: (code: number) => void): void {
   const fence = program
     .command('fence')
-    .description(
-      'Test the power switches of the nodes, switch a node off, or replace a power switch that does not answer',
-    )
+    .description('Test the power switches of the nodes, switch a node off, or confirm that a node is off')
   const flags = () => program.opts<{ runDir: string; color: boolean }>()
   const fail = failOn(terminal)
   /** Prints the steps and the result, and returns the exit code. */
@@ -80,7 +79,9 @@ export function addFence(program: Command, terminal: Terminal, finish: (code: nu
   }
   fence
     .command('status')
-    .description('Show the power switches of the nodes, and when fencing was last tested and proven')
+    .description(
+      'Show the power switches of the nodes, when they were last tested, and when they last switched a node off',
+    )
     .option('--json', 'print JSON (schema tandem/fence/v1)', false)
     .addHelpText('after', aboutStatus)
     .action(async ({ json }: { json: boolean }) => {
@@ -96,7 +97,7 @@ export function addFence(program: Command, terminal: Terminal, finish: (code: nu
   fence
     .command('test')
     .description('Ask the power switches whether the nodes are on, without switching anything')
-    .argument('[node]', 'the node with the power switches to ask; without it, those of all nodes')
+    .argument('[node]', 'ask only the power switches of this node (default: those of all nodes)')
     .addHelpText('after', aboutTest)
     .action(async (node: string | undefined) =>
       finish(await carryOut({ verb: 'fence-test', ...(node !== undefined && { node }) })),
@@ -104,7 +105,7 @@ export function addFence(program: Command, terminal: Terminal, finish: (code: nu
   fence
     .command('prove')
     .description('Prove that fencing works: switch other nodes off and on again')
-    .argument('[node]', 'the node to test; without it, all other nodes, one after the other')
+    .argument('[node]', 'the node to test (default: all other nodes, one after the other)')
     .option('-y, --yes', 'do not ask for a confirmation', false)
     .addHelpText('after', aboutProve)
     .action(async (node: string | undefined, { yes }: { yes: boolean }) => {
@@ -137,7 +138,7 @@ export function addFence(program: Command, terminal: Terminal, finish: (code: nu
     .requiredOption('--reason <text>', 'your reason for this order; "tandem history" shows it on this node')
     .option(
       '--accept-outage',
-      'switch off a node in good health; its groups are down until other nodes have started them',
+      'switch off the node even if it is healthy; its groups are down until other nodes have started them',
     )
     .addHelpText('after', aboutOff)
     .action(async (node: string, { reason, acceptOutage }: { reason: string; acceptOutage?: true }) => {

@@ -57,7 +57,7 @@ If a group is down because it has failed, use "tandem clear GROUP" instead, on t
 where it failed. To start the daemon of this node, type "systemctl start tandemd".`
 
 export const groupText =
-  'name of the group, or a word that occurs only in the line of this group in haresources, such as an IP address'
+  'name of the group. You can also give its IP address, or any other word that only its line in haresources has'
 const historyText = 'your reason for this order; "tandem history" shows it on this node'
 export const reasonText = 'your reason for this order; "tandem status" and "tandem history" show it on this node'
 export const overrideReasonText = `${historyText}. Required with each --accept option`
@@ -116,7 +116,7 @@ export function addOrders(program: Command, terminal: Terminal, finish: (code: n
   )
   const standby = program
     .command('standby')
-    .description('Move all groups that run on this node to other nodes, and run none here until "tandem unstandby"')
+    .description('Move all groups to other nodes, and run none on this node until you type "tandem unstandby"')
     .argument('[scope]', 'which groups: all, local, foreign or failback', scope, 'all')
     .addHelpText('after', aboutStandby)
   withOrderOptions(standby).action((which: Scope, flags: OrderFlags) =>
@@ -128,7 +128,7 @@ export function addOrders(program: Command, terminal: Terminal, finish: (code: n
   const clear = program
     .command('clear')
     .description('Forget the failures of a group on this node, so that the group can start here again')
-    .argument('[group]', 'the group; without it, all groups')
+    .argument('[group]', 'name of the group (default: all groups)')
     .addHelpText('after', aboutClear)
   withOrderOptions(clear).action((group: string | undefined, flags: OrderFlags) =>
     send({ verb: 'clear', ...named(group) }, flags),
@@ -151,7 +151,7 @@ function addStopAndStart(program: Command, terminal: Terminal, send: ReturnType<
       return send({ verb, group: group as GroupName, reason: signed(reason, terminal.env) }, flags)
     })
   }
-  add('stop', 'Stop a group on all nodes until "tandem start"', aboutStop)
+  add('stop', 'Stop a group, and keep it stopped until "tandem start GROUP"', aboutStop)
   add('start', 'Start a group that was stopped with "tandem stop"', aboutStart)
 }
 
@@ -171,7 +171,7 @@ const withOverrides = (command: Command): Command =>
     .option('--accept-two-holders', twoHoldersText)
     .option(
       '--accept-stale-disk',
-      'let Tandem start groups although another node may have newer data of them. Tandem cannot check that: before you use this option, make sure that the other node has no newer data',
+      'let Tandem start groups although another node may have newer data for them. Tandem cannot check that: before you use this option, make sure that the other node has no newer data',
     )
     .option(
       '--accept-outage',

@@ -94,7 +94,7 @@ export function addSuspensions(program: Command, terminal: Terminal, finish: (co
   const on = maintenance
     .command('on')
     .description('Begin maintenance of a group, or of all groups: Tandem does not start, stop or move them')
-    .argument('[group]', 'the group; without it, all groups')
+    .argument('[group]', 'name of the group (default: all groups)')
     .option('--for <time>', `${durationText} (default: ${defaultMaintenance})`, duration)
     .option('--reason <text>', reasonText)
   withOrderOptions(on).action((group: string | undefined, flags: Partial<SuspendFlags> & OrderFlags) => {
@@ -104,7 +104,7 @@ export function addSuspensions(program: Command, terminal: Terminal, finish: (co
   const off = maintenance
     .command('off')
     .description('End maintenance early: Tandem starts, stops and moves the groups again')
-    .argument('[group]', 'the group; without it, all groups')
+    .argument('[group]', 'name of the group (default: all groups)')
   withOrderOptions(off).action((group: string | undefined, flags: OrderFlags) =>
     send({ verb: 'maintenance-off', ...named(group) }, flags),
   )

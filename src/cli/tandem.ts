@@ -138,8 +138,8 @@ export function commands(terminal: Terminal, finish: (code: number) => void): Co
     .description('Shows what runs on which node and why, and moves, stops and starts groups of services.')
     .version(`tandem ${about.version}`, '-V, --version', 'print the version')
     .option('--on <node>', 'run the command on that node, with ssh')
-    .option('--run-dir <dir>', "folder of the daemon's sockets", defaultRunDir)
-    .option('--no-color', 'no colours; the same as setting NO_COLOR')
+    .option('--run-dir <dir>', 'folder with the sockets of the daemon', defaultRunDir)
+    .option('--no-color', 'do not use colours; the same as setting NO_COLOR')
     .helpOption('-h, --help', 'print this help')
     .helpCommand('help [command]', 'Print the help of a command')
     .configureHelp({ showGlobalOptions: true, optionDescription })
@@ -156,7 +156,7 @@ export function commands(terminal: Terminal, finish: (code: number) => void): Co
   program
     .command('status')
     .description('Show what runs where, what is wrong, and what happens if a node dies now')
-    .argument('[group]', 'only this group')
+    .argument('[group]', 'show only this group')
     .option(
       '-l, --links',
       'show which nodes receive heartbeats from each other. For each heartbeat link of this node, also show how many heartbeats were lost, and the longest gap between two heartbeats in the last hour',

@@ -78,7 +78,7 @@ function readMail(words: readonly Word[], diagnostics: Diagnostics): AlertWay | 
   if (wrong !== undefined) {
     const fix = 'write addresses such as ops@example.com, with a blank between them'
     diagnostics.error('HA191', wrong, {
-      text: `"${wrong.text}" is no mail address`,
+      text: `"${wrong.text}" is not a mail address`,
       why: 'nothing can be sent to it',
       fix,
     })

@@ -184,7 +184,9 @@ const table = {
   max_rexmit_delay: unneeded('Tandem does not send lost heartbeats again: each heartbeat contains the whole state'),
   normalpoll: unneeded('Tandem has no polling interval'),
   uuidfrom: unneeded('Tandem identifies a node by its name'),
-  hbgenmethod: unneeded('Tandem always stores the generation, a counter of its starts, in its state folder'),
+  hbgenmethod: unneeded(
+    'Tandem always counts its starts in a file in /var/lib/tandem, so there is no method to choose',
+  ),
   rtprio: unneeded('Tandem chooses the priority of the heartbeat process (see realtime)'),
   memreserve: unneeded('Tandem does not reserve memory'),
   coredumps: unneeded('core dumps are configured in the operating system'),

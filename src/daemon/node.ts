@@ -167,7 +167,9 @@ export function startNode(options: NodeOptions): Node {
     checks.end()
     fencer.close()
     network.close()
-    orders.abandon(`${settings.self} was shut down; to see how far the order is, type on another node: tandem status`)
+    orders.abandon(
+      `${settings.self} was shut down; to see the progress of the order, type on another node: tandem status`,
+    )
     heartbeat.end(() => {
       resources.close()
       journal.say('info', `${settings.self} Heartbeat shutdown complete.`)
@@ -230,7 +232,7 @@ export function startNode(options: NodeOptions): Node {
     detach() {
       checks.end()
       loop.stop()
-      orders.abandon('tandemd was reloaded or restarted; to see how far the order is, type: tandem status')
+      orders.abandon('tandemd was reloaded or restarted; to see the progress of the order, type: tandem status')
       heartbeat.close()
       fencer.close()
       network.close()

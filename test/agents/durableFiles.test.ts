@@ -54,7 +54,7 @@ test('removes the temporary file after a failure', async () => {
   expect(readdirSync(folder)).toEqual(['word'])
 })
 
-test('an agent can use a record that the run folder has no place for', async () => {
+test('if the run folder is full, a record is kept in memory', async () => {
   const notes: unknown[] = []
   const host = createHost({ runDir: folder, leaseSeconds: 0, report: told => notes.push(told) })
   onTestFinished(host.close)

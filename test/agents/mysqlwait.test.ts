@@ -1,4 +1,4 @@
-/** The start waits until the database takes writes, and fails at its time limit. */
+/** The start waits until the database accepts writes, and fails at its time limit. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Bound, Host } from '../../src/agents/agent.ts'
 import { tryContract } from '../../src/agents/contract.ts'
@@ -84,9 +84,9 @@ test('waits while the database is not running or read-only, and logs each reason
   expect(outcome).toEqual({ ok: true })
   expect(await bound.monitor(host)).toEqual({ status: 'running' })
   expect(notes).toEqual([
-    `${resource}: the start waits until the database takes writes: no database listens at 10.0.0.50:3306`,
-    `${resource}: the start waits until the database takes writes: the database at 10.0.0.50:3306 is read-only`,
-    `${resource}: the database takes writes now, so the start continues`,
+    `${resource}: the start waits until the database accepts writes: no database listens at 10.0.0.50:3306`,
+    `${resource}: the start waits until the database accepts writes: the database at 10.0.0.50:3306 is read-only`,
+    `${resource}: the database accepts writes now, so the start continues`,
   ])
 })
 
@@ -98,7 +98,7 @@ test('fails after start_timeout with the last answer', async () => {
   await clock.advance(11_000)
   expect(await ended).toEqual({
     ok: false,
-    why: 'the database took no writes within start_timeout 10 s: the database at 10.0.0.50:3306 is read-only',
+    why: 'the database accepted no writes within start_timeout 10 s: the database at 10.0.0.50:3306 is read-only',
   })
   expect(await withTimeLimit.monitor(host)).toEqual({ status: 'stopped' })
 })
@@ -128,7 +128,7 @@ describe('readiness', () => {
       [
         {
           level: 'warning',
-          text: 'a start would wait until the database takes writes: the database at 10.0.0.50:3306 is read-only',
+          text: 'a start would wait until the database accepts writes: the database at 10.0.0.50:3306 is read-only',
         },
       ],
     ],

@@ -67,7 +67,7 @@ test('a new manager can end an order of the former one that never ends by itself
   expect(await order).toMatchObject({ ok: false, end: { by: 'signal', signal: 'SIGTERM' } })
 })
 
-test('without a place for its output, a program is not started, and the reason is returned', async () => {
+test('if its log file cannot be opened, a program is not started, and the reason is returned', async () => {
   const run = newProcess()
   rmSync(join(dir, 'agents'), { recursive: true })
   expect(await act(run, 'announce', ':')).toMatchObject({ ok: false, end: { why: expect.stringContaining('ENOENT') } })

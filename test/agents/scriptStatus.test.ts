@@ -130,7 +130,7 @@ describe('a script that never says running', () => {
   })
 })
 
-test('a service that ends at once where it never ran before has failed, if its script says so', async () => {
+test('a service that ends right after its first start counts as failed if its script says "stopped"', async () => {
   install(`case "$1" in status) echo stopped ;; esac`)
   const bound = bind()
   expect(await start(bound)).toEqual({ ok: true })

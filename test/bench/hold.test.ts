@@ -29,14 +29,14 @@ function world() {
   }
 }
 
-test('without a verdict nothing waits', () => {
+test('no message is held back until a node is declared dead', () => {
   const { hold, delivered } = world()
   hold.take('peer 1')
   hold.take('real 1')
   expect(delivered).toEqual(['peer 1', 'real 1'])
 })
 
-test('after a verdict the real node is heard first, then the peers, in their order and one at a time', () => {
+test('after a node is declared dead, the real node is heard first, then the peers, in their order and one at a time', () => {
   const { hold, delivered, runMs, turn } = world()
   hold.begin()
   for (const one of ['peer 1', 'peer 2', 'real 1', 'peer 3']) hold.take(one)
@@ -62,7 +62,7 @@ test('a timer that comes early loses nothing', () => {
   expect(delivered).toEqual(['peer 1'])
 })
 
-test('another verdict makes them wait longer', () => {
+test('a second dead node extends the wait', () => {
   const { hold, delivered, runMs } = world()
   hold.begin()
   hold.take('peer 1')

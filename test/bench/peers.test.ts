@@ -65,7 +65,7 @@ describe('three peers', () => {
     expect(world.peer('n02').pendingWork()).toBeUndefined()
   })
 
-  test('whose files differ complain', () => {
+  test('report a problem if their files differ', () => {
     const world = newWorld(3, 6, settings => (settings.self === 'n03' ? { ...settings, configDigest: 1 } : settings))
     world.runMs(4_000)
     expect(world.troubles).toContain('n01: the settings of n03 differ')

@@ -7,7 +7,7 @@ import { tally, tallyText } from '../../bench/tally.ts'
 const wrong = (row: { ms?: unknown }) => (Number(row.ms) > 50 ? 'late' : undefined)
 
 describe('a tally', () => {
-  test('counts what was right, and keeps every round that was not, with its figures', () => {
+  test('counts the rounds that succeeded, and keeps the figures of each failed one', () => {
     const found = tally([{ ms: 3 }, { ms: 60 }, { ms: 5 }], wrong)
     expect(found).toMatchObject({ rounds: 3, right: 2, figures: { ms: { n: 3, median: 5, min: 3, max: 60 } } })
     expect(found.failures).toEqual(['round 2: late: {"ms":60}'])
@@ -32,7 +32,7 @@ describe('a tally', () => {
 describe('what counts as a success', () => {
   const judge = (name: string, row: Record<string, number>) => rounds[name]!.wrong(row)
 
-  test('detection: within 50 ms after deadtime and never before it, by its own stamps and by the wire', () => {
+  test('detection: within 50 ms after deadtime and never before it, by the records of the node and by the observer', () => {
     const row = (own: number, wire: number) => ({ after_deadtime_ms: own, after_deadtime_by_wire_ms: wire })
     expect(judge('detection', row(0, -0.3))).toBeUndefined()
     expect(judge('detection', row(50, 50))).toBeUndefined()
@@ -51,7 +51,7 @@ describe('what counts as a success', () => {
     expect(judge('deadPeer', row(-1, 0))).toContain('-1 ms')
   })
 
-  test('a holder that is cut off: gone before it is taken, never on both, and nothing after the heal', () => {
+  test('a node that is cut off removes its address before the other one adds it, and nothing moves after the repair', () => {
     const good = { margin_ms: 900, both_ms: 0, moves_after_heal: 0, answered_by_both: 0 }
     expect(judge('cutOff', good)).toBeUndefined()
     expect(judge('cutOff', { ...good, margin_ms: 0 })).toContain('released 0 ms')

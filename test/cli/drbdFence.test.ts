@@ -32,7 +32,7 @@ const dead = (death: NodeStatus['death']): Partial<NodeStatus> => ({ state: 'dea
 describe('the answer to DRBD', () => {
   test.each([
     ['dead', dead('believed'), 5],
-    ['shut down in good order', dead('left'), 5],
+    ['shut down cleanly', dead('left'), 5],
     ['fenced', dead('fenced'), 7],
   ])('%s: at once', (_what, beta, code) =>
     expect(fenceAnswer(status(beta), 'beta', 'r0', 30_000)).toMatchObject({ code }),
@@ -50,7 +50,7 @@ describe('the answer to DRBD', () => {
     expect(fenceAnswer(status(beta, codes), 'beta.example.com', 'r0', 30_000)).toMatchObject({ later }),
   )
 
-  test('a dead peer that is not off yet does not count as time, but only while the disk here is frozen', () => {
+  test('the wait for a dead peer to be switched off ignores the time limit, but only while the disk here is frozen', () => {
     const beta = dead('doubted')
     const withRole = (role: string): Status =>
       ({ ...status(beta), drbd: [{ resource: 'r0', role }] }) as unknown as Status

@@ -25,7 +25,7 @@ const linesOf = (status: Status, name: string): readonly string[] =>
     .filter(line => line.startsWith(`${name}{`))
 
 describe('the metrics', () => {
-  test('of a well cluster', () => {
+  test('of a healthy cluster', () => {
     const status = story('all-well')
     const fence = { switches: [], proven: { time: '2026-11-20T00:00:00Z', tookS: 3 }, problems: [] }
     const nodes = status.nodes.map(node => (node.here ? node : { ...node, fence }))

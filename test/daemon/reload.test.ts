@@ -214,7 +214,7 @@ test.each([
   },
 )
 
-test('during a trial an operator stops db, and that is being written: the new name of a stopped group does not undo it', async () => {
+test('saving the new name of a stopped group does not undo a stop of another group that is still being saved', async () => {
   const core = wellCore()
   core.order({ verb: 'stop', group: web })
   core.obey()

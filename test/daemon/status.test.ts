@@ -224,7 +224,7 @@ describe('clients have no service unless a node runs the whole group', () => {
   })
 })
 
-test('other nodes could start a group unless their last report, or an operator, is against it', () => {
+test('other nodes count as able to start a group, unless their last report or an order prevents that', () => {
   const core = wellCore()
   const places = () => group(statusFrom(core), web).couldStartOn
   expect(places()).toEqual([beta])

@@ -75,7 +75,7 @@ test('a node dies and comes back: the other one sends one message', async () => 
   expect(sent()).toEqual(['beta: tandem: svc::web runs on beta (alpha died)'])
 })
 
-test('the message waits while no way accepts it, also over a restart of the manager', async () => {
+test('the message waits while all alert lines fail, also over a restart of the manager', async () => {
   await startPair()
   writeFileSync(join(lab.dir, 'beta.down'), '')
   await powerLoss(lab, alpha)

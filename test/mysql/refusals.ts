@@ -114,7 +114,7 @@ const kinds: readonly Kind[] = [
   },
   {
     kind: 'two primaries: the other database accepts writes',
-    expected: /the database of alpha takes writes/,
+    expected: /the database of alpha accepts writes/,
     keepsPrimary: true,
     damage: async () => undefined,
     repair: async () => undefined,

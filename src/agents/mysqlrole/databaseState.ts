@@ -10,7 +10,7 @@ export interface DatabaseState {
   readonly server: string
   /** Only replication and privileged accounts can write. */
   readonly readOnly: boolean
-  /** The state of replication; undefined: the database is no replica. */
+  /** The state of replication; undefined: the database is not a replica. */
   readonly replica: Replica | undefined
   /** The number of servers from which the database replicates. This agent supports one. */
   readonly sources: number

@@ -24,7 +24,7 @@ export async function demote(pair: Pair): Promise<Outcome> {
     if (error.kind === 'not-running') return done
     if (error.kind === 'error') throw error
     return failed(
-      `${error.message}. The database may take writes when it answers again, so kill its process on ${pair.node}: systemctl kill -s KILL mariadb (or mysql)`,
+      `${error.message}. The database may accept writes when it answers again, so kill its process on ${pair.node}: systemctl kill -s KILL mariadb (or mysql)`,
     )
   }
 }

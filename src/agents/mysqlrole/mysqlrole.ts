@@ -64,7 +64,7 @@ async function monitor(pair: Pair): Promise<Seen> {
     const { readOnly, replica } = await withOwn(pair, readState)
     if (readOnly) return { status: 'stopped' }
     if (replica === undefined) return { status: 'running' }
-    return { status: 'unknown', why: `the database of ${pair.node} takes writes although it is a replica` }
+    return { status: 'unknown', why: `the database of ${pair.node} accepts writes although it is a replica` }
   } catch (error) {
     const isStopped = error instanceof DatabaseError && error.kind === 'not-running'
     return { status: isStopped ? 'stopped' : 'unknown', why: messageOf(error) }
@@ -107,7 +107,7 @@ function checkServer({ own, node }: Situation): Hindrance[] {
   return [
     ...(old === undefined ? [] : [cannot(old)]),
     ...own.wrongSettings.map(might),
-    ...(own.readOnly ? [] : [might(`the database of ${node} takes writes, but its group does not run there`)]),
+    ...(own.readOnly ? [] : [might(`the database of ${node} accepts writes, but its group does not run there`)]),
   ]
 }
 

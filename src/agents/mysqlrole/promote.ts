@@ -32,7 +32,7 @@ export function promote(pair: Pair): Promise<Outcome> {
 
 /**
  * Waits for databases that do not answer: after a power loss of all nodes, they may need longer to start than this one. Also
- * waits for a former primary that still takes writes: its node may still be stopping the group.
+ * waits for a former primary that still accepts writes: its node may still be stopping the group.
  */
 async function decide(pair: Pair, own: DatabaseState): Promise<Decision> {
   const untilMs = pair.host.clock.nowMs() + pair.settings.drainTimeoutMs
@@ -90,7 +90,7 @@ async function compareWithSource(pair: Pair, session: Session, source: string): 
   const own = await readState(session)
   const old = await withDatabaseOf(pair, source, readState)
   if (!old.readOnly)
-    return `the database of ${source} takes writes again: make it read-only (SET GLOBAL read_only = ON), or stop it`
+    return `the database of ${source} accepts writes again: make it read-only (SET GLOBAL read_only = ON), or stop it`
   if (isSamePosition(own.flavour, own.position, old.position)) return undefined
   return `replication has caught up, but ${source} is at ${old.position} and ${pair.node} at ${own.position}: a client writes although both databases are read-only; find it with SHOW PROCESSLIST on both nodes`
 }
@@ -154,7 +154,7 @@ async function takeRole(
     if (rest !== 'applied') return promoteIfAccepted(pair, session, before, rest.failure, true)
     await executeSlowly(pair, session, statements.stopReplica)
     host.note(
-      `${resource}: the database is no replica of ${sourceHost}:${sourcePort} any more; it had received ${received} and applied ${before.applied}`,
+      `${resource}: the database is no longer a replica of ${sourceHost}:${sourcePort}; it had received ${received} and applied ${before.applied}`,
     )
     await executeSlowly(pair, session, statements.removeSource)
   }

@@ -28,7 +28,7 @@ export interface Situation extends OthersSeen {
 }
 
 export type Refusal =
-  /** Another database takes writes. */
+  /** Another database accepts writes. */
   | 'two-primaries'
   /** Replication has stopped at an error, or was not connected. */
   | 'broken'
@@ -63,7 +63,7 @@ export function decidePromotion(situation: Situation): Decision {
   if (writable !== undefined)
     return refuse(
       'two-primaries',
-      `the database of ${writable} takes writes: make it read-only (SET GLOBAL read_only = ON), or stop it`,
+      `the database of ${writable} accepts writes: make it read-only (SET GLOBAL read_only = ON), or stop it`,
     )
   if (!own.readOnly && own.replica === undefined) return { do: 'nothing' }
   if (memory.role === 'rebuilding')
@@ -83,7 +83,7 @@ export function decidePromotion(situation: Situation): Decision {
     : decideWithoutSource(situation, own.replica)
 }
 
-/** The only database that takes writes; undefined if there is none or more than one. */
+/** The only database that accepts writes; undefined if there is none or more than one. */
 export function findPrimary(others: Others): readonly [string, DatabaseState] | undefined {
   const found = [...others].flatMap(([node, state]) => (state && !state.readOnly ? [[node, state] as const] : []))
   return found.length === 1 ? found[0] : undefined
@@ -199,7 +199,7 @@ function whyAnotherMayHaveMore({ others, settings, node }: Situation, source: st
 }
 
 /**
- * For how long the primary may have taken writes after it was last seen writable. While its node is alive, a database that does
+ * For how long the primary may have accepted writes after it was last seen writable. While its node is alive, a database that does
  * not answer may still serve clients. The time from `lostAtMs` to `closedAtMs` does not count: the database was read-only or not
  * running.
  */

@@ -41,7 +41,7 @@ export interface ReseedOptions {
 }
 
 /**
- * Replaces the data of this database by a copy of the primary. Refuses this if the database takes writes. Throws a DatabaseError.
+ * Replaces the data of this database by a copy of the primary. Refuses this if the database accepts writes. Throws a DatabaseError.
  * If the copy fails half way, this database cannot be promoted unless an operator accepts the loss of data.
  */
 export function reseed(pair: Pair, { acceptDataLoss, dryRun, tell }: ReseedOptions): Promise<Rebuilt> {

@@ -15,7 +15,7 @@ export interface SourceAddress {
 }
 
 export interface Statements {
-  /** Returns one row for each source; no row if the database is no replica. */
+  /** Returns one row for each source; no row if the database is not a replica. */
   readonly replicaStatus: Statement
   readonly startReplica: Statement
   /** Starts only the thread that applies the relay log. */
@@ -23,7 +23,7 @@ export interface Statements {
   /** Stops only the thread that fetches from the source. */
   readonly stopReceiver: Statement
   readonly stopReplica: Statement
-  /** Removes the replication settings: the database is no replica any more. Its data stay. */
+  /** Removes the replication settings: the database is no longer a replica. Its data stay. */
   readonly removeSource: Statement
   /** @param wasPrimary true: the transactions that this server wrote itself become part of its position as a replica. */
   replicateFrom(source: SourceAddress, wasPrimary: boolean): readonly Statement[]

@@ -29,12 +29,12 @@ function rememberedProblems({ node, memory: { errant, lacks, forced } }: Situati
     ...(errant === undefined
       ? []
       : [
-          `${node} has transactions that the primary does not have (${errant.gtids}), so it is no replica. ${'file' in errant ? `They are saved in ${errant.file}` : `They are NOT saved, and Tandem tries again (${errant.unsaved})`}. To replace its data by a copy of the primary, type on ${node}: tandem mysql reseed`,
+          `${node} has transactions that the primary does not have (${errant.gtids}), so it is not a replica. ${'file' in errant ? `They are saved in ${errant.file}` : `They are NOT saved, and Tandem tries again (${errant.unsaved})`}. To replace its data by a copy of the primary, type on ${node}: tandem mysql reseed`,
         ]),
     ...(lacks === undefined
       ? []
       : [
-          `${node} is no replica yet: it lacks databases of ${lacks.source} that replication cannot copy (${lacks.databases}). To replace its data by a copy, type on ${node}: tandem mysql reseed`,
+          `${node} is not a replica yet: it lacks databases of ${lacks.source} that replication cannot copy (${lacks.databases}). To replace its data by a copy, type on ${node}: tandem mysql reseed`,
         ]),
     ...(forced === undefined
       ? []
@@ -56,8 +56,8 @@ function replicationProblem(name: string, state: DatabaseState | undefined): str
 
 function describe(situation: Situation, { replica, readOnly, semiSync }: DatabaseState): string {
   if (!readOnly)
-    return replica === undefined ? `primary, ${describeSemiSync(semiSync)}` : 'takes writes although it is a replica'
-  if (replica === undefined) return 'read-only, no replica'
+    return replica === undefined ? `primary, ${describeSemiSync(semiSync)}` : 'accepts writes although it is a replica'
+  if (replica === undefined) return 'read-only, not a replica'
   const source = sourceNode(situation, replica) ?? `${replica.sourceHost}:${replica.sourcePort}`
   if (replica.receiver === 'connecting') return `replica of ${source}, not connected`
   if (replica.receiver === 'stopped') return `replica of ${source}, receiving has stopped`
@@ -111,7 +111,7 @@ function whyNotPromoted(
   state: DatabaseState,
 ): string | undefined {
   const { replica } = state
-  if (replica === undefined || sourceNode({ settings }, replica) !== primary) return `it is no replica of ${primary}`
+  if (replica === undefined || sourceNode({ settings }, replica) !== primary) return `it is not a replica of ${primary}`
   const { server, semiSync, gtids } = all.get(primary)!
   // The databases were asked one after the other, so each may seem to lack the newest transactions of the primary.
   const withErrant = (its: DatabaseState): DatabaseState => ({ ...its, gtids: errantIn(its, gtids, server) })

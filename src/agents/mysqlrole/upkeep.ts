@@ -29,13 +29,13 @@ import { statusOf, statusWithoutAnswer } from './status.ts'
 
 export type Task =
   | { readonly do: 'nothing' }
-  /** The database takes writes, but its group does not run here. */
+  /** The database accepts writes, but its group does not run here. */
   | { readonly do: 'make-read-only' }
   | { readonly do: 'start-replica' }
   | {
       readonly do: 'replicate'
       readonly source: string
-      /** The database was no replica before. */
+      /** The database was not a replica before. */
       readonly wasPrimary: boolean
       /** The database has no transactions, so GTIDs cannot show whether it is a copy of the source. */
       readonly isEmpty: boolean
@@ -176,7 +176,7 @@ async function perform(
       return
     case 'make-read-only': {
       host.note(
-        `${resource}: the database of ${pair.node} took writes, but its group does not run there: Tandem makes it read-only`,
+        `${resource}: the database of ${pair.node} accepted writes, but its group does not run there: Tandem makes it read-only`,
       )
       const outcome = await demote(pair)
       return outcome.ok ? undefined : outcome.why

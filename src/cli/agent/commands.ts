@@ -44,7 +44,7 @@ export function addAgents(program: Command, terminal: Terminal, finish: (code: n
       .option('--config-dir <dir>', 'folder of haresources, agents.ini and resource.d', usualFolders.configDir)
       .option('--json', 'print JSON', false)
   add('list', 'List the agents on this host: the programs that can start and stop the resources in haresources')
-    .argument('[text]', 'only agents with this text in their name')
+    .argument('[text]', 'list only agents with this text in their name')
     .action(async (filter: string | undefined, { configDir, json }: Flags) => {
       const { agentList } = await import('./list.ts')
       finish(agentList({ configDir, json, filter, color: globals().color }, terminal))

@@ -36,7 +36,7 @@ export function addCheck(program: Command, terminal: Terminal, finish: (code: nu
   program
     .command('check')
     .description('Check ha.cf, haresources, authkeys and agents.ini, and show how to correct each problem')
-    .option('--config-dir <dir>', 'folder of these files', usualFolders.configDir)
+    .option('--config-dir <dir>', 'folder with the configuration files', usualFolders.configDir)
     .option('--node <name>', 'check whether the files are correct on the node with this name (default: this node)')
     .addOption(new Option('--format <format>', 'output format').choices(['text', 'json', 'gcc']).default('text'))
     .option('--live', 'also check this host, and compare it with the other nodes', false)

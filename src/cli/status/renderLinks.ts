@@ -90,7 +90,7 @@ function cutLines(status: Status, { rows, cuts }: HearingStatus, width: number, 
       ...wrap(`fix: ${fix}`, width - 7, width - 2).map((line, index) => `${index === 0 ? '  ' : '       '}${line}`),
     ])
   const unheard = status.nodes.filter(
-    // Leave out nodes that were shut down in good order: they have no links.
+    // Leave out nodes that were shut down cleanly: they have no links.
     ({ name, links }) => links.length > 0 && rows.some(row => row.listener === name && !row.known),
   )
   const all = rows.every(({ known, hears }) => known && hears.every(({ state }) => state === 'hears'))

@@ -122,7 +122,7 @@ function hereFacts({ beat, lease, groups, node }: Status): string[] {
 }
 
 function leaseWords(lease: Status['lease'], holds: boolean): string {
-  if (lease.seconds === 0) return 'no address lease: the deadtime is too short for one'
+  if (lease.seconds === 0) return 'service addresses have no lease, because deadtime is too short'
   if (lease.remainingS === undefined) return holds ? '' : `address lease ${lease.seconds} s`
   return lease.remainingS < lease.seconds / 2
     ? ''

@@ -135,7 +135,7 @@ function endingSuspension({ standing, suspension }: Cluster, nowMs: number): rea
   const groups = [...standing.maintained].join(', ')
   return [
     ...(standing.disarmed
-      ? condition('the time without fail-over', suspension.disarmedEndMs, 'tandem disarm --for 1h --reason WHY')
+      ? condition('the suspension of fail-over', suspension.disarmedEndMs, 'tandem disarm --for 1h --reason WHY')
       : []),
     ...(groups === ''
       ? []

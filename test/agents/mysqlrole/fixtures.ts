@@ -13,7 +13,7 @@ export interface Options {
   readonly applied?: string
   readonly semiSync?: Readonly<Record<string, string>>
   readonly variables?: Readonly<Record<string, string>>
-  /** A row of SHOW ALL SLAVES STATUS; left out: it is no replica. */
+  /** A row of SHOW ALL SLAVES STATUS; left out: it is not a replica. */
   readonly replica?: Row
 }
 

@@ -161,7 +161,7 @@ test('a refused start changes nothing, and the resource can be stopped', async (
   const host = { ...newHost(), clock: quickClock() }
   expect(await start(host)).toMatchObject({
     ok: false,
-    why: expect.stringContaining('the database of beta takes writes'),
+    why: expect.stringContaining('the database of beta accepts writes'),
   })
   expect(alpha.statements).toEqual([])
   expect(await bound.stop(host)).toEqual({ ok: true })
@@ -220,7 +220,7 @@ describe('readiness', () => {
       },
     ],
     [
-      'error: the database of alpha would not be promoted: it is no replica of beta',
+      'error: the database of alpha would not be promoted: it is not a replica of beta',
       () => {
         alpha.replica = undefined
       },
@@ -238,7 +238,7 @@ describe('readiness', () => {
       },
     ],
     [
-      'warning: the database of alpha takes writes',
+      'warning: the database of alpha accepts writes',
       () => {
         alpha.variables['read_only'] = 'OFF'
       },
@@ -297,7 +297,7 @@ describe('a database that is not running, and one that hangs', () => {
   })
 })
 
-test('a replica that takes writes is neither running nor stopped', async () => {
+test('a replica that accepts writes is neither running nor stopped', async () => {
   alpha.variables['read_only'] = 'OFF'
   alpha.replica = orphanRow
   expect(await bound.monitor(newHost())).toMatchObject({ status: 'unknown' })
@@ -407,7 +407,7 @@ test('transactions that only this node has are not given up before they are save
     JSON.stringify(await reseed(pairOn(host), { acceptDataLoss: false, dryRun: true, tell: () => undefined }))
   const problems = async () => (await bound.tending!.tend(host, () => 'not-held')).problems.join()
 
-  expect(await problems()).toMatch(/\(0-1-7\), so it is no replica\. They are NOT saved.*No space left on device/)
+  expect(await problems()).toMatch(/\(0-1-7\), so it is not a replica\. They are NOT saved.*No space left on device/)
   expect(await tryReseed()).toContain('the transactions 0-1-7 exist only on alpha and would be lost')
   isDiskFull = false
   expect(await problems()).toContain('They are saved in /notes/mysqlrole-main-errant-0-1-7.sql.')
@@ -541,7 +541,7 @@ describe('while the state folder is full', () => {
     expect(pairOn(host).memory.accepted()).toBeUndefined()
   })
 
-  test('a database that takes writes beside the primary is made read-only', async () => {
+  test('a database that accepts writes beside the primary is made read-only', async () => {
     const host = newHost()
     expect(await start(host)).toEqual({ ok: true })
     beta.variables['read_only'] = 'OFF'

@@ -53,7 +53,7 @@ describe('a replica after the death of its source', () => {
     ['unknown: the rebuild of its data has not finished', { memory: { role: 'rebuilding' } }],
   ])('%s', (expected, changes) => expect(refusal(changes)).toContain(expected))
 
-  test('its node may be alive for hours if its database was found closed', () => {
+  test('also if the node of the source lived on for hours after its database was found closed', () => {
     const sighting: Situation['sighting'] = { ...healthySighting, lost: 'closed', closedAtMs: 7_200_000 }
     expect(decidePromotion(situation({ sighting, aliveUntilMs: new Map([['alpha', 7_202_000]]) }))).toMatchObject({
       do: 'promote',
@@ -98,7 +98,7 @@ describe('a planned move', () => {
   })
 
   test.each<[string, Partial<Situation>]>([
-    ['two-primaries: the database of alpha takes writes', { others: alpha({ readOnly: false }) }],
+    ['two-primaries: the database of alpha accepts writes', { others: alpha({ readOnly: false }) }],
     [
       'errant: the replica has transactions that alpha does not have: 0-2-51',
       { others: alpha({}), own: replica({}, '0-1-50,0-2-51') },
@@ -113,16 +113,16 @@ describe('a planned move', () => {
   })
 })
 
-describe('a database that is no replica', () => {
+describe('a database that is not a replica', () => {
   const former = (readOnly: boolean) => mariadb({ id: 2, state: '0-2-50', readOnly })
 
   test('is the primary already', () => {
     expect(decidePromotion(situation({ own: former(false) }))).toEqual({ do: 'nothing' })
   })
 
-  test('takes writes already, and so does another database', () => {
+  test('accepts writes already, and so does another database', () => {
     expect(refusal({ own: former(false), others: alpha({ readOnly: false }) })).toContain(
-      'two-primaries: the database of alpha takes writes',
+      'two-primaries: the database of alpha accepts writes',
     )
   })
 

@@ -16,7 +16,7 @@ const taskFor = (changes: Partial<Situation>, stand: Stand = 'not-held') =>
 describe('a node without the group', () => {
   test.each<[string, Partial<Situation>, object]>([
     ['replicates', { own: own() }, { do: 'nothing' }],
-    ['takes writes', { own: mariadb({ id: 2, readOnly: false }) }, { do: 'make-read-only' }],
+    ['accepts writes', { own: mariadb({ id: 2, readOnly: false }) }, { do: 'make-read-only' }],
     [
       'has stopped threads after a restart',
       { own: own({ Slave_IO_Running: 'No', Slave_SQL_Running: 'No' }) },

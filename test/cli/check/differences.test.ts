@@ -70,7 +70,7 @@ describe('differences', () => {
     )
   })
 
-  test('a command to copy has no text of another node that could be more to a shell than a name', () => {
+  test('a suggested command contains no shell characters that came from another node', () => {
     for (const target of ['/srv/$(reboot)', '/srv/a b', '-f', '/srv;id']) {
       const [text = ''] = found(beta({ links: { ...alpha.links, '/etc/nagios4': target } }))
       expect(text).toContain('the command is not shown')
@@ -101,7 +101,7 @@ describe('readFacts', () => {
   )
 })
 
-test('memory: what cannot be read is no finding', () => {
+test('less than 5 % of free memory is reported, an unreadable /proc/meminfo is not', () => {
   expect(memoryShortage('MemTotal: 1000 kB\nMemAvailable: 40 kB\n')).toEqual([
     expect.objectContaining({ text: expect.stringContaining('only 4 % of the memory of this node is available') }),
   ])

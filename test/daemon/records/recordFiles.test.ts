@@ -175,7 +175,7 @@ describe('records that cannot be written', () => {
     expect(told).toEqual([expect.stringContaining('ENOSPC'), undefined])
   })
 
-  test('do not cost the old file: it is deleted only when the new one is on disk', async () => {
+  test('do not cause the loss of the old file: it is deleted only when the new one is on disk', async () => {
     const dir = folder()
     const { before, current, fresh } = recordPaths(dir)
     const old = `${JSON.stringify(record(1))}\n`
