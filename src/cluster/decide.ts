@@ -225,9 +225,11 @@ const samePeers = (a: Cluster, b: Cluster): boolean =>
 
 /**
  * Which nodes a peer calls dead matters only for `standing`: whether this node is cut off, and whether it may take groups. With
- * sixteen nodes, fourteen reports about a dead one come at once, and each would otherwise cost a full decision.
+ * sixteen nodes, fourteen reports about a dead one come at once, and each would otherwise cost a full decision. The witness also
+ * needs these reports for its exemptions.
  */
-const countsVotesInStanding = ({ config, standing }: Cluster): boolean => !config.fencing && !standing.disarmed
+const countsVotesInStanding = ({ config, standing }: Cluster): boolean =>
+  !config.fencing && !standing.disarmed && config.self !== config.witness
 
 const samePeersButVotes = (a: Cluster, b: Cluster): boolean =>
   [...b.members.peers.values()].every(peer => sameButVotes(a.members.peers.get(peer.node)!, peer))
