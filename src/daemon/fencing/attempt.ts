@@ -1,7 +1,8 @@
-/** Switches off one dead node, and confirms it. */
+/** Switches off one dead node, and confirms it. Also: the questions about a late node, and the time that a node gets to boot. */
 import type { Clock } from '../../agents/clock.ts'
 import type { Cluster } from '../../cluster.ts'
-import type { NodeId } from '../../types.ts'
+import type { Membership } from '../../membership/membership.ts'
+import type { NodeId, Timing } from '../../types.ts'
 import type { Answer, PowerSwitch, ProvenFile } from './powerSwitch.ts'
 
 export interface AttemptOptions {
@@ -13,6 +14,8 @@ export interface AttemptOptions {
   readonly holdOffMs: number
   /** The other node may count the turns up to this much earlier: one keepalive. Missing: the nodes take no turns. */
   readonly skewMs?: number
+  /** The pause between two questions. Default: 5 s. */
+  readonly askAgainMs?: number
   readonly clock: Clock
   /** The node is off. `tookMs` counts from the first order; undefined: no order was necessary. */
   readonly confirmed: (tookMs: number | undefined) => void
@@ -33,14 +36,13 @@ export const ordersMs = 28_000
 /** `ordersMs` allows for this skew. A larger one shortens the orders, but not to less than `leastOrdersMs`. */
 const usualSkewMs = 1_000
 const leastOrdersMs = 15_000
-const askAgainMs = 5_000
 /** A silent device may delay the orders by this time. */
 const leastAskMs = 10_000
 /** Not too often: management boards block a user after several refused logins. */
 const orderAgainMs = 3_000
 
 export function startAttempt(options: AttemptOptions): Attempt {
-  const { switches, boot, holdOffMs, skewMs = 0, clock, confirmed, failed } = options
+  const { switches, boot, holdOffMs, skewMs = 0, askAgainMs = 5_000, clock, confirmed, failed } = options
   const controller = new AbortController()
   const cancel = controller.signal
   const orderAtMs = clock.nowMs() + holdOffMs // rule: orders-wait-for-turn
@@ -106,6 +108,64 @@ export function startAttempt(options: AttemptOptions): Attempt {
     confirmed(orderedAtMs === undefined ? undefined : clock.nowMs() - orderedAtMs)
   })
   return { cancel: () => controller.abort() }
+}
+
+export interface FoundOff {
+  readonly node: NodeId
+  readonly boot: string
+  readonly askedAtMs: number
+}
+
+/** A fence program needs up to 2 s, so the question begins that long before warntime, but only after a heartbeat was missed. */
+const askAfterMs = ({ keepaliveMs, warntimeMs }: Timing): number =>
+  Math.max(1_000, 1.5 * keepaliveMs, warntimeMs - 2_000)
+
+/** Asks the management boards of silent nodes, so that this node need not wait until deadtime. Calls `off` only for a late node. */
+export function watchLateNodes(
+  boardsOf: (node: NodeId) => readonly PowerSwitch[],
+  clock: Clock,
+  off: (found: FoundOff) => void,
+): { look(members: Membership): void; cancel(): void } {
+  const questions = new Map<NodeId, FoundOff & { readonly attempt: Attempt; isOff?: true }>()
+  let peers: Membership['peers'] = new Map()
+
+  function report(node: NodeId): void {
+    const question = questions.get(node)
+    if (!question?.isOff || peers.get(node)?.health !== 'late') return
+    questions.delete(node)
+    off({ node, boot: question.boot, askedAtMs: question.askedAtMs })
+  }
+
+  function ask(node: NodeId, boot: string, switches: readonly PowerSwitch[]): void {
+    const confirmed = (): void => {
+      questions.get(node)!.isOff = true
+      report(node)
+    }
+    const times = { holdOffMs: Number.POSITIVE_INFINITY, askAgainMs: 2_000 }
+    const attempt = startAttempt({ switches, boot, ...times, clock, confirmed, failed() {} })
+    questions.set(node, { node, boot, askedAtMs: clock.nowMs(), attempt })
+  }
+
+  return {
+    look(members) {
+      peers = members.peers
+      for (const { node, boot, health } of peers.values()) {
+        const silentMs = members.turnAtMs - members.traces.get(node)!.heardAtMs
+        const isSilent = health === 'late' || (health === 'up' && silentMs >= askAfterMs(members.timing))
+        const question = questions.get(node)
+        if (!isSilent) {
+          question?.attempt.cancel()
+          questions.delete(node)
+        } else if (question?.isOff)
+          void Promise.resolve(node).then(report) // the core has not finished its step yet
+        else if (question === undefined && boardsOf(node).length > 0) ask(node, boot, boardsOf(node))
+      }
+    },
+    cancel() {
+      for (const { attempt } of questions.values()) attempt.cancel()
+      questions.clear()
+    },
+  }
 }
 
 export interface Reboots {

@@ -8,7 +8,7 @@ import type { Settings } from '../../config/settings.ts'
 import type { Heard } from '../../membership/membership.ts'
 import type { NodeId } from '../../types.ts'
 import type { FenceStatus, NodeStatus, StatusProblem } from '../control/protocol.ts'
-import { type Attempt, startAttempt, watchReboots } from './attempt.ts'
+import { type Attempt, type FoundOff, startAttempt, watchLateNodes, watchReboots } from './attempt.ts'
 import { openFencePrograms, sayDevice } from './fenceProgram.ts'
 import {
   openPowerSwitch,
@@ -59,7 +59,7 @@ export interface FencerOptions {
   /** The power switch has confirmed that the node is off. */
   readonly fenced: (node: NodeId) => void
   /** The power switch says that a late node is off. */
-  readonly off: (found: { readonly node: NodeId; readonly boot: string; readonly askedAtMs: number }) => void
+  readonly off: (found: FoundOff) => void
   readonly say: (level: 'ERROR' | 'WARN' | 'info', text: string) => void
   /** Tests replace these. */
   readonly tools?: PowerSwitchTools
@@ -87,8 +87,9 @@ export function openFencer(options: FencerOptions): Fencer {
   )
   const tests = startPowerTests({ switches, clock, say, cancel: closing.signal })
   const targets = new Map<NodeId, Target>()
-  /** For each late node: the attempt that only asks whether the node is off. */
-  const questions = new Map<NodeId, Attempt>()
+  const boardsOf = (node: NodeId) =>
+    (switches.get(node) ?? []).filter((_, at) => fences.get(node)![at]!.every(({ program }) => isForBoard(program)))
+  const late = watchLateNodes(boardsOf, clock, off)
   /** The nodes that are off according to their power switch: since when, and whether they were heard after that. */
   const saidOff = new Map<NodeId, { readonly atMs: number; isHeard?: true }>()
   let peers: Cluster['members']['peers'] = new Map()
@@ -102,28 +103,6 @@ export function openFencer(options: FencerOptions): Fencer {
   function end(node: NodeId): void {
     targets.get(node)?.attempt.cancel()
     targets.delete(node)
-  }
-
-  /** Asks whether late nodes are off, so that this node need not wait until deadtime is over. */
-  function askLate(nodes: Cluster['members']['peers']): void {
-    for (const { node, boot, health } of nodes.values()) {
-      const isLate = health === 'late'
-      const boards = (switches.get(node) ?? []).filter((_, at) =>
-        fences.get(node)![at]!.every(({ program }) => isForBoard(program)),
-      )
-      if (!isLate) {
-        questions.get(node)?.cancel()
-        questions.delete(node)
-      } else if (boards.length > 0 && !questions.has(node)) {
-        const askedAtMs = clock.nowMs()
-        const confirmed = (): void => {
-          questions.delete(node)
-          off({ node, boot, askedAtMs })
-        }
-        const options = { switches: boards, boot, holdOffMs: Number.POSITIVE_INFINITY, clock, confirmed, failed() {} }
-        questions.set(node, startAttempt(options))
-      }
-    }
   }
 
   const linesOf = (node: NodeId): readonly string[] =>
@@ -166,7 +145,7 @@ export function openFencer(options: FencerOptions): Fencer {
         if (!isOrdered && (peer === undefined || !mayFence(c, peer))) end(node) // rule: attempt-ends-with-its-reason
       }
       // Not with more than two fenced nodes: the others might not know yet that the node is off.
-      if (fences.size === 2) askLate(peers)
+      if (fences.size === 2) late.look(c.members)
       tests.look(c.members)
     },
     heard({ from, boot, echoedSentAtMs = 0 }) {
@@ -270,7 +249,7 @@ export function openFencer(options: FencerOptions): Fencer {
     close() {
       closing.abort()
       for (const node of [...targets.keys()]) end(node)
-      for (const question of questions.values()) question.cancel()
+      late.cancel()
     },
   }
 }

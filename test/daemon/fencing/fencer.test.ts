@@ -177,6 +177,20 @@ test('the management board of a late node says "off": that node is fenced before
   expect(world.core.cluster().members.peers.get(beta)).toMatchObject({ health: 'dead', fenced: { by: 'switch' } })
 })
 
+test.each([0.5, 1.9])('a fence program needs %s s: its "off" counts at warntime, not earlier or later', async takes => {
+  const world = await newWorld([['management board']])
+  await world.hear(5)
+  Object.assign(world.plugs['management board']!, { is: 'off', takes })
+  const health = () => world.core.cluster().members.peers.get(beta)!.health
+  const seen: string[] = []
+  for (let second = 0; second < 4; second++) {
+    await world.silence(1)
+    seen.push(health())
+  }
+  expect(seen).toEqual(['up', 'up', 'dead', 'dead'])
+  expect(world.core.cluster().members.peers.get(beta)!.fenced).toMatchObject({ by: 'switch' })
+})
+
 test('an "off" from before the last heartbeat, or about an earlier boot, does not make a late node dead', async () => {
   const world = await newWorld([['management board']])
   await world.hear(5)
