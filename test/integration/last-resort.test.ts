@@ -202,6 +202,29 @@ describe('the last-resort stop', () => {
     expect(log()).toEqual([])
   })
 
+  test('gives the heartbeat process its full time if it is restarted after a slow restart of the daemon', async () => {
+    const groups = { a: [stopOf(noting('web'), 'stop')] }
+    hold(holding(groups, process.pid))
+    const ended = run()
+    await sleep(2_700) // longer than the 2 s that both daemons get if they end together
+    hold(holding(groups, 999_999_999))
+    await sleep(1_000)
+    state('active')
+    hold(holding(groups, process.pid))
+    expect(await ended).toMatchObject({ code: 0, text: '' })
+    expect(log()).toEqual([])
+  })
+
+  test('stops everything within a deadtime if the heartbeat process ends after the daemon', async () => {
+    const groups = { a: [stopOf(noting('web'), 'stop')] }
+    hold(holding(groups, process.pid))
+    const ended = run()
+    await sleep(1_000)
+    hold(holding(groups, 999_999_999))
+    expect((await ended).tookMs).toBeLessThan(timing.deadtimeMs)
+    expect(log()).toEqual(['web stop a b%'])
+  })
+
   test('does nothing if both run again, although the full run folder has the former heartbeat process', async () => {
     state('active')
     hold(holding({ a: [stopOf(noting('web'), 'stop')] }, 999_999_999))

@@ -7,10 +7,12 @@ import { group, secondGroup } from './files.ts'
 import { freezeUserSpace, hang, hostFaults } from './hostFaults.ts'
 import { type GuestName, guests, other } from './laboratory.ts'
 import { ensure, sleep, tandem, until, untilWell } from './pair.ts'
-import { editHaCf, installed } from './protection.ts'
+import { installed } from './protection.ts'
 import { type FencingScenario, place, type Scene } from './rounds.ts'
 
 const healAll = ({ pair }: Scene) => Promise.all(guests.map(guest => pair.lab.control('heal', guest)))
+
+const restartBoth = 'systemctl restart tandemd && systemctl restart tandem-beat'
 
 const scenarios: readonly Omit<FencingScenario, 'protection'>[] = [
   {
@@ -31,6 +33,19 @@ const scenarios: readonly Omit<FencingScenario, 'protection'>[] = [
       return undefined
     },
     repair: async ({ pair }) => pair.lab.separate(false),
+  },
+  {
+    name: 'both daemons are restarted, as in an upgrade: nothing stops, and no node is reset',
+    async fail({ pair, active }) {
+      const stops = () =>
+        pair.lab.sh(active, 'grep -c "Running .* stop" /var/log/ha-log; journalctl -q -t tandem-last-resort')
+      const before = await stops()
+      await pair.lab.sh(active, restartBoth)
+      await sleep(12_000)
+      const after = await stops()
+      ensure(after === before, `resources were stopped: ${after}`)
+      return undefined
+    },
   },
   {
     name: 'two faults: the manager hangs, and then its node is cut off',
@@ -92,10 +107,9 @@ async function endure({ pair, active: first }: Scene, checkout: string, forMs: n
   }
   const steps = {
     reload: `for s in 70 60; do sed -i "s/^initdead.*/initdead $s/" /etc/ha.d/ha.cf && ${installed}/bin/tandem reload || exit; done`,
-    // What dpkg does, and then the commands that the package prints. Without the pause, the last-resort stop would count both
-    // restarts as one, and guests are too slow for that.
+    // What dpkg does, and then the commands that the package prints.
     upgrade: `cp --remove-destination ${next}/*.cjs ${installed}/dist && cp -r --remove-destination /lab/host${checkout}/bin ${installed} &&
-      systemctl daemon-reload && systemctl restart tandemd && sleep 15 && systemctl restart tandem-beat`,
+      systemctl daemon-reload && ${restartBoth}`,
     'full load': load,
     'kill -9 of tandemd': 'systemctl kill -s KILL --kill-who=main tandemd',
     'kill -9 of tandem-beat': 'systemctl kill -s KILL --kill-who=main tandem-beat',
@@ -104,9 +118,6 @@ async function endure({ pair, active: first }: Scene, checkout: string, forMs: n
   }
   const look = (guest: GuestName) => lab.sh(guest, 'cat /proc/sys/kernel/random/boot_id /sys/module/softdog/refcnt')
   const before = await Promise.all(guests.map(look))
-  // A guest needs up to 6 s to start tandem-beat. With a deadtime of 10 s, the last-resort stop would begin after 4 s.
-  await editHaCf(lab, checkout, 's/^deadtime.*/deadtime 30/; s/^warntime.*/warntime 10/; s/^initdead.*/initdead 60/')
-  await untilWell(pair)
   const begunMs = Date.now()
   for (let nth = 0; Date.now() < begunMs + forMs; nth += 1) {
     const [name, command] = Object.entries(steps)[nth % Object.keys(steps).length]!
