@@ -196,8 +196,8 @@ function runsOtherLines(c: Cluster, group: Group): NodeId | undefined {
   return successors(c, group).find(node => {
     const lines = otherLines(c, c.members.peers.get(node)!)
     const runsThere = (name: GroupName): boolean => {
-      const claim = claimOf(c, groupOf(c, name), node)
-      return claim?.assignment.owner === node && (claim.state === 'running' || claim.state === 'starting')
+      const state = claimOf(c, groupOf(c, name), node)?.state
+      return name !== group.name && (state === 'running' || state === 'starting')
     }
     return lines.includes(group.name) && lines.some(runsThere) && !lines.some(name => holds(c.groups.get(name)!.run))
   })
