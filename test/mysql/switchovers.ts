@@ -51,7 +51,7 @@ async function switchOver(pair: TestPair): Promise<boolean> {
   ensureOk(await primary.stop(), 'the stop')
   const final = await primary.server.value('SELECT @@gtid_binlog_pos')
   ensureOk(await replica.start(), 'the start')
-  const taken = replica.notes.findLast(note => note.includes('no replica of'))
+  const taken = replica.notes.findLast(note => note.includes('no longer a replica of'))
   swapRoles(pair)
   const waits = await replica.server.value('SELECT @@rpl_semi_sync_master_enabled')
   if (waits !== '1') throw new Error('the new primary acknowledges commits before the old one is its replica')
