@@ -274,6 +274,8 @@ export interface ClusterConfig {
   readonly groups: readonly Group[]
   readonly autoFailback: boolean
   readonly fencing: boolean
+  /** Only for two nodes with fencing: ha.cf names them in the opposite order of `nodes`. */
+  readonly reversed?: true
   /** Only for a cluster of two nodes. Three nodes and more decide by majority. */
   readonly splitPolicy: SplitPolicy
   /** False: without fencing, no node takes a group with data from a silent node. */

@@ -164,6 +164,8 @@ export const nodeFlags = [
   'unlistedSettled',
   /** The node has a writable DRBD copy that is not connected to the other copy. */
   'unreplicated',
+  /** ha.cf of the node names the nodes against the order of the alphabet; see `firstTurn`. */
+  'reversed',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
 export type NodeFlags = Readonly<Record<NodeFlag, boolean>>

@@ -22,6 +22,7 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   startsNothing: c.standing.startsNothing,
   oldFiles: c.config.oldFiles === true,
   fences: c.config.fencing,
+  reversed: c.config.reversed === true,
 })
 
 /** What this node reports of a group. The hash `contents` is left out: it is needed only while the configuration files differ. */

@@ -87,7 +87,8 @@ function contactMs({ members }: Cluster, { node }: Peer): number {
 }
 
 /**
- * The first turn of this node. The node that holds groups begins if the other one holds none, otherwise the first one by name.
+ * The first turn of this node. The node that holds groups begins if the other one holds none, otherwise the one that ha.cf names
+ * first. If the two copies of ha.cf differ in that, it is the first one in the alphabet.
  *
  * If a group moved just before the cut, the two nodes may disagree on that. So a node that does not know whether the peer has heard
  * of each move takes the third or fourth turn. The same applies after a restart of this manager, which may have forgotten a move.
@@ -105,7 +106,10 @@ function firstTurn(c: Cluster, peer: Peer): number {
   const isRestarted = c.members.traces.get(node)!.heardAtMs < c.members.bornAtMs
   if (!isKnownThere || isRestarted) return self === nodes[0] ? 2 : 3 // rule: disputed-turns-come-later
   const holders = new Set(moves.map(({ owner }) => owner))
-  const [first] = holders.size === 1 ? holders : nodes
+  const votes = [c.config.reversed, report?.reversed].filter(Boolean).length
+  const mayBeNews = c.members.traces.get(node)!.countedAtMs < c.members.bornAtMs + c.config.timing.keepaliveMs
+  if (holders.size > 1 && votes > 0 && mayBeNews) return self === nodes[0] ? 2 : 3 // the peer may not know this ha.cf yet
+  const [first] = holders.size === 1 ? holders : votes === 2 ? nodes.toReversed() : nodes
   return first === node ? 1 : 0
 }
 

@@ -24,7 +24,7 @@ export interface HaCf extends Omit<Settings, 'groups' | 'operations' | 'keys' | 
 
 export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics): HaCf {
   const entries = readEntries(text, diagnostics)
-  const { nodes, self, witness } = readNodes(entries, host.nodeName, diagnostics)
+  const { nodes, self, witness, reversed } = readNodes(entries, host.nodeName, diagnostics)
   const able = nodes.filter(node => node !== witness)
   const links = readLinks(entries, host, diagnostics)
   const factsOf = (address: string): AddressFacts => host.addressFacts?.(address, nodes) ?? {}
@@ -41,6 +41,7 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
     self,
     nodes,
     ...(witness && { witness }),
+    ...(reversed && { reversed }),
     timing,
     links,
     pings,

@@ -14,6 +14,8 @@ export interface Nodes {
   readonly self: NodeId
   /** It is also in `nodes`. Undefined: there is no witness. */
   readonly witness: NodeId | undefined
+  /** There are two nodes and fence lines, and ha.cf names the nodes in the opposite order of `nodes`. */
+  readonly reversed: boolean
 }
 
 export function readNodes(entries: readonly Entry[], nodeName: string, diagnostics: Diagnostics): Nodes {
@@ -34,7 +36,9 @@ export function readNodes(entries: readonly Entry[], nodeName: string, diagnosti
   const someAreBad = diagnostics.problems.some(({ code }) => code === 'HA133' || code === 'HA107')
   if (!someAreBad || nodes.length > mostNodes) checkNodeCount([...written.values()], diagnostics)
   const self = findSelf(nodes, [...written.values()], nodeName, diagnostics)
-  return { nodes, self, witness: third as NodeId | undefined }
+  const isFencedPair = nodes.length === 2 && entries.some(({ directive }) => directive === 'fence')
+  const reversed = isFencedPair && [...written.keys()][0] !== nodes[0]
+  return { nodes, self, witness: third as NodeId | undefined, reversed }
 }
 
 /** Finds a node by its name. The case of letters does not matter, nor does the domain if the name is unique without it. */

@@ -111,6 +111,8 @@ export interface Settings {
   readonly alerts: readonly AlertWay[]
   /** How each node can be switched off: the ways are tried in this order. It has every node or, without fencing, none. */
   readonly fences: ReadonlyMap<NodeId, readonly FenceWay[]>
+  /** Only for two nodes with fence lines: ha.cf names them in the opposite order of `nodes`. */
+  readonly reversed?: true
   /** `failed_stop fence`: a node that could not stop a group is switched off. */
   readonly fencesFailedStop?: true
   /** The device that resets this host if it hangs, such as `/dev/watchdog`. */

@@ -6,6 +6,7 @@ import { boot, type Cluster } from '../../src/cluster.ts'
 import type { ClusterConfig } from '../../src/events.ts'
 import type { Peer } from '../../src/membership/membership.ts'
 import type { NodeId } from '../../src/types.ts'
+import { newCore } from '../daemon/cores.ts'
 import { alpha, beta, pair } from './config.ts'
 
 const gamma = 'gamma' as string as NodeId
@@ -42,5 +43,23 @@ describe('an order that confirms that a node is off', () => {
     expect(answerTo(clusterWith(fenced, { beta: { health: 'dead' } }), beta)).toMatchObject({
       text: 'beta counts as off on this node',
     })
+  })
+})
+
+describe('both nodes hold groups, and do not hear each other', () => {
+  test.each([
+    ['both name alpha first', false, false, 5, 0],
+    ['both name beta first', true, true, 5, 1],
+    ['only alpha names beta first', true, false, 5, 0],
+    ['only beta names beta first', false, true, 5, 0],
+    ['beta may not know yet that alpha names beta first', true, true, 0, 2],
+    ['beta may not know yet that alpha no longer names beta first', false, true, 0, 2],
+  ])('%s', (_what, here, there, seconds, turn) => {
+    const core = newCore([], { fencing: true, ...(here && { reversed: true }) })
+    for (let second = 0; second <= seconds; second++) core.hear({}, { reversed: there })
+    for (let second = 0; second < 11; second++) core.silence(1_000)
+    const [request] = core.effects.filter(effect => effect.type === 'fence')
+    expect(request!.holdOffMs / 30_000).toBeCloseTo(turn, 0)
+    expect(core.cluster().lastReport!.reversed).toBe(here)
   })
 })

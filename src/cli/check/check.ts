@@ -133,8 +133,7 @@ const placeParameters = ['ip', 'ipaddr', 'plug', 'port', 'systems_uri']
 function describeCut({ nodes, witness, splitPolicy, fences }: Settings): string {
   if (witness !== undefined)
     return `a node that hears neither the other one nor the witness ${witness} stops its groups, and the other one takes over`
-  if (nodes.length === 2 && fences.size > 0 && splitPolicy === 'take')
-    return 'one node switches off the other one, and takes over its groups (split_policy take)'
+  if (nodes.length === 2 && fences.size > 0) return 'one node switches off the other one, and takes over its groups'
   if (nodes.length === 2) return cuts[splitPolicy]
   return `at least ${Math.floor(nodes.length / 2) + 1} of ${nodes.length} nodes must hear each other; a node that hears fewer stops its groups`
 }
