@@ -1,6 +1,6 @@
 /** Which agent a word in haresources means on this host. */
 
-import type { Settings } from '../config/settings.ts'
+import { isUnfenced, type Settings } from '../config/settings.ts'
 import type { Group, GroupName, NodeId, Resource } from '../types.ts'
 import { ipaddr } from './address/ipaddr.ts'
 import type { Agent, BindContext, Bound, Host } from './agent.ts'
@@ -128,7 +128,7 @@ function notFound(agent: string, isHeartbeats: boolean, { configDir }: BindConte
 export const bindContext = (
   { name }: Resource,
   group: Group,
-  { self, nodes, directives, operations, fences, splitPolicy, unfencedTakeover, fencesItself }: Settings,
+  { self, nodes, directives, operations, ...rest }: Settings,
   configDir: string,
 ): BindContext => ({
   resource: name,
@@ -137,11 +137,7 @@ export const bindContext = (
   configDir,
   directives,
   operations: operations.get(name),
-  isUnfenced:
-    fences.size === 0 &&
-    !fencesItself &&
-    unfencedTakeover === undefined &&
-    !(nodes.length === 2 && splitPolicy === 'wait'),
+  isUnfenced: isUnfenced({ nodes, ...rest }),
   hasMajority: nodes.length > 2,
   hasSource: group.resources.some(({ agent, args }) =>
     /(^|:)IPsrcaddr$/.test(agent === 'ocf' ? (args[0] ?? '') : agent),

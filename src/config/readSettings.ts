@@ -15,7 +15,7 @@ import { peersOf } from './links.ts'
 import { hasUsualLimits, limitsToCompare, usualOperations } from './operations.ts'
 import { checkWriters } from './permissions.ts'
 import { type ConfigNote, type ConfigProblem, type Diagnostics, newDiagnostics, wholeFile } from './problem.ts'
-import type { Keys, Settings } from './settings.ts'
+import { isUnfenced, type Keys, type Settings } from './settings.ts'
 
 export interface Reading {
   /** Undefined if one of the problems is an error. */
@@ -96,9 +96,7 @@ export function readSettings(files: ConfigFiles, host: HostFacts, given?: Keys):
  * its own protection; `tandem check --live` checks that.
  */
 function checkProtection(haCf: HaCf, groups: readonly Group[], diagnostics: Diagnostics): void {
-  const { nodes, fences, splitPolicy, unfencedTakeover } = haCf
-  const isChosen = fences.size > 0 || unfencedTakeover !== undefined || (nodes.length === 2 && splitPolicy === 'wait')
-  if (isChosen || haCf.fencesItself || diagnostics.problems.some(({ code }) => code === 'HA160')) return
+  if (!isUnfenced(haCf) || diagnostics.problems.some(({ code }) => code === 'HA160')) return
   const open = groups.filter(
     ({ homes, resources }) => homes.length > 1 && resources.some(one => isStorage(one) && !isOnDrbd(one)),
   )
@@ -111,7 +109,7 @@ function checkProtection(haCf: HaCf, groups: readonly Group[], diagnostics: Diag
   })
 }
 
-const isOnDrbd = ({ agent, args }: Resource): boolean =>
+export const isOnDrbd = ({ agent, args }: Resource): boolean =>
   /^drbd/.test(agent) || args.some(arg => /^(device=)?\/dev\/drbd|^linbit:drbd$/.test(arg))
 
 const readKeys = (file: SourceFile, haCf: HaCf | undefined, diagnostics: Diagnostics): Keys | undefined =>

@@ -136,3 +136,12 @@ export interface Settings {
   /** A hash of all groups. Nodes compare it, because haresources must be the same on all of them. */
   readonly groupsDigest: number
 }
+
+/** Does ha.cf neither protect groups with data against two writers, nor say what happens to them? */
+export const isUnfenced = (
+  haCf: Pick<Settings, 'nodes' | 'fences' | 'fencesItself' | 'splitPolicy' | 'unfencedTakeover'>,
+): boolean =>
+  haCf.fences.size === 0 &&
+  !haCf.fencesItself &&
+  haCf.unfencedTakeover === undefined &&
+  !(haCf.nodes.length === 2 && haCf.splitPolicy === 'wait')

@@ -22,6 +22,16 @@ describe('fence lines', () => {
 
   test('without them there is no fencing', () => expect(settingsOf({}).fences.size).toBe(0))
 
+  test('the order of the node lines counts only with them', () => {
+    const reversed = (haCf: string) =>
+      settingsOf({ haCf: `node beta\n${haCf.replace(/^node .*$/gm, '')}\nnode alpha\n` }).reversed
+    expect([reversed(fenced.haCf), reversed(goodHaCf), settingsOf(fenced).reversed]).toEqual([
+      true,
+      undefined,
+      undefined,
+    ])
+  })
+
   test('failed_stop fence needs them', () =>
     expect(briefly(read({ haCf: haCfWith('failed_stop fence') }))).toContain('error HA179 8:13'))
 

@@ -5,11 +5,12 @@ import { isProblem } from '../../agents/results.ts'
 import { sayAlert } from '../../config/alerts.ts'
 import type { HostFacts } from '../../config/inputs.ts'
 import { sayOperations, usualOperations } from '../../config/operations.ts'
-import { readSettings } from '../../config/readSettings.ts'
+import { isOnDrbd, readSettings } from '../../config/readSettings.ts'
 import { exitCodeOf, renderProblems } from '../../config/render.ts'
-import type { FenceDevice, Settings } from '../../config/settings.ts'
+import { type FenceDevice, isUnfenced, type Settings } from '../../config/settings.ts'
 import { sayDuration as say } from '../../config/values.ts'
 import { hostFacts, readFiles } from '../../daemon/readFiles.ts'
+import { isStorage } from '../../resources/safetyClass.ts'
 import type { Group, NodeId, Resource, SplitPolicy } from '../../types.ts'
 import { fenceMetaData } from '../metaData.ts'
 
@@ -84,6 +85,7 @@ export function describeSettings(settings: Settings): string {
     ...(settings.fences.size === 0 && settings.unfencedTakeover === false
       ? [['data', 'only an operator moves groups with data from a silent node (unfenced_takeover no)'] as const]
       : []),
+    ...describeUnfenced(settings),
     ...(spares.length > 0 && settings.nodes.length > 2
       ? [['spare', `${spares.join(', then ')}: takes over groups of other nodes`] as const]
       : []),
@@ -136,6 +138,15 @@ function describeCut({ nodes, witness, splitPolicy, fences }: Settings): string 
   if (nodes.length === 2 && fences.size > 0) return 'one node switches off the other one, and takes over its groups'
   if (nodes.length === 2) return cuts[splitPolicy]
   return `at least ${Math.floor(nodes.length / 2) + 1} of ${nodes.length} nodes must hear each other; a node that hears fewer stops its groups`
+}
+
+function describeUnfenced(settings: Settings): [string, string][] {
+  const storage = settings.groups.flatMap(({ homes, resources }) =>
+    homes.length > 1 ? resources.filter(isStorage) : [],
+  )
+  if (storage.length === 0 || !isUnfenced(settings)) return []
+  const drbd = storage.some(isOnDrbd) ? '; to see whether DRBD prevents that, type: tandem check --live' : ''
+  return [['data', `no fencing: if a silent node still runs, two nodes may write to the same data${drbd}`]]
 }
 
 function describeKeys({ send, secrets }: Settings['keys']): string {
