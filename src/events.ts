@@ -128,7 +128,7 @@ export interface Known extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
 
 /** The state that must be on disk before it takes effect. */
 export interface Saved {
-  /** Undefined as long as no other node has heard this node. */
+  /** The settings of this node that its peers know. Undefined until one of them has received a heartbeat. */
   readonly known?: Known
   /** The next moves of groups may use epoch counters (numbers of moves) up to this one without another write to disk. */
   readonly epochCeiling: number

@@ -129,7 +129,7 @@ const textFor = (reason: Reason): Text => texts[Object.hasOwn(texts, reason) ? r
 
 export const ruleOf = (reason: Reason): string => textFor(reason).rule
 
-/** @param former the previous owner. If it is missing or equals `owner`, the previous owner is not known. */
+/** The reason of a move as a clause. If `former`, the previous owner, is missing or equals `owner`, it is not known. */
 export function becauseOf(reason: Reason, owner: string, former?: string): string {
   return textFor(reason).because(owner, former === undefined || former === owner ? 'the previous node' : former)
 }

@@ -109,7 +109,7 @@ export type ClaimFlags = Readonly<Record<(typeof claimFlags)[number], boolean>>
 export interface Claim extends ClaimFlags {
   readonly assignment: Assignment
   readonly state: ClaimState
-  /** See `Halts`. */
+  /** Whether an operator has stopped the group; see `Halts`. */
   readonly halts: Halts
   /** A hash of the resources of the group. Reported only while the configuration files of the nodes differ. */
   readonly contents?: number | undefined
@@ -187,7 +187,7 @@ export interface Report extends NodeFlags {
   readonly dead: ReadonlySet<NodeId>
   /** Peers that report `startsNothing`: they start no groups, so the sender may take groups that they have stopped. */
   readonly idle: ReadonlySet<NodeId>
-  /** Only with a witness: silent or not, the sender calls none of these nodes dead; see `updateExempt`. Missing: none. */
+  /** Only with a witness: the nodes that the sender has promised not to declare dead; see `updateExempt`. */
   readonly exempt?: readonly NodeId[] | undefined
   /** The suspension that the sender has saved. By reporting it, the sender confirms it. Missing: there was never one. */
   readonly suspension?: Suspension | undefined

@@ -79,7 +79,7 @@ export type WebAnswer =
   /** There was no complete answer. */
   | { readonly failure: string }
 
-/** Never throws. Does not follow redirections. */
+/** Sends one HTTP request. Never throws. Does not follow redirections. */
 export type AskWeb = (request: WebRequest) => Promise<WebAnswer>
 
 /** Everything that agents can do on this host. */
@@ -165,9 +165,9 @@ export interface Bound {
   prepare?(host: Host): Promise<Outcome>
   /** For DRBD: marks this node's copy of the DRBD resource `name` as outdated, so that DRBD does not make it primary. */
   outdate?(host: Host, name: string): Promise<Outcome>
-  /** Also succeeds if the resource already runs. */
+  /** Starts the resource. Also succeeds if the resource already runs. */
   start(host: Host, options: StartOptions): Promise<Outcome>
-  /** Also succeeds if the resource is already stopped. */
+  /** Stops the resource. Also succeeds if the resource is already stopped. */
   stop(host: Host): Promise<Outcome>
   monitor(host: Host): Promise<Seen>
   /** Problems that `monitor` found, but that do not count as a failure of the resource; `tandem status` shows them. */

@@ -40,7 +40,7 @@ async function writeAndSync(files: Files, path: string, text: string): Promise<v
 
 /** Small text files in one folder that only root may read. */
 export interface TextFiles {
-  /** undefined if the file cannot be read. */
+  /** The content of a file; undefined if it cannot be read. */
   read(name: string): string | undefined
   /** Rejects if the text is not on disk. */
   write(name: string, text: string): Promise<void>

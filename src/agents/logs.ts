@@ -47,7 +47,7 @@ export interface OutputLog {
   close(): void
 }
 
-/** @param mayStay see `RunRequest`. */
+/** Opens the log file for one run of a program. For `mayStay` see `RunRequest`. */
 export function openLog(path: string, mayStay: boolean): OutputLog {
   const fd = openFile(path, mayStay)
   // Delete old output now. Otherwise the file may soon be too long, and `keepShort` would delete the output of this run too.

@@ -124,7 +124,7 @@ interface Answer {
   readonly fix?: string | undefined
 }
 
-/** @param errno the error number of the server. 1698: the account does not use a password. */
+/** Advice for a refused login, by the error number of the server. 1698 means that the account does not use a password. */
 function fixOf({ user, accountPlace }: Database, errno: number): string | undefined {
   if (errno === 1045 || errno === 1698) return `correct the password of the account ${user} in ${accountPlace}`
   return errno === 1130 ? `create the account ${user} there for this host` : undefined

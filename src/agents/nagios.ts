@@ -192,7 +192,7 @@ interface MainConfig {
 
 const defaultStatusEveryS = 10
 
-/** @returns undefined if status_file is missing. If a setting occurs twice, the last line counts, as in Nagios. */
+/** Parses nagios.cfg; undefined if status_file is missing. If a setting occurs twice, the last line counts, as in Nagios. */
 export function readMainConfig(text: string): MainConfig | undefined {
   const values = new Map<string, string>()
   for (const line of text.split('\n')) {

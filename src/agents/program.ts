@@ -118,13 +118,13 @@ export interface ProcessStat {
   readonly policy: string
 }
 
-/** @param text the whole file. The name of the program, in brackets, may contain blanks and brackets. */
+/** Parses /proc/PID/stat. The name of the program, in brackets, may itself contain blanks and brackets. */
 export function processStat(text: string): ProcessStat {
   const fields = (text.split(') ').at(-1) ?? '').split(' ')
   return { state: fields[0] ?? '', startTime: fields[19] ?? '', policy: fields[38] ?? '' }
 }
 
-/** undefined if there is no such process. */
+/** Reads /proc/PID/stat; undefined if there is no such process. */
 export function readProcessStat(pid: number): ProcessStat | undefined {
   try {
     return processStat(readFileSync(`/proc/${pid}/stat`, 'utf8'))
@@ -133,7 +133,7 @@ export function readProcessStat(pid: number): ProcessStat | undefined {
   }
 }
 
-/** Empty if there is no such process. */
+/** The start time of a process; empty if there is no such process. */
 export const startTimeOf = (pid: number): string => readProcessStat(pid)?.startTime ?? ''
 
 const mostLinks = 40

@@ -223,7 +223,7 @@ function readRunning(
   }
 }
 
-/** Empty if the process has ended. */
+/** The start time of a process; empty if it has ended. */
 function startTime(pid: number): string {
   const stat = readProcessStat(pid)
   return stat === undefined || stat.state === 'Z' ? '' : stat.startTime

@@ -116,7 +116,7 @@ export async function checkPort(host: Host, resource: string, url: URL): Promise
     : [cannot(`port ${port} is used by ${user}; stop that program, or give it another port`)]
 }
 
-/** @param output of ss(8): `LISTEN 0 511 0.0.0.0:80 0.0.0.0:* users:(("nginx",pid=71,fd=6))`. */
+/** Names the program in output of ss(8) such as `LISTEN 0 511 0.0.0.0:80 0.0.0.0:* users:(("nginx",pid=71,fd=6))`. */
 function findListener(output: string): string | undefined {
   const line = /^LISTEN\s+\S+\s+\S+\s+(\S+)(.*)/m.exec(output)
   if (line === null) return undefined

@@ -28,7 +28,7 @@ export function startAlarm(nowMs: () => number, ring: () => void): Alarm {
 
   function readSockets(): void {
     reading = true
-    // Each round of the event loop reads the sockets once.
+    // Wait for two rounds of the event loop, so that it certainly reads the sockets before the alarm rings.
     setImmediate(() => setImmediate(ringIfDue))
   }
 

@@ -34,7 +34,7 @@ export interface BeatSettings {
   readonly links: readonly Link[]
   /** Counts the starts of the heartbeat process. Saved to disk before it is sent. A running process ignores later values. */
   readonly gen: number
-  /** The state folder was lost or cannot be written: a peer may correct `gen` once to a higher value. */
+  /** True if `gen` may be too low, because the state folder was lost or cannot be written. A peer may then correct it once. */
   readonly genGuessed: boolean
   /** Key numbers 0 to 255, secrets in hexadecimal. Left out: the heartbeat process continues with the keys it has. */
   readonly keys?: { readonly send: number; readonly secrets: Readonly<Record<string, string>> } | undefined
@@ -54,7 +54,7 @@ export type FromBeat =
       /** The keys in use. If authkeys has errors, the manager passes them on to the next heartbeat process. */
       readonly keys?: BeatSettings['keys']
       readonly realtime: boolean
-      /** See `BeatStats`. */
+      /** The watchdog device of this host is open. */
       readonly watchdog?: boolean
     }
   | { readonly type: 'heard'; readonly heard: WireHeard }
@@ -191,9 +191,9 @@ export interface HoldLimit {
   /** By the monotonic clock. */
   readonly takenAtMs?: number | undefined
   /**
-   * Only with a witness or at least three nodes. When a majority has acknowledged a heartbeat of this node, the deadline moves to
-   * this long after that heartbeat was sent. tandem-beat computes that itself, so that the limit stays right while the manager
-   * hangs or is restarted.
+   * Only with a witness or at least three nodes. When a majority has acknowledged a heartbeat of this node, the deadline becomes
+   * the send time of that heartbeat plus `supportMs`. tandem-beat computes that itself, so that the limit stays right while the
+   * manager hangs or is restarted.
    */
   readonly supportMs?: number | undefined
 }

@@ -43,7 +43,7 @@ export interface HeartbeatWatchdog {
   active(timing: Pick<Timing, 'keepaliveMs' | 'deadtimeMs'>): void
 }
 
-/** @param fd see `notifier` */
+/** Creates the notifications for systemd. For `fd` see `notifier`. */
 export function newHeartbeatWatchdog(fd: string | undefined, write?: Write): HeartbeatWatchdog {
   const notify = notifier(fd, write)
   let limitMs: number | undefined

@@ -36,7 +36,7 @@ function supportEndMs({ peers = [], supportMs }: LastSigns): number {
 export interface WatchdogLink {
   /** `bin/watchdog` is connected, so it has opened the device. */
   isOpen(): boolean
-  /** @param inMs see `takenInMs`; undefined: this node has shut down cleanly, so no limit applies any more. */
+  /** Tells `bin/watchdog` how much longer groups may run here (see `takenInMs`). Undefined: no limit, after a clean shutdown. */
   tell(inMs: number | undefined, timing: Timing): void
   close(): void
 }

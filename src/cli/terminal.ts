@@ -41,7 +41,7 @@ export interface Layout {
   readonly color: boolean
 }
 
-/** @param color false with `--no-color`. */
+/** The width and colours for this terminal. `color` is false with `--no-color`. */
 export function layoutOf(terminal: Terminal, color: boolean): Layout {
   return { width: Math.min(100, Math.max(60, terminal.columns())), color: wantsColor(terminal, color) }
 }

@@ -1,9 +1,9 @@
 /**
  * Second phase of a step: is this node cut off, and may it take groups from silent nodes?
  *
- * A node that most others do not hear stops everything before they take over. A node that must not take groups from a silent node
- * reports `startsNothing` in its heartbeats. If the silent node still receives them, it can keep its groups, although its own
- * heartbeats are lost.
+ * If the heartbeats of this node do not reach most others, it stops its groups before they take over. If it is not allowed to take
+ * over from a silent peer, it says so in its heartbeats (`startsNothing`). If the network has failed in one direction only, the
+ * peer receives that, and can keep its groups.
  */
 import type { ClusterConfig, Effect, Known } from '../events.ts'
 import { leaseMarginMs, leaseSeconds } from '../lease.ts'
@@ -44,8 +44,8 @@ export function assess(before: Cluster, c: Cluster, nowMs: number): Next<Cluster
 }
 
 /**
- * Judges again whether this node is cut off, and whether it may take groups from silent nodes. That is skipped if peers, ping
- * answers, orders and the disk are unchanged, and no votes (reports that a silent node is dead) can have expired.
+ * Updates `standing`: whether this node is cut off, and whether it may take over from silent nodes. To save time, this is skipped
+ * if none of the inputs has changed.
  */
 function judgeStanding(before: Cluster, c: Cluster, nowMs: number): Next<Cluster, Effect> {
   const isSame =
@@ -86,7 +86,7 @@ function notesOf(was: Cluster, now: Cluster): readonly Effect[] {
   return notes.map(note => ({ type: 'note', note }))
 }
 
-/** What a new manager may do. The previous manager may have reported `startsNothing`, and other nodes may still rely on that. */
+/** The initial `Standing`. Before the restart this node may have promised to start nothing, so it assumes that it did. */
 export function standingAtStart(config: ClusterConfig, known: Known, nowMs: number): Standing {
   const hasPromised = mayPromise(config) || known.promises // rule: promise-outlives-changed-files
   const saidSoUntilMs = hasPromised ? nowMs : Number.NEGATIVE_INFINITY
@@ -141,8 +141,8 @@ const sameEntries = (a: Standing['silences'], b: Standing['silences']): boolean 
   a.size === b.size && (a.size === 0 || [...a].every(([node, silence]) => b.get(node) === silence))
 
 /**
- * Does this silent peer prevent this node from starting any group? Then this node reports `startsNothing`, even before it calls
- * the peer dead. If the peer receives that report, it need not release its addresses.
+ * True if this node must not start any group while that peer is silent. This node then reports `startsNothing`, even before
+ * deadtime is over. A peer that receives this report can keep its addresses.
  */
 function forbidsStarts(c: Cluster, peer: Peer): boolean {
   const { config, members, outside } = c
@@ -158,7 +158,7 @@ function forbidsStarts(c: Cluster, peer: Peer): boolean {
   return outcome === 'answered' || outcome === 'unable' || (outcome === 'alive' && !mayTakeBesideHost(c, peer))
 }
 
-/** With `unfenced_takeover no`: do all groups that this node could take from that peer have data, so that it takes none? */
+/** True if `unfenced_takeover no` forbids every take-over from that peer, because all groups in question have data. */
 function hasOnlyDataToTake(c: Cluster, { node }: Peer): boolean {
   if (c.config.unfencedTakeover !== false || byMajority(c)) return false
   const groups = c.config.groups.filter(group => mightStart(c, group, node))
@@ -166,8 +166,8 @@ function hasOnlyDataToTake(c: Cluster, { node }: Peer): boolean {
 }
 
 /**
- * Do most nodes still hear this dead peer? That is so if they had time to call it dead and did not. Then only the path from the
- * peer to this node is broken.
+ * True if a peer that seems dead from here is alive for most other nodes: they had enough time to declare it dead, and did not.
+ * Then only the network path from that peer to this node is broken.
  */
 function isHeardByMost(c: Cluster, peer: Peer): boolean {
   const { members, config } = c
@@ -199,7 +199,7 @@ function isolationOf(c: Cluster): Isolation | false {
   return runsGroups && members.turnAtMs >= mayHoldOnUntilMs(c) && cutOff(c)
 }
 
-/** After a start or a pause this node listens for a warntime before it calls itself isolated. */
+/** Why this node is cut off from the cluster; false if it is not. After a start or a pause it first listens for a warntime. */
 function cutOff(c: Cluster): Isolation | false {
   const { members, config } = c
   const { warntimeMs } = holdingTimes(c)
@@ -226,9 +226,8 @@ function isolationMs(c: Cluster): number {
 }
 
 /**
- * This node hears the peer, but the peer does not hear this node. Is the peer about to take over? Then this node stops
- * everything, but only at the last moment: until then the peer may still report that it starts nothing, and this node can keep
- * its groups.
+ * Handles a one-way failure: the heartbeats of the peer arrive, but ours do not reach it. True if the peer is about to take over,
+ * so that this node must stop its groups. It waits until the last moment, because the peer may still promise to start nothing.
  */
 function losesTo(c: Cluster, peer: Peer, listeningMs: number): boolean {
   const { members, config } = c

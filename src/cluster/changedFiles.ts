@@ -7,8 +7,8 @@
  * answered. What the other nodes know is saved on disk, because files may change while the daemon is not running.
  *
  * Groups: two nodes may list different resources under the same group name. While their haresources differ, each node
- * reports a hash of the resources with its claims. A group with equal hashes is safe. Any other group starts only if the peer
- * neither runs nor is about to start a group that this node lists differently.
+ * reports a hash of the resources with its claims. If both nodes have the same hash for a group, it starts as usual. The groups
+ * with different hashes may share resources, so only one node at a time may run any of them.
  */
 
 import { contentsOf } from '../config/digest.ts'
@@ -17,7 +17,7 @@ import type { Peer } from '../membership/membership.ts'
 import type { Claim, Group, GroupName, NodeId, Timing } from '../types.ts'
 import type { Cluster } from './state.ts'
 
-/** With these settings, may a node report `startsNothing`? */
+/** Whether a node with these settings can ever promise to start no groups (`startsNothing`). */
 export const mayPromise = ({ splitPolicy, pings, nodes, unfencedTakeover }: ClusterConfig): boolean =>
   splitPolicy !== 'take' || pings.length > 0 || nodes.length > 2 || unfencedTakeover === false
 
@@ -43,13 +43,13 @@ export function knownAtStart(config: ClusterConfig, { known }: Saved): Known {
   return known === undefined || sameKnown(now, known) ? now : known
 }
 
-/** The times after which this node calls other nodes dead. */
+/** The times for declaring peers dead. While the old and the new ha.cf differ, the longer deadtime applies. */
 export const takingTimes = (timing: Timing, known: Known): Timing => ({
   ...timing,
   deadtimeMs: Math.max(timing.deadtimeMs, known.deadtimeMs),
 })
 
-/** The times after which this node releases its groups if it is cut off. */
+/** The times for stopping groups when this node is cut off. While the old and the new ha.cf differ, the shorter ones apply. */
 export function holdingTimes({ config: { timing }, known }: Pick<Cluster, 'config' | 'known'>): Timing {
   if (known.warntimeMs >= timing.warntimeMs && known.deadtimeMs >= timing.deadtimeMs) return timing
   return {
@@ -86,7 +86,9 @@ export const mustDescribeGroups = ({ members, config }: Cluster): boolean =>
     ({ health, report }) => health !== 'dead' && report !== undefined && report.groupsDigest !== config.groupsDigest,
   )
 
-/** May that peer run, or be about to start, a resource of this group under another name? */
+/**
+ * With a different haresources, the peer may have a resource of this group in another group. True if that one may run there soon.
+ */
 export function hasOtherFiles(c: Cluster, group: Group, peer: Peer): boolean {
   const { report } = peer
   if (report === undefined || report.groupsDigest === c.config.groupsDigest) return false
@@ -109,8 +111,8 @@ export const otherLines = (c: Cluster, peer: Peer): readonly GroupName[] =>
   c.config.groups.filter(group => describesOtherwise(c, group, peer)).map(({ name }) => name)
 
 /**
- * Does the group run here, although its owner lists other resources under that name? Then the owner could not start what runs
- * here.
+ * True if the group runs here but is assigned to a node whose haresources defines it differently. That node could not start the
+ * resources that run here.
  */
 export function isOnlyHere(c: Cluster, group: Group): boolean {
   const { run, assignment } = c.groups.get(group.name)!
@@ -122,7 +124,7 @@ export function isOnlyHere(c: Cluster, group: Group): boolean {
   return !runsOnBoth && describesOtherwise(c, group, owner)
 }
 
-/** A sentence without the full stop. */
+/** The message for a group that cannot start or move because haresources differs on that node. */
 export const otherFilesText = (node: NodeId): string =>
   `haresources on ${node} differs from haresources on this node, and ${node} may run a resource of this group: make the files equal, then type on both: tandem reload`
 
@@ -132,9 +134,9 @@ function isAlike(c: Cluster, name: GroupName, claim: Claim | undefined): boolean
 }
 
 /**
- * May that peer start the group that it claims before this node starts the group `ours`? That matters because both groups may
- * contain the same resource. The node with the newest data starts first, otherwise the first node by name. A peer that does not
- * know the report of this manager yet may start at any time.
+ * While haresources differs, a group of the peer and our group `ours` may share a resource, so only one of them may start. True if
+ * the peer goes first: it has the newest data or, if that does not decide, its name sorts first. Also true if it has not received
+ * our state since our restart.
  */
 function mayStartThere(c: Cluster, ours: GroupName, { assignment, newest }: Claim, { node, report }: Peer): boolean {
   const { config, members } = c
@@ -145,8 +147,8 @@ function mayStartThere(c: Cluster, ours: GroupName, { assignment, newest }: Clai
 }
 
 /**
- * Does the group belong, according to that peer, to a node that ha.cf of this node does not list? The last report of a dead peer
- * does not count if that node was removed from ha.cf after the report arrived: the report is out of date.
+ * True if that peer reports an owner for the group that is missing in our ha.cf. Exception: the peer is dead, and the owner was
+ * removed from our ha.cf after its last report, which is therefore outdated.
  */
 export function isOnUnlistedNode({ config }: Cluster, { name }: Group, { health, report }: Peer): boolean {
   const owner = report?.claims.get(name)?.assignment.owner
@@ -156,8 +158,8 @@ export function isOnUnlistedNode({ config }: Cluster, { name }: Group, { health,
 }
 
 /**
- * A peer does not hear the nodes that its ha.cf lacks, so it cannot wait for their stops. This node watches them for that peer.
- * True if there are such nodes, and they have stopped all groups that belong to other nodes.
+ * A peer ignores nodes that are missing in its ha.cf, so it cannot see when they have stopped a group. This node checks that for
+ * it. True if there are such nodes, and they run no group that is assigned to another node.
  */
 export function areUnlistedSettled({ members, groups }: Cluster): boolean {
   const peers = [...members.peers.values()]

@@ -1,5 +1,5 @@
 /**
- * How well the nodes can serve: which ping nodes answer them, and whether their service interfaces have carrier.
+ * Compares the network connections of the nodes: how many ping nodes they reach, and whether their service interfaces have carrier.
  *
  * Two nodes that lose the same router do not notice it at the same instant, and a report of a peer is some time old. So a
  * difference counts only when the peer has reported it again some time after this node first saw it.
@@ -25,8 +25,8 @@ export const noConnectivity: Connectivity = {
 const probeEveryMs = ({ keepaliveMs }: Timing): number => Math.max(keepaliveMs, 200)
 
 /**
- * How much later than this node a peer may notice that a ping node is silent: its last answered probe was up to one interval
- * later, one more may be lost, and the heartbeat process there checks the answers only once per keepalive.
+ * When a ping node fails, a peer may notice that this much later than this node. That is one ping interval because the nodes do not
+ * ping at the same moment, one for a lost ping, and one keepalive until the peer looks at the result.
  */
 export const pingWaitMs = (timing: Timing): number => 2 * probeEveryMs(timing) + timing.keepaliveMs
 
@@ -147,9 +147,7 @@ const compare = (theirs: number, { pings, mostPings }: Pick<Connectivity, 'pings
 const same = (a: Connectivity['differences'], b: Connectivity['differences']): boolean =>
   a.size === b.size && [...a].every(([key, contrast]) => b.get(key) === contrast)
 
-/**
- * The difference with its present age: the same object if nothing changed, `noDifference` if the nodes have been equal for long.
- */
+/** Updates the age of a difference between two nodes. Returns `noDifference` once the nodes have been equal for long enough. */
 function aged(
   before: Difference = noDifference,
   is: Difference['is'],
@@ -184,9 +182,8 @@ function differenceTo(
 /**
  * Why this node should give a group to that one, which can serve it better; undefined: it should not.
  *
- * A group that moved here for the same reason moves on only after a deadtime, so that an unstable router does not move it back
- * and forth. A group that an operator moved here stays until something has changed since. While fail-over is disarmed, every
- * group stays.
+ * If the group came here for the same reason, it stays for at least a deadtime, so that an unstable router does not move it back
+ * and forth. If an operator moved it here, only changes after that move count. While fail-over is disarmed, every group stays.
  */
 export function betterThere(c: Cluster, group: Group, node: NodeId): Better | undefined {
   const peer = c.members.peers.get(node)

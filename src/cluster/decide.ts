@@ -61,8 +61,8 @@ export function wanted(c: Cluster, group: Group): Want {
     if (leavesToOthers(c, group)) return 'stop'
     const against = c.lagging ? undefined : obstacles(c, group)
     if (against?.length === 0) return mayStartByDisk(c, group) ? 'run' : 'keep' // rule: no-start-without-clearance
-    // Another node has the newest data, so it must start the group first. But it waits until this node has stopped the group: the
-    // status here could not be read, so the group may run here.
+    // Another node has the newest data and must start the group. It waits for us, because the status of the group here is unknown.
+    // Stop the group, so that it can go ahead.
     if (run.up === 0 && against?.some(({ code }) => code === 'newest-data') === true) return 'stop'
     return against !== undefined && isHalfServed(c, group) ? 'stop' : 'keep'
   }
@@ -75,10 +75,9 @@ export function wanted(c: Cluster, group: Group): Want {
 }
 
 /**
- * Should this node stop a group that it cannot serve completely? Only if this node may start nothing, so it cannot complete the
- * group. A group that lacks an address is stopped, and a stop that has begun is completed: another node, which this one does not
- * hear, may be waiting for that. Any other group that runs only in part is stopped if another node can take it. Otherwise it goes
- * on, because that is better than an outage.
+ * Whether to stop a group that runs only in part while this node is not allowed to start the rest. It is stopped if its stop has
+ * already begun, if it has lost an address, or if another node can take it over. Otherwise it keeps running, because a part of the
+ * service is better than none.
  */
 function isHalfServed(c: Cluster, group: Group): boolean {
   const { run } = c.groups.get(group.name)!
@@ -98,7 +97,7 @@ const shortestLeaseMs = 1_000
 function advance(c: Cluster, group: Group, nowMs: number, effects: Effect[]): Cluster {
   const want = wanted(c, group)
   const before = c.groups.get(group.name)!
-  // This node no longer intends to restart the group: from now on other nodes may take it.
+  // The group is stopped, and will not be restarted here. Reset `had`, so that other nodes may take the group.
   const staysStopped = want === 'stop' && before.run.live === 0 && before.run.had > 0 && before.run.job === undefined
   if (staysStopped) return withGroup(c, group.name, { ...before, run: { ...before.run, had: 0 } })
   const state = before
@@ -148,7 +147,7 @@ function askedAbout(c: Cluster, node: NodeId): readonly GroupName[] {
 }
 
 /**
- * Is the group waiting just for a peer to confirm a heartbeat of this node? Then this node must decide again at each heartbeat,
+ * True if the start of the group waits until a peer acknowledges one of our heartbeats. `decide` must then run at each heartbeat,
  * even if nothing else has changed.
  */
 const awaitsEcho = (c: Cluster, group: Group): boolean => {
@@ -196,7 +195,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   return { ...c, disk: { ...disk, asked: want, askedAtMs: nowMs } }
 }
 
-/** No decision depends on these fields, so a change of them needs none. A field that is not listed here always needs one. */
+/** A change of only these fields does not run `decide`. Any other field does, so a new field is safe by default. */
 const ignored: ReadonlySet<string> = new Set<keyof Cluster>([
   'outside',
   'silentHolders',
@@ -211,7 +210,7 @@ const ignored: ReadonlySet<string> = new Set<keyof Cluster>([
   'awaitsHeartbeat',
 ])
 
-/** False if the phase would change nothing. Leaving it out then saves processor time. */
+/** An optimisation: returns false if `decide` would change nothing, so that it can be skipped. */
 export function mustDecide(before: Cluster, c: Cluster, event: Event, nowMs: number): boolean {
   if (event.type === 'tick' || isLagging(c, nowMs) !== c.lagging) return true
   if (c.members !== before.members && (c.awaitsHeartbeat || !samePeers(before, c))) return true
@@ -224,9 +223,9 @@ const samePeers = (a: Cluster, b: Cluster): boolean =>
   a.members.peers === b.members.peers || (countsVotesInStanding(b) && samePeersButVotes(a, b))
 
 /**
- * Which nodes a peer calls dead matters only for `standing`: whether this node is cut off, and whether it may take groups. With
- * sixteen nodes, fourteen reports about a dead one come at once, and each would otherwise cost a full decision. The witness also
- * needs these reports for its exemptions.
+ * True if `decide` can be skipped when a peer only changes its list of dead nodes: `assess` has already used that list. This saves
+ * time in a large cluster, where all peers report a death at the same moment. The witness also needs these reports for its
+ * exemptions.
  */
 const countsVotesInStanding = ({ config, standing }: Cluster): boolean =>
   !config.fencing && !standing.disarmed && config.self !== config.witness
@@ -245,8 +244,8 @@ function sameButVotes(a: Peer, b: Peer): boolean {
 }
 
 /**
- * May the heartbeat process hold back heartbeats without news for up to a keepalive, and report them together? Only with three
- * nodes or more, where that saves time. Leases must be long, because this delay shortens them by up to a keepalive.
+ * True if the cluster is idle, so that the heartbeat process may pass on unchanged heartbeats in one batch per keepalive. That
+ * saves time only with three or more nodes. It needs long address leases, because the delay shortens them by up to a keepalive.
  */
 export function isCalm(c: Cluster): boolean {
   const { keepaliveMs } = c.config.timing
@@ -266,5 +265,5 @@ export function isCalm(c: Cluster): boolean {
   return true
 }
 
-/** A lease is long if it lasts for at least so many keepalives. */
+/** The shortest lease, in keepalives, with which `isCalm` allows heartbeats to be delayed. */
 const shortestLease = 5

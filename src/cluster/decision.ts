@@ -11,7 +11,11 @@ import { silence as silenceOf, silenceText } from './silence.ts'
 import { type Cluster, groupOf } from './state.ts'
 import { byMajority, pingedAtMs, votesAgainst } from './votes.ts'
 
-/** @param c as it was before the move. @param toldBy the node that reported the move; undefined: this node decided. */
+/**
+ * Records the facts behind a move.
+ * @param c as it was before the move.
+ * @param toldBy the node that reported the move; undefined: this node decided.
+ */
 export function decisionOf(c: Cluster, group: Group, now: Assignment, toldBy?: NodeId): Decision {
   const { timing, autoFailback, fencing, splitPolicy } = c.config
   return {

@@ -22,7 +22,7 @@ export function successorAfterFailures(c: Cluster, group: Group): NodeId | undef
   if (givenUp === undefined || failedOn.length > patienceOf(group.resources[givenUp]!).failoverLimit) return undefined
   const [best] = successors(c, group)
   const claim = best && claimOf(c, group, best)
-  // What still runs here stops only for a node that can start the group.
+  // Stop the resources that still run here only if the other node is ready to start the group.
   return live > 0 && (claim?.unready || claim?.outdated) ? undefined : best // rule: part-stops-only-for-ready-node
 }
 

@@ -13,7 +13,7 @@ import { isUnproven, silence, silenceOf } from './silence.ts'
 import { type Cluster, fenceAgainMs, note, type Silence } from './state.ts'
 import { byMajority, majorityOf, votesAgainst } from './votes.ts'
 
-/** Asks for each dead node that must be fenced, and again as long as that is not confirmed. */
+/** Tells the daemon to switch off each dead node that must be fenced, and repeats that until it is confirmed. */
 export function fence(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   if (!c.config.fencing) return c
   const fencing = new Map([...c.fencing].filter(([node]) => c.members.peers.get(node)?.health === 'dead'))
@@ -65,16 +65,16 @@ const isAgreedDead = (c: Cluster, { node }: Peer): boolean =>
   !byMajority(c) || votesAgainst(c, node, c.decidedAtMs) >= majorityOf(c.config.nodes.length)
 
 /**
- * Two nodes that are cut off from each other fence each other, and one of them must survive. So they take turns of `fenceAgainMs`,
- * the time limit for all orders of an attempt. Both nodes count the turns from a deadtime after their last contact. They
- * know that time nearly equally, even after a restart. Each node has every fourth turn.
+ * When this node may next try to switch off that peer. After a network split both nodes try that, and one must survive. So time is
+ * divided into turns of `fenceAgainMs`, and each node uses only every fourth turn. The turns are counted from a deadtime after the
+ * last contact, a time on which both nodes nearly agree, even after a restart.
  */
 function nextTurn(c: Cluster, peer: Peer, firstAskedAtMs: number, nowMs: number) {
   const zeroMs =
     byMajority(c) || !wasHeardLately(c, peer) ? firstAskedAtMs : contactMs(c, peer) + deadtimeOf(c.members, peer) // rule: nodes-count-turns-alike
   const turns = (nowMs - zeroMs) / fenceAgainMs
   const first = firstTurn(c, peer)
-  // A turn that is half over is too short for the orders.
+  // Skip a turn that is half over: the rest is too short to switch off a node.
   const turn = first + 4 * Math.max(0, Math.ceil((turns - 0.5 - first) / 4)) // rule: nodes-take-turns-to-fence
   const againAtMs = zeroMs + (Math.floor(turns) + 1) * fenceAgainMs
   return { holdOffMs: zeroMs + turn * fenceAgainMs - nowMs, againAtMs }
@@ -117,8 +117,8 @@ function firstTurn(c: Cluster, peer: Peer): number {
 const turnsToBoot = 20
 
 /**
- * Was that node heard since this manager started, or shortly before? Otherwise it may be under repair, after it was fenced or
- * declared off: this manager does not know of that any more.
+ * True if that node has sent a heartbeat since this manager started, or shortly before. If not, it may have been fenced earlier,
+ * and be under repair now.
  */
 const wasHeardLately = ({ members }: Cluster, { node, gen }: Peer): boolean =>
   gen > 0 && members.traces.get(node)!.heardAtMs > members.bornAtMs - 10 * fenceAgainMs

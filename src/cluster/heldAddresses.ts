@@ -17,8 +17,8 @@ import { isInMaintenance, mayHoldOnUntilMs, mayKeepUntilMs, releaseMs } from './
 import { byMajority, pingedAtMs, safeUntilMs, supportedAtMs } from './votes.ts'
 
 /**
- * Until when this node may hold its addresses: always less than a deadtime from now. Even while operators have suspended
- * take-overs it is not longer, because they may end that at any time.
+ * Until when this node may keep its addresses. That is always less than a deadtime from now, even during `tandem disarm`, because
+ * an operator may end that at any time.
  */
 export function heldUntilMs(c: Cluster): number {
   const awakeMs = holdWhileAwake(c.config.timing, c.members.beatAtMs)
@@ -73,8 +73,8 @@ function holdsAddressOf(c: Cluster, { name, resources }: Group): boolean {
 }
 
 /**
- * How often to renew the leases: once per keepalive, but at most once a second and at least three times per lease. If the lease
- * is too short for both limits, the last one counts.
+ * How often to renew the leases: once per keepalive, but at most once a second and at least three times per lease. If these limits
+ * conflict, three times per lease wins.
  */
 function renewEveryMs(c: Cluster): number {
   const thirdMs = (leaseSeconds(c.config.timing) * 1000) / 3

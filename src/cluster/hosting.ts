@@ -38,7 +38,7 @@ interface Reason {
   readonly says: string
   /** What to do about it. */
   readonly fix?: (node: NodeId, group: GroupName) => string
-  /** In spite of this reason, an order to run the group on the node is accepted. */
+  /** This reason prevents only automatic moves: an operator can still move the group to the node. */
   readonly yieldsToOrder?: true
   /** The reason is a failure. On the node where it happened, the message also says what failed. */
   readonly hasCause?: true
@@ -101,7 +101,7 @@ export function whyNotOrdered(c: Cluster, group: Group, node: NodeId): string | 
   return reason && `${node} ${reason.says}${causeOf(c, group, node, reason)}${fix === undefined ? '' : `; ${fix}`}`
 }
 
-/** Only the node itself knows what failed. */
+/** The details of a failure, for a message. They are known only on the node where it happened. */
 function causeOf({ groups, config }: Cluster, { name }: Group, node: NodeId, reason: Reason): string {
   const { failed } = groups.get(name)!.run
   return reason.hasCause && node === config.self && failed !== undefined ? `: ${failed}` : ''
@@ -152,8 +152,9 @@ function isHeardThere({ members, config: { timing } }: Cluster, node: NodeId): b
 }
 
 /**
- * A node that uses an older copy of its configuration files, because the current ones have errors, keeps what it runs. It leaves
- * other groups to other nodes as long as one can run them, unless an operator moved them here or the newest data are here.
+ * True if another node should start the group, because the configuration files here have errors and this node uses an older copy.
+ * It does not apply if the group already runs here, an operator moved it here, the newest data are here, or no other node can run
+ * it.
  */
 export function leavesToOthers(c: Cluster, group: Group): boolean {
   if (c.config.oldFiles !== true) return false

@@ -218,8 +218,8 @@ function finished(c: Cluster, id: number, outcome: Outcome): Next<Cluster, Effec
 }
 
 /**
- * Prevents other jobs of this group while the daemon removes some of its resources. A group has only one job at a time, so a
- * probe is entered as its present job. The result of that probe is what the daemon finds running afterwards.
+ * Blocks all jobs of a group while a reload removes some of its resources. It does so by entering a probe as the running job,
+ * because a group has only one job at a time. The daemon completes that probe when the removal is done.
  */
 function withoutJobs(c: Cluster, name: GroupName): Cluster {
   const state = c.groups.get(name)!

@@ -47,7 +47,7 @@ const rules: readonly (readonly [because: Reason, to: To])[] = [
   ['failback', homeThatIsBack],
 ]
 
-/** Make the move that is due, if its number (epoch) is already reserved on disk. */
+/** Moves the group if one of the rules says so. The move waits until its number (epoch) is reserved on disk. */
 export function assign(c: Cluster, group: Group, nowMs: number): readonly [Cluster, Note?] {
   if (c.lagging || isInMaintenance(c, group.name) || (c.standing.isolated && c.leaving === undefined)) return [c] // rule: no-move-in-maintenance
   if (isElsewhere(c, group)) return [c] // rule: no-move-from-unlisted-node
@@ -66,8 +66,8 @@ export function assign(c: Cluster, group: Group, nowMs: number): readonly [Clust
 }
 
 /**
- * Does a living peer report that the group belongs to a node that ha.cf of this node does not list? Then this node must not move
- * it: the other nodes would accept the move, and no report would show any more that the group may still run there.
+ * True if a live peer reports an owner for the group that is missing in our ha.cf. This node must not move such a group: the move
+ * would overwrite the only sign that it may still run on that owner.
  */
 const isElsewhere = (c: Cluster, group: Group): boolean =>
   [...c.members.peers.values()].some(peer => peer.health !== 'dead' && isOnUnlistedNode(c, group, peer))
@@ -82,7 +82,9 @@ function moveDue(c: Cluster, group: Group, nowMs: number): Pick<Assignment, 'own
 
 const ownerOf = (c: Cluster, group: Group): NodeId => c.groups.get(group.name)!.assignment.owner
 
-/** The group runs here, and no node knows of a move: it stays here, whatever haresources prefers. */
+/**
+ * Returns this node if the group was found running only here and has never been moved. It then stays, even if this is not its home.
+ */
 export function runsOnlyHere(c: Cluster, group: Group): NodeId | undefined {
   const { run, assignment } = c.groups.get(group.name)!
   const { self } = c.config
@@ -176,7 +178,7 @@ function hasLetGo(c: Cluster, group: Group, owner: Peer): boolean {
   return isFree(c, group, owner) || c.accepted.has(acceptanceOf('two-holders', group.name, owner)) // rule: no-takeover-from-unclear-silence
 }
 
-/** A group stays on the node with its newest data until it has run there. */
+/** This node may give away a group that it owns, unless it has the newest data and has not started the group yet. */
 const mayGive = (c: Cluster, group: Group): boolean => ownerOf(c, group) === c.config.self && !startsHereFirst(c, group) // rule: newest-data-stay-until-started
 
 /** This node gives the group to the best other node. */
@@ -186,8 +188,8 @@ function given(isSo: (c: Cluster, group: Group, run: Run) => boolean): To {
 }
 
 /**
- * While haresources differs, only one node can run the groups with different lines. If another node runs some and this node none,
- * this node cannot start the group, but that node can. The group makes this move only once in a row.
+ * While haresources differs between two nodes, all groups that they define differently must run on the same node. If the other node
+ * already runs one of them, this group moves there too. It does not move back for the same reason.
  */
 function runsOtherLines(c: Cluster, group: Group): NodeId | undefined {
   const { run, assignment } = c.groups.get(group.name)!
@@ -203,7 +205,7 @@ function runsOtherLines(c: Cluster, group: Group): NodeId | undefined {
   })
 }
 
-/** Could that node start the group as it runs here? A move that is not necessary goes only to such a node. */
+/** True if that node is ready for the group, and defines it as we do. Optional moves, such as a failback, need that. */
 const isReady = (c: Cluster, group: Group, node: NodeId): boolean =>
   !claimOf(c, group, node)?.unready && !describesOtherwise(c, group, c.members.peers.get(node)!) // rule: no-optional-move-to-other-line
 

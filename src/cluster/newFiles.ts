@@ -58,7 +58,7 @@ function whyNotRemoved(c: Cluster, group: Group, next: readonly Group[], atMs: n
   const isNew = (one: Group): boolean => !c.config.groups.some(known => known.name === one.name)
   const goesOn = next.some(one => one.name === name || (resources.every(({ address }) => address) && isNew(one)))
   if (lost.length === resources.length && !goesOn)
-    return `${what} runs here, and the new haresources does not list it; if that is no mistake, type first: tandem stop ${name}`
+    return `${what} runs here, and the new haresources does not list it; if that is intended, type first: tandem stop ${name}`
   const still = standstills(c.disk.saved, atMs).find(one => one.name === name)
   if (still === undefined) return undefined
   return `${what} may run here, the new haresources does not list it, and ${name} ${still.is}; type first: ${still.type}`

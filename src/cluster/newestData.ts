@@ -26,9 +26,8 @@ const groupNames = (groups: readonly Group[]): readonly GroupName[] => groups.ma
 /**
  * Updates for which groups this node claims to have the newest data. A claim ends when the group has started on either node.
  *
- * After the peer died or left, this node also claims the groups that it may have changed since. Otherwise a returning peer with
- * an old claim would be the only node with a claim. If the returning peer has no claim, this node drops the claims that it made
- * meanwhile, and the groups stay where they are.
+ * While the peer is away, this node also claims each group whose data it may have changed. Otherwise an outdated claim of the
+ * returning peer would win. If the peer returns without a claim, these claims are dropped, and the groups stay where they are.
  */
 export function updateNewest(c: Cluster): Cluster {
   const peers = partners(c).filter(isMet)

@@ -55,8 +55,8 @@ export const newerStop = (ours: Halt, { halts }: Claim): Halt =>
   halts > ours.count && isPlausible(ours.count, halts) ? { count: halts } : ours // rule: learn-operator-stops-from-peers
 
 /**
- * Is the latest `tandem start` or `tandem stop` order for the group on the disk of this node? The group does not start before
- * that, unless the disk cannot be written: an order that is not saved can at worst stop the group again after a restart.
+ * A group starts only when the last `tandem start` for it is saved on this node; otherwise a restart of the manager would stop it
+ * again. If the disk cannot be written, it starts anyway, because a possible stop later is better than an outage now.
  */
 export const mayStartByDisk = ({ disk, groups }: Cluster, { name }: Group): boolean =>
   !disk.writable || (disk.saved.halts.get(name) ?? neverStopped).count === groups.get(name)!.halt.count // rule: full-disk-prevents-no-start
@@ -69,7 +69,7 @@ export function stopsToSave({ disk, groups }: Cluster): Saved['halts'] {
   return same ? halts : new Map(wanted.map(([name, { halt }]) => [name, halt]))
 }
 
-/** A sentence without the full stop. */
+/** The message for a group that an operator has stopped, with the reason if one was given. */
 export function stoppedText({ groups }: Cluster, name: GroupName): string {
   const { why } = groups.get(name)!.halt
   return `${name} was stopped by an operator${why === undefined ? '' : ` (${why})`}`

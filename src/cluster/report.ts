@@ -27,7 +27,7 @@ export function report(before: Cluster, c: Cluster, nowMs: number): Next<Cluster
   return [next, effects]
 }
 
-/** @param claims the claims of this node, if they are known already */
+/** The state that this node sends in its heartbeats. Pass `claims` if they are known to be unchanged. */
 export function reportOf(c: Cluster, claims = claimsOf(c)): Report {
   return {
     ...flagsHere(c),
@@ -56,8 +56,8 @@ function claimsOf(c: Cluster): Report['claims'] {
 }
 
 /**
- * The peers that this node reports as dead. They include peers that were shut down: a node that started after the shutdown
- * does not know of it, and needs this vote.
+ * The peers that this node reports as dead. That includes peers that were shut down cleanly: a node that started later has missed
+ * their shutdown notice, and needs a majority to take over.
  */
 function deadOf(c: Cluster): ReadonlySet<NodeId> {
   const dead = new Set<NodeId>()
@@ -173,6 +173,9 @@ function depart(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   return c
 }
 
-/** Must an exemption still be saved? The last node must learn of it before this one leaves. */
+/**
+ * True while a promise not to declare a peer dead is not on disk yet. A shutdown waits for that, because the remaining node needs
+ * the promise to continue alone.
+ */
 const owesExemption = ({ disk, exempt }: Cluster): boolean =>
   disk.writable && [...exempt.keys()].some(node => !disk.saved.exempt?.includes(node)) // rule: exempt-before-leaving

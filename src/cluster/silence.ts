@@ -18,13 +18,10 @@ import { isProtected, mayRun } from './suspension.ts'
 import { disarmedText } from './suspensionOrders.ts'
 import { byMajority, isExempt, isPair, majorityOf, pingedAtMs, votesAgainst } from './votes.ts'
 
-/**
- * May groups be taken from that dead peer? `free`: yes; otherwise the reason against it. A peer that is not dead counts as
- * `free`.
- */
+/** Why groups must not be taken from that dead peer; `free` if they may, or if the peer is not dead. */
 export const silence = (c: Cluster, peer: Peer): Silence => c.standing.silences.get(peer.node) ?? 'free'
 
-/** May this group be treated as if that dead peer ran nothing of it? */
+/** True if it is safe to assume that the dead peer runs no resource of this group. */
 export const isFree = (c: Cluster, group: Group, peer: Peer): boolean => silenceFor(c, group, peer) === 'free'
 
 /**
@@ -63,8 +60,8 @@ export function silenceOf(c: Cluster, peer: Peer, nowMs: number): Silence {
 }
 
 /**
- * Was that peer fenced or shut down? After a restart of this manager it is not certain that the peer is still shut down. With
- * fencing that does not matter: if the peer has started again, it takes nothing before this node has been fenced.
+ * True if that peer was fenced or shut down. A shutdown notice from before our own restart normally does not count, because the
+ * peer may be up again. With fencing it does count: the peer would have to switch this node off before it takes over.
  */
 export const isGone = ({ config }: Cluster, { left, fenced, report }: Peer): boolean =>
   left || fenced !== undefined || (config.fencing && report?.left === true) // rule: no-fencing-after-shutdown
@@ -99,8 +96,8 @@ export function comparable({ config }: Cluster, { from, report }: Heard): Report
 }
 
 /**
- * Does ha.cf of that peer list other nodes than ha.cf here? Even a peer that does not hear this node, or does not list it,
- * reports its list. A peer that was never heard may still list the pair that it formed with this node.
+ * Does ha.cf of that peer list other nodes than ha.cf here? Each heartbeat contains that list. If none has arrived, a peer that
+ * used to form a pair with this node is assumed to still have the old ha.cf.
  */
 export function listsOtherNodes(c: Cluster, peer: Peer): boolean {
   const { unprovenAtMs, unprovenNodes, heardAtMs } = c.members.traces.get(peer.node)!
@@ -110,8 +107,8 @@ export function listsOtherNodes(c: Cluster, peer: Peer): boolean {
 }
 
 /**
- * Do the rules for clusters of two nodes apply to that peer? In a larger cluster they do if ha.cf of the peer lists other nodes
- * than ha.cf here, because the peer may then follow these rules itself.
+ * True if a majority vote cannot decide about that peer, so that the rules for two nodes apply. That is also so in a larger cluster
+ * if the peer has a different list of nodes, because it may believe that it is part of a pair.
  */
 export const decidesAlone = (c: Cluster, peer: Peer): boolean => !byMajority(c) || listsOtherNodes(c, peer)
 
@@ -137,8 +134,8 @@ const reachesNoPing = (c: Cluster): boolean =>
   c.config.pings.length > 0 && c.members.turnAtMs - pingedAtMs(c) >= c.config.timing.warntimeMs
 
 /**
- * The result of the checks on the service network. An answer counts for a deadtime. A check without an answer counts only while
- * it is recent.
+ * Whether a silent peer is alive, judging by the probes (ARP, ping) on the service network. After an answer it counts as alive for
+ * a deadtime. It counts as dead only if a recent probe got no answer.
  */
 function answerOf(c: Cluster, peer: Peer): Silence {
   const { node, gen } = peer
@@ -161,7 +158,8 @@ function answerOf(c: Cluster, peer: Peer): Silence {
 }
 
 /**
- * How long a check without an answer counts. A new check begins at each keepalive, and takes at most a keepalive and a second.
+ * How long an unanswered probe of a silent peer is valid as evidence. A new probe begins at each keepalive, and takes at most a
+ * keepalive and a second.
  */
 export const answerAgeMs = ({ keepaliveMs }: Timing): number => 2 * keepaliveMs + 1_000
 
@@ -285,7 +283,7 @@ export const silences: Readonly<Record<Exclude<Silence, 'free'>, SilenceText>> =
   deserted: mayLive,
   promised: {
     says: (_, node) =>
-      `this node has just reported that it starts no groups, so ${node} may keep or take them; this node starts none until deadtime has passed`,
+      `this node has just told ${node} that it starts no groups, and ${node} may rely on that; so this node waits until deadtime has passed`,
     override: 'two-holders',
   },
   'unable-to-ask': {

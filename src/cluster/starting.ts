@@ -27,7 +27,10 @@ interface Case {
   readonly kind: Kind
   /** For a dead node: may the group be taken from it? */
   readonly silence: Silence
-  /** The peer has stopped the group and starts nothing. So this node need not wait until the peer has confirmed the move. */
+  /**
+   * The peer has stopped the group, and has promised to start nothing. So this node need not wait until the peer has confirmed the
+   * move.
+   */
   readonly isStill: boolean
 }
 
@@ -192,7 +195,7 @@ function isToRestart(c: Cluster, { name }: Group): boolean {
   return run.toRestart !== undefined || run.up < run.had // rule: restart-beside-silent-peer
 }
 
-/** In a pair, a node keeps its groups unheard if its peer reports that it cannot write its state folder. */
+/** While this node cannot write its state folder, it reports that it takes over nothing. A silent peer may rely on that. */
 const reliesOnFullDisk = (c: Cluster, { gen }: Peer): boolean => !c.disk.writable && !byMajority(c) && gen > 0
 
 /** Does that node know of the same move as this one? */
@@ -229,8 +232,7 @@ function mayTakeOurs(c: Cluster, peer: Peer): boolean {
 }
 
 /**
- * Is it certain that no other node is about to take the group? The last report of that peer does not prove it, because it may be
- * old.
+ * True if our heartbeats were acknowledged so recently that no other node can declare this node dead within the next keepalive.
  */
 function isSafeFromTakeover(c: Cluster, peer: Peer): boolean {
   const { keepaliveMs, deadtimeMs } = c.config.timing
@@ -268,7 +270,7 @@ export function whyNotTaken(c: Cluster, group: Group, accept: Damage | undefined
   return first && obstacleText(c, group, first, words)
 }
 
-/** A risk that an operator accepts applies to the nodes that are silent now, until they are heard or start again. */
+/** Records an `--accept-...` option. It applies to the nodes that are silent now, until they send heartbeats or restart. */
 export function accepting(c: Cluster, groups: readonly Group[], damage: Damage | undefined): Cluster['accepted'] {
   if (damage === undefined || damage === 'outage') return c.accepted
   const accepted = new Set(c.accepted)
@@ -285,7 +287,7 @@ export function accepting(c: Cluster, groups: readonly Group[], damage: Damage |
 
 /**
  * A silent node is heard again: forget what operators accepted or declared because of its silence, so that it does not apply to
- * the next silence. Accepted old data (`stale-disk`) stay accepted.
+ * the next silence. Only `--accept-stale-disk` stays in effect.
  */
 export function endAcceptance(c: Cluster, peer: Peer): Cluster {
   if (c.accepted.size + c.declaredStopped.size === 0 || peer.health === 'dead') return c

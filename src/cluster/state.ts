@@ -44,8 +44,8 @@ export interface Cluster {
    */
   readonly suspension: OwnSuspension | undefined
   /**
-   * Groups that another node had or may have had, and has not reported as stopped since, as group/node. If that node is silent,
-   * it may still run them.
+   * Groups that may still run on a peer: it owned them, and has not reported them as stopped since. Each key is `group/node`. Used
+   * only during a suspension.
    */
   readonly silentHolders: ReadonlySet<string>
   readonly standby: boolean
@@ -71,9 +71,12 @@ export interface Cluster {
   readonly nextJob: number
   /** When the leases of the service addresses were last renewed. */
   readonly heldAtMs: number
-  /** For each dead node that must be fenced. */
+  /** The open requests to switch off dead nodes. */
   readonly fencing: ReadonlyMap<NodeId, FenceRequest>
-  /** Nodes that this node has promised not to call dead, and when it ended each promise. Infinity: not yet. See `votes.ts`. */
+  /**
+   * Nodes that this node has promised not to declare dead (see `votes.ts`), and when it withdrew each promise; infinity if it has
+   * not.
+   */
   readonly exempt: ReadonlyMap<NodeId, number>
   /** Groups that an operator has declared stopped on a dead node, where a stop had failed. Each key is `group/node/boot`. */
   readonly declaredStopped: ReadonlySet<string>
@@ -84,13 +87,11 @@ export interface Cluster {
   /** When this node last looked for duplicate addresses, and in which round. Each round covers a few groups. */
   readonly watch: { readonly atMs: number; readonly round: number }
   readonly decidedAtMs: number
-  /**
-   * The newest `turn` event of the heartbeat process waited too long for this manager, so newer heartbeats may still be unread.
-   */
+  /** This manager has fallen behind in reading the messages of the heartbeat process, so newer heartbeats may still be unread. */
   readonly turnWasLate: boolean
   /**
-   * At the last decision, too much time had passed since the heartbeat process reported that it had read all its sockets (event
-   * `turn`). So this node moved and started nothing.
+   * At the last decision, the information from the heartbeat process was too old to trust. So this node moved and started nothing.
+   * See `isLagging`.
    */
   readonly lagging: boolean
   /** A group could start as soon as a peer confirms a heartbeat of this node: decide again at every heartbeat. */
@@ -202,7 +203,10 @@ export interface Better {
 export interface Connectivity {
   /** Ping nodes that answer this node. */
   readonly pings: number
-  /** As `pings`, but also counts ping nodes that had no time to answer since this node started or was paused. */
+  /**
+   * An upper bound for `pings`. Just after a start or a pause it is the number of all ping nodes, as their answers may be on the
+   * way.
+   */
   readonly mostPings: number
   /** Groups with an address on an interface without carrier. */
   readonly dark: ReadonlySet<GroupName>
@@ -238,7 +242,7 @@ const saveAgainMs = 30_000
 
 const retrySaveMs = 5_000
 
-/** A turn of fencing: an unconfirmed fence action is requested again after this time, and all orders of an attempt end within it. */
+/** The length of one attempt to switch off a node. If the node is not confirmed to be off by then, the request is repeated. */
 export const fenceAgainMs = 30_000
 
 export const nextSaveMs = ({ disk }: Cluster): number =>

@@ -3,8 +3,9 @@
  * the nodes agree on such a suspension, and each node finds out how long it may rely on it.
  *
  * Each node saves the suspension, and then reports it in its heartbeats. If nodes report different ones, the one with the highest
- * epoch (the number of the order) counts. Heartbeats contain the remaining time. The receiver counts that time from an earlier
- * moment: when it sent the last heartbeat that the other node had received. So it never assumes a later end than the other node.
+ * epoch (the number of the order) counts. Heartbeats contain the remaining time. A heartbeat may be delayed, so the receiver does
+ * not count from its arrival, but from when it sent the heartbeat that this one acknowledges. So the suspension never ends later
+ * for the receiver than for the sender.
  *
  * Until a suspension ends, no node takes anything from a silent node. If operators end it early, this still holds for silent
  * nodes that have not confirmed the end. So a node without contact may keep its groups until the earliest end that another node
@@ -92,8 +93,7 @@ function hasConfirmed(own: OwnSuspension, peer: Peer): boolean {
 }
 
 /**
- * The newest suspension that the peer has reported since the peer started. If the peer has not been heard since this node
- * started: the report of the peer that this node saved earlier.
+ * The suspension in the last heartbeat of the peer. If no heartbeat has arrived since our restart, the copy on our disk is used.
  */
 const reportedBy = (own: OwnSuspension, { node, boot, report }: Peer): Suspension | undefined =>
   boot === '' ? own.promises.find(promise => promise.node === node)?.reported : report?.suspension // rule: promises-survive-restart
@@ -142,9 +142,9 @@ function promisedUntilMs(c: Cluster, endOf: (suspension: Suspension) => number):
 }
 
 /**
- * Until when that peer has promised to take over no groups. If the peer has reported a newer order (a higher epoch), the promise
- * may have ended and does not count. Even a node that was shut down must have promised: it may start while no other node hears
- * it.
+ * Until when that peer will take over no groups, according to the suspension that it has confirmed. If it knows a newer order than
+ * we do, that order may have ended the suspension, so nothing is promised. Peers that were shut down are no exception, because they
+ * may start again unnoticed.
  */
 function promiseOf(peer: Peer, own: OwnSuspension, endOf: (suspension: Suspension) => number): number {
   const reported = reportedBy(own, peer)

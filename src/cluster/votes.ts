@@ -22,8 +22,8 @@ export const majorityOf = (nodes: number): number => Math.floor(nodes / 2) + 1 /
 
 /**
  * A vote (a report that a node is dead) expires after 4 keepalives: 2 for heartbeats in transit, 1 for a lost one, 1 for the
- * manager. That must be less than a deadtime. Any two majorities share a node, and that node does not call a peer dead until a
- * deadtime after the last heartbeat of the peer that it counted.
+ * manager. That must be less than a deadtime: a voter that receives a heartbeat from the node withdraws its vote, and the node then
+ * relies on that for a deadtime.
  */
 export const voteAgeMs = ({ keepaliveMs }: Timing): number => 4 * keepaliveMs
 
@@ -40,8 +40,8 @@ export function votesAgainst(c: Cluster, node: NodeId, nowMs: number, mostMs = v
 }
 
 /**
- * The send time of the newest heartbeat of this node that enough peers have counted: for a deadtime after it, no majority can
- * call this node dead.
+ * When this node sent the newest heartbeat that so many peers have acknowledged that the rest are no majority. For a deadtime after
+ * that, the cluster cannot declare this node dead.
  */
 export function supportedAtMs({ config, members }: Cluster): number {
   const { self, witness } = config
@@ -58,8 +58,8 @@ export function supportedAtMs({ config, members }: Cluster): number {
 }
 
 /**
- * Until when that peer takes nothing from this node: for a deadtime after the newest heartbeat of this node that it counted, or
- * after it reported that it starts nothing. The longer deadtime of both nodes applies.
+ * The earliest time at which that peer may take over our groups: a deadtime after the last heartbeat of ours that it acknowledged,
+ * or after its last promise to start nothing. If the nodes have different deadtimes, the longer one applies.
  */
 export function safeUntilMs(c: Cluster, { node, deadtimeMs }: Peer): number {
   const { countedAtMs, startsNothingAtMs } = c.members.traces.get(node)!
@@ -84,20 +84,20 @@ export const isExempt = ({ exempt, members }: Cluster, node: NodeId): boolean =>
 export const partners = ({ config, members }: Cluster): readonly Peer[] =>
   [...members.peers.values()].filter(({ node }) => node !== config.witness)
 
-/** Can two nodes run groups, with or without a witness? */
+/** True if exactly two nodes can run groups. A witness does not count. */
 export const isPair = ({ nodes, witness }: Pick<ClusterConfig, 'nodes' | 'witness'>): boolean =>
   nodes.length === (witness === undefined ? 2 : 3)
 
 const isAway = ({ health, report }: Peer): boolean => health === 'dead' || report?.leaving === true
 
-/** On the witness: has that node lost its partner, or is it exempt already, while it writes data that the partner does not get? */
+/** Only on the witness: true if that node writes to DRBD without replication, and has lost its partner or is exempt already. */
 function writesAlone({ config, exempt }: Cluster, { node, health, doubtful, report }: Peer): boolean {
   if (config.self !== config.witness || report?.unreplicated !== true) return false
   if (exempt.has(node)) return true // rule: exemption-lasts-until-replication
   return health === 'up' && !doubtful && [...report.dead].some(one => one !== config.self)
 }
 
-/** Begins and ends exemptions; see the top of this file. */
+/** Makes and withdraws the promises not to declare a node dead (exemptions). The top of this file explains them. */
 export function updateExempt(c: Cluster, nowMs: number): Cluster {
   const { config, members } = c
   if (config.witness === undefined && c.exempt.size === 0) return c
@@ -124,7 +124,7 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
   return same && awaitsHeartbeat === c.awaitsHeartbeat ? c : { ...c, exempt: same ? c.exempt : exempt, awaitsHeartbeat }
 }
 
-/** Has that node counted a heartbeat that this node sent well after `sinceMs`? Until then, older reports may still arrive. */
+/** True if that node has acknowledged a heartbeat sent well after `sinceMs`. The margin lets older heartbeats on the way expire. */
 const knowsSince = ({ members, config }: Cluster, node: NodeId, sinceMs: number): boolean =>
   (members.traces.get(node)!.echoedSentAtMs ?? 0) >= Math.max(sinceMs, members.wokeAtMs) + voteAgeMs(config.timing) // rule: exemption-ends-when-it-is-known
 

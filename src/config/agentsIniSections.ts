@@ -106,7 +106,7 @@ function readValue(text: string, line: number, column: number): Word {
   return wordAt(/^[#;]/.test(text) ? '' : withoutComment(text), line, column)
 }
 
-/** Reports a line that is no section and has no valid key: `key value`, `key: value`, or other text. */
+/** Reports a line that is not a section header and has no valid key: `key value`, `key: value`, or other text. */
 function reportNoKey(content: string, line: number, column: number, diagnostics: Diagnostics): void {
   const first = /^[^\s:=]+/.exec(content)?.[0] ?? ''
   const meant = closestWord(
@@ -130,7 +130,7 @@ export type Pieces = readonly string[]
 
 export const isDefault = (name: string): boolean => name.toLowerCase() === 'default'
 
-/** @param text the name of a resource or of a section. */
+/** Splits the name of a resource or of a section into its `Pieces`. */
 export function piecesOf(text: string): Pieces {
   const word = wordAt(text, 1, 1)
   const split = splitArgs(word).map(piece => piece.text)

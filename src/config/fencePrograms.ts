@@ -72,7 +72,10 @@ export const refusedParameters: ReadonlyMap<string, string> = new Map([
 interface Plugin {
   /** The parameters in the order of a `stonith_host` line. */
   readonly takes: readonly string[]
-  /** @param v returns the value in the old line, or the name of the parameter in capital letters. */
+  /**
+   * The advice what to write instead.
+   * @param v returns the value in the old line, or the name of the parameter in capital letters.
+   */
   readonly instead: (v: (name: string) => string) => string
 }
 

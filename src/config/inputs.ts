@@ -17,7 +17,7 @@ export interface Owned {
 export interface SourceFile {
   /** For messages: a path that an operator can open. */
   readonly name: string
-  /** Undefined if the file does not exist, or cannot be read for the reason in `unreadable`. */
+  /** The content. Undefined if the file does not exist, or cannot be read for the reason in `unreadable`. */
   readonly text: string | undefined
   readonly unreadable?: string
   /** Permission bits, e.g. 0o600. */
@@ -32,7 +32,7 @@ export interface ConfigFiles {
   readonly haCf: SourceFile
   readonly haResources: SourceFile
   readonly authKeys: SourceFile
-  /** Optional. */
+  /** The only file that may be missing. */
   readonly agentsIni?: SourceFile
 }
 
@@ -89,7 +89,7 @@ export interface HostFacts {
   fenceMetaData?(path: string): MetaData | undefined
   /** A file, followed by all its parent folders. Empty if it does not exist. */
   fileAt?(path: string): readonly Owned[]
-  /** Undefined: there is no such device. */
+  /** What is known about a watchdog device; undefined if it does not exist. */
   watchdog?(device: string): WatchdogFacts | undefined
   readonly interfaces?: readonly string[] | undefined
   /** The address that /etc/hosts has for this name. For the name of this host it may be 127.0.1.1, as on Debian. */

@@ -18,7 +18,7 @@ import { type ConfigNote, type ConfigProblem, type Diagnostics, newDiagnostics, 
 import { isUnfenced, type Keys, type Settings } from './settings.ts'
 
 export interface Reading {
-  /** Undefined if one of the problems is an error. */
+  /** The settings; undefined if one of the problems is an error. */
   readonly settings: Settings | undefined
   /** In the order of files and lines. */
   readonly problems: readonly ConfigProblem[]

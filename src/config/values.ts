@@ -114,7 +114,10 @@ export function failback(text: string): Parsed<boolean | 'legacy'> {
   return 'bad' in parsed ? notOneOf(text, ['on', 'off', 'legacy']) : parsed
 }
 
-/** @param what describes the allowed words in the error message, in place of a long list of them. */
+/**
+ * Returns a parser that accepts only these words.
+ * @param what describes the allowed words in the error message, in place of a long list of them.
+ */
 export function oneOf<T extends string>(known: readonly T[], what?: string): (text: string) => Parsed<T> {
   return text => {
     const value = known.find(word => word === text.toLowerCase())

@@ -206,7 +206,7 @@ function showInterfaces(): readonly Interface[] {
   }
 }
 
-/** @param root the folder with the files of the host; tests use another one. */
+/** Reads what this host knows about a watchdog device. Tests pass another `root` folder. */
 export function watchdogFacts(device: string, root = '/'): WatchdogFacts | undefined {
   if (!existsSync(join(root, device))) return undefined
   const read = (path: string): string => readText(join(root, path))

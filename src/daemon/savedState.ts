@@ -69,7 +69,7 @@ export const keptSaved = {
       ),
     }),
   ),
-  /** See `Saved`. After a reboot, these moves do not count. */
+  /** The last move of each group that this node owns; see `Saved`. They are ignored after a reboot. */
   moves: v.optional(
     v.object({
       boot: v.string(),

@@ -61,7 +61,10 @@ const testLimitMs = 2_000
 const testedForMs = 5_000
 const silent = 'the disk does not answer'
 
-/** Never rejects: if the state file cannot be read, the node starts with an empty state, and `trouble` has the reason. */
+/**
+ * Reads state.json. Never rejects: if the state file cannot be read, the node starts with an empty state, and `trouble` has the
+ * reason.
+ */
 export async function openStateFile(stateDir: string): Promise<StateFile> {
   const file = join(stateDir, 'state.json')
   const found = await load(stateDir, file)

@@ -76,6 +76,7 @@ function reasonNumber(because: Reason): number {
 }
 
 /**
+ * Decodes the claims in a heartbeat.
  * @param nodes the node list of the sender.
  * @param before the previous claims of the sender. Those that are unchanged stay the same objects.
  */

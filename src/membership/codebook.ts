@@ -78,7 +78,7 @@ export function known<Value>(value: Value | undefined, what: string): Value {
   return value
 }
 
-/** @param nodes the node list of the sender. */
+/** The node with this index in `nodes`, the node list of the sender. */
 export function nodeAt(from: Reader, nodes: readonly NodeId[], index: number): NodeId {
   const node = nodes[index]
   if (node === undefined) from.fault ??= 'malformed'

@@ -62,7 +62,7 @@ const hello: Verdict = { type: 'hello' }
  */
 const silentKeepalives = 2.5
 
-/** @param boot the random number of the current start of this node. */
+/** Classifies a heartbeat by the table at the top of this file. `boot` is the boot ID of this node. */
 export function judge(
   boot: string,
   session: Session | undefined,

@@ -19,7 +19,7 @@ const unusedTerminal = {
   whenInterrupted: () => undefined,
 }
 
-/** @param root the source tree, in which the programs have been built. */
+/** Writes all files into `folder`. `root` is the source tree, in which the programs have been built. */
 export function writePages(root: string, folder: string, version?: string): void {
   const read = (file: string): string => readFileSync(join(root, file), 'utf8')
   const write = (name: string, text: string): void => writeFileSync(join(folder, name), text)
@@ -103,7 +103,7 @@ const indented = (text: string): string =>
  */
 const suffixOf = (name: string): string => name.replace(/[^a-z0-9.]+/gi, '-').replace(/^-/, '')
 
-/** @param root the folder to which the paths of the metafile are relative. */
+/** The text of debian/copyright, in DEP-5 format. The paths in the metafile are relative to `root`. */
 export function copyright(metafile: Metafile, root: string): string {
   const packages = bundledFolders(metafile).map(folder => ({ folder, ...licenceOf(join(root, folder)) }))
   const stanzas = packages.map(

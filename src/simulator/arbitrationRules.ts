@@ -63,7 +63,7 @@ export class ArbitrationRules extends HeartbeatRules {
     // The others take over after a deadtime: the longest one, if the configuration files of the nodes differ.
     world.after(Math.max(...world.hosts.map(({ files }) => files.timing.deadtimeMs)), () => {
       if (host.clockZeroMs !== clockZeroMs || !host.powered || !world.isUnplugged(host.node)) return
-      if (!noticesCut()) return // new files without leases or ping nodes, loaded while no other node was heard
+      if (!noticesCut()) return // the host loaded files without leases or ping nodes while it was already cut off
       if (this.recordOf(host).unpluggedMs !== sinceMs) return
       for (const group of host.files.groups) {
         instancesOf(host.machine, group).forEach((instance, at) => {
@@ -110,7 +110,7 @@ export class ArbitrationRules extends HeartbeatRules {
     })
   }
 
-  /** True if `by` has promised not to call that host dead. */
+  /** True if `by` has promised not to declare that host dead. */
   protected exempts({ manager, disk }: Host, { node }: Host): boolean {
     return manager?.cluster.exempt.has(node) ?? disk.saved?.exempt?.includes(node) ?? false
   }
@@ -156,8 +156,8 @@ export class ArbitrationRules extends HeartbeatRules {
     const pingedMs = Math.max(this.recordOf(oldHolder).pingedMs, startedMs)
     if (pings.length > 0 && nowMs - pingedMs >= timing.deadtimeMs) return false
     if (splitPolicy === 'take') return true
-    // Allowed just after a check that found no sign of the old holder, although its host was running. For a group with only
-    // addresses, it is enough that only the host answered: the old holder may have added the addresses just after that.
+    // Two holders are excused if a recent probe of the old holder got no answer although its host was running. For a group of only
+    // addresses they are also excused if only the host answered: it may have added the addresses right after the probe.
     const careful = safetyClass(newHolder.groupOf(name)) === 'at-most-one'
     const answerTimes = [
       mine.wrongSilenceMs.get(oldHolder.node),

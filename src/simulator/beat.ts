@@ -22,7 +22,7 @@ export function resumeBeat(host: Host): void {
   for (const { sent, link } of beat.unreadDatagrams.splice(0)) receive(host, link, sent)
   while (beat.unreadOrders.length > 0 && host.beat === beat) {
     handleOrder(host, beat, beat.unreadOrders[0]!)
-    beat.unreadOrders.shift() // only now, so that orders that arrive meanwhile are queued after it
+    beat.unreadOrders.shift() // not earlier, so that messages that arrive meanwhile are queued behind this one
   }
   stepBeat(host, { type: 'timer' })
 }

@@ -122,7 +122,7 @@ function rollingChange(setting: Setting): readonly Fault[] {
   const { deadtimeMs, initdeadMs, keepaliveMs } = setting.timing
   let atMs = initdeadMs + 15_000 + between(random, 0, 5_000)
   if (removed !== undefined) {
-    // Before a node is removed from the files, it is shut down or crashes. With `clock`, which has no effect, it keeps running.
+    // Before a node is removed from the files, it is shut down, crashes or keeps running. `clock` is a fault without any effect.
     const how = pick(random, ['leave', 'leave', 'crash', 'clock'])
     keepsRunning = how === 'clock'
     add(atMs, `${how} ${removed}`)

@@ -63,7 +63,7 @@ export const afterBoot = ({ saved, gen }: DiskContents): DiskContents => ({
   gen,
 })
 
-/** Does the state folder hold a promise to take no groups? Peers rely on it, so no node can make up for its loss. */
+/** True if the state folder holds a promise to take over no groups. Peers rely on it, so losing it can cause two holders. */
 function hasPromises({ disk: { saved }, world }: Host): boolean {
   const { disarmedEndMs = 0, maintainedEndMs = 0, boundEndMs = 0 } = saved?.suspension ?? {}
   return Boolean(saved?.exempt?.length) || Math.max(disarmedEndMs, maintainedEndMs, boundEndMs) > world.nowMs
@@ -73,8 +73,8 @@ function hasPromises({ disk: { saved }, world }: Host): boolean {
 export const savedState = ({ disk, clockZeroMs }: Host): Saved => shifted(disk.saved ?? nothingSaved, -clockZeroMs)
 
 /**
- * Moves the end times of suspensions (fail-over disarmed, groups in maintenance) by `byMs`. On disk they are in world time,
- * because the clock of a host starts again at each power-on.
+ * Shifts the end times of `disarm` and `maintenance` by `byMs`. On disk they are in the global time of the simulation, because the
+ * clock of a host starts again at each power-on.
  */
 function shifted(saved: Saved, byMs: number): Saved {
   const { suspension } = saved

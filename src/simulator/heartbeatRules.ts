@@ -20,7 +20,7 @@ export class HeartbeatRules {
   readonly tally: Tally = newTally()
   protected readonly world: World
   protected readonly records = new Map<NodeId, HostRecord>()
-  /** For each start of a heartbeat process, by its random ID (`boot`): its position among all starts. */
+  /** Numbers the starts of all heartbeat processes in the order in which they happened. The key is the boot ID. */
   protected readonly boots = new Map<string, number>()
   /** For each `boot`: when each heartbeat was sent, by its number. */
   private readonly sentMs = new Map<string, number[]>()

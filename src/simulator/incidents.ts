@@ -15,7 +15,7 @@ const twoNodes = (random: Random, { nodes }: Setting): readonly [NodeId, NodeId]
   const at = whole(random, 0, nodes.length - 1)
   return [nodes[at]!, nodes[(at + whole(random, 1, nodes.length - 1)) % nodes.length]!]
 }
-/** A duration that is shorter than deadtime, close to it, or longer, because the rules differ there. */
+/** A random duration: shorter than deadtime, close to it, or longer. The cluster behaves differently in these three cases. */
 export const span = (random: Random, { timing }: Setting): number =>
   round(timing.deadtimeMs * pick(random, [0.1, 0.3, 0.9, 1, 1.1, 1.5, 3]) + between(random, 0, 500))
 const scope = (random: Random): string => pick(random, ['all', 'all', 'local', 'foreign', 'failback'])
@@ -231,7 +231,7 @@ export const suspensions: Readonly<Record<string, Kind>> = {
   },
 }
 
-/** Faults of the surroundings: of the state folder, of scripts, and of the network. */
+/** Less common faults: a lost or hanging state folder, scripts that give wrong answers, and oddities of the network. */
 export const mishaps: Readonly<Record<string, Kind>> = {
   restored: (random, s) => {
     const node = anyNode(random, s)

@@ -103,9 +103,8 @@ export class Law extends OneHolderRule {
     const silentMs = (node: NodeId): number => nowMs - (record.provenAliveMs.get(node) ?? Number.NEGATIVE_INFINITY)
     const silent = host.files.nodes.filter(node => silentMs(node) >= timing.deadtimeMs - 1 || dead(node))
     record.silentAtStart.set(job.group, new Set(silent))
-    // `cutFrom` contains the peers that send heartbeats which do not arrive here. Usually a peer is added when it is declared
-    // dead. But a peer that was paused at that time sent none, and was not added. If it has resumed since, and its heartbeats do
-    // not arrive, add it now.
+    // Update `cutFrom`, the peers whose heartbeats get lost on the way here. A peer that was paused when it was declared dead is
+    // not in it yet, because it sent nothing then. Add it if it has resumed and its heartbeats do not arrive.
     for (const [node, sinceMs] of record.missedSinceMs)
       if (nowMs - sinceMs >= timing.deadtimeMs - timing.keepaliveMs) record.cutFrom.add(node)
     for (const peer of cluster.members.peers.values()) {

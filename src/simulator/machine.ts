@@ -70,7 +70,7 @@ export function end(instance: Instance): void {
   instance.renewed = false
 }
 
-/** Makes an instance live until it is stopped. */
+/** Marks a resource as running until it is stopped. */
 export function begin(instance: Instance, nowMs: number): void {
   if (!isHeld(instance, nowMs)) instance.sinceMs = nowMs
   instance.untilMs = Number.POSITIVE_INFINITY

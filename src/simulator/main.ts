@@ -100,7 +100,7 @@ export function shrink(schedule: Schedule, limit = 400): Schedule {
   for (let size = Math.ceil(faults.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let at = 0; at < faults.length; ) {
       const fewer = [...faults.slice(0, at), ...faults.slice(at + size)]
-      const addsMachine = faults.slice(at, at + size).some(({ words }) => words.startsWith('clone')) // later faults name it
+      const addsMachine = faults.slice(at, at + size).some(({ words }) => words.startsWith('clone')) // keep it: later faults refer to it
       if (!addsMachine && breaks(fewer)) faults = fewer
       else at += size
     }

@@ -210,7 +210,7 @@ export class OneHolderRule extends ColdStartRules {
       )
       return
     }
-    // After a pause a node adds its expired addresses again. That is no start, so the check below does not fit.
+    // After a pause a node adds its expired addresses again. That is not a new start of the group, so skip the check below.
     const again =
       resource.address &&
       leaseSeconds(newHolder.files.timing) > 0 &&
@@ -228,10 +228,7 @@ export class OneHolderRule extends ColdStartRules {
     )
   }
 
-  /**
-   * True if ha.cf on the old holder does not list the new holder yet, and the old holder is cut off from everything. `unheardPeers`
-   * never contains a node that is not listed. So this function checks that it contains all listed peers.
-   */
+  /** True if the old holder has no contact with any node in its ha.cf, and the new holder is not in that file yet. */
   private couldNotKnow({ node, files }: Host, newHolder: Host, { unheardPeers }: Instance): boolean {
     const heardNone = files.nodes.every(listed => listed === node || unheardPeers.has(listed))
     return !files.nodes.includes(newHolder.node) && heardNone && this.world.isUnplugged(node)
@@ -248,8 +245,8 @@ export class OneHolderRule extends ColdStartRules {
     const heardBefore = mine.newest.get(newHolder.node)
     const heard = (mine.accepted.get(newHolder.node)?.atMs ?? 0) >= nowMs - 2.5 * newHolder.files.timing.keepaliveMs
     const justResumed = nowMs - Math.max(mine.resumedMs, theirs.resumedMs) < 2 * files.timing.deadtimeMs
-    // If the old holder has only just heard the other node again, the other node may already be taking over. The old holder judges
-    // that only at its turns, so the time of its latest turn counts.
+    // If contact has only just returned, the other node may already be taking over. The old holder notices contact only when its
+    // heartbeat process has read the sockets (`turn`), so measure up to that time.
     const { peers, turnAtMs } = manager.cluster.members
     const justReturned = turnAtMs - (peers.get(newHolder.node)?.upSinceMs ?? 0) < voteAgeMs(files.timing)
     if (

@@ -26,7 +26,7 @@ interface Attempt {
   readonly by: Host
   readonly manager: Manager
   readonly target: NodeId
-  /** Identifies the silence of the node. */
+  /** When fencing was first requested. Requests with the same value are about the same outage. */
   readonly firstAskedAtMs: number
   /** Before this time the node is not switched off. */
   readonly orderAtMs: number
@@ -35,7 +35,7 @@ interface Attempt {
 /** The host that has sent an order, as it was at that time. */
 type Sender = Pick<Host, 'node' | 'manager' | 'clockZeroMs'>
 
-/** A request that changes the time of the order by less than this repeats an earlier one. */
+/** Two requests count as the same if their times for switching off differ by less than this. */
 const sameMs = 5_000
 const ordersMs = fenceAgainMs - 5_000
 const callLimitMs = 10_000
@@ -127,7 +127,7 @@ export class PowerSwitches {
     )
   }
 
-  /** Asks whether the node is off. If it is not, this goes on: with the order to switch it off, when its time has come. */
+  /** Asks whether the node is off. If it is not, repeats the question, and switches the node off when the wait is over. */
   private ask(attempt: Attempt): void {
     const { by, manager, target, orderAtMs } = attempt
     if (!this.goesOn(attempt)) return

@@ -43,14 +43,13 @@ export interface HostRecord {
    */
   readonly reportedHalts: Map<GroupName, number>
   /**
-   * Starts of peers, by their random ID (`boot`), that this host knew when an operator typed `tandem clear` on it. Their reports
-   * of failed stops no longer count.
+   * The boot IDs that the peers had when an operator typed `tandem clear` on this host. Failed stops from these boots are cleared.
    */
   readonly clearedBoots: Set<string>
   readonly blocked: Set<GroupName>
-  /** Peers that were sending heartbeats which did not arrive here when this host declared them dead or started a group. */
+  /** Peers that were alive but unreachable when this host declared them dead or started a group. */
   readonly cutFrom: Set<NodeId>
-  /** For each peer: when it sent the first heartbeat after the last one that this host accepted. */
+  /** For each peer: since when this host has been missing its heartbeats. */
   readonly missedSinceMs: Map<NodeId, number>
   /** When this host sent the newest ping that any ping node answered. */
   pingedMs: number

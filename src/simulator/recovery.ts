@@ -104,7 +104,7 @@ export function checkRecovery(world: SimulatedWorld): void {
       )
   }
   checkAgreement(world)
-  if (world.setting.seed % 4 === 0) checkHandOver(world) // it takes as long as a quarter of a schedule
+  if (world.setting.seed % 4 === 0) checkHandOver(world) // this check is slow: it takes a quarter of the time of a schedule
 }
 
 /**

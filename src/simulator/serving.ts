@@ -73,7 +73,7 @@ function runs(host: SimulatedHost, name: Group['name'], nowMs: number): boolean 
   )
 }
 
-/** True while this host may have to wait for its turn to fence another one. The first turn begins after 105 s at the latest. */
+/** True while this host may still be waiting until it is allowed to fence another one. That takes at most 105 s. */
 const isFencing = ({ manager, localMs }: SimulatedHost): boolean =>
   [...(manager?.cluster.fencing.values() ?? [])].some(
     ({ firstAskedAtMs }) => localMs < firstAskedAtMs + 4 * fenceAgainMs,

@@ -30,7 +30,7 @@ export interface World {
   readonly machines: readonly Host[]
   readonly network: Network<SentDatagram>
   readonly rules: Observer
-  /** `look` is called after each step of the manager of `by`, which may now have to ask whether a late node is off. */
+  /** The simulated power switches. `look` is called after each step of the manager on `by`, to ask them about late nodes. */
   readonly powerSwitches: { look(by: Host): void }
   host(node: NodeId): Host
   groupOf(name: GroupName): Group

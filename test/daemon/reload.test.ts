@@ -20,7 +20,7 @@ test('a running resource must be in the new files; groups on other nodes may cha
   const core = wellCore()
   expect(next(core, {})).toBeUndefined()
   const first = groups[0]!.resources[0]!
-  const text = `${first.name} runs here, and the new haresources does not list it; if that is no mistake, type first: tandem stop web`
+  const text = `${first.name} runs here, and the new haresources does not list it; if that is intended, type first: tandem stop web`
   expect(next(core, { groups: groups.slice(1) })).toBe(text)
   expect(next(core, { groups: groups.slice(0, 1) })).toBeUndefined()
   const shorter = { ...groups[0]!, resources: groups[0]!.resources.slice(1) }

@@ -337,7 +337,7 @@ describe('reload', () => {
     expect(await type(alpha, 'reload')).toMatchObject({
       code: 4,
       err: expect.stringContaining(
-        'svc::web runs here, and the new haresources does not list it; if that is no mistake, type first: tandem stop svc::web',
+        'svc::web runs here, and the new haresources does not list it; if that is intended, type first: tandem stop svc::web',
       ),
     })
     expect(calls(alpha)).toEqual(['start web', 'start extra'])

@@ -134,7 +134,7 @@ interface AddressTraits {
   readonly prefix: number
   /** `link` for the link-local IPv6 address that every interface has. */
   readonly scope: string | undefined
-  /** undefined = for ever. */
+  /** How many seconds the kernel will still keep the address; undefined if it has no time limit. */
   readonly validSeconds: number | undefined
   /** An alias such as `eth0:0`; without an alias, the name of the interface. */
   readonly label: string | undefined

@@ -15,7 +15,7 @@ export interface KeeperOptions {
   readonly clock: Clock
   /** The longest lease, in whole seconds; 0 = no leases. */
   readonly leaseSeconds: number
-  /** `ip -force -j -batch -` */
+  /** The child process that executes commands: `ip -force -j -batch -`. */
   readonly ip: LongLived
   /** `ip -o monitor address link`; its lines go to `monitorLine`. */
   readonly monitor: LongLived
@@ -26,7 +26,7 @@ export interface KeeperOptions {
 
 /** Kernel settings; paths are below /proc/sys/net. */
 export interface Sysctl {
-  /** undefined when it cannot be read. */
+  /** The value of a setting; undefined if it cannot be read. */
   read(path: string): string | undefined
   write(path: string, value: string): void
 }

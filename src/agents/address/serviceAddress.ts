@@ -91,7 +91,7 @@ export interface PlacedAddress {
   readonly writtenPrefix: number
   /** The host's own address in this subnet has the same mask, and so the same broadcast address. */
   readonly beside?: true
-  /** See `ServiceAddress`. */
+  /** True if the address must not get a lease; `ServiceAddress` says why. */
   readonly lasts?: boolean
 }
 

@@ -153,11 +153,11 @@ export function readConfig(dump: string): ReadonlyMap<string, Options> {
 }
 
 export interface Circumstances {
-  /** undefined: the deadtime in ha.cf is not valid. */
+  /** The deadtime in ha.cf; undefined if it is not valid. */
   readonly deadtimeMs: number | undefined
   /** The module is version 9. */
   readonly isNine: boolean
-  /** See `BindContext`. */
+  /** True if nothing in ha.cf prevents two writers after a network split; see `BindContext`. */
   readonly isUnfenced: boolean
   readonly hasMajority: boolean
 }
@@ -202,7 +202,10 @@ const rules: readonly Rule[] = [
   detection,
 ]
 
-/** @param safe values that never discard data without a decision of the operator. */
+/**
+ * Warns if this option lets DRBD discard data after a split brain.
+ * @param safe values that never discard data without a decision of the operator.
+ */
 function discards(name: string, options: Options, key: string, safe: readonly string[]): Hindrance | undefined {
   const value = net(options, key)
   return value === undefined || safe.includes(value)

@@ -18,7 +18,7 @@ export interface DrbdReport {
   readonly splitBrain: boolean
   /** Why I/O is frozen; missing if it is not frozen. */
   readonly suspended?: string
-  /** Absent: no resync is running. */
+  /** The progress of the running resync, if there is one. */
   readonly resync?: ResyncProgress
   readonly peers: readonly {
     readonly name: string

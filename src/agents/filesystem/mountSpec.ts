@@ -18,7 +18,7 @@ export interface MountSpec {
   readonly source: Source
   /** Absolute, without a trailing slash; may contain symbolic links. */
   readonly directory: string
-  /** undefined: `mount` finds the type. */
+  /** The type of the file system. If it is missing, `mount` detects it. */
   readonly fstype?: string
   readonly options: readonly string[]
 }

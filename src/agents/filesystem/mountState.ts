@@ -16,7 +16,7 @@ export interface MountState {
   readonly elsewhere: readonly Mount[]
   /** The topmost mount on the directory, which hides any other mount there. */
   readonly top: Mount | undefined
-  /** undefined: the paths were not read, because the list of mounts was enough. */
+  /** What device and directory are. Undefined if the list of mounts was enough, so that they were not looked up. */
   readonly paths: Paths | undefined
 }
 
@@ -25,7 +25,7 @@ export interface MountState {
  * device or server may hang.
  */
 export interface Paths {
-  /** Undefined if the source is not a path, such as `tmpfs`. */
+  /** What the source path is. Undefined if the source is not a path, such as `tmpfs`. */
   readonly source: PathInfo | undefined
   readonly directory: PathInfo
   /** The device numbers (`major:minor`) of mounted btrfs devices, by path: for btrfs, mountinfo shows a number of its own. */

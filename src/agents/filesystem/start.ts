@@ -145,7 +145,7 @@ export async function openExclusively(host: Host, request: PerlRequest, device: 
 
 /** errno(3) */
 const [EBUSY, EMEDIUMTYPE] = [16, 124]
-/** ENOENT, ENXIO, ENODEV, ENOMEDIUM, EMEDIUMTYPE */
+/** The error numbers that mean "no such device": ENOENT, ENXIO, ENODEV, ENOMEDIUM, EMEDIUMTYPE. */
 const absent: readonly number[] = [2, 6, 19, 123, EMEDIUMTYPE]
 
 export function readAccess(ran: Ran): DeviceAccess {

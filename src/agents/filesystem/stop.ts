@@ -122,7 +122,7 @@ function umount(
   return host.run({ resource, action: 'stop', file: 'umount', args, timeoutMs, graceMs: 1_000 })
 }
 
-/** Also false if the list of mounts cannot be read. */
+/** True if the mount is no longer in the list of mounts. False if that list cannot be read. */
 function isGone(host: Host, { id, point, device }: Mount): boolean {
   const mounts = readMounts(host)
   return !!mounts && !mounts.some(mount => mount.id === id && mount.point === point && mount.device === device)
@@ -181,7 +181,10 @@ export type NextStep =
   | { readonly next: 'signal'; readonly signal: 'TERM' | 'KILL'; readonly users: readonly MountUser[] }
   | { readonly next: 'give up'; readonly why: string }
 
-/** @param noUserForMs for how long no process was found that may be ended. */
+/**
+ * Chooses the next step against processes that keep a mount busy.
+ * @param noUserForMs for how long no process was found that may be ended.
+ */
 export function escalate(busyForMs: number, noUserForMs: number, users: MountUsers, manager: number): NextStep {
   const judged = users.processes.map(user => ({ user, because: whySpared(user, manager, users.managerAncestors) }))
   const mayEnd = judged.flatMap(({ user, because }) => (because === undefined ? user : []))

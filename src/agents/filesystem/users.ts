@@ -130,7 +130,7 @@ export async function findUsers(
   return readUsers((await runPerl(host, { resource, action: 'stop' }, searchProgram, args)).output)
 }
 
-/** Also reads the output of a search that did not finish. */
+/** Parses the output of `searchProgram`, even if the search did not finish. */
 export function readUsers(output: string): MountUsers {
   const lines = output.split('\n').map(line => line.split(' '))
   // Without the line `manager` it is not known which processes to spare, so none may be ended.

@@ -26,7 +26,7 @@ export interface Credentials {
 /** [tandem] has the keys that only Tandem knows: in [client], the `mysql` client would refuse `replication_password`. */
 const sections = ['client', 'client-mariadb', 'tandem']
 
-/** @param resource as written in haresources. */
+/** Reads the database accounts of a resource. @param resource as written in haresources. */
 export function readCredentials(
   resource: string,
   { own, secrets }: Pick<Operations, 'own' | 'secrets'>,

@@ -20,7 +20,7 @@ export interface DatabaseState {
   readonly position: string
   /** The position of the thread that applies the relay log. */
   readonly applied: string
-  /** undefined: the plugin for semi-synchronous replication is not installed. */
+  /** The state of semi-synchronous replication; undefined if its plugin is not installed. */
   readonly semiSync: SemiSync | undefined
   /** Settings of the server that prevent a change of roles, each with what to write in my.cnf. */
   readonly wrongSettings: readonly string[]
@@ -66,7 +66,7 @@ const variableNames = [
   ...['rpl_semi_sync_source_enabled', 'rpl_semi_sync_replica_enabled'],
 ]
 
-/** Throws a DatabaseError. */
+/** Asks a database for its state. Throws a DatabaseError if that fails. */
 export async function readState(session: Session): Promise<DatabaseState> {
   const names = variableNames.map(name => `'${name}'`).join(', ')
   const variables = byName(await session.query(`SHOW GLOBAL VARIABLES WHERE Variable_name IN (${names})`))
@@ -141,7 +141,7 @@ const isOn = (value: string | undefined): boolean => value !== undefined && /^(O
 const byName = (rows: readonly Row[]): Map<string, string> =>
   new Map(rows.map(row => [String(row['Variable_name']).toLowerCase(), String(row['Value'])]))
 
-/** @param row of SHOW REPLICA STATUS, with the column names of MariaDB or MySQL. */
+/** Parses a row of SHOW REPLICA STATUS, with the column names of MariaDB or MySQL. */
 function replicaOf(flavour: Flavour, row: Row): Replica {
   const pick = (old: string, now: string): unknown => row[old] ?? row[now]
   const text = (old: string, now = old): string => String(pick(old, now) ?? '')

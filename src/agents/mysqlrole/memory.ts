@@ -83,7 +83,7 @@ export interface MemoryFiles {
 /** How long an accepted loss of data stays accepted. Short, because the operator has judged only the present situation. */
 const acceptedForMs = 600_000
 
-/** @param name the argument of the resource; part of the file names. */
+/** Opens the records of one mysqlrole resource. @param name the argument of the resource; part of the file names. */
 export function memoryFiles(
   { lasting, sinceBoot, clock }: Pick<Host, 'lasting' | 'sinceBoot' | 'clock'>,
   name: string,

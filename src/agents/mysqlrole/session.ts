@@ -24,7 +24,7 @@ export interface Session {
   close(): void
 }
 
-/** Throws a DatabaseError. */
+/** Connects to a database. Throws a DatabaseError if that fails. */
 export type OpenDatabase = (address: DatabaseAddress, withinMs: number) => Promise<Session>
 
 export class DatabaseError extends Error {

@@ -105,7 +105,7 @@ export interface MysqlSettings extends Credentials {
   readonly semiSyncTimeoutMs: number
 }
 
-/** @param node this node; the key `databases` must name it. */
+/** Checks and returns the settings of a mysqlrole resource. @param node this node; the key `databases` must name it. */
 export function readMysqlSettings(
   args: readonly string[],
   resource: string,

@@ -25,7 +25,10 @@ export interface Statements {
   readonly stopReplica: Statement
   /** Removes the replication settings: the database is no longer a replica. Its data stay. */
   readonly removeSource: Statement
-  /** @param wasPrimary true: the transactions that this server wrote itself become part of its position as a replica. */
+  /**
+   * Makes the server a replica of `source`.
+   * @param wasPrimary true: the transactions that this server wrote itself become part of its position as a replica.
+   */
   replicateFrom(source: SourceAddress, wasPrimary: boolean): readonly Statement[]
   readOnly(on: boolean): readonly Statement[]
   /**
@@ -158,7 +161,7 @@ const mysql80: Statements = { ...mysql, resetAll: resetMysql('RESET MASTER') }
 
 export const flavourOf = (version: string): Flavour => (/mariadb/i.test(version) ? 'MariaDB' : 'MySQL')
 
-/** @param version the value of the variable `version`. */
+/** The statements for a server, chosen by the value of its variable `version`. */
 export function statementsFor(version: string): Statements {
   if (flavourOf(version) === 'MariaDB') return mariadb
   const [major = 0, minor = 0] = numbersOf(version)

@@ -55,7 +55,10 @@ export interface Description {
   readonly section: string
 }
 
-/** @param name an agent, or a resource as written in haresources. Exit code 2 if there is no such agent. */
+/**
+ * Runs `tandem agent describe`.
+ * @param name an agent, or a resource as written in haresources. Exit code 2 if there is no such agent.
+ */
 export async function agentDescribe(
   name: string,
   options: AgentDescribeOptions,

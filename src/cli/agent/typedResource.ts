@@ -26,7 +26,7 @@ export interface TypedResource {
 const nothingTaken = { peers: new Set<string>(), pings: new Set<string>(), heartbeats: new Set<string>() }
 const self = 'node' as NodeId
 
-/** @param text one resource as written in haresources, e.g. `IPaddr2::10.0.0.9/24/eth0`. */
+/** Parses one resource from the command line, such as `IPaddr2::10.0.0.9/24/eth0`, and finds its agent. */
 export function readTyped(text: string, configDir: string): TypedResource | { readonly problem: string } {
   const host = { ...hostFacts(configDir, () => undefined), hindrance: () => undefined }
   const about = newDiagnostics('')

@@ -26,7 +26,7 @@ export interface CheckResult {
   readonly output: string
   /** 0: no problems; 1: errors; 6: only warnings. */
   readonly exitCode: 0 | 1 | 6
-  /** undefined: the files have errors. */
+  /** The settings that were read; undefined if the files have errors. */
   readonly settings: Settings | undefined
 }
 

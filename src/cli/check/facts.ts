@@ -180,7 +180,7 @@ const readLinks = (lines: readonly string[]): Record<string, string> =>
       .flatMap(([word, path, to]) => (word === 'link' && path && to ? [[path, to]] : [])),
   )
 
-/** Only installed packages. */
+/** The versions of the installed packages, from the output of dpkg-query. */
 const readVersions = (lines: readonly string[]): Record<string, string> =>
   Object.fromEntries(
     lines.flatMap(line => {

@@ -101,7 +101,10 @@ export function parseInstant(word: string, now: Date): Date | undefined {
 /** How many records to read at most: more than a group usually has between two moves. */
 const recordsRead = 5_000
 
-/** @param name an event such as `web/12.beta`, a group (meaning its last move), or `last` (the last move of any group). */
+/**
+ * Runs `tandem timeline`.
+ * @param name an event such as `web/12.beta`, a group (meaning its last move), or `last` (the last move of any group).
+ */
 export async function timelineCommand(name: string, options: ReadOptions, terminal: Terminal): Promise<ExitCode> {
   const fail = failOn(terminal)
   const event = await eventOf(name, options)

@@ -31,7 +31,7 @@ export interface Explanation {
 const movesShown = 6
 const addressesShown = 6
 
-/** @param name a group, or `last` for the group that moved last. */
+/** Runs `tandem explain`. @param name a group, or `last` for the group that moved last. */
 export async function explainCommand(name: string, options: ReadOptions, terminal: Terminal): Promise<ExitCode> {
   const fail = failOn(terminal)
   const isLast = name === 'last'
@@ -71,7 +71,7 @@ function noSuchGroup(group: string, groups: readonly { readonly name: string }[]
   return `no group "${group}"${names === '' ? ' in the records' : `; the groups are ${names}`}`
 }
 
-/** @param moves the last moves of the group, oldest first. */
+/** Builds the explanation for one group. @param moves the last moves of the group, oldest first. */
 export function explain(
   group: string,
   node: string,

@@ -107,7 +107,7 @@ const isEnd = ({ code, claim }: HistoryRecord): boolean =>
 interface Span {
   readonly name: PhaseName
   readonly what: string
-  /** undefined: the span begins where the previous one ended. */
+  /** When the span begins; undefined if it begins where the previous one ended. */
   readonly fromMs: number | undefined
   readonly toMs: number
   readonly failed?: true

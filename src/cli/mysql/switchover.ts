@@ -25,7 +25,7 @@ import { readStatus } from '../status/statusCommand.ts'
 import { failOn, type Terminal } from '../terminal.ts'
 
 export interface SwitchoverFlags {
-  /** undefined: the only other node that can run the group. */
+  /** The node to move to. If undefined, there must be only one other node that can run the group. */
   readonly to: string | undefined
   readonly timeoutS: number
   readonly dryRun: boolean
@@ -175,17 +175,14 @@ export interface FoundPair {
   readonly group: Group
 }
 
-/** @returns the settings, or what is wrong. */
+/** Reads the configuration files. Returns the settings, or a text that says what is wrong. */
 function readOwnSettings({ configDir, node }: Pick<Folders, 'configDir' | 'node'>): Settings | string {
   const facts = hostFacts(configDir, () => undefined, node)
   const { settings } = readSettings(readFiles(configDir), facts)
   return settings ?? `the files in ${configDir} have errors; to see them, type: tandem check --config-dir ${configDir}`
 }
 
-/**
- * @param name a resource or group of haresources; undefined: the only mysqlrole there.
- * @returns the pair, or what is wrong.
- */
+/** Finds the databases of a resource or group; without a name, those of the only mysqlrole resource. A text says what is wrong. */
 export function findPair(name: string | undefined, folders: Folders, terminal: Terminal): FoundPair | string {
   const settings = readOwnSettings(folders)
   if (typeof settings === 'string') return settings

@@ -45,7 +45,10 @@ function withoutStatus({ code, why }: { readonly code: number; readonly why: str
   return ['UNKNOWN', firstLine('UNKNOWN', text)]
 }
 
-/** @param word selects one group, by its name or by a word of its line in haresources; undefined: the whole cluster. */
+/**
+ * The state and the text for Nagios.
+ * @param word selects one group, by its name or by a word of its line in haresources; undefined: the whole cluster.
+ */
 export function pluginOutput(status: Status, word?: string): [State, string] {
   const only = word === undefined ? undefined : groupCalled(word, status.groups)
   if (typeof only === 'string') return ['UNKNOWN', firstLine('UNKNOWN', only)]

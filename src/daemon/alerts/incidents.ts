@@ -35,7 +35,7 @@ const settleMs = 60_000
 /** An incident is over when its condition has not been there for this time. */
 export const calmMs = 5 * 60_000
 
-/** @param isMoving a group is being started, stopped or moved. */
+/** Updates the incidents from the present conditions. @param isMoving a group is being started, stopped or moved. */
 export function follow(
   before: Incidents,
   found: readonly Condition[],

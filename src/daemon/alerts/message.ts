@@ -202,7 +202,7 @@ interface Text {
 /** The longest list in a message. The rest is counted: `and 5 more`. */
 const linesMax = 20
 
-/** @param conditions at least one; the most important first. `when`: the local time. */
+/** The message about new problems. @param conditions at least one; the most important first. `when`: the local time. */
 export function begunText(conditions: readonly Condition[], status: Status, when: string): Text {
   const [first] = conditions as [Condition, ...Condition[]]
   const dead = conditions.find(({ kind }) => kind === 'dead')
@@ -214,7 +214,7 @@ export function begunText(conditions: readonly Condition[], status: Status, when
   return { subject: `${sentence(alike)}${cause}`, body: bodyOf(happened, status, when, fixes) }
 }
 
-/** undefined: there is nothing to report, for example because an operator has moved the group back. */
+/** The message about problems that are over. Undefined if none is needed, for example because an operator moved the group back. */
 export function endedText(conditions: readonly Condition[], status: Status, when: string): Text | undefined {
   const over = conditions.flatMap(condition => {
     const text = overText(condition, status)

@@ -123,7 +123,7 @@ export interface NodeStatus {
   readonly realtime?: boolean
   /** How long ago all power switches of the node (`fence` lines) last answered this node as they should. */
   readonly fenceTestedS?: number
-  /** Absent: ha.cf has no `fence` lines. */
+  /** The power switches of the node; missing if ha.cf has no `fence` lines. */
   readonly fence?: FenceStatus
   readonly links: readonly LinkStatus[]
 }

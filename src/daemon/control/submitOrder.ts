@@ -78,7 +78,10 @@ export function whenEpochReserved(state: () => Cluster, call: () => void): void 
   look()
 }
 
-/** @returns code 0 and the plan in lines of text, or 4 and the reason for which the order would be refused. */
+/**
+ * Describes what an order would do.
+ * @returns code 0 and the plan in lines of text, or 4 and the reason for which the order would be refused.
+ */
 export function planOf(c: Cluster, order: Order, nowMs: number): Result {
   const [after, effects] = step(c, { type: 'order', id: 0, order }, nowMs)
   const answer = effects.flatMap(effect => (effect.type === 'answer' ? [effect.answer] : []))[0]

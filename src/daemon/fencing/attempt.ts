@@ -1,4 +1,4 @@
-/** Switches off one dead node, and confirms it. Also: the questions about a late node, and the time that a node gets to boot. */
+/** Switches off one dead node, and confirms it. Also asks early whether a silent node is off, and leaves a booting node alone. */
 import type { Clock } from '../../agents/clock.ts'
 import type { Cluster } from '../../cluster.ts'
 import type { Membership } from '../../membership/membership.ts'
@@ -8,9 +8,9 @@ import type { Answer, PowerSwitch, ProvenFile } from './powerSwitch.ts'
 export interface AttemptOptions {
   /** The `fence` lines of the node, in order. */
   readonly switches: readonly PowerSwitch[]
-  /** The boot of the node that this node has heard last; empty: it has heard none. */
+  /** The boot ID in the last heartbeat of the node; empty if no heartbeat has arrived. */
   readonly boot: string
-  /** Infinity: give no orders, only wait until the node is off. */
+  /** How long to wait before switching the node off. Infinity: never switch it off, only ask whether it is off. */
   readonly holdOffMs: number
   /** The other node may count the turns up to this much earlier: one keepalive. Missing: the nodes take no turns. */
   readonly skewMs?: number
@@ -36,9 +36,9 @@ export const ordersMs = 28_000
 /** `ordersMs` allows for this skew. A larger one shortens the orders, but not to less than `leastOrdersMs`. */
 const usualSkewMs = 1_000
 const leastOrdersMs = 15_000
-/** A silent device may delay the orders by this time. */
+/** The least time to wait for the answer to a status query. A power switch that does not answer delays the "off" by this much. */
 const leastAskMs = 10_000
-/** Not too often: management boards block a user after several refused logins. */
+/** The pause before "off" is sent again. It is long, because management boards lock an account after several failed logins. */
 const orderAgainMs = 3_000
 
 export function startAttempt(options: AttemptOptions): Attempt {
@@ -82,7 +82,8 @@ export function startAttempt(options: AttemptOptions): Attempt {
       accepted ||= refusal === undefined
       const answer: Answer = await one.ask(boot, { untilMs, cancel })
       if (answer.isProof) return undefined // rule: order-is-no-proof
-      // The time limit, in whole seconds, may have ended this try. Then the one before it has the real reason.
+      // The last try may have been cut short by the time limit. Then report the error of the try before it, which is the real
+      // cause.
       if (why === undefined || untilMs - clock.nowMs() >= 1_000) why = refusal ?? answer.why
       await pause(Math.min(orderAgainMs, Math.max(0, untilMs - clock.nowMs())))
     }
@@ -116,7 +117,7 @@ export interface FoundOff {
   readonly askedAtMs: number
 }
 
-/** A fence program needs up to 2 s, so the question begins that long before warntime, but only after a heartbeat was missed. */
+/** When to ask the board of a silent node: 2 s before warntime, as its program is that slow, but only after a missed heartbeat. */
 const askAfterMs = ({ keepaliveMs, warntimeMs }: Timing): number =>
   Math.max(1_000, 1.5 * keepaliveMs, warntimeMs - 2_000)
 
@@ -170,7 +171,7 @@ export function watchLateNodes(
 
 export interface Reboots {
   look(c: Cluster): void
-  /** Was that node off, so that it may be booting now, and can this node wait for it? */
+  /** True if that node was fenced earlier and may be booting now, and no group needs it to be off. */
   isSpared(node: NodeId): boolean
 }
 

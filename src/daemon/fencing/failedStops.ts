@@ -33,7 +33,7 @@ export function watchFailedStops(options: FailedStopOptions): (c: Cluster) => vo
   return c => {
     const node = underWay() === undefined ? nodeToFence(c, lacking, clock.nowMs()) : undefined
     if (node !== plan?.node) {
-      // Also if the node is late: the links may be cut, and then the nodes must take turns to fence each other.
+      // Do nothing if the heartbeats of the node are late: after a network split, only the core may decide who fences first.
       plan?.ending.abort()
       // Wait for a deadtime, so that the node can write its log and send its message.
       plan = node && { node, ending: new AbortController(), dueMs: clock.nowMs() + c.config.timing.deadtimeMs }

@@ -22,7 +22,7 @@ export interface Called {
   readonly text: string
 }
 
-/** Never rejects. */
+/** Runs the program of a power switch with one action. Never rejects. */
 export type CallDevice = (device: FenceDevice, action: 'status' | 'off' | 'on', options: CallOptions) => Promise<Called>
 
 const readLimitMs = 2_000
@@ -38,7 +38,8 @@ export function openFencePrograms(logDir: string, clock: Clock): CallDevice {
       await isFree
       const parameters = await valuesOf(device)
       run ??= runner(logDir, clock)
-      // The runner lets questions (`monitor`) run beside an order, and lets a new manager end an order of the former one.
+      // For the runner, a status query is a `monitor`, so it may run while an "off" is in progress. A new manager can end an old
+      // "off".
       const request = { resource: command, action: action === 'status' ? 'monitor' : action }
       const input = inputFor(parameters, action)
       const limits = { timeoutMs, graceMs, onlyRoots: true, ...(cancel && { cancel }) } as const
@@ -79,7 +80,10 @@ async function valuesOf({ parameters }: FenceDevice): Promise<ReadonlyMap<string
   return new Map(await Promise.all([...parameters].map(async ([name, value]) => [name, await read(value)] as const)))
 }
 
-/** `action` comes last, because the last one counts, and without any the programs would switch the node off and on again. */
+/**
+ * The standard input of the program. `action` comes last, so that no parameter can override it. It must never be missing: the
+ * default action is a reboot.
+ */
 const inputFor = (parameters: ReadonlyMap<string, string>, action: string): string =>
   [...[...parameters].map(([name, value]) => `${name}=${quoted(value)}`), `action=${action}`, ''].join('\n')
 
@@ -94,7 +98,7 @@ function withoutSecrets(output: string, { parameters }: FenceDevice, values: Rea
     .reduce((text, secret) => text.replaceAll(secret, '***'), output)
 }
 
-/** Leaves the cause of a failure: the time, which changes with each call, and what Debian's programs add to each message are removed. */
+/** Reduces an error message to its cause: removes the timestamp, and the fixed phrases that Debian's programs add. */
 const withoutNoise = (output: string): string =>
   output
     .replace(/^.*Please use '-h' for usage.*$/gm, '')

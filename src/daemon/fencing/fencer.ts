@@ -28,7 +28,7 @@ export interface Fencer {
    * one, unless that has just begun to give orders.
    */
   fence(node: NodeId, holdOffMs: number): void
-  /** Called for each heartbeat, because the core ignores those of a fenced node. They show that its power switch has lied. */
+  /** Called for each heartbeat. One from a fenced node proves that its power switch was wrong; the core ignores such heartbeats. */
   heard(heard: Heard): void
   /** Switches off a node that may run. Resolves with how long that took, or why it has failed. */
   switchOff(
@@ -65,7 +65,7 @@ export interface FencerOptions {
   readonly tools?: PowerSwitchTools
 }
 
-/** A request that changes the time of the orders by less than this repeats an earlier one. */
+/** Two requests count as the same if their times for switching off differ by less than this. */
 const sameMs = 5_000
 const switchOnMs = 30_000
 
@@ -124,7 +124,7 @@ export function openFencer(options: FencerOptions): Fencer {
     const { why } = proofOf(node)
     const fix = `compare the fence line of ${node} in ha.cf with the cables, then type: tandem fence prove ${node}`
     return [
-      // How to confirm that the node is off is part of another problem, that of the node.
+      // No advice to type `tandem fence confirm` here: the status already has it in the entry about the node.
       ...(failed === undefined ? [] : [problem(failedText(node, failed))]),
       ...tests.problemsOf(node),
       ...(why === undefined ? [] : [problem(why, fix)]),
@@ -150,7 +150,8 @@ export function openFencer(options: FencerOptions): Fencer {
     },
     heard({ from, boot, echoedSentAtMs = 0 }) {
       const said = saidOff.get(from)
-      // A heartbeat may have been delayed, unless it answers one that this node has sent after the "off".
+      // A heartbeat may just have been delayed. It proves that the node runs only if it acknowledges one that we sent after the
+      // "off".
       if (said === undefined || said.isHeard || boot !== peers.get(from)?.boot || echoedSentAtMs <= said.atMs) return
       said.isHeard = true
       say('ERROR', `${liedText(from)}; ${liedFix(from)}`)

@@ -38,7 +38,7 @@ export interface Limits {
 }
 
 export interface PowerSwitch {
-  /** @param boot the boot of the node that this node has heard last; empty: it has heard none. */
+  /** Asks the devices for the state. @param boot the boot ID in the last heartbeat of the node; empty if none has arrived. */
   ask(boot: string, limits: Limits): Promise<Answer>
   /** A device has said "off" for a running node. "Off" is then no proof until all devices have said "on" again. */
   distrust(): void
@@ -92,7 +92,8 @@ export function openPowerSwitch(node: NodeId, way: FenceWay, { call, proven, clo
   return {
     async ask(boot, limits) {
       const known = await proven
-      // Forget the "on" of an earlier boot now: after its own next start, this node would not know that it is out of date.
+      // The node has rebooted, so the saved "on" is outdated. Delete it now: after our own next restart we could no longer tell
+      // that.
       if (boot !== '' && boot !== known.bootOf(line)) known.save(line, undefined) // rule: new-boot-ends-trust
       const devices = await askAll(limits)
       const [{ power: first } = { power: 'unknown' as const }] = devices
@@ -150,7 +151,10 @@ export interface ProvenFile {
   /** Which boot of that node was confirmed to be off; undefined: the node has been heard since. */
   offBootOf(node: NodeId): string | undefined
   saveOff(node: NodeId, boot: string | undefined): void
-  /** @param lines all fence lines of the node: with other power switches, an earlier proof does not count. */
+  /**
+   * The last proof of fencing for a node.
+   * @param lines all fence lines of the node: with other power switches, an earlier proof does not count.
+   */
   proofOf(lines: string): Proof
   /** Resolves when the proof is on disk, or cannot be written. */
   saveProof(lines: string, proof: Proof): Promise<void>
@@ -186,7 +190,7 @@ export async function openProvenFile(path: string, say: (text: string) => void):
   let changed = false
   let writing: Promise<void> | undefined
 
-  /** Writes only once at a time, so that a hanging disk blocks only one of the threads that Node.js has for files. */
+  /** Runs only one write at a time, so that a hanging disk blocks only one of the threads that Node.js has for files. */
   async function write(): Promise<void> {
     while (changed) {
       changed = false

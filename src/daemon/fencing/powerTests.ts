@@ -41,14 +41,14 @@ export function startPowerTests({ switches, clock, say, cancel }: PowerTestsOpti
   const last = new Map<NodeId, Test>()
   const running = new Set<NodeId>()
   /**
-   * Tests that count as soon as their node has been heard again. Otherwise a node that has just lost its power would seem to have a
-   * wrong power switch.
+   * Results that wait for the next heartbeat of the tested node. Without that heartbeat, "off" may simply be true: the node may
+   * have just lost its power.
    */
   const finished = new Map<NodeId, Test>()
   let peers: ReadonlyMap<NodeId, Peer> = new Map()
 
   const bootOf = (node: NodeId): string => peers.get(node)?.boot ?? ''
-  /** This node, which is not among the peers, is on. */
+  /** Whether that node is known to run. This node itself always does. */
   const runs = (node: NodeId): boolean => !peers.has(node) || isHeard(peers.get(node)!)
 
   function isDue(node: NodeId): boolean {

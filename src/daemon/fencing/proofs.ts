@@ -56,7 +56,7 @@ const readyMs = 300_000
 /** Large servers need 10 minutes to boot. */
 const returnMs = 15 * 60_000
 const switchOnAgainMs = 15_000
-/** An older proof is not resumed: by then, a person may work on the node that is off. */
+/** An interrupted `tandem fence prove` is resumed only within this time. Later, a person may be working on the node that is off. */
 const resumeMs = 3_600_000
 
 export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
@@ -179,7 +179,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     if ((await fencer.test(name, tell)).code !== 0) return notOff('first repair its power switch')
     const unhealthy = whyUnhealthy(node().glance())
     if (unhealthy !== undefined) return notOff(unhealthy)
-    // The suspension is also a lock: if two nodes order one at the same time, all nodes confirm only one of the two epochs.
+    // `disarm` also works as a cluster-wide lock: if two nodes order it at the same time, only one of the orders is confirmed.
     const { config, suspension } = node().state()
     const hasLostLock = (): boolean => {
       const [was, now] = [suspension?.epoch.counter ?? 0, node().state().suspension?.epoch]
@@ -210,7 +210,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     return { code: why === undefined && left === undefined ? 0 : 1, text: sentence(result, left) }
   }
 
-  /** Without this, DRBD could not write before the node is back. */
+  /** Tells the core that the node is off. Otherwise DRBD would stay frozen until the node is back. */
   const confirm = (name: NodeId) => obey({ verb: 'fence-confirm', node: name, reason: 'tandem fence prove' })
 
   /** Ends a proof that an earlier tandemd has begun. */
@@ -256,7 +256,7 @@ const stayText = (group: GroupName, node: NodeId): string =>
 export function whyUnhealthy({ nodes, groups, problems, suspended }: Status, isOwnDisarm = false): string | undefined {
   const node = nodes.find(({ state, standby, leaving }) => state !== 'up' || standby || leaving)
   if (node !== undefined) return `${node.name} is ${node.state === 'up' ? 'in standby or shutting down' : node.state}`
-  const isGood = isOwnDisarm ? isServing : isWell // while fail-over is suspended, no group counts as well
+  const isGood = isOwnDisarm ? isServing : isWell // while fail-over is suspended, no group counts as healthy
   const group = groups.find(one => !isGood(one) && one.state !== 'halted')
   if (group !== undefined) return `${group.name} is ${group.state}${group.why ? ` (${group.why})` : ''}`
   if (suspended?.maintenance || (suspended?.disarmed && !isOwnDisarm)) return 'an operator has suspended fail-over'

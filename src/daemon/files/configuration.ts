@@ -33,7 +33,7 @@ export interface StartSettings {
   readonly presentKeys: Keys
 }
 
-/** @param node the value of `--node`. */
+/** Reads the configuration files as they are now. `node` is the value of `--node`. */
 export function readPresent(configDir: string, node: string | undefined): ReadFiles {
   const files = readFiles(configDir)
   return { files, ...readSettings(files, hostFacts(configDir, scriptFinder(configDir), node)) }
@@ -129,7 +129,7 @@ export function changedFilesProblem(why?: string): StatusProblem {
 export const problemPlace = ({ file, line, column }: Pick<ConfigProblem, 'file' | 'line' | 'column'>): string =>
   [file, ...(line > 0 ? [line, column] : [])].join(':')
 
-/** For the log. */
+/** A problem as a line for the log. */
 export const lineOf = ({ level, text, fix }: StatusProblem): [Level, string] => [
   level === 'error' ? 'ERROR' : 'WARN',
   fix === undefined ? text : `${text}; ${fix}`,
@@ -144,9 +144,9 @@ export const problemLine = (problem: ConfigProblem): string =>
  * removed must not come back. Only a hash of the keys is stored.
  */
 interface FilesCopy {
-  /** For messages. */
+  /** The path of the copy, for messages. */
   readonly folder: string
-  /** undefined: there is no copy. */
+  /** Reads the copy; undefined if there is none. */
   read(): StoredFiles | undefined
   /** Rejects with the reason when the copy cannot be written; the previous copy is then still there. */
   save(files: ConfigFiles, settings: Pick<Settings, 'self' | 'keys'>): Promise<void>

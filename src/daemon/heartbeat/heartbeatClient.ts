@@ -55,7 +55,7 @@ export interface HeartbeatClient {
    * processed.
    */
   calm(isCalm: boolean): void
-  /** undefined: no heartbeat process is connected. */
+  /** The pid of the heartbeat process; undefined if none is connected. */
   pid(): number | undefined
   status(): Status['beat']
   links(peer: NodeId): readonly LinkStatus[]

@@ -5,7 +5,7 @@ import type { LinkName, NodeId } from '../../types.ts'
 import type { LinkStatus, Status, StatusProblem } from '../control/protocol.ts'
 import type { Listening } from '../status/hearing.ts'
 
-/** @param stats undefined: the heartbeat process has sent none yet. */
+/** The status of the heartbeat process. `stats` is undefined until it has sent its first statistics. */
 export const processStatus = (
   settings: Settings,
   ready: boolean,
@@ -87,7 +87,7 @@ type Trouble = Extract<FromBeat, { type: 'trouble' }>
 /** Keeps track of heartbeats that arrive but are refused, because of a mistake in a configuration file. */
 export interface HeartbeatTroubles {
   note(trouble: Pick<Trouble, 'code' | 'text'>): void
-  /** @param refused datagrams so far, by reason. Called every few seconds, and for each `status`. */
+  /** Takes the numbers of refused datagrams so far, by reason. Called every few seconds, and for each `status`. */
   count(refused: Readonly<Record<string, number>>): void
   problems(): readonly StatusProblem[]
 }
@@ -111,7 +111,7 @@ const countedAs: Readonly<Partial<Record<Trouble['code'], readonly string[]>>> =
 }
 const mistakes: ReadonlySet<string> = new Set([...Object.keys(countedAs), 'same-name', 'gen-refused', 'reverted'])
 
-/** @param onWrongKey called when heartbeats that are not signed with a key of this node begin or cease to arrive. */
+/** Creates the tracker. It calls `onWrongKey` when heartbeats with a wrong signature begin or cease to arrive. */
 export function newHeartbeatTroubles(nowMs: () => number, onWrongKey: (is: boolean) => void): HeartbeatTroubles {
   const told = new Map<string, { readonly text: string; readonly atMs: number }>()
   const counts = new Map<string, { readonly sum: number; readonly grewAtMs: number }>()

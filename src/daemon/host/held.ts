@@ -19,7 +19,7 @@ import type { GroupName, Timing } from '../../types.ts'
 
 export interface HeldGroups {
   readonly timing: Timing
-  /** undefined: no heartbeat process is connected at the moment. */
+  /** The pid of the heartbeat process; undefined if none is connected at the moment. */
   readonly beatPid: number | undefined
   /** Groups that may be running here and must be stopped. */
   readonly groups: readonly GroupName[]

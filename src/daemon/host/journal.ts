@@ -108,7 +108,7 @@ export function openJournal(
       complain('syslog', `nothing is written to syslog: logger(1) ${why}`)
     }
     child.on('error', error => gone(`cannot be started: ${error.message}`))
-    child.stdin?.on('error', () => undefined) // the exit of logger follows and is reported
+    child.stdin?.on('error', () => undefined) // ignored: logger is about to exit, and that is reported
     child.on('exit', (code, signal) => gone(`ended (${signal ?? `exit ${code}`})`))
     return child
   }

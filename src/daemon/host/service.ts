@@ -29,7 +29,7 @@ const extensionMs = 15_000
 
 const extensionLine = (ms: number): string => `EXTEND_TIMEOUT_USEC=${Math.round(ms * 1_000)}`
 
-/** @param fd the connected socket of the service manager; undefined or no number: there is none. */
+/** Creates the link to systemd. `fd` is its connected socket; if that is not a number, nothing is sent. */
 export function openService(fd: string | undefined, write?: Write): Service {
   const tell = notifier(fd, write)
   if (tell === undefined) {

@@ -227,7 +227,7 @@ export interface SendTimes {
   sentAtMs(reply: { readonly printedAtMs: number; readonly tookMs: number }): number
 }
 
-/** @param dateMs the wall clock; it may jump. */
+/** Creates the converter. `dateMs` is the wall clock, which may jump. */
 export function sendTimes(nowMs: () => number, dateMs: () => number): SendTimes {
   const offset = (): number => dateMs() + dateStepMs - nowMs()
   let offsetBeforeMs = offset()

@@ -49,6 +49,7 @@ const mostService = 4
 const mostNode = 2
 
 /**
+ * Chooses the probes for a silent node.
  * @param services addresses of the groups, the most important ones first.
  * @param addresses the known addresses of the node itself.
  */

@@ -96,7 +96,7 @@ const Kept = v.looseObject({
   text: v.string(),
 })
 
-/** undefined: no valid record, or one of another version. */
+/** Parses a line of the history; undefined if it is not a valid record of this version. */
 export function parseRecord(line: string): HistoryRecord | undefined {
   try {
     const parsed = v.safeParse(Kept, JSON.parse(line))

@@ -11,9 +11,9 @@ import { nowMs, withTimeLimit } from '../../agents/clock.ts'
 import { type HistoryRecord, matches, parseRecord, type RecordQuery } from './record.ts'
 
 export interface Records {
-  /** Never throws and never waits. */
+  /** Queues a record for writing. Never throws and never waits. */
   add(record: HistoryRecord): void
-  /** Also returns records that could not be written yet. Rejects if the files cannot be read in time. */
+  /** Finds records, including those that are not written yet. Rejects if the files cannot be read in time. */
   list(query: RecordQuery): Promise<FoundRecords>
   /** Resolves after an attempt to write all records. */
   flushed(): Promise<void>
@@ -41,7 +41,7 @@ const readLimitMs = 5_000
 const hangsAfterMs = 1_000
 const hangs = 'the disk does not answer'
 
-/** Never rejects: if the folder cannot be written, the records stay in memory. */
+/** Opens the history. Never rejects: if the folder cannot be written, the records stay in memory. */
 export async function openRecords(stateDir: string, options: RecordsOptions = {}): Promise<Records> {
   const { maxBytes = 1024 * 1024, delayMs = 20, tell = () => undefined } = options
   const files = recordPaths(stateDir)
@@ -210,7 +210,9 @@ export const recordPaths = (stateDir: string) => ({
   fresh: join(stateDir, 'records.jsonl.new'),
 })
 
-/** @param waiting records that are not in the files yet. Missing files are no error; other errors are thrown. */
+/**
+ * Reads the files, and adds the `waiting` records, which are not in them yet. A missing file counts as empty; other errors throw.
+ */
 export async function readRecords(
   stateDir: string,
   query: RecordQuery,

@@ -30,7 +30,7 @@ export const newStamp =
   })
 
 export interface Recorder {
-  /** @param c the state of the core after the event that led to the note. */
+  /** Records a note. `c` is the state of the core after the event that led to it. */
   noted(note: Note, c: Cluster, nowMs: number): void
   /** Called each time the core has processed all waiting events. Records changes for which the core reports no note. */
   look(c: Cluster, nowMs: number): void

@@ -85,7 +85,7 @@ export function drbdCopies(bounds: ReadonlyMap<GroupName, readonly Bound[]>, hos
   }
 }
 
-/** @param known the DRBD resources for which 'all' stands. */
+/** The names of the DRBD resources among these resources. `all` stands for those in `known`. */
 function namesOf(bounds: readonly Bound[], known: Iterable<string>): readonly string[] {
   const wanted = bounds.flatMap(({ drbd }) => drbd ?? [])
   return wanted.includes('all') ? [...known] : [...new Set(wanted)]

@@ -38,7 +38,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
   const { groups, operations } = settings
   const { copies, monitor, follow, ready } = resources
   const shared = { clock: monotonicClock, state, say }
-  /** The event `flags` replaces all flags, so it must have those of both sources. */
+  /** Each `flags` event replaces all earlier flags. So it must combine those of the DRBD check and of the disk and memory check. */
   let short: readonly NodeFlag[] = []
   let isUnreplicated = false
   const postFlags = (): void => post({ type: 'flags', flags: isUnreplicated ? [...short, 'unreplicated'] : short })

@@ -153,7 +153,7 @@ export interface Shortage {
 const leastFreeBytes = 50 * 2 ** 20
 const leastAvailableShare = 0.05
 
-/** @param read returns the text of a file; undefined: it cannot be read. */
+/** Checks free disk space and memory. @param read returns the text of a file; undefined: it cannot be read. */
 export async function shortagesHere(
   read: (path: string) => string | undefined,
   stateDir: string,
@@ -173,7 +173,7 @@ async function diskShortage(stateDir: string): Promise<readonly Shortage[]> {
   }
 }
 
-/** @param meminfo the text of /proc/meminfo; see proc(5). */
+/** Checks the available memory in the text of /proc/meminfo; see proc(5). */
 export function memoryShortage(meminfo: string): readonly Shortage[] {
   const kib = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(meminfo)?.[1] ?? Number.NaN)
   const share = kib('MemAvailable') / kib('MemTotal')

@@ -109,7 +109,10 @@ interface Cut {
   readonly unheard: readonly NodeId[]
 }
 
-/** @param listeners the nodes for which this node knows what they hear. `state` works only for these listeners. */
+/**
+ * Finds the broken connections between live nodes.
+ * @param listeners the nodes for which this node knows what they hear. `state` works only for these listeners.
+ */
 function cutsOf(
   listeners: readonly NodeId[],
   nodes: readonly NodeId[],

@@ -157,7 +157,7 @@ export interface MetricsFile {
 const intervalMs = 15_000
 const writeLimitMs = 5_000
 
-/** @param status returns undefined while the daemon has no status. */
+/** Writes the metrics file regularly. @param status returns undefined while the daemon has no status. */
 export function keepMetricsFile(
   status: () => Promise<Status> | undefined,
   say: (level: Level, text: string) => void,

@@ -38,7 +38,7 @@ export function standingProblems(c: Cluster, nowMs: number): readonly StatusProb
       const since = lastS === undefined ? 'has not answered yet' : `has not answered for ${lastS} s`
       return {
         ...problem('PING', `ping node ${name} ${since}`),
-        fix: `check whether ${name} is on, and the network to it`,
+        fix: `check whether ${name} is switched on and can be reached`,
       }
     })
   const duplicates = [...c.duplicateAddresses].map(name => problem('DUPLICATE', duplicateText(name)))

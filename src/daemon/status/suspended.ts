@@ -6,7 +6,7 @@ import type { SuspensionOrder } from '../../events.ts'
 import type { NodeId } from '../../types.ts'
 import type { StatusProblem, SuspendedStatus, SuspensionStatus } from '../control/protocol.ts'
 
-/** undefined: nothing is suspended. */
+/** What `tandem disarm` and `tandem maintenance` have suspended; undefined if nothing is. */
 export function suspendedStatus(c: Cluster, nowMs: number, time: Date): SuspendedStatus | undefined {
   const { suspension, standing } = c
   if (suspension === undefined || (!standing.disarmed && standing.maintained.size === 0)) return undefined
