@@ -78,6 +78,13 @@ export type Note =
   | { readonly code: 'left-running'; readonly groups: readonly GroupName[] }
   | { readonly code: 'leaving' | 'left' }
 
+/** Joins words for a sentence: `a`, `a and b`, `a, b and c`. */
+export const listed = (words: readonly string[]): string =>
+  words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} and ${words.at(-1)}`
+
+/** A short duration as text, rounded to a tenth of a second: `2.5 s`. */
+export const seconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`
+
 /** A duration as text, such as `90 s`, `30 min` or `2 h 5 min`. */
 export function longSpan(ms: number): string {
   const s = Math.max(0, Math.round(ms / 1000))

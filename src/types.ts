@@ -11,6 +11,10 @@ export type GroupName = Brand<string, 'GroupName'>
 /** A heartbeat link, as in `bcast eth0`; unique within a node. */
 export type LinkName = Brand<string, 'LinkName'>
 
+/** The size limits of a cluster. A heartbeat has no room for more. */
+export const mostNodes = 16
+export const mostGroups = 100
+
 /** The new state, and the effects that the caller has to carry out. */
 export type Next<State, Out> = readonly [State, readonly Out[]]
 

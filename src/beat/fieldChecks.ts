@@ -4,13 +4,14 @@
  */
 import { isPrintable } from '../config/untrustedText.ts'
 import { highestCounter } from '../membership/claims.ts'
-import { mostGroups, mostNodes } from '../membership/codebook.ts'
 import {
   type Assignment,
   type Claim,
   claimFlags,
   claimStates,
   type Epoch,
+  mostGroups,
+  mostNodes,
   nodeFlags,
   type Suspension,
   splitPolicies,

@@ -5,8 +5,7 @@
  */
 import type { Link } from '../config/settings.ts'
 import type { Hearing, PathStats, PeerHearing, PeerStats } from '../membership/beatStats.ts'
-import { mostGroups, mostNodes } from '../membership/codebook.ts'
-import type { Timing } from '../types.ts'
+import { mostGroups, mostNodes, type Timing } from '../types.ts'
 import {
   type Check,
   type FieldChecks,

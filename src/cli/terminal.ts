@@ -72,11 +72,7 @@ export function span(seconds: number): string {
   return rest === 0 ? `${Math.floor(hours / 24)} d` : `${Math.floor(hours / 24)} d ${rest} h`
 }
 
-/** `a`, `a and b`, `a, b and c`. */
-export function list(words: readonly string[]): string {
-  if (words.length < 2) return words.join('')
-  return `${words.slice(0, -1).join(', ')} and ${words.at(-1)}`
-}
+export { listed as list } from '../note.ts'
 
 /** Text of another node, a script or a file as one line: control characters and runs of white space become one space. */
 export const clean = (text: string): string =>

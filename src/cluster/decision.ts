@@ -1,7 +1,7 @@
 /** Why a group moved, recorded at the moment of the decision: later the inputs are gone. */
 
 import type { Peer } from '../membership/membership.ts'
-import { type Decision, eventId, type Move, type NodeView, type Rejected } from '../note.ts'
+import { type Decision, eventId, type Move, type NodeView, type Rejected, seconds } from '../note.ts'
 import { becauseOf, fencedText } from '../reasons.ts'
 import { claimState } from '../resources/run.ts'
 import type { Assignment, Group, NodeId } from '../types.ts'
@@ -105,7 +105,6 @@ function whyNotStay(c: Cluster, group: Group, was: NodeId, { owner, because }: A
 
 function deathOf({ config, members }: Cluster, node: NodeId): string {
   const { gen, fenced } = members.peers.get(node)!
-  const seconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`
   const { initdeadMs, deadtimeMs } = config.timing
   const silent = `silent for ${seconds(members.turnAtMs - members.traces.get(node)!.heardAtMs)}`
   const limit = gen === 0 ? `initdead is ${seconds(initdeadMs)}` : `deadtime is ${seconds(deadtimeMs)}`

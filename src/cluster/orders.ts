@@ -2,7 +2,7 @@
 
 import { closestWord } from '../config/problem.ts'
 import type { Effect, Order, Scope, SuspensionOrder } from '../events.ts'
-import type { Note } from '../note.ts'
+import { listed, type Note } from '../note.ts'
 import { isolatedText } from '../reasons.ts'
 import { afterClear, claimState, forgetFailures, holds } from '../resources/run.ts'
 import type { Group, GroupName, Next, NodeId } from '../types.ts'
@@ -285,6 +285,3 @@ function noNode({ config }: Cluster, name: string): string {
   const meant = closestWord(name, config.nodes)
   return `no node ${name}; ${meant === undefined ? `ha.cf lists ${config.nodes.join(', ')}` : `did you mean ${meant}?`}`
 }
-
-const listed = (nodes: readonly NodeId[]): string =>
-  nodes.length < 2 ? nodes.join('') : `${nodes.slice(0, -1).join(', ')} and ${nodes.at(-1)}`

@@ -1,7 +1,7 @@
 /** Orders that suspend something in the whole cluster: `disarm` and `arm`, `maintenance on` and `off`. */
 
 import type { Answer, Effect, Order, OwnSuspension, SuspensionOrder } from '../events.ts'
-import { longSpan, type Note } from '../note.ts'
+import { longSpan, type Note, seconds } from '../note.ts'
 import type { GroupName, Next, NodeId } from '../types.ts'
 import type { Cluster } from './state.ts'
 import { boundEndAfter, releaseMs } from './suspension.ts'
@@ -110,8 +110,6 @@ function wrongSpan({ config }: Cluster, forMs: number): string | undefined {
     ? `${longSpan(forMs)} is too long: it could be forgotten; write --for 24h or less`
     : undefined
 }
-
-const seconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`
 
 function namedGroups({ config }: Cluster, group: GroupName | undefined): readonly GroupName[] | string {
   const names = config.groups.map(({ name }) => name)

@@ -1,14 +1,11 @@
 /** Checks the groups of haresources together: two must not have the same name, address or service. */
 
-import type { NodeId, Resource } from '../types.ts'
+import { mostGroups, type NodeId, type Resource } from '../types.ts'
 import { fnv1a } from './digest.ts'
 import type { Word } from './lines.ts'
 import { type Diagnostics, type TextRange, wholeFile } from './problem.ts'
 import type { ResourceWord } from './resourceWord.ts'
 import { type AddressFacts, checkOwner } from './serviceAddress.ts'
-
-/** The largest number of groups: a heartbeat has no room for more. */
-export const mostGroups = 100
 
 /** A resource and its place in haresources. */
 export interface PlacedResource extends ResourceWord {

@@ -1,12 +1,9 @@
 /** Reads the `node`, `witness` and `spare` lines of ha.cf, and finds the node that is this host. */
 
-import type { NodeId } from '../types.ts'
+import { mostNodes, type NodeId } from '../types.ts'
 import { allOf, type Entry, lastOf } from './entries.ts'
 import type { Word } from './lines.ts'
 import { closestWord, type Diagnostics, wholeFile } from './problem.ts'
-
-/** The largest number of nodes: a heartbeat has no room for data about more nodes. */
-export const mostNodes = 16
 
 export interface Nodes {
   /** Sorted by code point. */

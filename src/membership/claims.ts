@@ -3,7 +3,7 @@
  * have stopped the group or the configuration files of the nodes differ.
  */
 import { type Reason, reasons } from '../reasons.ts'
-import { type Claim, claimFlags, claimStates, type GroupName, type NodeId } from '../types.ts'
+import { type Claim, claimFlags, claimStates, type GroupName, mostGroups, type NodeId } from '../types.ts'
 import {
   type Reader,
   readByte,
@@ -15,7 +15,7 @@ import {
   writeUint,
   writeVarint,
 } from './bytes.ts'
-import { type Codebook, groupAt, mostGroups, nodeAt } from './codebook.ts'
+import { type Codebook, groupAt, nodeAt } from './codebook.ts'
 
 /**
  * The flags of a claim. The first seven fit into one byte; the others are rarely set. If `halts` or `contents` is set, its value

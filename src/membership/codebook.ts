@@ -17,9 +17,6 @@ export interface Codebook {
   readonly groupOfHash: ReadonlyMap<number, GroupName>
 }
 
-export const mostNodes = 16
-export const mostGroups = 100
-
 type Hash = (text: string) => number
 
 /**

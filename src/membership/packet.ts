@@ -26,7 +26,7 @@
  *     claims  their number; for each: hash of the group, owner and minter, epoch counter varint, state and reason, flags;
  *             if flagged: number of stop and start orders, varint; hash of the resources
  */
-import type { NodeId } from '../types.ts'
+import { mostNodes, type NodeId } from '../types.ts'
 import {
   type Reader,
   readByte,
@@ -43,7 +43,7 @@ import {
   writeVarint,
   written,
 } from './bytes.ts'
-import { type Codebook, known, mostNodes, nodeAt, nodeOf } from './codebook.ts'
+import { type Codebook, known, nodeAt, nodeOf } from './codebook.ts'
 import type { Datagram, Echo } from './datagram.ts'
 import { versionByte, versionsOf, type Wire, wire } from './datagram.ts'
 import type { ReportCache } from './report.ts'

@@ -1,5 +1,5 @@
 /** Encodes and compares reports: the part of a heartbeat about the groups and the state of its sender. */
-import { type NodeId, nodeFlags, type Report, type Suspension, splitPolicies } from '../types.ts'
+import { mostNodes, type NodeId, nodeFlags, type Report, type Suspension, splitPolicies } from '../types.ts'
 import {
   type Reader,
   readByte,
@@ -12,7 +12,7 @@ import {
   writeVarint,
 } from './bytes.ts'
 import { readClaims, readCounter, sameClaim, writeClaims } from './claims.ts'
-import { type Codebook, mostNodes, nodeAt } from './codebook.ts'
+import { type Codebook, nodeAt } from './codebook.ts'
 
 const flags = ['suspension', ...nodeFlags] as const
 /** Added to the number of the split_policy if a list follows: the nodes that the sender has promised not to call dead. */

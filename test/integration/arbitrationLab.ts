@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline'
 import { build } from 'esbuild'
 import { endInput, inNetwork, newPlace, type Place } from '../../bench/place.ts'
 import { peek, run, until } from '../../bench/shell.ts'
-import type { PingNode } from '../../src/daemon/network/pings.ts'
+import type { PingNode } from '../../src/config/settings.ts'
 
 export type Order =
   | { readonly do: 'open-pings'; readonly pings: readonly PingNode[]; readonly keepaliveMs: number }

@@ -1,13 +1,9 @@
 /** Runs one `ping` program per address of the ping nodes. Each reply shows the core that this node is not cut off. */
+
 import { type Clock, monotonicClock } from '../../agents/clock.ts'
 import { longLived, realChild, type SpawnChild } from '../../agents/longLived.ts'
+import type { PingNode } from '../../config/settings.ts'
 import { activeInterfaces } from './interfaces.ts'
-
-/** A ping node, or a ping group: it answers if any of its addresses answers. */
-export interface PingNode {
-  readonly name: string
-  readonly addresses: readonly string[]
-}
 
 /** A ping node has answered a request. `atMs` is the monotonic time at which the request was sent. */
 export interface PingEvent {

@@ -5,8 +5,10 @@
  * A silent node may be dead, and a death must not be shown as a fault of the network. So a fault is shown only if some node has
  * heard the silent node recently, while another node reports that it has not heard the silent node for a deadtime.
  */
+
 import type { Cluster } from '../../cluster.ts'
 import type { Hearing } from '../../membership/beatStats.ts'
+import { listed } from '../../note.ts'
 import type { NodeId, Timing } from '../../types.ts'
 import type { CutStatus, HearingStatus, HearState } from '../control/protocol.ts'
 
@@ -141,7 +143,7 @@ function cutsOf(
 }
 
 function oneWayCut({ deaf, unheard }: Cut, commands: string): CutStatus {
-  const [from, to] = [names(unheard), names(deaf)]
+  const [from, to] = [listed(unheard), listed(deaf)]
   const [they, them] = [unheard.length > 1 ? 'they' : from, deaf.length > 1 ? 'them' : to]
   const text = `${to} ${verb(deaf, 'does', 'do')} not hear ${from}, but ${they} ${verb(unheard, 'hears', 'hear')} ${them}: heartbeats pass in one direction only`
   const incoming = `what arrives at ${to} (tandem status there counts the refused datagrams; type there also: ${commands})`
@@ -157,11 +159,11 @@ function oneWayCut({ deaf, unheard }: Cut, commands: string): CutStatus {
 }
 
 function bothWaysCut({ deaf, unheard }: Cut, commands: string): CutStatus {
-  const [one, others] = deaf.length === 1 ? [names(deaf), unheard] : [names(unheard), deaf]
+  const [one, others] = deaf.length === 1 ? [listed(deaf), unheard] : [listed(unheard), deaf]
   const text =
     others.length === 1
-      ? `${one} and ${names(others)} do not hear each other, but both are alive`
-      : `${one} does not hear ${names(others)}, and they do not hear ${one}, but all are alive`
+      ? `${one} and ${listed(others)} do not hear each other, but both are alive`
+      : `${one} does not hear ${listed(others)}, and they do not hear ${one}, but all are alive`
   return {
     kind: 'both-ways',
     deaf,
@@ -172,7 +174,7 @@ function bothWaysCut({ deaf, unheard }: Cut, commands: string): CutStatus {
 }
 
 function untoldCut({ deaf, unheard }: Cut, node: NodeId, witnesses: readonly NodeId[]): CutStatus {
-  const text = `${names(deaf)} ${verb(deaf, 'does', 'do')} not hear ${node}, but ${node} is alive: ${names(witnesses)} ${verb(witnesses, 'hears', 'hear')} it`
+  const text = `${listed(deaf)} ${verb(deaf, 'does', 'do')} not hear ${node}, but ${node} is alive: ${listed(witnesses)} ${verb(witnesses, 'hears', 'hear')} it`
   return { kind: 'untold', deaf, unheard, text, fix: `to see what ${node} hears, type there: tandem status --links` }
 }
 
@@ -200,9 +202,6 @@ const cutOf = (pairs: readonly Pair[]): Cut => ({
 })
 
 const verb = (nodes: readonly NodeId[], one: string, many: string): string => (nodes.length === 1 ? one : many)
-
-const names = (nodes: readonly NodeId[]): string =>
-  nodes.length < 2 ? nodes.join('') : `${nodes.slice(0, -1).join(', ')} and ${nodes.at(-1)}`
 
 /**
  * A message for the operator if this node has heard no peer since its start. undefined: it has heard one, so its links work, or
