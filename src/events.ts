@@ -29,11 +29,11 @@ export type Scope = (typeof scopes)[number]
 
 /** Risks that an operator accepts to override a safety check: `--accept-two-holders` and so on. */
 export const damages = ['two-holders', 'stale-disk', 'outage'] as const
-export type Damage = (typeof damages)[number]
+export type Risk = (typeof damages)[number]
 
 export type Order =
   /** This node takes these groups. If a safety check forbids that, `accept` must name the risk. */
-  | { readonly verb: 'takeover'; readonly scope: Scope; readonly accept?: Damage; readonly reason?: string }
+  | { readonly verb: 'takeover'; readonly scope: Scope; readonly accept?: Risk; readonly reason?: string }
   /**
    * Moves the group to node `to`. `accept` overrides the safety checks on this node only: if `to` is another node, that node still
    * makes its own checks before it starts the group.
@@ -42,7 +42,7 @@ export type Order =
       readonly verb: 'move'
       readonly group: GroupName
       readonly to: NodeId
-      readonly accept?: Damage
+      readonly accept?: Risk
       readonly reason?: string
     }
   /** This node gives these groups to another node, once (`hb_standby`). */
@@ -64,7 +64,7 @@ export type SuspensionOrder =
   /** No node takes over from a silent node, and a node that is cut off keeps its groups. */
   | { readonly verb: 'disarm'; readonly forMs: number; readonly reason?: string }
   /** Ends `disarm`. With `accept`, groups may be taken at once even from silent nodes, which may not know of the end. */
-  | { readonly verb: 'arm'; readonly accept?: Extract<Damage, 'two-holders'>; readonly reason?: string }
+  | { readonly verb: 'arm'; readonly accept?: Extract<Risk, 'two-holders'>; readonly reason?: string }
   /** Tandem does not start, stop or move `group`; if it is missing: any group. */
   | {
       readonly verb: 'maintenance-on'

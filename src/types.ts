@@ -30,7 +30,7 @@ export interface Timing {
 }
 
 /** How many failures of a running resource are accepted; must be equal on all nodes. */
-export interface Patience {
+export interface FailureLimits {
   /** How often a resource is restarted on one node before its group moves. */
   readonly retries: number
   /** How often a group moves because of failures before it waits for an operator. */
@@ -51,7 +51,7 @@ export interface Resource {
    */
   readonly address: boolean
   /** From agents.ini; missing: the defaults. */
-  readonly patience?: Patience
+  readonly failureLimits?: FailureLimits
 }
 
 /** Resources that run together on one node; started from left to right, stopped from right to left. */
@@ -98,7 +98,7 @@ export const claimFlags = [
   /**
    * A network interface for the addresses of the group has no carrier on this node, so clients could not reach the group here.
    */
-  'dark',
+  'noCarrier',
   /**
    * After both of two nodes were off: this node ran the group last, so it has the newest data. Ends when the group has started.
    */

@@ -60,7 +60,7 @@ export interface RunRequest {
   /** Time from SIGTERM to SIGKILL if the program exceeds its time limit. Default 5 s. */
   readonly graceMs?: number
   /** Refuse to run the program if another user than root can change or replace its file. */
-  readonly onlyRoots?: true
+  readonly mustBelongToRoot?: true
   /** When this is aborted, the program is not started, or is ended like one that exceeds its time limit. */
   readonly cancel?: AbortSignal
   /** The program may start background processes that keep writing to its output after it has ended. */
@@ -217,19 +217,19 @@ export const neverStops = (why: string): LastStop => ({
 })
 
 /**
- * Whether the group of a resource runs on this node. `let-be`: change nothing, because the group is being started or stopped, or
+ * Whether the group of a resource runs on this node. `leave-alone`: change nothing, because the group is being started or stopped, or
  * is in maintenance.
  */
-export type Stand = 'held' | 'not-held' | 'let-be'
+export type GroupPresence = 'held' | 'not-held' | 'leave-alone'
 
 export interface Tending {
   readonly everyMs: number
   /** Checks the resource, repairs what this node may repair, and returns a report. Each step has a time limit. */
-  tend(host: Host, stand: () => Stand): Promise<Told>
+  tend(host: Host, stand: () => GroupPresence): Promise<DataReport>
 }
 
 /** Sentences for `tandem status`. */
-export interface Told {
+export interface DataReport {
   readonly lines: readonly string[]
   /** What the operator should take care of. */
   readonly problems: readonly string[]

@@ -1,6 +1,14 @@
 /** The agent that delays the start of a group until a database on other servers accepts writes. */
 import { type AgentKey, usualOperations } from '../config/operations.ts'
-import { type Agent, type BindContext, type Bound, type Host, type Timeouts, type Told, timeoutsFor } from './agent.ts'
+import {
+  type Agent,
+  type BindContext,
+  type Bound,
+  type DataReport,
+  type Host,
+  type Timeouts,
+  timeoutsFor,
+} from './agent.ts'
 import { type Credentials, credentialsKey, readCredentials } from './mysqlrole/credentials.ts'
 import { DatabaseError } from './mysqlrole/session.ts'
 import { cannot, done, failed, type Hindrance, isProblem, might, type ResourceProblem } from './results.ts'
@@ -167,7 +175,7 @@ async function waitFor(database: Database, resource: string, limitMs: number, ho
   }
 }
 
-const statusOf = ({ place }: Database, { notReady }: Answer, held: boolean): Told => ({
+const statusOf = ({ place }: Database, { notReady }: Answer, held: boolean): DataReport => ({
   lines: [notReady ?? `the database at ${place} accepts writes`],
   problems: held && notReady ? [notReady] : [],
 })

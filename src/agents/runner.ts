@@ -35,7 +35,7 @@ export function runner(logDir: string, clock: Clock): RunProgram {
     const refused = (why: string): Ran => ({ command, ok: false, end: { by: 'refused', why }, output: '' })
     const file = findProgram(request.file)
     if (!file) return { command, ok: false, end: { by: 'missing', file: request.file }, output: '' }
-    const [open] = request.onlyRoots && process.getuid?.() === 0 ? writableByOthers(ownedOf(file)) : []
+    const [open] = request.mustBelongToRoot && process.getuid?.() === 0 ? writableByOthers(ownedOf(file)) : []
     if (open) return refused(`${open.text}; ${open.fix}`)
     const runningFile = join(logDir, `${fileName(request.resource)}.running`)
     const busy = running.has(runningFile)

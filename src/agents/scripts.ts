@@ -82,7 +82,7 @@ export function runScript(host: Host, script: Script, action: Action): Promise<R
     args: script.args(action),
     env: script.env(action),
     timeoutMs: limitOf(script.timeouts, action),
-    onlyRoots: true,
+    mustBelongToRoot: true,
     mayStay: action === 'start',
   })
 }

@@ -1,7 +1,7 @@
 /** The commands that move, stop and start groups. */
 import { userInfo } from 'node:os'
 import { type Command, InvalidArgumentError } from 'commander'
-import { type Damage, damages, type Order, type Scope, scopes } from '../daemon/control/protocol.ts'
+import { damages, type Order, type Risk, type Scope, scopes } from '../daemon/control/protocol.ts'
 import type { GroupName, NodeId } from '../types.ts'
 import { orderCommand } from './client.ts'
 import { clockOf, dayOf, type Terminal } from './terminal.ts'
@@ -180,7 +180,7 @@ const withOverrides = (command: Command): Command =>
     .option('--reason <text>', overrideReasonText)
 
 /** The safety check that is overridden, if any. An override requires --reason, so that the history shows why it was used. */
-export function overrideIn(flags: OverrideFlags, command: Command): { accept?: Damage; reason?: string } {
+export function overrideIn(flags: OverrideFlags, command: Command): { accept?: Risk; reason?: string } {
   const { acceptTwoHolders, acceptStaleDisk, acceptOutage, reason } = flags
   const set = { 'two-holders': acceptTwoHolders, 'stale-disk': acceptStaleDisk, outage: acceptOutage }
   const [accept, ...more] = damages.filter(damage => set[damage])

@@ -7,13 +7,13 @@
  */
 import type { ClusterConfig, Effect, Known } from '../events.ts'
 import { leaseMarginMs, leaseSeconds } from '../lease.ts'
-import { reawaken } from '../membership/judgement.ts'
+import { afterIsolation } from '../membership/judgement.ts'
 import { deadtimeOf, type Peer, warntimeOf } from '../membership/membership.ts'
 import type { Note } from '../note.ts'
 import type { Isolation } from '../reasons.ts'
 import { hasData, safetyClass } from '../resources/safetyClass.ts'
 import type { Next, NodeId, Timing } from '../types.ts'
-import { holdingTimes, mayPromise, obeysPings, tellTimes } from './changedFiles.ts'
+import { adoptNewTimes, holdingTimes, mayPromise, obeysPings } from './changedFiles.ts'
 import { updateConnectivity } from './connectivity.ts'
 import {
   answerAgeMs,
@@ -39,7 +39,7 @@ import {
 } from './votes.ts'
 
 export function assess(before: Cluster, c: Cluster, nowMs: number): Next<Cluster, Effect> {
-  const [judged, notes] = judgeStanding(before, tellTimes(keepPromises(before, c)), nowMs)
+  const [judged, notes] = judgeStanding(before, adoptNewTimes(keepPromises(before, c)), nowMs)
   return [updateConnectivity(judged, before, nowMs), notes]
 }
 
@@ -60,7 +60,7 @@ function judgeStanding(before: Cluster, c: Cluster, nowMs: number): Next<Cluster
   if (standing === c.standing) return [c, suspensionNotes(before, c)]
   // After isolation, distrust all reports of peers: another node may have taken over groups of this node.
   const back = c.standing.isolated !== false && standing.isolated === false // rule: distrust-reports-after-isolation
-  const awake = back ? { ...c, members: reawaken(c.members) } : c
+  const awake = back ? { ...c, members: afterIsolation(c.members) } : c
   const next = { ...awake, standing: back ? judge(awake, nowMs) : standing }
   return [next, [...suspensionNotes(before, next), ...notesOf(c, next)]]
 }
@@ -89,13 +89,13 @@ function notesOf(was: Cluster, now: Cluster): readonly Effect[] {
 /** The initial `Standing`. Before the restart this node may have promised to start nothing, so it assumes that it did. */
 export function standingAtStart(config: ClusterConfig, known: Known, nowMs: number): Standing {
   const hasPromised = mayPromise(config) || known.promises // rule: promise-outlives-changed-files
-  const saidSoUntilMs = hasPromised ? nowMs : Number.NEGATIVE_INFINITY
+  const promiseEndedMs = hasPromised ? nowMs : Number.NEGATIVE_INFINITY
   return {
     isolated: false,
     startsNothing: false,
-    saidSoUntilMs,
+    promiseEndedMs,
     isIdle: false,
-    idleUntilMs: saidSoUntilMs,
+    idleUntilMs: promiseEndedMs,
     silences: new Map(),
     disarmed: false,
     maintained: new Set(),
@@ -112,7 +112,7 @@ export function judge(c: Cluster, nowMs: number): Standing {
   // If the manager is late, newer heartbeats may still be unread. So the last judgement stays.
   const isolated = c.turnWasLate ? standing.isolated : isolationOf(c)
   const startsNothing = isolated !== false || [...members.peers.values()].some(peer => forbidsStarts(c, peer))
-  const saidSoUntilMs = standing.startsNothing && !startsNothing ? nowMs : standing.saidSoUntilMs
+  const promiseEndedMs = standing.startsNothing && !startsNothing ? nowMs : standing.promiseEndedMs
   const isIdle = startsNothing || c.standby || !c.disk.writable
   const idleUntilMs = standing.isIdle && !isIdle ? nowMs : standing.idleUntilMs
   const disarmed = isDisarmed(c)
@@ -120,20 +120,20 @@ export function judge(c: Cluster, nowMs: number): Standing {
   const silences = new Map<NodeId, Silence>()
   const dead = [...members.peers.values()].filter(peer => peer.health === 'dead')
   if (dead.length > 0) {
-    const judged = { ...c, standing: { ...standing, startsNothing, saidSoUntilMs, idleUntilMs } }
+    const judged = { ...c, standing: { ...standing, startsNothing, promiseEndedMs, idleUntilMs } }
     for (const peer of dead) silences.set(peer.node, silenceOf(judged, peer, nowMs))
   }
   const same =
     standing.isolated === isolated &&
     standing.startsNothing === startsNothing &&
     standing.isIdle === isIdle &&
-    standing.saidSoUntilMs === saidSoUntilMs &&
+    standing.promiseEndedMs === promiseEndedMs &&
     standing.disarmed === disarmed &&
     standing.maintained.size === maintained.length &&
     maintained.every(group => standing.maintained.has(group)) &&
     sameEntries(standing.silences, silences)
   if (same) return standing
-  const told = { isolated, startsNothing, saidSoUntilMs, isIdle, idleUntilMs }
+  const told = { isolated, startsNothing, promiseEndedMs, isIdle, idleUntilMs }
   return { ...told, silences, disarmed, maintained: new Set(maintained) }
 }
 
@@ -155,7 +155,7 @@ function forbidsStarts(c: Cluster, peer: Peer): boolean {
   if (policy !== 'ask') return policy === 'wait'
   const { outcome, sentAtMs } = outside.inquiries.get(peer.node) ?? neverAsked
   if (members.turnAtMs - sentAtMs > answerAgeMs(config.timing)) return false
-  return outcome === 'answered' || outcome === 'unable' || (outcome === 'alive' && !mayTakeBesideHost(c, peer))
+  return outcome === 'answered' || outcome === 'unable' || (outcome === 'alive' && !hasAddressOnlyGroup(c, peer))
 }
 
 /** True if `unfenced_takeover no` forbids every take-over from that peer, because all groups in question have data. */
@@ -189,7 +189,7 @@ function isHeardByMost(c: Cluster, peer: Peer): boolean {
  * Is there a group that contains only addresses? If none of these addresses answers, this node may take the group although the
  * host of the peer is alive.
  */
-const mayTakeBesideHost = (c: Cluster, { node }: Peer): boolean =>
+const hasAddressOnlyGroup = (c: Cluster, { node }: Peer): boolean =>
   !byMajority(c) && c.config.groups.some(group => safetyClass(group) === 'at-least-one' && mightStart(c, group, node))
 
 function isolationOf(c: Cluster): Isolation | false {
@@ -212,7 +212,7 @@ function cutOff(c: Cluster): Isolation | false {
   if (byMajority(c)) return lost(supportedAtMs(c) + config.timing.keepaliveMs) && 'outvoted' // rule: minority-is-isolated
   const [peer] = members.peers.values()
   if (peer === undefined) return false
-  if (!lost(members.traces.get(peer.node)!.heardAtMs)) return losesTo(c, peer, listeningMs) && 'unheard' // rule: heard-peer-prevents-isolation
+  if (!lost(members.traces.get(peer.node)!.heardAtMs)) return isPeerTakingOver(c, peer, listeningMs) && 'unheard' // rule: heard-peer-prevents-isolation
   const isSeen = c.config.pings.length > 0 || peer.gen > 0
   return obeysPings(c) && isSeen && lost(pingedAtMs(c)) && 'alone' // rule: no-peer-and-no-ping-is-isolated
 }
@@ -229,7 +229,7 @@ function isolationMs(c: Cluster): number {
  * Handles a one-way failure: the heartbeats of the peer arrive, but ours do not reach it. True if the peer is about to take over,
  * so that this node must stop its groups. It waits until the last moment, because the peer may still promise to start nothing.
  */
-function losesTo(c: Cluster, peer: Peer, listeningMs: number): boolean {
+function isPeerTakingOver(c: Cluster, peer: Peer, listeningMs: number): boolean {
   const { members, config } = c
   // A peer with fence lines switches this node off before it takes over.
   if (config.fencing && peer.report?.fences) return false // rule: only-a-fencing-peer-is-trusted

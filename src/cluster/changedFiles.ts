@@ -66,7 +66,7 @@ export const obeysPings = ({ config, known }: Cluster): boolean => config.pings.
 const settingsMs = 1_000
 
 /** Use the new times of ha.cf as soon as every living node knows them. */
-export function tellTimes(c: Cluster): Cluster {
+export function adoptNewTimes(c: Cluster): Cluster {
   const { config, known, members } = c
   const now = knownFrom(config)
   if (sameKnown(now, known)) return c

@@ -32,7 +32,7 @@ export function claimHere(c: Cluster, { name, resources }: Group): Claim {
     assignment,
     state: claimState(run, resources.length),
     failed: run.failed !== undefined,
-    dark: c.connectivity.dark.has(name),
+    noCarrier: c.connectivity.noCarrier.has(name),
     newest: c.newest.has(name),
     unready: c.unready.has(name),
     outdated: c.outdated.has(name),

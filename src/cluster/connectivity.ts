@@ -16,7 +16,7 @@ const noDifference: Difference = { is: 'level', changedAtMs: Number.NEGATIVE_INF
 export const noConnectivity: Connectivity = {
   pings: 0,
   mostPings: 0,
-  dark: new Set(),
+  noCarrier: new Set(),
   differences: new Map(),
   ordered: new Map(),
 }
@@ -50,14 +50,19 @@ export function updateConnectivity(c: Cluster, before: Cluster, nowMs: number): 
 function connectivityOf(c: Cluster, before: Cluster, nowMs: number): Connectivity {
   const { connectivity } = c
   const counted = count(c)
-  const dark = c.outside.dark === before.outside.dark ? connectivity.dark : new Set([...c.outside.dark.values()].flat())
+  const noCarrier =
+    c.outside.noCarrier === before.outside.noCarrier
+      ? connectivity.noCarrier
+      : new Set([...c.outside.noCarrier.values()].flat())
   const ordered = c.groups === before.groups ? connectivity.ordered : orderedTo(c, nowMs)
   const same =
-    counted.pings === connectivity.pings && counted.mostPings === connectivity.mostPings && dark === connectivity.dark
+    counted.pings === connectivity.pings &&
+    counted.mostPings === connectivity.mostPings &&
+    noCarrier === connectivity.noCarrier
   const idle = same && connectivity.differences.size === 0 && sameViews(before, c)
-  const differences = idle ? connectivity.differences : differencesOf(c, counted, dark, nowMs)
+  const differences = idle ? connectivity.differences : differencesOf(c, counted, noCarrier, nowMs)
   if (same && differences === connectivity.differences && ordered === connectivity.ordered) return connectivity
-  return { ...counted, dark, differences, ordered }
+  return { ...counted, noCarrier, differences, ordered }
 }
 
 /** Are the reports of the peers unchanged, as far as they matter for the comparison with this node? */
@@ -77,7 +82,7 @@ function sameCarrier(was: Report['claims'], now: Report['claims']): boolean {
   if (was === now) return true
   for (const [group, claim] of now) {
     const before = was.get(group)
-    if (before !== claim && before?.dark !== claim.dark) return false
+    if (before !== claim && before?.noCarrier !== claim.noCarrier) return false
   }
   return true
 }
@@ -114,7 +119,7 @@ function orderedTo(c: Cluster, nowMs: number): Connectivity['ordered'] {
 function differencesOf(
   c: Cluster,
   mine: Pick<Connectivity, 'pings' | 'mostPings'>,
-  dark: Connectivity['dark'],
+  noCarrier: Connectivity['noCarrier'],
   nowMs: number,
 ): Connectivity['differences'] {
   const before = c.connectivity.differences
@@ -131,8 +136,8 @@ function differencesOf(
     const comparable = c.config.ipfail && report.configDigest === c.config.configDigest // rule: compare-only-equal-ping-nodes
     put(node, comparable ? compare(report.pings, mine) : 'level', pingWaitMs(timing))
     for (const [name, claim] of report.claims) {
-      const here = dark.has(name)
-      const is = here === claim.dark ? 'level' : here ? 'better' : 'worse' // rule: hand-over-only-to-node-with-carrier
+      const here = noCarrier.has(name)
+      const is = here === claim.noCarrier ? 'level' : here ? 'better' : 'worse' // rule: hand-over-only-to-node-with-carrier
       if (is !== 'level' || before.has(keyFor(name, node))) put(keyFor(name, node), is, carrierWaitMs(timing))
     }
   }
@@ -207,8 +212,8 @@ export function isAsGood(c: Cluster, group: Group, node: NodeId): boolean {
 
 export const lacksCarrier = (c: Cluster, group: Group, node: NodeId): boolean =>
   node === c.config.self
-    ? c.connectivity.dark.has(group.name)
-    : c.members.peers.get(node)?.report?.claims.get(group.name)?.dark === true
+    ? c.connectivity.noCarrier.has(group.name)
+    : c.members.peers.get(node)?.report?.claims.get(group.name)?.noCarrier === true
 
 export const pingsReachedBy = (c: Cluster, node: NodeId): number =>
   node === c.config.self ? c.connectivity.pings : (c.members.peers.get(node)?.report?.pings ?? 0)

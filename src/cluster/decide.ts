@@ -23,7 +23,7 @@ import { obstacles } from './starting.ts'
 import {
   type Cluster,
   epochReserve,
-  highestCounter,
+  highestEpochCounter,
   isLagging,
   isUnmoved,
   neverAsked,
@@ -64,7 +64,7 @@ export function wanted(c: Cluster, group: Group): Want {
     // Another node has the newest data and must start the group. It waits for us, because the status of the group here is unknown.
     // Stop the group, so that it can go ahead.
     if (run.up === 0 && against?.some(({ code }) => code === 'newest-data') === true) return 'stop'
-    return against !== undefined && isHalfServed(c, group) ? 'stop' : 'keep'
+    return against !== undefined && mustStopPartialGroup(c, group) ? 'stop' : 'keep'
   }
   // The group was running when this manager started: it keeps running until this node knows the owner.
   const isUndecided = run.live > 0 && isUnmoved(c, group) && (isAnyUnseen(c) || runsOnlyHere(c, group) !== undefined)
@@ -79,7 +79,7 @@ export function wanted(c: Cluster, group: Group): Want {
  * already begun, if it has lost an address, or if another node can take it over. Otherwise it keeps running, because a part of the
  * service is better than none.
  */
-function isHalfServed(c: Cluster, group: Group): boolean {
+function mustStopPartialGroup(c: Cluster, group: Group): boolean {
   const { run } = c.groups.get(group.name)!
   if (!c.standing.startsNothing || !run.known) return false
   if (run.up > run.had) return true // rule: begun-stop-is-completed
@@ -165,7 +165,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const { disk } = c
   const due = nowMs >= nextSaveMs(c)
   if (disk.asked !== undefined && !due) return c
-  const highest = highestCounter(c)
+  const highest = highestEpochCounter(c)
   const short = disk.saved.epochCeiling < highest + epochReserve / 2
   const { known } = c
   const exempt = exemptToSave(c)

@@ -41,7 +41,7 @@ export function movesBetween(before: Cluster, after: Cluster): readonly Move[] {
 function viewOf(c: Cluster, group: Group, node: NodeId): NodeView {
   const peer = c.members.peers.get(node)
   const why = peer?.health === 'dead' ? undefined : whyUnable(c, group, node)
-  const remarks = [...(why === undefined ? [] : [why]), ...(lacksCarrier(c, group, node) ? [noCarrier] : [])]
+  const remarks = [...(why === undefined ? [] : [why]), ...(lacksCarrier(c, group, node) ? [noCarrierText] : [])]
   if (peer !== undefined) return peerView(c, group, peer, remarks)
   const { run } = c.groups.get(group.name)!
   return {
@@ -111,7 +111,7 @@ function deathOf({ config, members }: Cluster, node: NodeId): string {
   return `${silent}, ${limit}${fenced ? `; it was ${fencedText(fenced)}` : ''}`
 }
 
-const noCarrier = 'has no carrier on an interface with addresses of the group'
+const noCarrierText = 'has no carrier on an interface with addresses of the group'
 
 /** Why a node that may run the group did not get it. */
 function whyNotThere(c: Cluster, group: Group, node: NodeId, { owner, because }: Assignment): string {
@@ -119,7 +119,7 @@ function whyNotThere(c: Cluster, group: Group, node: NodeId, { owner, because }:
   if (why !== undefined) return why
   if (because === 'takeover' || because === 'moved') return `could take it, but an operator moved it to ${owner}`
   if (because === 'adopted') return `could take it, but it runs on ${owner}`
-  if (lacksCarrier(c, group, node) && !lacksCarrier(c, group, owner)) return noCarrier
+  if (lacksCarrier(c, group, node) && !lacksCarrier(c, group, owner)) return noCarrierText
   if (because === 'ping-lost' && pingsReachedBy(c, node) < pingsReachedBy(c, owner))
     return `reaches ${pingsReachedBy(c, node)} of ${c.config.pings.length} ping nodes`
   return `could take it, but comes after ${owner} in haresources`

@@ -6,7 +6,7 @@
  */
 
 import type { GroupFailures, Saved } from '../events.ts'
-import { forgetAtMs, forgetFailures, holds, patienceOf, type Run, unknown } from '../resources/run.ts'
+import { failureLimitsOf, forgetAtMs, forgetFailures, holds, type Run, unknown } from '../resources/run.ts'
 import type { Group, NodeId } from '../types.ts'
 import { claimOf } from './claims.ts'
 import { successors } from './hosting.ts'
@@ -19,7 +19,8 @@ export function successorAfterFailures(c: Cluster, group: Group): NodeId | undef
   const failedOn = group.homes.filter(
     node => node === self || c.members.peers.get(node)?.report?.claims.get(group.name)?.failed === true,
   )
-  if (givenUp === undefined || failedOn.length > patienceOf(group.resources[givenUp]!).failoverLimit) return undefined
+  if (givenUp === undefined || failedOn.length > failureLimitsOf(group.resources[givenUp]!).failoverLimit)
+    return undefined
   const [best] = successors(c, group)
   const claim = best && claimOf(c, group, best)
   // Stop the resources that still run here only if the other node is ready to start the group.

@@ -132,7 +132,7 @@ export function candidates(c: Cluster, group: Group, except?: NodeId): readonly 
   const penalty = (node: NodeId): number => {
     const claim = claimOf(c, group, node)
     const short = lacksCapacity(c, node) ? 4 : 0
-    return short + (claim?.unready ? 2 : claim?.dark ? 1 : 0) // rule: prefer-home-with-carrier
+    return short + (claim?.unready ? 2 : claim?.noCarrier ? 1 : 0) // rule: prefer-home-with-carrier
   }
   return able.length < 2 ? able : able.toSorted((a, b) => penalty(a) - penalty(b))
 }

@@ -5,7 +5,7 @@ import { hasWaited, turn } from '../membership/judgement.ts'
 import { type Change, type Heard, hear, hearUnproven, type Peer } from '../membership/membership.ts'
 import { sameReport } from '../membership/report.ts'
 import { isPlausible, newer } from '../resources/epoch.ts'
-import { afterFailure, begin, claimState, finish, holds, patienceOf } from '../resources/run.ts'
+import { afterFailure, begin, claimState, failureLimitsOf, finish, holds } from '../resources/run.ts'
 import type { Claim, GroupName, Job, Next, NodeId, Outcome, Report } from '../types.ts'
 import { decisionOf } from './decision.ts'
 import { successorAfterFailures } from './failures.ts'
@@ -112,10 +112,10 @@ const pinged = (outside: Outside, name: string, atMs: number): Outside => ({
 })
 
 function seenCarrier(outside: Outside, { device, up, groups }: Extract<Event, { type: 'carrier' }>): Outside {
-  const dark = new Map(outside.dark)
-  if (up) dark.delete(device)
-  else dark.set(device, groups)
-  return { ...outside, dark }
+  const noCarrier = new Map(outside.noCarrier)
+  if (up) noCarrier.delete(device)
+  else noCarrier.set(device, groups)
+  return { ...outside, noCarrier }
 }
 
 /**
@@ -249,7 +249,7 @@ function resourceFailed(
       resource: resource.name,
       why,
       again,
-      of: patienceOf(resource).retries,
+      of: failureLimitsOf(resource).retries,
     }),
   ]
   if (after.failed !== undefined) told.push(note({ code: 'group-failed', group: name, why: after.failed }))

@@ -164,14 +164,14 @@ function hasNewestData(c: Cluster, group: Group): NodeId | undefined {
 function takenFrom(isSo: (owner: Peer) => boolean): To {
   return (c, group) => {
     const owner = c.members.peers.get(ownerOf(c, group))
-    if (owner === undefined || !isSo(owner) || !hasLetGo(c, group, owner)) return undefined
+    if (owner === undefined || !isSo(owner) || !hasReleased(c, group, owner)) return undefined
     const [best] = [...candidates(c, group), ...lastResorts(c, group)] // rule: failed-node-is-last-resort
     return best === c.config.self ? best : undefined
   }
 }
 
 /** Is the owner dead (and fenced, if fencing is configured), or shut down, or isolated with the group stopped? */
-function hasLetGo(c: Cluster, group: Group, owner: Peer): boolean {
+function hasReleased(c: Cluster, group: Group, owner: Peer): boolean {
   // If this node may start nothing either, it does not take the group: two such nodes would take it from each other without end.
   if (owner.health !== 'dead') return !c.standing.startsNothing && isReleasedBy(c, group, owner)
   if (silence(c, owner) === 'disarmed') return false
@@ -218,7 +218,7 @@ function servedBetter(because: 'carrier-lost' | 'ping-lost'): To {
   return (c, group) => {
     if (c.connectivity.differences.size === 0 || !mayGive(c, group)) return undefined
     const better = (node: NodeId) => betterThere(c, group, node)
-    const rank = (node: NodeId): number => (claimOf(c, group, node)?.dark ? -1 : pingsReachedBy(c, node))
+    const rank = (node: NodeId): number => (claimOf(c, group, node)?.noCarrier ? -1 : pingsReachedBy(c, node))
     const able = successors(c, group).filter(node => isReady(c, group, node) && better(node) !== undefined)
     const [best, ...others] = able.toSorted((a, b) => rank(b) - rank(a)) // rule: hand-over-to-best-node
     if (best === undefined) return undefined

@@ -7,7 +7,7 @@
  * stays stopped.
  */
 
-import { thingOf } from '../config/digest.ts'
+import { identityOf } from '../config/digest.ts'
 import type { Saved } from '../events.ts'
 import { holds } from '../resources/run.ts'
 import type { Group, GroupName, NodeId, Resource } from '../types.ts'
@@ -127,10 +127,10 @@ export function carriedHalts(halts: Saved['halts'], was: readonly Group[], next:
 }
 
 const thingsOf = (groups: readonly Group[], name: GroupName): ReadonlySet<string> =>
-  new Set(groups.find(group => group.name === name)?.resources.map(thingOf))
+  new Set(groups.find(group => group.name === name)?.resources.map(identityOf))
 
 const sharedOf = ({ resources }: Group, things: ReadonlySet<string>): Resource | undefined =>
-  resources.find(resource => things.has(thingOf(resource)))
+  resources.find(resource => things.has(identityOf(resource)))
 
 /**
  * Why new files would start a group that must not start, as a sentence; undefined: they would not.

@@ -30,7 +30,7 @@ const groupNames = (groups: readonly Group[]): readonly GroupName[] => groups.ma
  * returning peer would win. If the peer returns without a claim, these claims are dropped, and the groups stay where they are.
  */
 export function updateNewest(c: Cluster): Cluster {
-  const peers = partners(c).filter(isMet)
+  const peers = partners(c).filter(isInContact)
   const { saved } = c.disk
   const counts =
     peers.length === 0
@@ -43,7 +43,7 @@ export function updateNewest(c: Cluster): Cluster {
 }
 
 /** Is the peer alive, and was it heard after the last pause, restart or isolation of this node? */
-const isMet = ({ gen, health, doubtful }: Peer): boolean => gen > 0 && health !== 'dead' && !doubtful // rule: isolated-node-has-met-no-peer
+const isInContact = ({ gen, health, doubtful }: Peer): boolean => gen > 0 && health !== 'dead' && !doubtful // rule: isolated-node-has-met-no-peer
 
 /** Does another node claim the newest data of the group? */
 const isNewestThere = ({ members }: Cluster, { name }: Group): boolean =>
@@ -103,7 +103,7 @@ export function newestToSave(c: Cluster): readonly GroupName[] {
 
 function isNewestHere(c: Cluster, group: Group): boolean {
   const peers = partners(c)
-  if (peers.some(isMet)) return false
+  if (peers.some(isInContact)) return false
   return (
     (peers.length > 0 && peers.every(peer => isOutlived(c, group, peer))) ||
     c.disk.saved.newestData.includes(group.name)

@@ -1,7 +1,7 @@
 /** What all orders share: the form of an answer, and the common reasons to refuse. */
 
 import { closestWord } from '../config/problem.ts'
-import type { Answer, Damage } from '../events.ts'
+import type { Answer, Risk } from '../events.ts'
 import type { Reason } from '../reasons.ts'
 import type { Group, NodeId } from '../types.ts'
 import { describesOtherwise, hasOtherFiles, otherFilesText } from './changedFiles.ts'
@@ -67,7 +67,7 @@ export function noGroup({ config }: Cluster, name: string): string {
  * Why a running group is not moved to a node where it could not start. Undefined: it may move, for example because the operator
  * accepts the outage.
  */
-export function unreadyText(c: Cluster, group: Group, to: NodeId, accept: Damage | undefined): string | undefined {
+export function unreadyText(c: Cluster, group: Group, to: NodeId, accept: Risk | undefined): string | undefined {
   const { self } = c.config
   if (accept === 'outage' || !claimOf(c, group, to)?.unready || holders(c, group).length === 0) return undefined // rule: no-order-to-unready-node
   const told = `"tandem status"${to === self ? '' : ` on ${to}`} shows what is missing`

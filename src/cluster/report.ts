@@ -107,7 +107,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
   const sameClaims =
     sameDetail &&
     c.groups === before.groups &&
-    c.connectivity.dark === before.connectivity.dark &&
+    c.connectivity.noCarrier === before.connectivity.noCarrier &&
     c.newest === before.newest &&
     c.unready === before.unready &&
     c.outdated === before.outdated

@@ -6,7 +6,7 @@
  * `split_policy ask`, a node also checks on the service network whether the silent node is alive.
  */
 
-import type { Damage } from '../events.ts'
+import type { Risk } from '../events.ts'
 import { silentAfterMs } from '../lease.ts'
 import { deadtimeOf, type Heard, type Peer, warntimeOf } from '../membership/membership.ts'
 import { silentAlive } from '../reasons.ts'
@@ -83,7 +83,7 @@ export const isUnproven = ({ members }: Cluster, peer: Peer): boolean =>
 
 export const hasPromised = ({ members, standing }: Cluster, peer: Peer): boolean =>
   standing.startsNothing ||
-  members.turnAtMs - Math.max(standing.idleUntilMs, standing.saidSoUntilMs) < deadtimeOf(members, peer)
+  members.turnAtMs - Math.max(standing.idleUntilMs, standing.promiseEndedMs) < deadtimeOf(members, peer)
 
 export const isOtherList = ({ config }: Cluster, nodes: readonly NodeId[]): boolean =>
   nodes.length !== config.nodes.length || nodes.some((node, at) => node !== config.nodes[at])
@@ -206,7 +206,7 @@ export interface Text {
   /** The reason goes away by itself, so no order is refused because of it. */
   readonly passes?: true
   /** The risk that an operator must accept to start the group in spite of this reason. */
-  readonly override?: Damage
+  readonly override?: Risk
   /**
    * Messages do not suggest the override. It still counts if the operator accepted it while the node was silent for another
    * reason.

@@ -5,7 +5,7 @@
  * `--dry-run` and the log all use these rows; for each other node the first one that applies counts.
  */
 
-import type { Damage } from '../events.ts'
+import type { Risk } from '../events.ts'
 import { deadtimeOf, type Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
@@ -31,7 +31,7 @@ interface Case {
    * The peer has stopped the group, and has promised to start nothing. So this node need not wait until the peer has confirmed the
    * move.
    */
-  readonly isStill: boolean
+  readonly isReleased: boolean
 }
 
 /** `gone`: shut down or fenced. */
@@ -68,7 +68,7 @@ const constraints: readonly Constraint[] = [
   {
     code: 'doubtful',
     always: true,
-    when: ({ peer, isStill }) => peer.doubtful && !isStill, // rule: no-start-on-doubtful-report
+    when: ({ peer, isReleased }) => peer.doubtful && !isReleased, // rule: no-start-on-doubtful-report
     says: (_, node) => `this node was paused, restarted or cut off; it waits for the next heartbeat of ${node}`,
     passes: true,
   },
@@ -140,14 +140,14 @@ const constraints: readonly Constraint[] = [
   {
     code: 'not-agreed',
     of: 'alive',
-    when: ({ c, group, claim, isStill }) => !isStill && !isAgreed(c, group, claim), // rule: peer-agrees-on-assignment
+    when: ({ c, group, claim, isReleased }) => !isReleased && !isAgreed(c, group, claim), // rule: peer-agrees-on-assignment
     says: (_, node) => `waits for ${node} to confirm that the group has moved here`,
     passes: true,
   },
   {
     code: 'deaf',
     of: 'alive',
-    when: ({ c, peer, isStill }) => !isStill && !isSafeFromTakeover(c, peer),
+    when: ({ c, peer, isReleased }) => !isReleased && !isSafeFromTakeover(c, peer),
     says: (_, node) => `waits until ${node} hears this node again: until then ${node} may start the group too`,
     passes: true,
   },
@@ -178,7 +178,7 @@ function caseOf(c: Cluster, group: Group, peer: Peer, goesOn: boolean): Case {
   const kind = peer.left || peer.fenced ? 'gone' : health === 'late' || health === 'up' ? 'alive' : health
   const silence = kind === 'dead' && !goesOn ? silenceFor(c, group, peer) : 'free'
   const claim = peer.report?.claims.get(group.name)
-  return { c, group, peer, claim, kind, silence, isStill: isReleasedBy(c, group, peer) }
+  return { c, group, peer, claim, kind, silence, isReleased: isReleasedBy(c, group, peer) }
 }
 
 const against = (x: Case, goesOn: boolean): Constraint | undefined =>
@@ -187,7 +187,7 @@ const against = (x: Case, goesOn: boolean): Constraint | undefined =>
       of === x.kind && (always || !goesOn) && when(x) && !(override && isAccepted(x, override)),
   )
 
-const isAccepted = ({ c, group, peer }: Case, damage: Damage): boolean =>
+const isAccepted = ({ c, group, peer }: Case, damage: Risk): boolean =>
   c.accepted.has(acceptanceOf(damage, group.name, peer))
 
 function isToRestart(c: Cluster, { name }: Group): boolean {
@@ -227,8 +227,8 @@ export function isReleasedBy({ members, config }: Cluster, { name }: Group, { no
  * may still rely on that.
  */
 function mayTakeOurs(c: Cluster, peer: Peer): boolean {
-  const { startsNothing, saidSoUntilMs } = c.standing
-  return startsNothing || (!knowsWeStart(c, peer) && c.members.turnAtMs - saidSoUntilMs < deadtimeOf(c.members, peer))
+  const { startsNothing, promiseEndedMs } = c.standing
+  return startsNothing || (!knowsWeStart(c, peer) && c.members.turnAtMs - promiseEndedMs < deadtimeOf(c.members, peer))
 }
 
 /**
@@ -240,7 +240,7 @@ function isSafeFromTakeover(c: Cluster, peer: Peer): boolean {
   return untilMs > c.members.beatAtMs + keepaliveMs
 }
 
-const seen: Readonly<Record<Damage, (node: NodeId) => string>> = {
+const seen: Readonly<Record<Risk, (node: NodeId) => string>> = {
   'two-holders': node => `${node} is off, or has stopped the group`,
   'stale-disk': node => `${node} has no newer data`,
   outage: node => `${node} can run it`,
@@ -261,7 +261,7 @@ export function obstacleText(
 }
 
 /** Why an order to run a group here is refused; undefined: there is no obstacle, or the damage is accepted. */
-export function whyNotTaken(c: Cluster, group: Group, accept: Damage | undefined, words?: string): string | undefined {
+export function whyNotTaken(c: Cluster, group: Group, accept: Risk | undefined, words?: string): string | undefined {
   const { assignment, run } = c.groups.get(group.name)!
   if (assignment.owner === c.config.self && run.up === group.resources.length) return undefined
   const [first] = obstacles(c, group).filter(
@@ -271,7 +271,7 @@ export function whyNotTaken(c: Cluster, group: Group, accept: Damage | undefined
 }
 
 /** Records an `--accept-...` option. It applies to the nodes that are silent now, until they send heartbeats or restart. */
-export function accepting(c: Cluster, groups: readonly Group[], damage: Damage | undefined): Cluster['accepted'] {
+export function accepting(c: Cluster, groups: readonly Group[], damage: Risk | undefined): Cluster['accepted'] {
   if (damage === undefined || damage === 'outage') return c.accepted
   const accepted = new Set(c.accepted)
   for (const peer of c.members.peers.values()) {

@@ -1,5 +1,5 @@
 /** What one node knows: of itself, of the other nodes, and of each group. */
-import type { AskOutcome, ClusterConfig, Damage, Effect, Halt, Known, OwnSuspension, Saved } from '../events.ts'
+import type { AskOutcome, ClusterConfig, Effect, Halt, Known, OwnSuspension, Risk, Saved } from '../events.ts'
 import { laggingAfterMs, type Membership, type Peer } from '../membership/membership.ts'
 import type { Note } from '../note.ts'
 import type { Isolation, Reason } from '../reasons.ts'
@@ -72,7 +72,7 @@ export interface Cluster {
   /** When the leases of the service addresses were last renewed. */
   readonly heldAtMs: number
   /** The open requests to switch off dead nodes. */
-  readonly fencing: ReadonlyMap<NodeId, FenceRequest>
+  readonly fencing: ReadonlyMap<NodeId, PendingFence>
   /**
    * Nodes that this node has promised not to declare dead (see `votes.ts`), and when it withdrew each promise; infinity if it has
    * not.
@@ -98,7 +98,7 @@ export interface Cluster {
   readonly awaitsHeartbeat: boolean
 }
 
-export interface FenceRequest {
+export interface PendingFence {
   /** Which start of the node is to be fenced. */
   readonly boot: string
   readonly firstAskedAtMs: number
@@ -145,7 +145,7 @@ export interface Standing {
   /** This node starts no groups, and reports that to the other nodes; see `nodeFlags` in `types.ts`. */
   readonly startsNothing: boolean
   /** When this node last reported `startsNothing`. */
-  readonly saidSoUntilMs: number
+  readonly promiseEndedMs: number
   /** This node takes no groups, because `startsNothing` is true, or it is in standby, or it cannot write its state. */
   readonly isIdle: boolean
   /** When `isIdle` last ended. */
@@ -185,13 +185,13 @@ export interface Outside {
   /** For each ping node: when the newest answered probe was sent. */
   readonly pings: ReadonlyMap<string, number>
   /** Interfaces without carrier, with the groups that have addresses on them. */
-  readonly dark: ReadonlyMap<string, readonly GroupName[]>
+  readonly noCarrier: ReadonlyMap<string, readonly GroupName[]>
   readonly inquiries: ReadonlyMap<NodeId, Inquiry>
   /** Heartbeats arrive that are not signed with a key of this node. Their sender may be a node that seems silent. */
   readonly wrongKey: boolean
 }
 
-export const nothingKnown: Outside = { pings: new Map(), dark: new Map(), inquiries: new Map(), wrongKey: false }
+export const nothingKnown: Outside = { pings: new Map(), noCarrier: new Map(), inquiries: new Map(), wrongKey: false }
 
 /** Why another node can serve a group better than this one. */
 export interface Better {
@@ -209,7 +209,7 @@ export interface Connectivity {
    */
   readonly mostPings: number
   /** Groups with an address on an interface without carrier. */
-  readonly dark: ReadonlySet<GroupName>
+  readonly noCarrier: ReadonlySet<GroupName>
   /**
    * How peers compare with this node, if they differ or differed lately. The key is `node` for the number of ping nodes that they
    * reach, and `group/node` for the carrier of network interfaces.
@@ -278,7 +278,7 @@ export const isLagging = (c: Cluster, nowMs: number): boolean =>
  */
 export const keyOnBoot = (group: GroupName, { node, boot }: Peer): string => `${group}/${node}/${boot}`
 
-export const acceptanceOf = (damage: Damage, group: GroupName, peer: Peer): string =>
+export const acceptanceOf = (damage: Risk, group: GroupName, peer: Peer): string =>
   `${damage}/${keyOnBoot(group, peer)}` // rule: acceptance-ends-when-peer-returns
 
 /** The counter of the next move of a group; undefined: that number is not reserved on disk yet. */
@@ -288,7 +288,7 @@ export function nextCounter(c: Cluster, now: Assignment): number | undefined {
 }
 
 /** The highest counter that any group has reached. */
-export const highestCounter = (c: Cluster): number =>
+export const highestEpochCounter = (c: Cluster): number =>
   [...c.groups.values()].reduce((most, group) => Math.max(most, group.assignment.epoch.counter), c.disk.epochFloor)
 
 /** Has this group never been moved, as far as this node knows? */

@@ -69,7 +69,7 @@ export function safeUntilMs(c: Cluster, { node, deadtimeMs }: Peer): number {
 /** Has that peer confirmed that this node starts groups again? Until then it may take groups that this node has stopped. */
 export function knowsWeStart({ members, standing, config }: Cluster, { node, report }: Peer): boolean {
   const { echoedSentAtMs = Number.NEGATIVE_INFINITY } = members.traces.get(node)!
-  return !standing.startsNothing && echoedSentAtMs > standing.saidSoUntilMs && report?.idle.has(config.self) === false
+  return !standing.startsNothing && echoedSentAtMs > standing.promiseEndedMs && report?.idle.has(config.self) === false
 }
 
 /** When the newest probe that any ping node answered was sent. */

@@ -11,8 +11,8 @@ export function fnv1a(text: string): number {
 }
 
 /** A text that identifies the resource. For an address it does not depend on agent, mask, interface or label. */
-export const thingOf = ({ name, address, args: [first = name] }: Resource): string =>
+export const identityOf = ({ name, address, args: [first = name] }: Resource): string =>
   address ? `address ${first.replace(/^\[([^\]]*)\].*$/, '$1').split('/')[0]}` : name
 
 /** A hash of the resources. Two nodes get the same hash if the group has the same resources there, in the same order. */
-export const contentsOf = ({ resources }: Group): number => fnv1a(resources.map(thingOf).join('\n'))
+export const contentsOf = ({ resources }: Group): number => fnv1a(resources.map(identityOf).join('\n'))

@@ -133,8 +133,8 @@ const withLimits = (group: Group, operations: OperationsByResource): Group => ({
   ...group,
   resources: group.resources.map(resource => {
     const { retries, failoverLimit, forgetAfterMs } = operations.get(resource.name) ?? usualOperations
-    const patience = { retries, failoverLimit, forgetAfterMs }
-    return hasUsualLimits(patience) ? resource : { ...resource, patience }
+    const failureLimits = { retries, failoverLimit, forgetAfterMs }
+    return hasUsualLimits(failureLimits) ? resource : { ...resource, failureLimits }
   }),
 })
 

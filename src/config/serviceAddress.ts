@@ -7,7 +7,7 @@ import { comparable, edgesOf, isInterfaceName, isIpv4, isIpv6, isMulticast, pref
 import { part, splitWord, type Word } from './lines.ts'
 import type { Diagnostics } from './problem.ts'
 
-export interface ServiceAddress {
+export interface AddressArgument {
   /** Normalized by `comparable`. */
   readonly address: string
   readonly device: Word | undefined
@@ -16,7 +16,7 @@ export interface ServiceAddress {
 }
 
 /** Returns undefined if the address has an error, which has been reported. */
-export function readServiceAddress(word: Word, diagnostics: Diagnostics): ServiceAddress | undefined {
+export function readServiceAddress(word: Word, diagnostics: Diagnostics): AddressArgument | undefined {
   const [address, ...slashed] = splitAddress(word)
   const parts = slashed.filter(({ text }) => text !== '')
   const family = address.text.includes(':') || address.text.startsWith('[') ? 6 : 4

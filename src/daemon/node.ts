@@ -23,7 +23,7 @@ import type { Node, NodeOptions } from './nodeOptions.ts'
 import { peersLostBy, stopRemoved } from './reload.ts'
 import { openLocalResources } from './resources/localResources.ts'
 import { startPeriodicChecks } from './resources/periodicChecks.ts'
-import { keptOf } from './savedState.ts'
+import { storedOf } from './savedState.ts'
 import { statusOf } from './status.ts'
 
 export type { Node } from './nodeOptions.ts'
@@ -115,7 +115,7 @@ export function startNode(options: NodeOptions): Node {
       case 'announce':
         return resources.announce(effect.group)
       case 'save':
-        stateFile.save(keptOf(effect.saved, clocks())).then(
+        stateFile.save(storedOf(effect.saved, clocks())).then(
           () => loop.post({ type: 'saved', saved: effect.saved }),
           (error: Error) => notSaved(error.message),
         )
@@ -201,7 +201,7 @@ export function startNode(options: NodeOptions): Node {
       const [unwritable] = await Promise.all([stateFile.test(), heartbeat.refresh()])
       return statusNow(loop.state(), unwritable)
     },
-    glance: () => statusNow(loop.state(), undefined),
+    quickStatus: () => statusNow(loop.state(), undefined),
     order(order, wait, timeoutMs, tell) {
       const why = refusal(order)
       if (why !== undefined) {

@@ -53,7 +53,7 @@ export interface NodeOptions {
 export interface Node extends ReloadableNode {
   status(): Promise<Status>
   /** The status, without a test whether the state folder can be written. */
-  glance(): Status
+  quickStatus(): Status
   order(order: Order, wait: boolean, timeoutMs: number, tell: (line: object) => void): Promise<Result>
   /** What the order would do now, for `--dry-run`. */
   plan(order: Order): Result

@@ -22,7 +22,7 @@ import { keysHash } from './files/configuration.ts'
 import type { HeartbeatClient } from './heartbeat/heartbeatClient.ts'
 import type { Loop } from './loop.ts'
 import type { LocalResources } from './resources/localResources.ts'
-import { keptHalts } from './savedState.ts'
+import { storedHalts } from './savedState.ts'
 import type { StateFile } from './stateFile.ts'
 
 /** What a reload needs of the running node. */
@@ -88,7 +88,7 @@ async function carryHalts(c: Cluster, next: Settings, stateFile: Pick<StateFile,
   const present = stopsToSave(c) // includes orders that are still being saved, so that this write does not undo them
   const halts = carriedHalts(present, c.config.groups, next.groups)
   if (halts === present) return undefined
-  return stateFile.save({ halts: keptHalts(halts) }).then(
+  return stateFile.save({ halts: storedHalts(halts) }).then(
     () => undefined,
     (error: Error) => `the state folder cannot be written: ${error.message}`,
   )

@@ -33,7 +33,7 @@ export const StoredSuspension = v.object({
 })
 export type StoredSuspension = v.InferOutput<typeof StoredSuspension>
 
-export const keptSaved = {
+export const savedSchema = {
   /** The settings of this node that the other nodes know from its heartbeats; see `Known`. */
   known: v.optional(
     v.object({
@@ -89,19 +89,19 @@ export const keptSaved = {
   exempt: v.optional(v.array(Name)),
   suspension: v.optional(StoredSuspension),
 }
-const Kept = v.object(keptSaved)
-export type KeptSaved = v.InferOutput<typeof Kept>
+const Kept = v.object(savedSchema)
+export type StoredSaved = v.InferOutput<typeof Kept>
 
-export function keptOf(
+export function storedOf(
   { known, epochCeiling, standby, newestData, halts, failures, moves, exempt, suspension }: Saved,
   now: Clocks,
-): KeptSaved {
+): StoredSaved {
   return {
     ...(known && { known }),
     epochCeiling,
     standby,
     newestData: [...newestData],
-    halts: keptHalts(halts),
+    halts: storedHalts(halts),
     failures: { boot: now.boot, groups: [...failures].map(([group, one]) => ({ group, ...failuresToKeep(one) })) },
     moves: { boot: now.boot, groups: [...moves].map(([group, { epoch, ...move }]) => ({ group, ...move, ...epoch })) },
     ...(exempt && { exempt: [...exempt] }),
@@ -109,7 +109,7 @@ export function keptOf(
   }
 }
 
-export const keptHalts = (halts: Saved['halts']): KeptSaved['halts'] =>
+export const storedHalts = (halts: Saved['halts']): StoredSaved['halts'] =>
   [...halts].map(([group, { count, why }]) => ({ group, count, ...(why === undefined ? {} : { why }) }))
 
 const failuresToKeep = ({ failed, blocked, givenUp, failures }: GroupFailures) => ({
@@ -124,7 +124,7 @@ const failuresToKeep = ({ failed, blocked, givenUp, failures }: GroupFailures) =
  * anew.
  */
 export function savedOf(
-  { known, epochCeiling, standby, newestData, halts, failures, moves, exempt, suspension }: KeptSaved,
+  { known, epochCeiling, standby, newestData, halts, failures, moves, exempt, suspension }: StoredSaved,
   now: Clocks,
 ): Saved {
   const failed = failures?.boot === now.boot ? failures.groups : []

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import * as v from 'valibot'
 import { nowMs, withTimeLimit } from '../agents/clock.ts'
 import { writeDurably } from '../agents/durableFiles.ts'
-import { keptSaved } from './savedState.ts'
+import { savedSchema } from './savedState.ts'
 
 /**
  * The format of state.json. To change it: raise `version`, and go on reading the previous version, because an upgraded node starts with
@@ -24,7 +24,7 @@ const Format = v.object({
 const StoredState = v.object({
   /** Counts the starts of the heartbeat process, so that peers notice a restart. Heartbeat called it hb_generation. */
   generation: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
-  ...keptSaved,
+  ...savedSchema,
 })
 export type StoredState = v.InferOutput<typeof StoredState>
 

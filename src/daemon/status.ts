@@ -2,7 +2,7 @@
  * Builds the answer of `tandem status` from the state of the core (`cluster.ts`) and from other facts that the daemon knows.
  * Pure.
  */
-import type { Told } from '../agents/agent.ts'
+import type { DataReport } from '../agents/agent.ts'
 import { otherLines } from '../cluster/changedFiles.ts'
 import { shortagesOf } from '../cluster/hosting.ts'
 import { differing } from '../cluster/learn.ts'
@@ -50,7 +50,7 @@ export interface Surroundings extends GroupSurroundings {
   /** Why the present configuration files are not in force. */
   readonly notInForce?: StatusProblem | undefined
   /** The last reports of resources with data of their own, such as a replicated database. The key is the name of the resource. */
-  readonly told?: ReadonlyMap<string, Told & { readonly group: GroupName }>
+  readonly told?: ReadonlyMap<string, DataReport & { readonly group: GroupName }>
 }
 
 export function statusOf(c: Cluster, around: Surroundings): Status {

@@ -3,7 +3,7 @@ import type { LinkName, NodeId, Report, Timing } from '../types.ts'
 import type { Datagram, Echo, Wire } from './datagram.ts'
 import type { Heard } from './membership.ts'
 import { nothingSent, type Path, type RoundTrip, type Sent } from './path.ts'
-import type { Answers, Candidate, Session } from './session.ts'
+import type { Answers, Candidate, PeerSession } from './session.ts'
 
 export interface BeatConfig {
   readonly self: NodeId
@@ -62,7 +62,7 @@ export type BeatLine =
 
 export interface BeatPeer {
   readonly name: NodeId
-  readonly session: Session | undefined
+  readonly session: PeerSession | undefined
   readonly former: FormerStart | undefined
   readonly candidate: Candidate | undefined
   /** The newest protocol version that the peer is known to read. */

@@ -87,7 +87,7 @@ function informManager(step: Step): void {
     const last = peer.lastHeard
     if (saidGoodbye || last === undefined || isOld(step.state, last.atMs)) continue // rule: recall-only-valid-heartbeats
     const died = step.nowMs - last.atMs >= step.config.timing.deadtimeMs && !last.report.left
-    tell(step, { type: 'heard', heard: died ? { ...last, report: withoutHoldings(last.report) } : last })
+    tell(step, { type: 'heard', heard: died ? { ...last, report: withoutRunningGroups(last.report) } : last })
   }
   tell(step, { type: 'turn', atMs: step.nowMs, lateMs: 0 }) // rule: recall-ends-with-tick
 }
@@ -96,7 +96,7 @@ function informManager(step: Step): void {
  * The last report of a dead node, without the groups that it ran: other nodes may have taken them over. Groups that it failed to
  * stop stay in the report.
  */
-const withoutHoldings = (report: Report): Report => ({
+const withoutRunningGroups = (report: Report): Report => ({
   ...report,
   claims: new Map([...report.claims].filter(([, claim]) => claim.state === 'blocked')),
 })

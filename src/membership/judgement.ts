@@ -83,7 +83,7 @@ function excuse(m: Membership, atMs: number, lateMs: number, paused: boolean): M
  * Called when this node is no longer isolated. It distrusts the old reports of silent peers, and gives these peers a new deadtime
  * to send a heartbeat.
  */
-export function reawaken(m: Membership): Membership {
+export function afterIsolation(m: Membership): Membership {
   const { turnAtMs } = m
   const give = (trace: Trace): Trace => (isUnheard(m, trace, turnAtMs) ? { ...trace, heardAtMs: turnAtMs } : trace)
   const traces = new Map([...m.traces].map(([node, trace]) => [node, give(trace)]))

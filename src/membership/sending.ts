@@ -6,7 +6,7 @@ import { ageMs, bootTag, type Datagram, type Echo, managerAgeMs, versionToSend, 
 import { managerGraceMs } from './membership.ts'
 import { send } from './path.ts'
 import { sameNodes } from './report.ts'
-import { answer, type Candidate, type Session } from './session.ts'
+import { answer, type Candidate, type PeerSession } from './session.ts'
 
 /** Sends one heartbeat over all links. Has no effect before the first report of the manager. */
 export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
@@ -72,7 +72,7 @@ function echoOf(peer: BeatPeer, nowMs: number): Echo | undefined {
   return peer.candidate && candidateEcho(peer, peer.candidate, undefined, nowMs)
 }
 
-function sessionEcho(peer: BeatPeer, { boot, newest, newestAtMs, counted }: Session, nowMs: number): Echo {
+function sessionEcho(peer: BeatPeer, { boot, newest, newestAtMs, counted }: PeerSession, nowMs: number): Echo {
   return {
     peer: peer.name,
     boot: bootTag(boot),

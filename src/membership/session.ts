@@ -26,7 +26,7 @@
 import { bootTag, type Datagram, type Echo } from './datagram.ts'
 
 /** One run of a peer's heartbeat process, from which at least one heartbeat has arrived that cannot be a replay. */
-export interface Session {
+export interface PeerSession {
   readonly boot: string
   readonly gen: number
   /** The newest heartbeat received, when it arrived, and whether it counted as a sign of life. */
@@ -49,13 +49,13 @@ export interface Candidate {
   readonly atMs: number
 }
 
-export type Verdict =
+export type SessionVerdict =
   | { readonly type: 'open' | 'news' | 'copy'; readonly echo: Echo }
   | { readonly type: 'hello' }
   /** If `echo` is set, the sender has heard the current start of this node. So it may be a second machine with the same name. */
   | { readonly type: 'refused'; readonly reason: 'gen' | 'same-name'; readonly echo: Echo | undefined }
 
-const hello: Verdict = { type: 'hello' }
+const hello: SessionVerdict = { type: 'hello' }
 
 /**
  * A restart of a peer is accepted only when its old process has been silent for this many keepalives: more than one lost heartbeat.
@@ -65,11 +65,11 @@ const silentKeepalives = 2.5
 /** Classifies a heartbeat by the table at the top of this file. `boot` is the boot ID of this node. */
 export function judge(
   boot: string,
-  session: Session | undefined,
+  session: PeerSession | undefined,
   datagram: Datagram,
   keepaliveMs: number,
   nowMs: number,
-): Verdict {
+): SessionVerdict {
   const tag = bootTag(boot)
   const echo = datagram.echoes.find(candidate => candidate.boot === tag) // rule: echo-proves-session
   const sameBoot = session?.boot === datagram.boot

@@ -5,7 +5,7 @@
  * `up` and `live` are positions in the list of resources. Resources before `up` are known to run. Resources before `live` may be
  * running, because a start was tried or their status is unknown. Only a successful stop or a status check moves `live` back.
  */
-import type { ClaimState, Group, Job, Outcome, Patience, Resource } from '../types.ts'
+import type { ClaimState, FailureLimits, Group, Job, Outcome, Resource } from '../types.ts'
 
 export interface Run {
   /** The status of the resources was checked since this manager started. Before that, all of them may be running. */
@@ -174,19 +174,19 @@ export function afterClear(run: Run): Run {
 }
 
 /** The defaults of `retries`, `failover_limit` and `forget_after` in agents.ini. */
-export const usualPatience: Patience = { retries: 2, failoverLimit: 3, forgetAfterMs: 3_600_000 }
+export const defaultFailureLimits: FailureLimits = { retries: 2, failoverLimit: 3, forgetAfterMs: 3_600_000 }
 
 /**
  * How many failures of a running resource are accepted. At first the resource is restarted here. After a few restarts, its group
  * goes to another node. If no other node can take the group, the resources before the failed one keep running here, and the rest
  * waits for an operator.
  */
-export const patienceOf = (resource: Resource): Patience => resource.patience ?? usualPatience
+export const failureLimitsOf = (resource: Resource): FailureLimits => resource.failureLimits ?? defaultFailureLimits
 
 /** Called when a status check finds that resource `at`, which should be running, is stopped or broken. */
 export function afterFailure(run: Run, group: Group, at: number, why: string, nowMs: number): Run {
   const resource = group.resources[at]!
-  const { retries, forgetAfterMs } = patienceOf(resource)
+  const { retries, forgetAfterMs } = failureLimitsOf(resource)
   const failures = [...recentFailures(run, group, nowMs), { at, atMs: nowMs }]
   const times = failures.filter(failure => failure.at === at).length
   if (times <= retries) return { ...run, failures, toRestart: at } // rule: restarts-are-limited
@@ -196,7 +196,7 @@ export function afterFailure(run: Run, group: Group, at: number, why: string, no
 
 /** The failures that have not expired. Only these count when a resource fails again. */
 export const recentFailures = ({ failures }: Run, { resources }: Group, nowMs: number): Run['failures'] =>
-  failures.filter(({ at, atMs }) => nowMs - atMs < patienceOf(resources[at]!).forgetAfterMs)
+  failures.filter(({ at, atMs }) => nowMs - atMs < failureLimitsOf(resources[at]!).forgetAfterMs)
 
 /**
  * When this node may run the group again after it has given it up. Undefined: the group was not given up, or it may run here
@@ -205,5 +205,5 @@ export const recentFailures = ({ failures }: Run, { resources }: Group, nowMs: n
 export function forgetAtMs({ givenUp, failures }: Run, { resources }: Group): number | undefined {
   const last = failures.at(-1)
   if (givenUp === undefined || last === undefined) return undefined
-  return last.atMs + patienceOf(resources[givenUp]!).forgetAfterMs
+  return last.atMs + failureLimitsOf(resources[givenUp]!).forgetAfterMs
 }

@@ -8,7 +8,7 @@ import { agentBehaviours } from './types.ts'
 export const round = (ms: number): number => Math.round(ms)
 
 /** Creates the actions of an incident, each with a delay after the start of the incident. */
-export type Kind = (random: Random, setting: Setting) => readonly (readonly [words: string, laterMs?: number])[]
+export type IncidentKind = (random: Random, setting: Setting) => readonly (readonly [words: string, laterMs?: number])[]
 
 export const anyNode = (random: Random, { nodes }: Setting): NodeId => pick(random, nodes)
 const twoNodes = (random: Random, { nodes }: Setting): readonly [NodeId, NodeId] => {
@@ -20,7 +20,7 @@ export const span = (random: Random, { timing }: Setting): number =>
   round(timing.deadtimeMs * pick(random, [0.1, 0.3, 0.9, 1, 1.1, 1.5, 3]) + between(random, 0, 500))
 const scope = (random: Random): string => pick(random, ['all', 'all', 'local', 'foreign', 'failback'])
 
-export const kinds: Readonly<Record<string, Kind>> = {
+export const kinds: Readonly<Record<string, IncidentKind>> = {
   crash: (random, s) => {
     const node = anyNode(random, s)
     return [[`crash ${node}`], [`start ${node}`, span(random, s) + 1_000]]
@@ -189,7 +189,7 @@ const suspension = (random: Random, { timing }: Setting): number =>
   Math.ceil((timing.deadtimeMs * pick(random, [2, 3, 5]) + 3_000 + between(random, 0, 20_000)) / 1000)
 
 /** Incidents with suspensions: fail-over is disarmed, or a group is in maintenance, while faults happen. */
-export const suspensions: Readonly<Record<string, Kind>> = {
+export const suspensions: Readonly<Record<string, IncidentKind>> = {
   disarm: (random, s) => [[`order ${anyNode(random, s)} disarm ${suspension(random, s)}`]],
   disarmAndArm: (random, s) => [
     [`order ${anyNode(random, s)} disarm ${suspension(random, s)}`],
@@ -232,7 +232,7 @@ export const suspensions: Readonly<Record<string, Kind>> = {
 }
 
 /** Less common faults: a lost or hanging state folder, scripts that give wrong answers, and oddities of the network. */
-export const mishaps: Readonly<Record<string, Kind>> = {
+export const mishaps: Readonly<Record<string, IncidentKind>> = {
   restored: (random, s) => {
     const node = anyNode(random, s)
     const offMs = pick(random, [5_000, 30_000])
@@ -274,7 +274,7 @@ export const mishaps: Readonly<Record<string, Kind>> = {
 }
 
 /** A copy of a running node is started by mistake. Sometimes the two machines do not receive each other's heartbeats. */
-export const copyOfNode: Kind = (random, s) => {
+export const copyOfNode: IncidentKind = (random, s) => {
   const node = anyNode(random, s)
   const copy = `${node}2`
   const meanwhile = Array.from({ length: whole(random, 0, 4) }, () => {

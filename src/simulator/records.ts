@@ -12,7 +12,7 @@ export interface DatagramId {
  * A promise that a node sends in its heartbeats: it takes no group from the receiver before the promise ends. The promise ends
  * early when the receiver reports a newer suspension.
  */
-export interface Suspension {
+export interface ReceivedPromise {
   readonly epoch: Epoch
   readonly disarmedEndMs: number
   readonly maintainedEndMs: number
@@ -75,7 +75,7 @@ export interface HostRecord {
   /** Risks that an operator accepted in an order on this host, as `risk/group`. */
   readonly acceptedRisks: Set<string>
   /** The most recent promise that this host received from each peer, with ends in world time. */
-  readonly promises: Map<NodeId, Suspension>
+  readonly promises: Map<NodeId, ReceivedPromise>
   /** The epoch (number) of the newest suspension that this host has reported in its heartbeats. */
   sentSuspension: Epoch | undefined
   standbyOrdered: boolean

@@ -5,7 +5,7 @@
 
 import { obstacles } from '../cluster/starting.ts'
 import type { Cluster } from '../cluster.ts'
-import { patienceOf } from '../resources/run.ts'
+import { failureLimitsOf } from '../resources/run.ts'
 import type { Group, NodeId } from '../types.ts'
 import { repairPidFiles } from './agents.ts'
 import { setCondition } from './disk.ts'
@@ -235,7 +235,7 @@ export function isStuck(world: SimulatedWorld, group: Group): boolean {
   const runs = world.members.flatMap(host => clusterOf(host)?.groups.get(group.name)?.run ?? [])
   const failed = runs.filter(run => run.failed !== undefined).length
   return runs.some(
-    ({ givenUp }) => givenUp !== undefined && failed > patienceOf(group.resources[givenUp]!).failoverLimit,
+    ({ givenUp }) => givenUp !== undefined && failed > failureLimitsOf(group.resources[givenUp]!).failoverLimit,
   )
 }
 

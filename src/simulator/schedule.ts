@@ -5,7 +5,7 @@
 import { damages } from '../events.ts'
 import { absencesOf, adaptedSetting, changesOf, familyOf } from './changes.ts'
 import type { Fault } from './faults.ts'
-import { anyNode, copyOfNode, type Kind, kinds, mishaps, round, span, suspensions } from './incidents.ts'
+import { anyNode, copyOfNode, type IncidentKind, kinds, mishaps, round, span, suspensions } from './incidents.ts'
 import { between, chance, pick, type Random, randomFor, whole } from './random.ts'
 import { randomSetting, type Setting } from './setting.ts'
 
@@ -175,7 +175,7 @@ function suspensionsOf(setting: Setting): readonly Fault[] {
 }
 
 /** One to three of these incidents. */
-function someOf(incidents: Readonly<Record<string, Kind>>, random: Random, setting: Setting): readonly Fault[] {
+function someOf(incidents: Readonly<Record<string, IncidentKind>>, random: Random, setting: Setting): readonly Fault[] {
   return Array.from({ length: whole(random, 1, 3) }, () => {
     const atMs = between(random, 5_000, faultsEndMs - 30_000)
     return beginningAt(atMs, pick(random, Object.values(incidents))(random, setting))
@@ -187,5 +187,5 @@ const copyOf = (setting: Setting): readonly Fault[] => [
   ...beginningAt(20_000, copyOfNode(randomFor(setting.seed, 'copy'), setting)),
 ]
 
-const beginningAt = (atMs: number, actions: ReturnType<Kind>): readonly Fault[] =>
+const beginningAt = (atMs: number, actions: ReturnType<IncidentKind>): readonly Fault[] =>
   actions.map(([words, laterMs = 0]) => ({ when: { atMs: round(Math.min(atMs + laterMs, faultsEndMs)) }, words }))

@@ -135,7 +135,7 @@ export function randomSetting(seed: number): Setting {
     nodes: [...nodes].sort(),
     links: links.map(link => link.replace(' ', '-')),
     timing,
-    groups: groupsOf(random, nodes).map(group => withPatience(group, seed)),
+    groups: groupsOf(random, nodes).map(group => withFailureLimits(group, seed)),
     autoFailback: chance(random, 0.4),
     fencing: chance(random, 0.35),
     slowestAgentMs: pick(random, [100, 500, 3_000]),
@@ -187,12 +187,12 @@ function groupsOf(random: Random, nodes: readonly NodeId[]): readonly Group[] {
 }
 
 /** Adds the failure settings of agents.ini to about half of the groups. */
-function withPatience(group: Group, seed: number): Group {
+function withFailureLimits(group: Group, seed: number): Group {
   const random = randomFor(seed, `patience of ${group.name}`)
   if (chance(random, 0.5)) return group
   const resources = group.resources.map(resource => {
     const [retries, failoverLimit] = [pick(random, [0, 0, 1, 2]), pick(random, [1, 3])]
-    return { ...resource, patience: { retries, failoverLimit, forgetAfterMs: pick(random, [20_000, 3_600_000]) } }
+    return { ...resource, failureLimits: { retries, failoverLimit, forgetAfterMs: pick(random, [20_000, 3_600_000]) } }
   })
   return { ...group, resources }
 }

@@ -99,7 +99,7 @@ function readSetting(line: string): Setting {
   }
   const groups = (words.get('groups') ?? 'web:10.0.0.9,disk::r0')
     .split(';')
-    .map((text, index) => withPatience(readGroup(text, homes, index), words))
+    .map((text, index) => withFailureLimits(readGroup(text, homes, index), words))
   const links = number('links', 1) === 1 ? ['eth0'] : ['eth0', 'eth1']
   return {
     seed: number('seed', 1),
@@ -152,12 +152,12 @@ function readGroup(text: string, nodes: readonly NodeId[], _index: number): Grou
 }
 
 /** Reads `retries=1 limit=3 forget=3600` and applies it to all resources. */
-function withPatience(group: Group, words: ReadonlyMap<string, string>): Group {
+function withFailureLimits(group: Group, words: ReadonlyMap<string, string>): Group {
   const retries = words.get('retries')
   if (retries === undefined) return group
   const forgetAfterMs = Number(words.get('forget') ?? 3600) * 1000
-  const patience = { retries: Number(retries), failoverLimit: Number(words.get('limit') ?? 3), forgetAfterMs }
-  return { ...group, resources: group.resources.map(resource => ({ ...resource, patience })) }
+  const failureLimits = { retries: Number(retries), failoverLimit: Number(words.get('limit') ?? 3), forgetAfterMs }
+  return { ...group, resources: group.resources.map(resource => ({ ...resource, failureLimits })) }
 }
 
 /** Writes a failing seed as a story that violates the same rule. */

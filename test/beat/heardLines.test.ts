@@ -19,7 +19,7 @@ const claim: Claim = {
   },
   state: 'running',
   failed: false,
-  dark: true,
+  noCarrier: true,
   newest: false,
   unready: false,
   outdated: false,

@@ -43,7 +43,7 @@ function newCore(config: Partial<ClusterConfig> = {}) {
     moves: () => notes.flatMap(note => (note.code === 'assigned' ? [[note.now.owner, note.now.because] as const] : [])),
     decision: () => notes.flatMap(note => (note.code === 'assigned' ? [note.decision] : [])).at(-1)!,
     /** `lagMs` is the age of the newest heartbeat of alpha that beta has received. */
-    pass(seconds: number, answering: readonly string[], more: Partial<Report> = {}, dark = false, lagMs = 5) {
+    pass(seconds: number, answering: readonly string[], more: Partial<Report> = {}, noCarrier = false, lagMs = 5) {
       for (let i = 0; i < seconds; i++) {
         nowMs += 1_000
         for (const name of answering) post({ type: 'ping', name, atMs: nowMs })
@@ -52,7 +52,7 @@ function newCore(config: Partial<ClusterConfig> = {}) {
           assignment,
           state: assignment.owner === beta ? 'running' : 'stopped',
           ...unmarked,
-          dark,
+          noCarrier,
         }
         const report: Report = { ...bare, claims: new Map([[web, claim]]), ...more }
         const from = { from: beta, gen: 1, boot: 'b', seq: ++seq, atMs: nowMs, link: 'bcast eth0' as LinkName }
@@ -176,9 +176,9 @@ describe('carrier', () => {
 
   test('its loss is reported at once, and moves the group after three seconds, with or without ipfail', () => {
     const core = newCore({ ipfail: false, pings: [] })
-    expect(core.claim().dark).toBe(false)
+    expect(core.claim().noCarrier).toBe(false)
     core.post(cable(false))
-    expect(core.claim().dark).toBe(true)
+    expect(core.claim().noCarrier).toBe(true)
     core.pass(3, [])
     expect(core.moves()).toEqual([])
     core.pass(1, [])
@@ -189,7 +189,7 @@ describe('carrier', () => {
     })
     expect(core.decision().rejected[0]!.why).toBe('alpha had no carrier for its addresses')
     core.post(cable(true))
-    expect(core.claim().dark).toBe(false)
+    expect(core.claim().noCarrier).toBe(false)
   })
 
   test('its loss on both nodes moves nothing', () => {
@@ -203,11 +203,11 @@ describe('carrier', () => {
     const core = newCore()
     core.post({ type: 'carrier', device: 'eth2', up: false, groups: ['db' as GroupName] })
     core.pass(9, both)
-    expect([core.claim().dark, core.moves()]).toEqual([false, []])
+    expect([core.claim().noCarrier, core.moves()]).toEqual([false, []])
     core.post(cable(false))
     core.post({ type: 'carrier', device: 'eth3', up: false, groups: [web] })
     core.post(cable(true))
-    expect(core.claim().dark).toBe(true)
+    expect(core.claim().noCarrier).toBe(true)
   })
 
   test('is more important than ping nodes', () => {

@@ -7,8 +7,8 @@ import type { Group } from '../../src/types.ts'
 import { quiet, unmarked } from '../membership/beat-world.ts'
 import { alpha, beta, pair } from './config.ts'
 
-const patience = { retries: 0, failoverLimit: 3, forgetAfterMs: 3_600_000 }
-const resource = (name: string) => ({ name, agent: name, args: [], address: name.startsWith('10.'), patience })
+const failureLimits = { retries: 0, failoverLimit: 3, forgetAfterMs: 3_600_000 }
+const resource = (name: string) => ({ name, agent: name, args: [], address: name.startsWith('10.'), failureLimits })
 const group = {
   name: 'web',
   homes: [alpha, beta],

@@ -1,6 +1,6 @@
 /** web runs on alpha, this node; db on beta. Both want a look on every node. */
 import { beforeEach, expect, test } from 'vitest'
-import type { Stand } from '../../src/agents/agent.ts'
+import type { GroupPresence } from '../../src/agents/agent.ts'
 import { type DataReports, startDataReports } from '../../src/daemon/resources/periodicChecks.ts'
 import { type FakeClock, fakeClock } from '../agents/fakes.ts'
 import { type Core, db, newCore, web } from './cores.ts'
@@ -29,7 +29,7 @@ beforeEach(() => {
     group,
     at: 0,
     everyMs: 5_000,
-    async tend(stand: () => Stand) {
+    async tend(stand: () => GroupPresence) {
       looks.push(`${group} ${stand()}`)
       const fate = lacking === undefined || group !== web ? { ifDies: 'nothing is lost' } : { lacking }
       return { lines: [`${group} is well`], problems, ...fate }

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { drbdFollower } from '../../src/agents/drbd/events.ts'
 import { absorbLine, type DrbdStates } from '../../src/agents/drbd/state.ts'
 import type { Cluster } from '../../src/cluster.ts'
-import { careForCopies, drbdCopies } from '../../src/daemon/resources/copies.ts'
+import { drbdCopies, watchCopies } from '../../src/daemon/resources/copies.ts'
 import type { ClusterConfig } from '../../src/events.ts'
 import type { NodeId, Outcome } from '../../src/types.ts'
 import { bindDrbd, type FakeDrbd, fakeHost, snapshot } from '../agents/drbd/fakeDrbd.ts'
@@ -20,7 +20,7 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
   const said: string[] = []
   const unreplicated: boolean[] = []
   const clock = fakeClock(core.nowMs())
-  const end = careForCopies({
+  const end = watchCopies({
     groups,
     clock: { nowMs: () => clock.nowMs(), after: (ms, call) => clock.after(ms, call) },
     state: () => view(core.cluster()),

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { Clocks } from '../../src/agents/clock.ts'
 import { nothingSaved } from '../../src/cluster/state.ts'
-import { keptOf, restoredSuspension, savedOf, storedSuspension } from '../../src/daemon/savedState.ts'
+import { restoredSuspension, savedOf, storedOf, storedSuspension } from '../../src/daemon/savedState.ts'
 import { openStateFile } from '../../src/daemon/stateFile.ts'
 import type { OwnSuspension } from '../../src/events.ts'
 import { alpha, beta } from '../cluster/config.ts'
@@ -52,8 +52,8 @@ test('a wall clock that was set back makes no suspension longer', () => {
 test('the last moves count until the kernel is restarted', () => {
   const move = { owner: alpha, epoch: { counter: 3, minter: beta }, by: 'operator', because: 'moved' } as const
   const saved = { ...nothingSaved, moves: new Map([[web, move]]) }
-  expect(savedOf(keptOf(saved, written), written)).toEqual(saved)
-  expect(savedOf(keptOf(saved, written), { ...written, boot: 'two' })).toEqual(nothingSaved)
+  expect(savedOf(storedOf(saved, written), written)).toEqual(saved)
+  expect(savedOf(storedOf(saved, written), { ...written, boot: 'two' })).toEqual(nothingSaved)
 })
 
 test('suspensions are saved with the other state; a file without them can be read', async () => {

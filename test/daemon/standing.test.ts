@@ -20,7 +20,7 @@ describe('ping nodes', () => {
   const c = with_(
     {
       outside: {
-        dark: new Map(),
+        noCarrier: new Map(),
         pings: new Map([
           ['gw', nowMs - 500],
           ['far', nowMs - 12_340],
@@ -49,9 +49,9 @@ describe('ping nodes', () => {
 })
 
 describe('differences between the nodes', () => {
-  const told = (said: Parameters<typeof core.hear>[1], dark = false): readonly string[] => {
+  const told = (said: Parameters<typeof core.hear>[1], noCarrier = false): readonly string[] => {
     const fresh = newCore()
-    fresh.hear({ [web]: { dark } }, said)
+    fresh.hear({ [web]: { noCarrier } }, said)
     const c = fresh.cluster()
     const config = { ...c.config, pings: ['gw', 'far'] }
     return standingProblems({ ...c, config }, nowMs).flatMap(({ level, code, text }) =>
@@ -81,7 +81,7 @@ test('a silent peer is shown with the consequence, unless there is none', () => 
   const silent = (silence: 'answers' | 'free') =>
     with_({
       standing: { ...calm, silences: new Map([[beta, silence]]) },
-      outside: { pings: new Map(), dark: new Map(), inquiries: new Map([[beta, inquiry]]), wrongKey: false },
+      outside: { pings: new Map(), noCarrier: new Map(), inquiries: new Map([[beta, inquiry]]), wrongKey: false },
     })
   expect(texts(silent('answers'))).toEqual([
     'SILENT: beta is silent, but it is alive: 10.0.0.2 answered ping; check the heartbeat links, whether tandemd runs on that node, and whether authkeys is the same on all nodes',

@@ -6,7 +6,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import { clocks } from '../../src/agents/clock.ts'
 import { toWire } from '../../src/beat/lines.ts'
 import { readFromBeat } from '../../src/beat/readLine.ts'
-import { keptOf } from '../../src/daemon/savedState.ts'
+import { storedOf } from '../../src/daemon/savedState.ts'
 import { openStateFile } from '../../src/daemon/stateFile.ts'
 import { quiet, unmarked } from '../membership/beat-world.ts'
 import { beta, newCore, web } from './cores.ts'
@@ -97,7 +97,7 @@ describe('the state file', () => {
     const saved = core.effects.filter(effect => effect.type === 'save').at(-1)!.saved
     expect(saved.halts.get(web)?.count).toBe(2 ** 47)
     expect(saved.suspension?.disarmedEndMs).toBe(Number.MAX_VALUE)
-    await disk.save({ generation: 2 ** 48 - 1, ...keptOf(saved, clocks()) })
+    await disk.save({ generation: 2 ** 48 - 1, ...storedOf(saved, clocks()) })
     const again = await openStateFile(path)
     expect(again.trouble).toBeUndefined()
     expect(again.kept).toEqual(disk.kept)

@@ -221,9 +221,9 @@ export class Round {
     })
   }
 
-  private async expect(when: string, isMet: () => boolean): Promise<void> {
+  private async expect(when: string, isInContact: () => boolean): Promise<void> {
     const limitMs = 3 * this.world.setting.timing.deadtimeMs + 10_000
-    if (!(await this.world.until(limitMs, isMet)))
+    if (!(await this.world.until(limitMs, isInContact)))
       this.world.rules.violated('no service', `not back ${when} within ${limitMs / 1000} s`)
   }
 

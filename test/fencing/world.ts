@@ -26,8 +26,9 @@ export class FencedWorld extends SimulatedWorld {
   }
 
   /** Returns false if the condition is still not met after the limit. */
-  async until(limitMs: number, isMet: () => boolean): Promise<boolean> {
-    for (const endMs = this.nowMs + limitMs; !isMet(); await this.pass(1_000)) if (this.nowMs >= endMs) return false
+  async until(limitMs: number, isInContact: () => boolean): Promise<boolean> {
+    for (const endMs = this.nowMs + limitMs; !isInContact(); await this.pass(1_000))
+      if (this.nowMs >= endMs) return false
     return true
   }
 }

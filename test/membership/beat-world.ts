@@ -30,7 +30,7 @@ export const quiet: Report = {
 /** The flags of a claim without special conditions. */
 export const unmarked: Omit<Claim, 'assignment' | 'state'> = {
   failed: false,
-  dark: false,
+  noCarrier: false,
   newest: false,
   unready: false,
   outdated: false,

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import type { Datagram, Echo } from '../../src/membership/datagram.ts'
-import { answer, candidateAfter, judge, mostAnswers, type Session } from '../../src/membership/session.ts'
+import { answer, candidateAfter, judge, mostAnswers, type PeerSession } from '../../src/membership/session.ts'
 import type { NodeId } from '../../src/types.ts'
 import { quiet } from './beat-world.ts'
 
 const mine = 'a'.repeat(32)
 const echo: Echo = { peer: 'me' as NodeId, boot: 'a'.repeat(16), seq: 4, ageMs: 0, counted: true, knownGen: undefined }
-const session: Session = { boot: 'b'.repeat(32), gen: 5, newest: 10, newestAtMs: 0, counted: true }
+const session: PeerSession = { boot: 'b'.repeat(32), gen: 5, newest: 10, newestAtMs: 0, counted: true }
 const datagram = (changes: Partial<Datagram>): Datagram => ({
   version: 1,
   reads: 1,
@@ -26,7 +26,7 @@ const other = 'c'.repeat(32)
 const strange: Echo = { ...echo, boot: 'd'.repeat(16) }
 
 describe('the table in session.ts', () => {
-  const rows: [string, Session | undefined, Partial<Datagram>, object][] = [
+  const rows: [string, PeerSession | undefined, Partial<Datagram>, object][] = [
     ['none, echoes my boot', undefined, {}, { type: 'open', echo }],
     ['none, does not', undefined, { echoes: [] }, { type: 'hello' }],
     ['none, echoes a former boot of mine', undefined, { echoes: [strange] }, { type: 'hello' }],

@@ -137,7 +137,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a peer that reports another assignment is no obstacle',
     rule: 'peer-agrees-on-assignment',
-    part: '!isStill && !isAgreed(c, group, claim)',
+    part: '!isReleased && !isAgreed(c, group, claim)',
     becomes: 'false',
   },
   {
@@ -168,7 +168,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a report from before a pause counts',
     rule: 'no-start-on-doubtful-report',
-    part: 'peer.doubtful && !isStill',
+    part: 'peer.doubtful && !isReleased',
     becomes: 'false',
   },
   {
@@ -1151,7 +1151,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'hand over to a node without carrier',
     rule: 'hand-over-only-to-node-with-carrier',
-    becomes: "const is = here ? 'better' : claim.dark ? 'worse' : 'level'",
+    becomes: "const is = here ? 'better' : claim.noCarrier ? 'worse' : 'level'",
   },
   {
     name: 'a port that renegotiates moves all groups',
@@ -1189,7 +1189,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a home without carrier is preferred',
     rule: 'prefer-home-with-carrier',
-    part: ' : claim?.dark ? 1',
+    part: ' : claim?.noCarrier ? 1',
     becomes: '',
   },
   {

@@ -111,7 +111,7 @@ async function promoteOnce({ prepare, afterCrash }: ReplicaState, promote: Promo
   const { primary, replica } = pair
   try {
     await prepare(pair)
-    replica.stand = 'let-be'
+    replica.stand = 'leave-alone'
     await replica.tend()
     await primary.server.kill()
     await afterCrash?.(pair)

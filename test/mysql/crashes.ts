@@ -63,7 +63,7 @@ async function crash(pair: TestPair, kind: CrashKind, took: number[]): Promise<n
     await replica.server.run('STOP SLAVE SQL_THREAD')
     await untilWritten(pair, 50)
   }
-  replica.stand = 'let-be' // from now on `tend` only checks the database, and does not start the stopped applier
+  replica.stand = 'leave-alone' // from now on `tend` only checks the database, and does not start the stopped applier
   await replica.tend()
   await sleep(Math.random() * 30)
   await primary.server.kill()

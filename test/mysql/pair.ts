@@ -2,7 +2,7 @@
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Bound, Host, Stand, Told } from '../../src/agents/agent.ts'
+import type { Bound, DataReport, GroupPresence, Host } from '../../src/agents/agent.ts'
 import { createHost } from '../../src/agents/host.ts'
 import { memoryFiles } from '../../src/agents/mysqlrole/memory.ts'
 import { mysqlrole } from '../../src/agents/mysqlrole/mysqlrole.ts'
@@ -21,10 +21,10 @@ export interface LabNode {
   readonly bound: Bound
   /** Log messages of the agent. */
   readonly notes: string[]
-  stand: Stand
+  stand: GroupPresence
   start(): Promise<Outcome>
   stop(): Promise<Outcome>
-  tend(): Promise<Told>
+  tend(): Promise<DataReport>
   reseed(): Promise<Rebuilt>
   /** Does the same as `tandem mysql promote --accept-data-loss --reason`. */
   accept(reason: string): Promise<void>
@@ -111,13 +111,13 @@ function labNode(
     notes,
     stand: 'not-held',
     async start() {
-      node.stand = 'let-be'
+      node.stand = 'leave-alone'
       const outcome = await bound.start(host, { holdUntilMs: undefined })
       node.stand = outcome.ok ? 'held' : 'not-held'
       return outcome
     },
     async stop() {
-      node.stand = 'let-be'
+      node.stand = 'leave-alone'
       const outcome = await bound.stop(host)
       node.stand = 'not-held'
       return outcome

@@ -106,7 +106,7 @@ const kinds: readonly Kind[] = [
     async damage({ primary, replica }, nth) {
       await replica.server.run('STOP SLAVE IO_THREAD')
       await primary.server.run(insert(nth))
-      replica.stand = 'let-be'
+      replica.stand = 'leave-alone'
       await replica.tend()
       replica.stand = 'not-held'
     },

@@ -4,28 +4,28 @@ import {
   afterFailure,
   begin,
   claimState,
+  defaultFailureLimits,
   finish,
   forgetAtMs,
   nextJob,
   type Run,
   recentFailures,
   unknown,
-  usualPatience,
 } from '../../src/resources/run.ts'
-import type { Group, Job, Patience } from '../../src/types.ts'
+import type { FailureLimits, Group, Job } from '../../src/types.ts'
 
-const resource = (name: string, patience?: Patience) => ({
+const resource = (name: string, failureLimits?: FailureLimits) => ({
   name,
   agent: name,
   args: [],
   address: name.startsWith('10.'),
-  ...(patience && { patience }),
+  ...(failureLimits && { failureLimits }),
 })
-const groupOf = (patience?: Patience): Group =>
+const groupOf = (failureLimits?: FailureLimits): Group =>
   ({
     name: 'web',
     homes: ['alpha', 'beta'],
-    resources: ['10.0.0.8', '10.0.0.9', 'disk', 'nagios', 'apache2'].map(name => resource(name, patience)),
+    resources: ['10.0.0.8', '10.0.0.9', 'disk', 'nagios', 'apache2'].map(name => resource(name, failureLimits)),
   }) as unknown as Group
 const running: Run = { ...unknown, known: true, up: 5, live: 5 }
 
@@ -55,7 +55,7 @@ describe('a resource that fails while it runs', () => {
 
   test('is restarted a limited number of times, and then the group is given up with the reason', () => {
     let run = running
-    for (let times = 0; times < usualPatience.retries; times += 1) {
+    for (let times = 0; times < defaultFailureLimits.retries; times += 1) {
       run = runJobs(afterFailure(run, groupOf(), 3, 'gone', times), groupOf(), 'run').run
       expect(run.failed).toBeUndefined()
     }
@@ -65,7 +65,7 @@ describe('a resource that fails while it runs', () => {
   })
 
   test('is given up at once with retries 0', () => {
-    const strict = groupOf({ ...usualPatience, retries: 0 })
+    const strict = groupOf({ ...defaultFailureLimits, retries: 0 })
     expect(afterFailure(running, strict, 4, 'gone', 0)).toMatchObject({ givenUp: 4, failed: 'apache2 failed: gone' })
   })
 
@@ -79,7 +79,7 @@ describe('a resource that fails while it runs', () => {
   })
 
   test('is restarted again after old failures have expired', () => {
-    const { forgetAfterMs } = usualPatience
+    const { forgetAfterMs } = defaultFailureLimits
     let run = running
     for (const atMs of [0, 1, forgetAfterMs, forgetAfterMs + 1]) {
       run = runJobs(afterFailure(run, groupOf(), 3, 'gone', atMs), groupOf(), 'run').run
@@ -93,7 +93,7 @@ describe('a resource that fails while it runs', () => {
 })
 
 describe('if no other node can take the group', () => {
-  const givenUp = afterFailure(running, groupOf({ ...usualPatience, retries: 0 }), 3, 'gone', 500)
+  const givenUp = afterFailure(running, groupOf({ ...defaultFailureLimits, retries: 0 }), 3, 'gone', 500)
 
   test('the resources before the failed one keep running', () => {
     const { run, jobs } = runJobs(givenUp, groupOf(), 'stay')
@@ -106,17 +106,17 @@ describe('if no other node can take the group', () => {
     expect(claimState(givenUp, 5)).not.toBe('stuck'))
 
   test('a group without running resources is stopped, not stuck', () => {
-    const first = afterFailure(running, groupOf({ ...usualPatience, retries: 0 }), 0, 'gone', 0)
+    const first = afterFailure(running, groupOf({ ...defaultFailureLimits, retries: 0 }), 0, 'gone', 0)
     expect(claimState(runJobs(first, groupOf(), 'stay').run, 5)).toBe('stopped')
   })
 
   test('the node may run the group again after the last failure has expired', () => {
-    expect(forgetAtMs(givenUp, groupOf())).toBe(500 + usualPatience.forgetAfterMs)
+    expect(forgetAtMs(givenUp, groupOf())).toBe(500 + defaultFailureLimits.forgetAfterMs)
     expect(forgetAtMs(running, groupOf())).toBeUndefined()
   })
 })
 
 test('the core and agents.ini have the same default values', () => {
   const { retries, failoverLimit, forgetAfterMs } = usualOperations
-  expect(usualPatience).toEqual({ retries, failoverLimit, forgetAfterMs })
+  expect(defaultFailureLimits).toEqual({ retries, failoverLimit, forgetAfterMs })
 })

@@ -55,7 +55,7 @@ const hints: readonly { readonly says: RegExp; readonly fix: (name: string) => s
 ]
 
 /** Why a command failed, with what to do about it where that is known. */
-export function explainCommand(ran: Ran, name: string): string {
+export function explainFailure(ran: Ran, name: string): string {
   const hint = hints.find(({ says }) => says.test(ran.output))
   const line = hint && ran.output.split('\n').find(text => hint.says.test(text))
   return hint ? `${ran.command}: ${line!.trim()}; ${hint.fix(name)}` : explain(ran)
@@ -69,7 +69,7 @@ export async function resourceNames(
   if (wanted !== 'all') return wanted
   const ran = await runCommand(operation, 'drbdadm', ['sh-resources'])
   const names = ran.output.split(/\s+/).filter(word => word !== '')
-  return ran.ok && names.length > 0 ? names : { unknown: explainCommand(ran, 'all') }
+  return ran.ok && names.length > 0 ? names : { unknown: explainFailure(ran, 'all') }
 }
 
 /** Like `resourceNames`. But if the DRBD configuration has an error, `all` stands for the resources that are up. */

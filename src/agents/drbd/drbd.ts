@@ -2,7 +2,7 @@ import { parseDuration } from '../../config/values.ts'
 import type { Outcome } from '../../types.ts'
 import { type Agent, type Bound, type Host, type Timeouts, timeoutsFor } from '../agent.ts'
 import { cannot, done, failed, isProblem, type ResourceProblem, type Seen } from '../results.ts'
-import { type DrbdOperation, explainCommand, namesHere, readState, resourceNames, runCommand } from './commands.ts'
+import { type DrbdOperation, explainFailure, namesHere, readState, resourceNames, runCommand } from './commands.ts'
 import { everything } from './events.ts'
 import { adviceFor, drbdReadiness, readConfig } from './readiness.ts'
 import type { DrbdProblem } from './report.ts'
@@ -108,7 +108,7 @@ export const drbd: Agent = {
       async advice(host) {
         const operation = begin(host, 'monitor', limits.monitorMs)
         const ran = await runCommand(operation, 'drbdadm', ['dump', 'all'])
-        if (!ran.ok) return [cannot(explainCommand(ran, wanted === 'all' ? wanted : wanted.join(' ')))]
+        if (!ran.ok) return [cannot(explainFailure(ran, wanted === 'all' ? wanted : wanted.join(' ')))]
         const deadtime = parseDuration(context.directives.get('deadtime') ?? '30')
         const around = {
           deadtimeMs: 'value' in deadtime ? deadtime.value : undefined,

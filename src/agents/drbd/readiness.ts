@@ -3,7 +3,7 @@
  * can hang, or compete with Tandem.
  */
 import { type Advice, cannot, type Hindrance, might } from '../results.ts'
-import { type DrbdOperation, explainCommand, readState, resourceNames, runCommand } from './commands.ts'
+import { type DrbdOperation, explainFailure, readState, resourceNames, runCommand } from './commands.ts'
 import { progressOf, sayProgress } from './report.ts'
 import {
   connectionsOf,
@@ -91,7 +91,7 @@ async function moduleReadiness(operation: DrbdOperation): Promise<readonly Hindr
   const ran = await runCommand(operation, 'modprobe', ['-n', 'drbd'])
   return ran.ok
     ? [might('the kernel module drbd is not loaded; Tandem loads it when the group starts')]
-    : [cannot(`cannot load the kernel module drbd: ${explainCommand(ran, 'drbd')}; install it for this kernel`)]
+    : [cannot(`cannot load the kernel module drbd: ${explainFailure(ran, 'drbd')}; install it for this kernel`)]
 }
 
 async function readinessOf(operation: DrbdOperation, name: string): Promise<readonly Hindrance[]> {
@@ -102,7 +102,7 @@ async function readinessOf(operation: DrbdOperation, name: string): Promise<read
   if ('unknown' in seen) return [might(seen.unknown)]
   if (seen.state !== undefined) return readinessIn(operation, name, seen.state)
   const ran = await runCommand(operation, 'drbdadm', ['sh-dev', name])
-  if (!ran.ok) return [cannot(explainCommand(ran, name))]
+  if (!ran.ok) return [cannot(explainFailure(ran, name))]
   return [might(`${name} is down on this node, which gets no copy of new data; type on this node: drbdadm up ${name}`)]
 }
 

@@ -5,7 +5,7 @@ import { done, failed, type Ran } from '../results.ts'
 import {
   type DrbdOperation,
   exitCodeOf,
-  explainCommand,
+  explainFailure,
   readState,
   runCommand,
   setRole,
@@ -89,7 +89,7 @@ async function promote(operation: DrbdOperation, name: string, first: DrbdState)
       if (ran.ok) return done
       const why = await whyRefused(operation, name, ran)
       if (why !== undefined) return failed(why)
-      said = ` (${explainCommand(ran, name)})`
+      said = ` (${explainFailure(ran, name)})`
     }
     patienceMs ??= await configuredPeerTimeoutMs(operation, name)
     if (clock.nowMs() - beganMs >= patienceMs || clock.nowMs() >= operation.untilMs)
@@ -104,7 +104,7 @@ async function promote(operation: DrbdOperation, name: string, first: DrbdState)
 
 /** Why DRBD has refused to make the resource primary. undefined: because the peer is still primary. */
 async function whyRefused(operation: DrbdOperation, name: string, ran: Ran): Promise<string | undefined> {
-  const why = explainCommand(ran, name)
+  const why = explainFailure(ran, name)
   const code = exitCodeOf(ran)
   if (code === 17) return whyNoData(operation, name, why)
   if (code !== 11) return why
@@ -144,7 +144,7 @@ export async function bringUp(operation: DrbdOperation, name: string, attach = t
     const loaded = await runCommand(operation, 'modprobe', ['drbd'])
     if (!loaded.ok && !host.exists('/proc/drbd'))
       return {
-        failed: `cannot load the kernel module drbd: ${explainCommand(loaded, name)}; install it for this kernel (drbd-dkms, or the kernel package that contains it)`,
+        failed: `cannot load the kernel module drbd: ${explainFailure(loaded, name)}; install it for this kernel (drbd-dkms, or the kernel package that contains it)`,
       }
   }
   const before = await readState(operation, name)
@@ -163,7 +163,7 @@ async function configure(
   const ran = await runCommand(operation, 'drbdadm', [command, name], 30_000)
   const after = await readState(operation, name)
   if ('unknown' in after) return { failed: after.unknown }
-  const failure = ran.ok ? undefined : explainCommand(ran, name)
+  const failure = ran.ok ? undefined : explainFailure(ran, name)
   // The command also fails if another program brings the resource up at the same time. So check the state, not the exit code.
   if (after.state === undefined || (failure && diskOf(after.state) === 'Diskless'))
     return { failed: failure ?? `drbdadm ${command} ${name} reported no error, but ${name} is still down` }
@@ -193,7 +193,7 @@ export async function outdate(operation: DrbdOperation, name: string): Promise<O
   const disk = after.state === undefined ? await diskFromMetaData(operation, name) : diskOf(after.state)
   if (/^(Outdated|Inconsistent|Diskless|Failed)$/.test(disk)) return done
   return failed(
-    ran.ok ? `drbdadm outdate ${name} reported no error, but ${name} is ${disk}` : explainCommand(ran, name),
+    ran.ok ? `drbdadm outdate ${name} reported no error, but ${name} is ${disk}` : explainFailure(ran, name),
   )
 }
 

@@ -4,7 +4,7 @@ import type { Outcome } from '../../types.ts'
 import { runPerl } from '../agent.ts'
 import { unescapeOctal } from '../filesystem/mountinfo.ts'
 import { done, failed } from '../results.ts'
-import { type DrbdOperation, exitCodeOf, explainCommand, readState, runCommand, setRole } from './commands.ts'
+import { type DrbdOperation, exitCodeOf, explainFailure, readState, runCommand, setRole } from './commands.ts'
 
 /** After an unmount, udev may hold the device open for a moment. */
 const retryForMs = 10_000
@@ -26,7 +26,7 @@ export async function stopOne(operation: DrbdOperation, name: string): Promise<O
       return failed(`${name} stays primary: its device is held open by ${await holdersOf(operation, minors)}`)
     }
     if (!isHeld && (late || ran.end.by === 'timeout' || exitCodeOf(ran) === undefined))
-      return failed(explainCommand(ran, name))
+      return failed(explainFailure(ran, name))
     await new Promise<void>(resolve => void clock.after(retryEveryMs, resolve))
   }
 }
@@ -37,7 +37,7 @@ export async function stopOne(operation: DrbdOperation, name: string): Promise<O
  */
 async function stopUnseen(operation: DrbdOperation, name: string, why: string): Promise<Outcome> {
   const ran = await runCommand(operation, 'drbdadm', ['secondary', name])
-  return ran.ok ? done : failed(`${why}; ${name} cannot be made secondary either: ${explainCommand(ran, name)}`)
+  return ran.ok ? done : failed(`${why}; ${name} cannot be made secondary either: ${explainFailure(ran, name)}`)
 }
 
 /**

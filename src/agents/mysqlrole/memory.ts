@@ -50,7 +50,7 @@ export interface Memory {
   /** Set if an operator forced the promotion of this database although the rules had refused it. */
   readonly forced?: Acceptance & { readonly refusal: string }
   /** Transactions of this database that the primary does not have. `file`: saved there as SQL; `unsaved`: why not. */
-  readonly errant?: { readonly gtids: string } & Saved
+  readonly errant?: { readonly gtids: string } & SavedTransactions
   /**
    * Databases of the primary that are missing on this node. Replication cannot copy them, because they were created before the
    * primary had a binary log.
@@ -58,7 +58,7 @@ export interface Memory {
   readonly lacks?: { readonly source: string; readonly databases: string }
 }
 
-export type Saved = { readonly file: string } | { readonly unsaved: string }
+export type SavedTransactions = { readonly file: string } | { readonly unsaved: string }
 
 const nothing: Memory = { role: 'unknown' }
 

@@ -15,7 +15,7 @@ import {
   withDatabaseOf,
   withOwn,
 } from './pair.ts'
-import { canBeOverridden, type Decision, decidePromotion, hasAppliedAll } from './promotionRule.ts'
+import { canBeOverridden, decidePromotion, hasAppliedAll, type Promotion } from './promotionRule.ts'
 import { DatabaseError, type Session } from './session.ts'
 import { type Statement, type Statements, statementsFor, unsupported } from './statements.ts'
 
@@ -34,7 +34,7 @@ export function promote(pair: Pair): Promise<Outcome> {
  * Waits for databases that do not answer: after a power loss of all nodes, they may need longer to start than this one. Also
  * waits for a former primary that still accepts writes: its node may still be stopping the group.
  */
-async function decide(pair: Pair, own: DatabaseState): Promise<Decision> {
+async function decide(pair: Pair, own: DatabaseState): Promise<Promotion> {
   const untilMs = pair.host.clock.nowMs() + pair.settings.drainTimeoutMs
   for (;;) {
     const decision = decidePromotion(situationOf(pair, own, await readOthers(pair)))
@@ -45,7 +45,7 @@ async function decide(pair: Pair, own: DatabaseState): Promise<Decision> {
   }
 }
 
-async function perform(pair: Pair, session: Session, own: DatabaseState, decision: Decision): Promise<Outcome> {
+async function perform(pair: Pair, session: Session, own: DatabaseState, decision: Promotion): Promise<Outcome> {
   if ('refused' in decision) {
     if (!canBeOverridden(decision.refused)) return failed(decision.why)
     return promoteIfAccepted(pair, session, own, decision.why)

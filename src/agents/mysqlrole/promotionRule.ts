@@ -43,7 +43,7 @@ export type Refusal =
   | 'silent'
   | 'unknown'
 
-export type Decision =
+export type Promotion =
   | { readonly do: 'nothing' }
   | {
       readonly do: 'promote'
@@ -52,12 +52,12 @@ export type Decision =
     }
   | { readonly refused: Refusal; readonly why: string }
 
-const refuse = (refused: Refusal, why: string): Decision => ({ refused, why })
+const refuse = (refused: Refusal, why: string): Promotion => ({ refused, why })
 
 /** Whether an operator may override the refusal. Not with two primaries: their data could never be merged. */
 export const canBeOverridden = (refused: Refusal): boolean => refused !== 'two-primaries'
 
-export function decidePromotion(situation: Situation): Decision {
+export function decidePromotion(situation: Situation): Promotion {
   const { own, others, memory } = situation
   const [writable] = [...others].find(([, other]) => other && !other.readOnly) ?? []
   if (writable !== undefined)
@@ -96,7 +96,7 @@ export function sourceNode({ settings }: Pick<Situation, 'settings'>, replica: R
   return [...settings.addresses].find(isSource)?.[0]
 }
 
-function decideForFormerPrimary({ own, others, memory }: Situation): Decision {
+function decideForFormerPrimary({ own, others, memory }: Situation): Promotion {
   const behind = refuseIfBehind(own, others)
   if (behind !== undefined) return behind
   const mayBeNewer = (node: string): boolean => memory.role !== 'primary' || memory.successors?.includes(node) === true
@@ -109,7 +109,7 @@ function decideForFormerPrimary({ own, others, memory }: Situation): Decision {
 }
 
 /** Refuses if another database has transactions that this one has neither applied nor received. */
-function refuseIfBehind(own: DatabaseState, others: Others): Decision | undefined {
+function refuseIfBehind(own: DatabaseState, others: Others): Promotion | undefined {
   const received = own.replica?.usesGtid ? parseGtids(own.flavour, own.replica.received) : new Map()
   const all = union(own.gtids, received)
   for (const [node, other] of others) {
@@ -132,7 +132,7 @@ function decideWithSource(
   replica: Replica,
   source: string,
   sourceState: DatabaseState,
-): Decision {
+): Promotion {
   const errant = subtract(own.gtids, sourceState.gtids)
   if (errant.size > 0)
     return refuse(
@@ -144,7 +144,7 @@ function decideWithSource(
   return { do: 'promote', applyFirst: { to: sourceState.position, source } }
 }
 
-function decideWithoutSource(situation: Situation, replica: Replica): Decision {
+function decideWithoutSource(situation: Situation, replica: Replica): Promotion {
   const { own, others, sighting, settings, node } = situation
   const behind = refuseIfBehind(own, others)
   if (behind !== undefined) return behind
@@ -164,7 +164,7 @@ function decideWithoutSource(situation: Situation, replica: Replica): Decision {
   return doubt === undefined ? { do: 'promote', applyFirst: 'received' } : refuse('not-in-sync', doubt)
 }
 
-const refuseLag = (lagMs: number, maxLagMs: number): Decision =>
+const refuseLag = (lagMs: number, maxLagMs: number): Promotion =>
   refuse('lagging', `the replica was ${Math.round(lagMs / 1_000)} s behind, more than max_lag ${maxLagMs / 1_000} s`)
 
 function errantSince(own: DatabaseState, { has, writer }: Sighting): string | undefined {

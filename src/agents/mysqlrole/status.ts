@@ -1,13 +1,13 @@
 /** What `tandem status` says about the databases of a resource: their roles, their problems, and which one could take over. */
-import type { Stand, Told } from '../agent.ts'
+import type { DataReport, GroupPresence } from '../agent.ts'
 import type { DatabaseState } from './databaseState.ts'
 import { decidePromotion, errantIn, findPrimary, type Situation, sourceNode } from './promotionRule.ts'
 
-export function statusWithoutAnswer(node: string, why: string): Told {
+export function statusWithoutAnswer(node: string, why: string): DataReport {
   return { lines: [`${node}: ${why}`], problems: [`${node}: ${why}`] }
 }
 
-export function statusOf(situation: Situation, stand: Stand): Told {
+export function statusOf(situation: Situation, stand: GroupPresence): DataReport {
   const { node, own, others } = situation
   const all = new Map<string, DatabaseState | undefined>([[node, own], ...others])
   return {
@@ -74,7 +74,7 @@ function describeSemiSync(semiSync: DatabaseState['semiSync']): string {
   return `semi-sync is on (${semiSync.clients} ${semiSync.clients === 1 ? 'replica' : 'replicas'})`
 }
 
-function prospect(situation: Situation): Pick<Told, 'ifDies' | 'lacking'> {
+function prospect(situation: Situation): Pick<DataReport, 'ifDies' | 'lacking'> {
   const { node, own, others, settings } = situation
   const primary = own.readOnly ? findPrimary(others)?.[0] : own.replica === undefined ? node : undefined
   if (primary === undefined) return {}

@@ -3,12 +3,12 @@
  * replicating, and records the state of the primary.
  */
 import { join } from 'node:path'
-import type { Stand, Told } from '../agent.ts'
+import type { DataReport, GroupPresence } from '../agent.ts'
 import { explain } from '../results.ts'
 import { type DatabaseState, readState, replicationFailure } from './databaseState.ts'
 import { demote } from './demote.ts'
 import { formatGtids, type Gtids, subtract } from './gtids.ts'
-import type { Saved, Sighting } from './memory.ts'
+import type { SavedTransactions, Sighting } from './memory.ts'
 import {
   execute,
   executeSlowly,
@@ -47,9 +47,9 @@ export type Task =
 
 const nothing: Task = { do: 'nothing' }
 
-export function nextTask(situation: Situation, stand: Stand): Task {
+export function nextTask(situation: Situation, stand: GroupPresence): Task {
   const { own } = situation
-  if (stand === 'let-be') return nothing
+  if (stand === 'leave-alone') return nothing
   if (stand === 'held') return own.readOnly ? nothing : taskOfPrimary(situation)
   if (!own.readOnly) return { do: 'make-read-only' }
   const primary = findPrimary(situation.others)
@@ -123,7 +123,7 @@ function lagOf({ own, sighting }: Situation, primary: DatabaseState, nowMs: numb
  * errors. `stand` tells whether the group runs here. It is called only after the databases are read, because a start or stop may
  * have begun in the meantime.
  */
-export async function tend(pair: Pair, stand: () => Stand): Promise<Told> {
+export async function tend(pair: Pair, stand: () => GroupPresence): Promise<DataReport> {
   try {
     return await withOwn(pair, async session => {
       const others = await readOthers(pair)
@@ -149,7 +149,7 @@ export async function tend(pair: Pair, stand: () => Stand): Promise<Told> {
  * A replica refuses to take over if it has not reached the primary for longer than semi_sync_timeout. Its node is removed from
  * the record only after twice that time, because the two nodes do not check at the same moment.
  */
-async function recordSuccessors({ memory, settings, host }: Pair, { own, others }: Situation, stand: Stand) {
+async function recordSuccessors({ memory, settings, host }: Pair, { own, others }: Situation, stand: GroupPresence) {
   if (stand === 'not-held' && memory.memory().role === 'primary' && findPrimary(others) !== undefined)
     return memory.remember({ role: 'unknown' })
   if (stand !== 'held' || own.readOnly) return
@@ -251,7 +251,7 @@ mv "$file.new" "$file"
 `
 
 /** Saves the errant transactions as SQL in a file. With MariaDB, the file also has the later transactions: see `selectionOf`. */
-async function saveErrant(pair: Pair, session: Session, own: DatabaseState, gtids: Gtids): Promise<Saved> {
+async function saveErrant(pair: Pair, session: Session, own: DatabaseState, gtids: Gtids): Promise<SavedTransactions> {
   const { host, resource, settings } = pair
   const name = formatGtids(own.flavour, gtids)
     .replace(/[^A-Za-z0-9-]+/g, '_')

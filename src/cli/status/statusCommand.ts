@@ -6,7 +6,7 @@ import { isWell } from '../../daemon/status/standing.ts'
 import { ask } from '../client.ts'
 import { clean, type Layout, layoutOf, painter, type Terminal, type Tone, type Toned, wrap } from '../terminal.ts'
 import { renderLinks } from './renderLinks.ts'
-import { deathSentences, type GroupRow, groupRows, type Level, type NodeRow, nodeRows } from './statusSentences.ts'
+import { type Detail, deathSentences, type GroupRow, groupRows, type NodeRow, nodeRows } from './statusSentences.ts'
 
 export interface StatusOptions {
   readonly runDir: string
@@ -142,7 +142,7 @@ export interface RenderOptions extends Layout {
 type Piece = string | Toned
 type Line = readonly Piece[]
 
-const levels: readonly Level[] = ['all', 'troubled', 'none']
+const levels: readonly Detail[] = ['all', 'troubled', 'none']
 
 /** The status as text: problems first, then nodes and groups with the worst at the top, and last what happens if a node dies. */
 export function renderStatus(status: Status, options: RenderOptions): string {
@@ -161,7 +161,7 @@ function onlyGroup(status: Status, name: string): Status['groups'] {
   return status.groups.filter(group => group.name === name)
 }
 
-function page(status: Status, level: Level, width: number): Line[] {
+function page(status: Status, level: Detail, width: number): Line[] {
   const nodes = nodeRows(status)
   const groups = groupRows(status, level)
   return [

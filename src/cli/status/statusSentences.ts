@@ -12,7 +12,7 @@ import type {
 import { clean, clockOf, dayOf, list, span, type Tone, type Toned } from '../terminal.ts'
 
 /** Which resources of a group to show: all, those with a problem, or none. */
-export type Level = 'all' | 'troubled' | 'none'
+export type Detail = 'all' | 'troubled' | 'none'
 
 export interface NodeRow {
   readonly name: string
@@ -145,7 +145,7 @@ function linkWords(status: Status, node: NodeStatus, link: LinkStatus): string {
   return `${name} up${lost}${gap}`
 }
 
-export function groupRows(status: Status, level: Level): GroupRow[] {
+export function groupRows(status: Status, level: Detail): GroupRow[] {
   const rank = (group: GroupStatus): number => (group.on.length > 1 ? -1 : groupStates[group.state].rank)
   const worstFirst = [...status.groups].sort((a, b) => rank(a) - rank(b))
   return worstFirst.map(group => ({
@@ -158,7 +158,7 @@ export function groupRows(status: Status, level: Level): GroupRow[] {
   }))
 }
 
-function groupSentences(status: Status, group: GroupStatus, level: Level): Toned[] {
+function groupSentences(status: Status, group: GroupStatus, level: Detail): Toned[] {
   const { tone, means } = groupStates[group.state]
   const troubles = [
     group.on.length > 1 ? `RUNS ON ${list(group.on)}` : '',
@@ -195,7 +195,7 @@ function policy(status: Status, group: GroupStatus): string {
   return `${group.because}; stays on ${group.owner} (auto_failback off)`
 }
 
-function resourceWords({ lease }: Status, group: GroupStatus, level: Level): Toned | undefined {
+function resourceWords({ lease }: Status, group: GroupStatus, level: Detail): Toned | undefined {
   const low = (resource: ResourceStatus): boolean =>
     resource.leaseS !== undefined && resource.leaseS < lease.seconds / 2
   const troubled = group.resources.filter(resource => resource.state !== 'running' || low(resource))

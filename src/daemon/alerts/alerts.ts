@@ -11,13 +11,13 @@ import { printable } from '../../config/untrustedText.ts'
 import type { NodeId } from '../../types.ts'
 import type { Status, StatusProblem } from '../control/protocol.ts'
 import type { HistoryRecord } from '../records/record.ts'
-import { firstTeller, newWatch } from './incidents.ts'
+import { firstSender, newWatch } from './incidents.ts'
 import type { Message } from './message.ts'
 import { openAlertFile, openOutbox } from './outbox.ts'
 
 interface Watched {
   state(): Cluster
-  glance(): Status
+  quickStatus(): Status
 }
 
 export interface Alerts {
@@ -88,9 +88,9 @@ export function openAlerts({ stateDir, runDir, say }: AlertsOptions): Alerts {
     const c = node.state()
     if (c.leaving !== undefined) return
     const { self } = settings
-    for (const { by, ...news } of watch.look(c, node.glance(), clock.nowMs(), localTime()))
+    for (const { by, ...news } of watch.look(c, node.quickStatus(), clock.nowMs(), localTime()))
       outbox.add({ message: newMessage(news), ...(by !== self && { by }) })
-    const successor = firstTeller(c)
+    const successor = firstSender(c)
     if (successor === self) outbox.takeOver(other => isDead(c, other))
   }
 
@@ -173,7 +173,7 @@ export function openSend(logDir: string, clock: Clock): Send {
       try {
         run ??= runner(logDir, clock)
         const program = programFor(way, message, sender)
-        const limits = { timeoutMs: wayLimitMs, onlyRoots: true } as const
+        const limits = { timeoutMs: wayLimitMs, mustBelongToRoot: true } as const
         const ran = await run({ resource: `alert-${at + 1}`, action: 'send', ...program, ...limits })
         return ran.ok ? undefined : explain({ ...ran, command: `alert ${sayAlert(way)}` })
       } catch (error) {

@@ -21,7 +21,7 @@ export interface Incident {
 /** The key is `keyOf(condition)`. */
 export type Incidents = ReadonlyMap<string, Incident>
 
-export interface Change {
+export interface IncidentChange {
   readonly incidents: Incidents
   /** The conditions that `begunBy` has to report now, in one message. */
   readonly begun: readonly Condition[]
@@ -42,7 +42,7 @@ export function follow(
   c: Cluster,
   isMoving: boolean,
   nowMs: number,
-): Change {
+): IncidentChange {
   const present = new Map<string, Incident>(
     found.map(condition => {
       const { sinceMs = nowMs, by, condition: told } = before.get(keyOf(condition)) ?? {}
@@ -54,7 +54,7 @@ export function follow(
     nowMs - sinceMs >= Math.max(condition.forMs, isMoving ? settleMs : 0)
   // The message also includes conditions that would be due within a minute, so that they need no second message.
   const begun = untold.some(isDue) ? untold.filter(one => isDue(one) || one.condition.forMs <= settleMs) : []
-  const begunBy = teller(c, begun[0]?.condition.by)
+  const begunBy = senderOf(c, begun[0]?.condition.by)
 
   const absent = [...before].filter(([key, { by }]) => !present.has(key) && by !== undefined)
   const isAbsentFor = (ms: number) => (entry: (typeof absent)[number]) => nowMs - entry[1].seenMs >= ms
@@ -71,21 +71,21 @@ export function follow(
     begunBy,
     ended: ended.map(({ condition }) => condition),
     // The node that reported the start of an incident also reports its end. Another node may have been down, and not know of it.
-    endedBy: teller(c, ended[0]?.by),
+    endedBy: senderOf(c, ended[0]?.by),
   }
 }
 
 /** Chooses the node that sends a message: the given node if it is able to, otherwise the first one that is. */
-const teller = (c: Cluster, node: NodeId | undefined): NodeId =>
-  node !== undefined && canTell(c, node) ? node : (firstTeller(c) ?? c.config.self)
+const senderOf = (c: Cluster, node: NodeId | undefined): NodeId =>
+  node !== undefined && canSend(c, node) ? node : (firstSender(c) ?? c.config.self)
 
 /** The first node that can send messages. The witness comes last, because it does not know the groups. */
-export function firstTeller(c: Cluster): NodeId | undefined {
+export function firstSender(c: Cluster): NodeId | undefined {
   const { nodes, witness } = c.config
-  return nodes.find(node => node !== witness && canTell(c, node)) ?? nodes.find(node => canTell(c, node))
+  return nodes.find(node => node !== witness && canSend(c, node)) ?? nodes.find(node => canSend(c, node))
 }
 
-export function canTell({ config, members }: Cluster, node: NodeId): boolean {
+export function canSend({ config, members }: Cluster, node: NodeId): boolean {
   const peer = members.peers.get(node)
   if (peer === undefined) return node === config.self
   return (peer.health === 'up' || peer.health === 'late') && !peer.sick && peer.report?.leaving !== true

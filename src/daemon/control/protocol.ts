@@ -3,7 +3,7 @@ import type { DrbdReport } from '../../agents/drbd/report.ts'
 import type { Order } from '../../events.ts'
 import type { HistoryRecord, RecordQuery } from '../records/record.ts'
 
-export { type Damage, damages, type Order, type Scope, scopes } from '../../events.ts'
+export { damages, type Order, type Risk, type Scope, scopes } from '../../events.ts'
 
 export type ControlRequest =
   | { readonly verb: 'status' }

@@ -3,7 +3,7 @@ import type { Clock } from '../../agents/clock.ts'
 import type { Cluster } from '../../cluster.ts'
 import type { Membership } from '../../membership/membership.ts'
 import type { NodeId, Timing } from '../../types.ts'
-import type { Answer, PowerSwitch, ProvenFile } from './powerSwitch.ts'
+import type { PowerAnswer, PowerSwitch, ProvenFile } from './powerSwitch.ts'
 
 export interface AttemptOptions {
   /** The `fence` lines of the node, in order. */
@@ -80,7 +80,7 @@ export function startAttempt(options: AttemptOptions): Attempt {
     while (!cancel.aborted && clock.nowMs() < untilMs) {
       const refusal: string | undefined = accepted ? undefined : await one.switchOff({ untilMs, cancel })
       accepted ||= refusal === undefined
-      const answer: Answer = await one.ask(boot, { untilMs, cancel })
+      const answer: PowerAnswer = await one.ask(boot, { untilMs, cancel })
       if (answer.isProof) return undefined // rule: order-is-no-proof
       // The last try may have been cut short by the time limit. Then report the error of the try before it, which is the real
       // cause.

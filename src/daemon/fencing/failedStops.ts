@@ -76,7 +76,7 @@ function nodeToFence(c: Cluster, lacking: FailedStopOptions['lacking'], nowMs: n
   const successorOf = (group: Group): NodeId | undefined => {
     const [best] = candidates(c, group, node)
     const claim = best && claimOf(c, group, best)
-    return claim?.unready || claim?.dark || (best === config.self && lacking(group.name)) ? undefined : best
+    return claim?.unready || claim?.noCarrier || (best === config.self && lacking(group.name)) ? undefined : best
   }
   const isWanted = ({ name }: Group): boolean => !isStoppedByOperator(c, name)
   const held = config.groups.filter(group => isWanted(group) && claimOf(c, group, node)?.state !== 'stopped')

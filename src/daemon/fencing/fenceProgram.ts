@@ -42,7 +42,7 @@ export function openFencePrograms(logDir: string, clock: Clock): CallDevice {
       // "off".
       const request = { resource: command, action: action === 'status' ? 'monitor' : action }
       const input = inputFor(parameters, action)
-      const limits = { timeoutMs, graceMs, onlyRoots: true, ...(cancel && { cancel }) } as const
+      const limits = { timeoutMs, graceMs, mustBelongToRoot: true, ...(cancel && { cancel }) } as const
       const ran = await run({ ...request, file: device.program, args: [], input, ...limits })
       rmSync(join(logDir, logName(request.resource, request.action)), { force: true }) // it may contain the password
       const output = withoutNoise(withoutSecrets(ran.output, device, parameters))

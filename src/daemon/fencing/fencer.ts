@@ -14,8 +14,8 @@ import {
   openPowerSwitch,
   openProvenFile,
   type PowerSwitchTools,
-  type Progress,
   type Proof,
+  type ProofProgress,
   type ProvenFile,
 } from './powerSwitch.ts'
 import { startPowerTests } from './powerTests.ts'
@@ -40,7 +40,7 @@ export interface Fencer {
   proofOf(node: NodeId): Proof
   saveProof(node: NodeId, proof: Proof): Promise<void>
   /** The proofs that have begun and not ended. */
-  unfinished(): Promise<readonly (readonly [NodeId, Progress])[]>
+  unfinished(): Promise<readonly (readonly [NodeId, ProofProgress])[]>
   problems(): readonly StatusProblem[]
   /** Adds to the status of a node what is known of its power switches. */
   withTest(node: NodeStatus): NodeStatus

@@ -4,11 +4,11 @@ import type { Note } from '../../note.ts'
 import type { NodeId } from '../../types.ts'
 import type { FenceRequest, Status } from '../control/protocol.ts'
 import { isServing } from '../status/standing.ts'
-import { type Answer, openProofs, type ProofOptions, type Tell, whyUnhealthy } from './proofs.ts'
+import { type FenceResult, openProofs, type ProofOptions, type Tell, whyUnhealthy } from './proofs.ts'
 
 export interface OperatorFencing {
   /** Carries out the request. Returns the exit code and the last line that the command prints. */
-  answer(request: FenceRequest, tell: Tell): Promise<Answer>
+  answer(request: FenceRequest, tell: Tell): Promise<FenceResult>
   /** The order that is being carried out, as a sentence. Until it ends, `tandem reload` is refused. Undefined: there is none. */
   underWay(): string | undefined
 }
@@ -25,8 +25,8 @@ export function openOperatorFencing(options: OperatorFencingOptions): OperatorFe
   let underWay: string | undefined
   const { until, switchOff, prove, resume } = openProofs(options)
 
-  async function off(name: NodeId, tell: Tell): Promise<Answer> {
-    const { groups } = node().glance()
+  async function off(name: NodeId, tell: Tell): Promise<FenceResult> {
+    const { groups } = node().quickStatus()
     const open = new Set(groups.flatMap(({ name: group, on, owner }) => ([...on, owner].includes(name) ? [group] : [])))
     tell(`${name}: switching it off`)
     const { why, isWrong, tookMs } = await switchOff(name, tell)
@@ -37,7 +37,7 @@ export function openOperatorFencing(options: OperatorFencingOptions): OperatorFe
     }
     if (tookMs !== undefined) void fencer.saveProof(name, { off: { atMs: Date.now(), tookMs } })
     const isTakenOver = await until(takeoverMs, () => {
-      for (const group of node().glance().groups)
+      for (const group of node().quickStatus().groups)
         if (isServing(group) && !group.on.includes(name) && open.delete(group.name))
           tell(`${group.name}: runs on ${group.on.join(' and ')}`)
       return open.size === 0
@@ -47,7 +47,7 @@ export function openOperatorFencing(options: OperatorFencingOptions): OperatorFe
       : { code: 5, text: `${name} is off; still down: ${[...open].join(', ')}; to see why, type: tandem status` }
   }
 
-  async function carryOut(name: NodeId, work: () => Promise<Answer>): Promise<Answer> {
+  async function carryOut(name: NodeId, work: () => Promise<FenceResult>): Promise<FenceResult> {
     underWay = `an operator has ordered to switch off ${name}; try again when this order has ended`
     try {
       const answer = await work()
@@ -68,7 +68,7 @@ export function openOperatorFencing(options: OperatorFencingOptions): OperatorFe
       if (request.verb === 'fence-test') return fencer.test(request.node, tell)
       const name = request.node.toLowerCase() as NodeId
       const words = request.verb === 'fence-off' ? `fence off ${name} (${request.reason})` : `fence prove ${name}`
-      const why = underWay ?? whyRefused(node().state(), node().glance(), request, name)
+      const why = underWay ?? whyRefused(node().state(), node().quickStatus(), request, name)
       if (why !== undefined) {
         noted({ code: 'refused', words, why })
         return { code: 4, text: why }

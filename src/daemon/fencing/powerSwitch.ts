@@ -21,7 +21,7 @@ export interface DeviceAnswer {
   readonly tookMs: number
 }
 
-export interface Answer {
+export interface PowerAnswer {
   /** `on` or `off` if all devices say so. */
   readonly power: Power
   /** The node is off for certain. */
@@ -31,7 +31,7 @@ export interface Answer {
   readonly devices: readonly DeviceAnswer[]
 }
 
-export interface Limits {
+export interface CallLimits {
   /** All programs have ended by then. Default: each question has a limit of its own. */
   readonly untilMs?: number
   readonly cancel: AbortSignal
@@ -39,12 +39,12 @@ export interface Limits {
 
 export interface PowerSwitch {
   /** Asks the devices for the state. @param boot the boot ID in the last heartbeat of the node; empty if none has arrived. */
-  ask(boot: string, limits: Limits): Promise<Answer>
+  ask(boot: string, limits: CallLimits): Promise<PowerAnswer>
   /** A device has said "off" for a running node. "Off" is then no proof until all devices have said "on" again. */
   distrust(): void
   /** Orders the devices to switch the node off. Returns the reason if one of them reports a failure. */
-  switchOff(limits: Limits): Promise<string | undefined>
-  switchOn(limits: Limits): Promise<string | undefined>
+  switchOff(limits: CallLimits): Promise<string | undefined>
+  switchOn(limits: CallLimits): Promise<string | undefined>
 }
 
 export interface PowerSwitchTools {
@@ -61,7 +61,7 @@ export function openPowerSwitch(node: NodeId, way: FenceWay, { call, proven, clo
   const line = `${node} ${way.map(sayDevice).join(' + ')}`
 
   /** Does not start a program that would have to be killed at once. */
-  async function callWithin(device: FenceDevice, action: 'status' | 'off' | 'on', limits: Limits): Promise<Called> {
+  async function callWithin(device: FenceDevice, action: 'status' | 'off' | 'on', limits: CallLimits): Promise<Called> {
     const { untilMs = Number.POSITIVE_INFINITY, cancel } = limits
     const leftMs = Math.floor((untilMs - clock.nowMs()) / 1000) * 1000
     const timeoutMs = action === 'status' ? Math.min(statusLimitMs, leftMs) : leftMs
@@ -69,7 +69,7 @@ export function openPowerSwitch(node: NodeId, way: FenceWay, { call, proven, clo
     return call(device, action, { timeoutMs, cancel })
   }
 
-  async function askAll(limits: Limits): Promise<readonly DeviceAnswer[]> {
+  async function askAll(limits: CallLimits): Promise<readonly DeviceAnswer[]> {
     const answers: DeviceAnswer[] = []
     for (const device of way) {
       const startMs = clock.nowMs()
@@ -80,7 +80,7 @@ export function openPowerSwitch(node: NodeId, way: FenceWay, { call, proven, clo
     return answers
   }
 
-  async function order(action: 'off' | 'on', limits: Limits): Promise<string | undefined> {
+  async function order(action: 'off' | 'on', limits: CallLimits): Promise<string | undefined> {
     const failures: string[] = []
     for (const device of way) {
       const { code, text } = await callWithin(device, action, limits)
@@ -126,11 +126,11 @@ export interface Proof {
   readonly off?: { readonly atMs: number; readonly tookMs: number } | undefined
   /** Why the last `tandem fence prove` has failed. */
   readonly why?: string | undefined
-  readonly unfinished?: Progress | undefined
+  readonly unfinished?: ProofProgress | undefined
 }
 
 /** How far a `tandem fence prove` has come. With this, the next tandemd can switch the node on again. */
-export interface Progress {
+export interface ProofProgress {
   /** The step that has begun: to move the groups away, to switch the node off, or to switch it on. */
   readonly step: 'move' | 'off' | 'on'
   /** The groups that the node had before. */

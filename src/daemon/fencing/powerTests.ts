@@ -6,7 +6,7 @@ import type { Clock } from '../../agents/clock.ts'
 import type { Membership, Peer } from '../../membership/membership.ts'
 import type { NodeId } from '../../types.ts'
 import type { StatusProblem } from '../control/protocol.ts'
-import type { Answer, DeviceAnswer, PowerSwitch } from './powerSwitch.ts'
+import type { DeviceAnswer, PowerAnswer, PowerSwitch } from './powerSwitch.ts'
 
 export interface PowerTests {
   /** Called each time the core has processed all waiting events. Starts the tests that are due. */
@@ -33,7 +33,7 @@ const hourMs = 3_600_000
 
 export interface Test {
   readonly boot: string
-  readonly answers: readonly Answer[]
+  readonly answers: readonly PowerAnswer[]
   readonly atMs: number
 }
 
@@ -109,7 +109,7 @@ export function startPowerTests({ switches, clock, say, cancel }: PowerTestsOpti
       // One after the other, because the nodes may be connected to the same device.
       for (const node of nodes) {
         const boot = bootOf(node)
-        const answers: Answer[] = []
+        const answers: PowerAnswer[] = []
         for (const one of switches.get(node) ?? []) {
           const answer = await one.ask(boot, { cancel })
           answers.push(answer)

@@ -11,17 +11,17 @@ import type { Result } from '../control/orders.ts'
 import type { Status } from '../control/protocol.ts'
 import { isServing, isWell } from '../status/standing.ts'
 import type { Fencer } from './fencer.ts'
-import type { Progress, Proof } from './powerSwitch.ts'
+import type { Proof, ProofProgress } from './powerSwitch.ts'
 
-export interface Answer {
+export interface FenceResult {
   readonly code: number
   readonly text: string
 }
 
 /** The object that runs this node, as far as it is needed here. */
-export interface ObeyingNode {
+export interface OrderTarget {
   state(): Cluster
-  glance(): Status
+  quickStatus(): Status
   order(order: Order, wait: boolean, timeoutMs: number, tell: (line: object) => void): Promise<Result>
   plan(order: Order): Result
 }
@@ -39,7 +39,7 @@ interface SwitchedOff {
 
 export interface ProofOptions {
   readonly fencer: Fencer
-  readonly node: () => ObeyingNode
+  readonly node: () => OrderTarget
   readonly clock: Clock
   readonly clocks: () => Pick<Clocks, 'boot' | 'wallMs'>
 }
@@ -69,9 +69,9 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     Promise.race([fencer.saveProof(name, { ...fencer.proofOf(name), ...change }), pause(marginMs)])
 
   /** Resolves with false if the condition is still not met after the limit. */
-  async function until(limitMs: number, isMet: () => boolean): Promise<boolean> {
+  async function until(limitMs: number, isInContact: () => boolean): Promise<boolean> {
     const endMs = clock.nowMs() + limitMs
-    while (!isMet()) {
+    while (!isInContact()) {
       if (clock.nowMs() >= endMs) return false
       await pause(pollMs)
     }
@@ -140,7 +140,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     const startMs = clock.nowMs()
     const missing = (): readonly string[] =>
       node()
-        .glance()
+        .quickStatus()
         .nodes.flatMap(({ name: one, state }) => (state === 'up' ? [] : [one]))
     const wasMissing = missing()
     let againMs = startMs
@@ -162,7 +162,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
   }
 
   /** Undoes the steps of a proof so far, and returns what has failed. */
-  async function restore(name: NodeId, { step, groups }: Progress, tell: Tell): Promise<string | undefined> {
+  async function restore(name: NodeId, { step, groups }: ProofProgress, tell: Tell): Promise<string | undefined> {
     const missing = step === 'move' ? undefined : await switchOn(name, tell)
     const isOtherMissing = [...node().state().members.peers.keys()].some(one => one !== name && healthOf(one) !== 'up')
     const left = [
@@ -174,10 +174,10 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     return sentence(...left) || undefined
   }
 
-  async function prove(name: NodeId, tell: Tell): Promise<Answer> {
-    const notOff = (why: string): Answer => ({ code: 1, text: `${name} was not switched off: ${why}` })
+  async function prove(name: NodeId, tell: Tell): Promise<FenceResult> {
+    const notOff = (why: string): FenceResult => ({ code: 1, text: `${name} was not switched off: ${why}` })
     if ((await fencer.test(name, tell)).code !== 0) return notOff('first repair its power switch')
-    const unhealthy = whyUnhealthy(node().glance())
+    const unhealthy = whyUnhealthy(node().quickStatus())
     if (unhealthy !== undefined) return notOff(unhealthy)
     // `disarm` also works as a cluster-wide lock: if two nodes order it at the same time, only one of the orders is confirmed.
     const { config, suspension } = node().state()
@@ -189,12 +189,12 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     if (hasLostLock()) return notOff(otherOrderText)
 
     const groups = groupsOn(name)
-    const at = (step: Progress['step']): Progress => ({ step, groups, ...clocks() })
+    const at = (step: ProofProgress['step']): ProofProgress => ({ step, groups, ...clocks() })
     await save(name, { unfinished: at('move') })
     const obstacle =
       refusal ??
       (await moveAway(name, tell)) ??
-      whyUnhealthy(node().glance(), true) ??
+      whyUnhealthy(node().quickStatus(), true) ??
       (hasLostLock() || groupsOn(name).length > 0 ? 'another order has changed the cluster meanwhile' : undefined)
     if (obstacle !== undefined) return notOff(sentence(obstacle, await restore(name, at('move'), tell)))
 
@@ -214,7 +214,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
   const confirm = (name: NodeId) => obey({ verb: 'fence-confirm', node: name, reason: 'tandem fence prove' })
 
   /** Ends a proof that an earlier tandemd has begun. */
-  async function resume(name: NodeId, progress: Progress, tell: Tell): Promise<Answer> {
+  async function resume(name: NodeId, progress: ProofProgress, tell: Tell): Promise<FenceResult> {
     const { boot, wallMs } = clocks()
     const text = `"tandem fence prove ${name}" was interrupted by a restart`
     const isOld = Math.abs(wallMs - progress.wallMs) > resumeMs
@@ -224,7 +224,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
       await save(name, { unfinished: undefined })
       return { code: 1, text: sentence(text, failure, 'to see what is left to do, type: tandem status') }
     }
-    if (progress.step === 'move') await until(orderMs, () => whyUnhealthy(node().glance(), true) === undefined)
+    if (progress.step === 'move') await until(orderMs, () => whyUnhealthy(node().quickStatus(), true) === undefined)
     if (progress.step === 'off') {
       const isDead = await until(lateMs + node().state().config.timing.deadtimeMs, () => healthOf(name) === 'dead')
       if (isDead && 'tookMs' in (await fencer.switchOff(name))) await confirm(name)

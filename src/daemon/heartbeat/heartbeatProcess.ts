@@ -45,7 +45,7 @@ export function keepHeartbeatProcess(
   let child: ChildProcess | undefined
   let startedAtMs = Number.NEGATIVE_INFINITY
   /** Consecutive starts that led to no connection. */
-  let vain = 0
+  let failedStarts = 0
   let complained = false
   let closed = false
   let timer: NodeJS.Timeout | undefined
@@ -60,7 +60,7 @@ export function keepHeartbeatProcess(
     const candidate = connect(path)
     candidate.on('connect', () => {
       socket = candidate
-      vain = 0
+      failedStarts = 0
     })
     readJsonLines(candidate, lineBytesMax, listener.onLine, what =>
       listener.say('ERROR', `ignored an invalid message of the heartbeat process: ${what}`),
@@ -81,11 +81,11 @@ export function keepHeartbeatProcess(
     if (program === undefined) return awaited()
     const sinceMs = nowMs() - startedAtMs
     if (child !== undefined && sinceMs < startLimitMs) return later(attach, retryMs)
-    const pauseMs = vain === 0 ? 0 : Math.min(longestPauseMs, 100 * 2 ** vain)
+    const pauseMs = failedStarts === 0 ? 0 : Math.min(longestPauseMs, 100 * 2 ** failedStarts)
     if (sinceMs < pauseMs) return later(attach, Math.min(100, pauseMs - sinceMs))
     child?.kill('SIGKILL')
     startedAtMs = nowMs()
-    vain++
+    failedStarts++
     const started = launch(runDir, program, wantsRealtime, listener, () => {
       if (child === started) child = undefined
     })
@@ -95,7 +95,7 @@ export function keepHeartbeatProcess(
 
   /** Waits until the service manager has started the heartbeat process, and reports if that takes too long. */
   function awaited(): void {
-    if (vain++ === 0) startedAtMs = nowMs()
+    if (failedStarts++ === 0) startedAtMs = nowMs()
     const isLate = nowMs() - startedAtMs > startLimitMs
     if (isLate && !complained)
       listener.say('ERROR', `no heartbeat process answers on ${path}; type: systemctl status tandem-beat`)

@@ -9,10 +9,10 @@ import {
   answerIn,
   arpOptions,
   decisive,
-  type Finding,
   findingIn,
   type OnForeignHost,
   type PeerQuestion,
+  type ProbeResult,
 } from './questions.ts'
 
 export interface QuestionTools {
@@ -39,11 +39,11 @@ export function askAll(
   questions: readonly PeerQuestion[],
   limitMs: number,
   { clock, startProbe, tryConnect, activeInterfaces }: QuestionTools,
-  then: (finding: Finding) => void,
+  then: (finding: ProbeResult) => void,
   onForeignHost: OnForeignHost = () => {},
 ): () => void {
   const counted = decisive(questions)
-  const findings = new Map<PeerQuestion, Finding>()
+  const findings = new Map<PeerQuestion, ProbeResult>()
   const cleaners: (() => void)[] = []
   const interrupts: (() => void)[] = []
   const devices = [...new Set(counted.flatMap(one => ('device' in one ? (one.device ?? []) : [])))]
@@ -51,7 +51,7 @@ export function askAll(
   let atEnd: readonly LocalInterface[] | undefined
   let over = false
 
-  function finish(finding: Finding): void {
+  function finish(finding: ProbeResult): void {
     if (over) return
     over = true
     for (const clean of cleaners) clean()
@@ -66,7 +66,7 @@ export function askAll(
    * If an address of a group answers, the group is in use: that ends the check. If only the host answers, the groups may be stopped there,
    * so the other answers are needed too.
    */
-  function found(question: PeerQuestion, finding: Finding): void {
+  function found(question: PeerQuestion, finding: ProbeResult): void {
     if (over) return
     if (finding.is === 'answered' && question.of === 'service' && !isAskedByArp(question)) return finish(finding)
     findings.set(question, finding)
@@ -83,7 +83,7 @@ export function askAll(
     if (atEnd !== undefined && questions.every(one => one.how === 'connect' || findings.has(one))) finish(verdict())
   }
 
-  const verdict = (): Finding => judge(questions, withoutForeignHosts(findings), devices, atEnd)
+  const verdict = (): ProbeResult => judge(questions, withoutForeignHosts(findings), devices, atEnd)
 
   function end(): void {
     for (const interrupt of interrupts) interrupt()
@@ -136,7 +136,7 @@ export function askAll(
  * Ignores answers to ping and TCP that come from a foreign host with the service address. Exception: if the same MAC address also
  * answers for the peer's own address, it is the peer with a new network card.
  */
-function withoutForeignHosts(findings: ReadonlyMap<PeerQuestion, Finding>): ReadonlyMap<PeerQuestion, Finding> {
+function withoutForeignHosts(findings: ReadonlyMap<PeerQuestion, ProbeResult>): ReadonlyMap<PeerQuestion, ProbeResult> {
   const ofNode = [...findings.values()].flatMap(one => (one.is === 'answered' && one.hardware ? one.hardware : []))
   const foreignHosts = new Map(
     [...findings].flatMap(([{ address }, one]) =>
@@ -144,7 +144,7 @@ function withoutForeignHosts(findings: ReadonlyMap<PeerQuestion, Finding>): Read
     ),
   )
   return new Map(
-    [...findings].map(([question, one]): [PeerQuestion, Finding] => {
+    [...findings].map(([question, one]): [PeerQuestion, ProbeResult] => {
       const { how, address } = question
       const hardware = foreignHosts.get(address)
       if (hardware === undefined) return [question, one]
@@ -170,10 +170,10 @@ function commandFor(
 /** The finding at the end of the limit. */
 function judge(
   questions: readonly PeerQuestion[],
-  findings: ReadonlyMap<PeerQuestion, Finding>,
+  findings: ReadonlyMap<PeerQuestion, ProbeResult>,
   devices: readonly string[],
   atEnd: readonly LocalInterface[] | undefined,
-): Finding {
+): ProbeResult {
   const counted = decisive(questions)
   const results = counted.map(one => findings.get(one) ?? unfinished(one))
   const answered = questions.filter(one => findings.get(one)?.is === 'answered')
@@ -207,9 +207,9 @@ function judge(
   return { is: 'silent', by: `nothing answered: ${asked.join(', ')}` }
 }
 
-const unable = (why: string): Finding => ({ is: 'unable', why })
+const unable = (why: string): ProbeResult => ({ is: 'unable', why })
 
-const unfinished = ({ address, how }: PeerQuestion): Finding =>
+const unfinished = ({ address, how }: PeerQuestion): ProbeResult =>
   unable(`${how === 'arp' ? 'arping' : 'ping'} ${address} did not end in time`)
 
 const runs = (device: string, running: readonly LocalInterface[]): boolean =>

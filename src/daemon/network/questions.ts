@@ -116,7 +116,7 @@ function spread(questions: readonly PeerQuestion[]): readonly PeerQuestion[] {
 
 const isLoopback = (address: string): boolean => address.startsWith('127.') || address === '::1'
 
-export type Finding =
+export type ProbeResult =
   | {
       readonly is: 'answered'
       /** The answer, as a short sentence. */
@@ -145,7 +145,7 @@ export const hardwareIn = (output: string): readonly string[] => {
 }
 
 /** Reads the output while the program runs; undefined: no answer yet. */
-export function answerIn(question: Asked, output: string): Finding | undefined {
+export function answerIn(question: Asked, output: string): ProbeResult | undefined {
   if (question.how === 'arp') {
     const { address, device, peer } = question
     const answer = hardwareIn(output).find(one => peer === undefined || peer.hardware.includes(one))
@@ -161,7 +161,7 @@ export function answerIn(question: Asked, output: string): Finding | undefined {
  * Reads the output after the end of the program. The exit code is useless: arping exits with 1 both for an address in use and for a wrong
  * argument, and with 0 on an interface without ARP.
  */
-export function findingIn(question: Asked, output: string, missing: boolean): Finding {
+export function findingIn(question: Asked, output: string, missing: boolean): ProbeResult {
   const program = question.how === 'arp' ? 'arping' : 'ping'
   if (missing) return { is: 'unable', why: `${program} is not installed; apt-get install iputils-${program}` }
   const answer = answerIn(question, output)

@@ -16,7 +16,7 @@ import {
 } from './interfaces.ts'
 import { askAll, type QuestionTools } from './peerQuestions.ts'
 import { type Probe, realProbe, type StartProbe, tryConnect } from './probe.ts'
-import { decisive, type Finding, type OnForeignHost, type PeerQuestion, questionsFor } from './questions.ts'
+import { decisive, type OnForeignHost, type PeerQuestion, type ProbeResult, questionsFor } from './questions.ts'
 
 /** The result of a check of a silent node. `atMs`: when the check began, by the monotonic clock. */
 export interface AskedEvent {
@@ -91,7 +91,7 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
         return hardware && from ? { ...one, peer: { hardware, from } } : one
       })
 
-    function end(finding: Finding): void {
+    function end(finding: ProbeResult): void {
       underWay.get(node)?.()
       underWay.delete(node)
       const by = finding.is === 'unable' ? finding.why : finding.by

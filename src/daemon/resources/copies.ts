@@ -1,7 +1,7 @@
 /** The DRBD copies under the resources of this node: their state, their problems, and what Tandem does about them. */
 import type { Bound, Host } from '../../agents/agent.ts'
 import type { Clock } from '../../agents/clock.ts'
-import { explainCommand } from '../../agents/drbd/commands.ts'
+import { explainFailure } from '../../agents/drbd/commands.ts'
 import { everything } from '../../agents/drbd/events.ts'
 import { type DrbdProblem, type DrbdReport, problemOf, reportOf, whyNoTakeOver } from '../../agents/drbd/report.ts'
 import { connectionsOf, type DrbdState, describe, diskOf, isConnected, isUp } from '../../agents/drbd/state.ts'
@@ -69,7 +69,7 @@ export function drbdCopies(bounds: ReadonlyMap<GroupName, readonly Bound[]>, hos
       // Not with `host.alone`, which waits for a running stop: that stop may hang until the copy is no longer frozen.
       const request = { resource: `drbd ${name}`, action: 'resume-io', timeoutMs: 10_000 }
       const ran = await host.run({ ...request, file: 'drbdadm', args: ['resume-io', name] })
-      return ran.ok ? done : failed(explainCommand(ran, name))
+      return ran.ok ? done : failed(explainFailure(ran, name))
     },
     lacking: group =>
       upOf(under(group), host)
@@ -140,7 +140,7 @@ const handlerMs = 5_000
  * - DRBD has frozen the copy until its peer is fenced, but its handler gave up before the peer was fenced: this node then lets
  *   programs write again.
  */
-export function careForCopies(options: CopyCareOptions): () => void {
+export function watchCopies(options: CopyCareOptions): () => void {
   const { clock } = options
   /** Since when each copy has received no new data from the other node. */
   const since = new Map<string, number>()
@@ -169,7 +169,7 @@ export function careForCopies(options: CopyCareOptions): () => void {
   }
 
   async function judge(group: GroupName, name: string, state: DrbdState | undefined): Promise<void> {
-    if (state !== undefined && !mayGrowOld(state)) {
+    if (state !== undefined && !getsNoUpdates(state)) {
       for (const forgotten of [since, tried, down]) forgotten.delete(name)
       return
     }
@@ -213,7 +213,7 @@ export function careForCopies(options: CopyCareOptions): () => void {
 }
 
 /** The copy is intact, but receives no new data. After a split-brain only an operator decides which data are outdated. */
-const mayGrowOld = (state: DrbdState): boolean =>
+const getsNoUpdates = (state: DrbdState): boolean =>
   !isConnected(state) && !state.splitBrain && state.role !== 'Primary' && /^(UpToDate|Consistent)$/.test(diskOf(state))
 
 /**

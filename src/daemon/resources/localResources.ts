@@ -1,6 +1,6 @@
 /** The resources of this node. Each is connected once to its agent (the code that starts, stops and checks it). */
 import type { AddressReport } from '../../agents/address/keeperState.ts'
-import type { Bound, Host, LastStop, NoAgent, ResourceTrouble, Stand, Told } from '../../agents/agent.ts'
+import type { Bound, DataReport, GroupPresence, Host, LastStop, NoAgent, ResourceTrouble } from '../../agents/agent.ts'
 import { createHost, type HostOptions } from '../../agents/host.ts'
 import { performJob } from '../../agents/perform.ts'
 import { bindContext } from '../../agents/resolve.ts'
@@ -57,7 +57,7 @@ export interface ReportingResource {
   /** Its index in the group. */
   readonly at: number
   readonly everyMs: number
-  tend(stand: () => Stand): Promise<Told>
+  tend(stand: () => GroupPresence): Promise<DataReport>
 }
 
 export function openLocalResources(
@@ -142,8 +142,8 @@ export function openLocalResources(
                 group,
                 at,
                 everyMs: tending.everyMs,
-                tend: (stand: () => Stand) =>
-                  safely<Told>(
+                tend: (stand: () => GroupPresence) =>
+                  safely<DataReport>(
                     () => tending.tend(host, stand),
                     why => ({ lines: [why], problems: [why] }),
                   ),

@@ -3,7 +3,7 @@
  * DRBD copies, disk space and memory.
  */
 
-import type { Stand, Told } from '../../agents/agent.ts'
+import type { DataReport, GroupPresence } from '../../agents/agent.ts'
 import { type Clock, monotonicClock, nowMs } from '../../agents/clock.ts'
 import { isInMaintenance } from '../../cluster/suspension.ts'
 import type { Cluster } from '../../cluster.ts'
@@ -12,7 +12,7 @@ import type { Event } from '../../events.ts'
 import type { GroupName, NodeFlag } from '../../types.ts'
 import type { HeartbeatClient } from '../heartbeat/heartbeatClient.ts'
 import { noPeerHeard } from '../status/hearing.ts'
-import { careForCopies } from './copies.ts'
+import { watchCopies } from './copies.ts'
 import type { LocalResources, ReportingResource } from './localResources.ts'
 import { startMonitors } from './monitors.ts'
 import { type ReadinessChecks, startReadinessChecks, startShortageChecks } from './readiness.ts'
@@ -51,7 +51,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
   const ends = [
     startMonitors({ ...shared, groups, operations, monitor, follow, post }),
     readiness.end,
-    careForCopies({
+    watchCopies({
       ...shared,
       groups: groups.filter(copies.isReplicated),
       copies: copies.of,
@@ -122,7 +122,7 @@ export interface DataReportsOptions {
 
 export interface DataReports {
   /** The last reports, by resource. */
-  reports(): ReadonlyMap<string, Told & { readonly group: GroupName }>
+  reports(): ReadonlyMap<string, DataReport & { readonly group: GroupName }>
   /** Why no other node could take over this group; undefined: no obstacle is known. */
   lacking(group: GroupName): string | undefined
   end(): void
@@ -135,8 +135,8 @@ const movedEveryMs = 500
 const noticeMs = 100
 
 interface Look {
-  readonly told: Told & { readonly group: GroupName }
-  readonly stand: Stand
+  readonly told: DataReport & { readonly group: GroupName }
+  readonly stand: GroupPresence
 }
 
 /**
@@ -150,8 +150,8 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
   const cancels = new Map<string, () => void>()
 
   async function look(one: ReportingResource): Promise<void> {
-    const stand = standOf(state(), one)
-    const next = await one.tend(() => (ended ? 'let-be' : standOf(state(), one)))
+    const stand = presenceOf(state(), one)
+    const next = await one.tend(() => (ended ? 'leave-alone' : presenceOf(state(), one)))
     if (ended) return
     const before = looks.get(one.resource)
     for (const problem of next.problems)
@@ -164,10 +164,10 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
   }
 
   /** Waits for the next report. While the group moves, its resources are left alone. */
-  function wait(one: ReportingResource, stand: Stand, untilMs: number): void {
+  function wait(one: ReportingResource, stand: GroupPresence, untilMs: number): void {
     const leftMs = untilMs - clock.nowMs()
-    const now = standOf(state(), one)
-    if (leftMs <= 0 || (now !== stand && now !== 'let-be')) return void look(one)
+    const now = presenceOf(state(), one)
+    if (leftMs <= 0 || (now !== stand && now !== 'leave-alone')) return void look(one)
     cancels.set(
       one.resource,
       clock.after(Math.min(leftMs, noticeMs), () => wait(one, stand, untilMs)),
@@ -177,7 +177,7 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
   function current(one: ReportingResource): [string, Look['told']][] {
     const look = looks.get(one.resource)
     if (look === undefined) return []
-    if (look.stand === standOf(state(), one)) return [[one.resource, look.told]]
+    if (look.stand === presenceOf(state(), one)) return [[one.resource, look.told]]
     const { group, problems } = look.told
     return [[one.resource, { group, problems, lines: ['the last data check is outdated; a new one follows soon'] }]]
   }
@@ -200,12 +200,12 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
 }
 
 /**
- * Whether the resource runs on this node. let-be: leave the resource alone, because this node does not know yet what runs here,
+ * Whether the resource runs on this node. leave-alone: leave the resource alone, because this node does not know yet what runs here,
  * is starting or stopping the group, or the group is in maintenance.
  */
-export function standOf(c: Cluster, { group, at }: Pick<ReportingResource, 'group' | 'at'>): Stand {
+export function presenceOf(c: Cluster, { group, at }: Pick<ReportingResource, 'group' | 'at'>): GroupPresence {
   const { run } = c.groups.get(group)!
-  if (!run.known || run.job !== undefined || isInMaintenance(c, group)) return 'let-be'
+  if (!run.known || run.job !== undefined || isInMaintenance(c, group)) return 'leave-alone'
   if (run.up > at) return 'held'
-  return run.live > at ? 'let-be' : 'not-held'
+  return run.live > at ? 'leave-alone' : 'not-held'
 }

@@ -33,7 +33,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
   const { owner, epoch, by, because } = c.groups.get(group.name)!.assignment
   const on = holders(c, group)
   const failedOn = group.homes.filter(node => claimOf(c, group, node)?.failed === true)
-  const still = stillText(c, group)
+  const still = suspendedText(c, group)
   const able = still !== undefined ? undefined : nextNode(c, group, on[0] ?? owner)
   const notTaken = able === c.config.self ? around.notTaken?.(group.name) : undefined
   // Why the node that would take over could not start the group. This matters only while the group runs somewhere.
@@ -111,7 +111,7 @@ function mayRunUnheard(c: Cluster, group: Group): boolean {
 }
 
 /** The explanation if `tandem disarm` or `tandem maintenance` prevents a take-over of the group. */
-function stillText(c: Cluster, { name }: Group): string | undefined {
+function suspendedText(c: Cluster, { name }: Group): string | undefined {
   if (c.standing.maintained.has(name)) return maintenanceMeaning(c, [name])
   return c.standing.disarmed ? disarmedMeaning(c) : undefined
 }
@@ -130,7 +130,7 @@ function whyGroup(
       ? `a stop failed on ${blockedNode(c, group, on)}, so no other node may start ${group.name}`
       : `a stop failed: ${run.blocked}`
   if (isStoppedByOperator(c, group.name)) return stoppedText(c, group.name)
-  const still = stillText(c, group)
+  const still = suspendedText(c, group)
   if (still !== undefined && (state === 'alone' || c.standing.maintained.has(group.name))) return still
   if (state === 'stuck')
     return run.failed === undefined ? `a resource failed too often on ${on.join(', ')}` : run.failed
@@ -233,7 +233,7 @@ function ifDies(
     return `if ${active} dies now: ${group.name} would NOT start elsewhere (a stop failed on ${active})`
   const after = `about ${c.config.timing.deadtimeMs / 1000} s later`
   if (successor !== undefined) return `if ${active} dies now: ${group.name} starts on ${successor} ${after}`
-  const still = stillText(c, group)
+  const still = suspendedText(c, group)
   if (still !== undefined) return `if ${active} dies now: ${group.name} would NOT start elsewhere (${still})`
   if (group.homes.length === 1) return `if ${active} dies now: ${group.name} would be down: only ${active} may run it`
   const again = lastResorts(c, group).find(node => node !== active)

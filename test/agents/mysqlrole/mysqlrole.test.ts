@@ -577,7 +577,7 @@ test('after a restart of the server of a replica, commits wait for this replica 
 test('a node without the group makes its own database read-only, and no other', async () => {
   alpha.variables['read_only'] = 'OFF'
   const host = newHost()
-  await bound.tending!.tend(host, () => 'let-be')
+  await bound.tending!.tend(host, () => 'leave-alone')
   expect(alpha.statements).toEqual([])
   await bound.tending!.tend(host, () => 'not-held')
   expect(alpha.statements).toEqual(['SET GLOBAL read_only=ON'])

@@ -1,6 +1,6 @@
 /** What a node does with its own database, what it records about the primary, and what status shows. */
 import { describe, expect, test } from 'vitest'
-import type { Stand } from '../../../src/agents/agent.ts'
+import type { GroupPresence } from '../../../src/agents/agent.ts'
 import type { Situation } from '../../../src/agents/mysqlrole/promotionRule.ts'
 import { statusOf } from '../../../src/agents/mysqlrole/status.ts'
 import { nextTask, sightingOf } from '../../../src/agents/mysqlrole/upkeep.ts'
@@ -10,7 +10,7 @@ const primary = (made: Parameters<typeof mariadb>[0] = {}) =>
   new Map([['alpha', mariadb({ state: '0-1-50', readOnly: false, ...made })]])
 const own = (row: Readonly<Record<string, unknown>> = {}, state = '0-1-50') =>
   mariadb({ id: 2, state, applied: state, replica: { ...healthyRow, ...row } })
-const taskFor = (changes: Partial<Situation>, stand: Stand = 'not-held') =>
+const taskFor = (changes: Partial<Situation>, stand: GroupPresence = 'not-held') =>
   nextTask(situation({ others: primary(), ...changes }), stand)
 
 describe('a node without the group', () => {
@@ -48,7 +48,7 @@ describe('a node without the group', () => {
   })
 
   test('does nothing while its group starts or stops, and in maintenance', () => {
-    expect(taskFor({ own: mariadb({ id: 2, readOnly: false }) }, 'let-be')).toEqual({ do: 'nothing' })
+    expect(taskFor({ own: mariadb({ id: 2, readOnly: false }) }, 'leave-alone')).toEqual({ do: 'nothing' })
   })
 })
 

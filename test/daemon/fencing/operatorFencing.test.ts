@@ -9,7 +9,7 @@ import type { CallDevice } from '../../../src/daemon/fencing/fenceProgram.ts'
 import { openFencer } from '../../../src/daemon/fencing/fencer.ts'
 import { openOperatorFencing } from '../../../src/daemon/fencing/operatorFencing.ts'
 import { openProvenFile } from '../../../src/daemon/fencing/powerSwitch.ts'
-import type { ObeyingNode } from '../../../src/daemon/fencing/proofs.ts'
+import type { OrderTarget } from '../../../src/daemon/fencing/proofs.ts'
 import type { NodeId } from '../../../src/types.ts'
 import { fakeClock } from '../../agents/fakes.ts'
 
@@ -102,14 +102,14 @@ async function newWorld(names: readonly string[] = ['alpha', 'beta'], host = { b
     } as unknown as Cluster
   }
   const status = { troubles: [] as Status['problems'], groupState: 'running' }
-  const glance = (): Status => {
+  const quickStatus = (): Status => {
     const nodes = names.map(name => ({ name, state: healthOf(machines.get(name)!) }))
     const groups = [...owners].map(([name, owner]) => ({ name, owner, on: [owner], state: status.groupState }))
     return { nodes, groups, problems: status.troubles } as unknown as Status
   }
-  const node: ObeyingNode = {
+  const node: OrderTarget = {
     state,
-    glance,
+    quickStatus,
     async order(order) {
       events.push(order.verb === 'move' ? `move ${order.group} to ${order.to}` : order.verb)
       if (order.verb === 'move') owners.set(order.group, order.to)
