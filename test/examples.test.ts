@@ -8,7 +8,7 @@ import { keys as mysqlKeys } from '../src/agents/mysqlrole/settings.ts'
 import { runCheck } from '../src/cli/check/check.ts'
 import { operationKeys, operationsWith, readKeyValue, usualOperations } from '../src/config/operations.ts'
 import { readSettings } from '../src/config/readSettings.ts'
-import { readFiles } from '../src/daemon/readFiles.ts'
+import { readFiles } from '../src/daemon/files/readFiles.ts'
 
 const examples = fileURLToPath(new URL('../etc-examples', import.meta.url))
 const agentsIni = readFileSync(join(examples, 'agents.ini'), 'utf8')

@@ -21,6 +21,7 @@ import {
   readPresent,
   settingsAtStart,
 } from './files/configuration.ts'
+import { savedForNext, untilSaved, untilSettled, whyNotNow } from './files/reload.ts'
 import { parameterOf } from './files/settingsFor.ts'
 import { heartbeatProgram } from './heartbeat/heartbeatProcess.ts'
 import { holdsResources, keepHeldFile } from './host/held.ts'
@@ -32,7 +33,6 @@ import { readOptions, version } from './options.ts'
 import { newRecorder, newStamp } from './records/recorder.ts'
 import { openRecords } from './records/recordFiles.ts'
 import { nodeCodes, recordOnce } from './records/repeatedRecords.ts'
-import { savedForNext, untilSaved, untilSettled, whyNotNow } from './reload.ts'
 import { newStopTimes } from './resources/stopTimes.ts'
 import { savedOf } from './savedState.ts'
 import { openStateFile } from './stateFile.ts'

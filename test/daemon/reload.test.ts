@@ -8,7 +8,7 @@ import {
   stopRemoved,
   trialMs,
   whyNotNow,
-} from '../../src/daemon/reload.ts'
+} from '../../src/daemon/files/reload.ts'
 import type { StoredState } from '../../src/daemon/stateFile.ts'
 import type { Job, LinkName, Outcome } from '../../src/types.ts'
 import { alpha, beta, type Core, db, groups, newCore, web, wellCore } from './cores.ts'

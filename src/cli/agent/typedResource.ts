@@ -10,7 +10,7 @@ import type { ConfigFiles, HostFacts } from '../../config/inputs.ts'
 import { type Operations, usualOperations } from '../../config/operations.ts'
 import { type ConfigProblem, newDiagnostics } from '../../config/problem.ts'
 import { readSettings } from '../../config/readSettings.ts'
-import { hostFacts, readFiles } from '../../daemon/readFiles.ts'
+import { hostFacts, readFiles } from '../../daemon/files/readFiles.ts'
 import type { Group, GroupName, NodeId, Resource } from '../../types.ts'
 
 export interface TypedResource {

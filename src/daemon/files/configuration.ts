@@ -13,7 +13,7 @@ import { type Keys, keysAsBefore, type Settings } from '../../config/settings.ts
 import type { Saved } from '../../events.ts'
 import type { Level } from '../../noteText.ts'
 import type { StatusProblem } from '../control/protocol.ts'
-import { hostFacts, readFiles, scriptFinder } from '../readFiles.ts'
+import { hostFacts, readFiles, scriptFinder } from './readFiles.ts'
 
 export interface ReadFiles extends Reading {
   readonly files: ConfigFiles

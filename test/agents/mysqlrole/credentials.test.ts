@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { readCredentials } from '../../../src/agents/mysqlrole/credentials.ts'
 import { keys } from '../../../src/agents/mysqlrole/settings.ts'
 import { type KeyValue, operationsWith } from '../../../src/config/operations.ts'
-import { hostFacts } from '../../../src/daemon/readFiles.ts'
+import { hostFacts } from '../../../src/daemon/files/readFiles.ts'
 import { haCfWith, read } from '../../config/reading.ts'
 
 let dir: string
