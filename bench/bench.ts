@@ -1,14 +1,14 @@
 /** `npm run bench`: runs each case many times with each timing, and prints medians and ranges. */
 import { parseArgs } from 'node:util'
+import type { Timing } from '../test/hosts/product.ts'
+import { closeOnSignal, setUp } from '../test/hosts/setup.ts'
+import { nowMs } from '../test/hosts/shell.ts'
+import { type Count, cell, type Row, type Spread, summary } from '../test/hosts/stats.ts'
+import { startTestbed, type Testbed } from '../test/hosts/testbed.ts'
 import { coldStart, healedCut, idle, soak } from './benchCases.ts'
-import { beatStopped, bothKilled, bothStopped, type Case, daemonKill, powerLoss, type Row, takeover } from './cases.ts'
+import { beatStopped, bothKilled, bothStopped, type Case, daemonKill, powerLoss, takeover } from './cases.ts'
 import { load } from './load.ts'
-import type { Timing } from './product.ts'
-import { closeOnSignal, setUp } from './setup.ts'
-import { nowMs } from './shell.ts'
-import { type Count, cell, type Spread, summary } from './stats.ts'
 import { type Study, studies, studyOptions, usageOfStudies } from './studies.ts'
-import { startTestbed, type Testbed } from './testbed.ts'
 
 interface Entry {
   readonly run: Case

@@ -1,8 +1,9 @@
 /** Cases that only the bench runs: a cut that heals, a cold start, an idle cluster, many moves. */
-import type { Row } from './cases.ts'
-import { crash, cut, heal, reboot } from './lab.ts'
-import { longestGap, overlapMs } from './observer.ts'
-import { nowMs, sleep, until } from './shell.ts'
+
+import { crash, cut, heal, reboot } from '../test/hosts/lab.ts'
+import { longestGap, overlapMs } from '../test/hosts/observer.ts'
+import { nowMs, sleep, until } from '../test/hosts/shell.ts'
+import type { Row } from '../test/hosts/stats.ts'
 import {
   beginMeasurement,
   changedAt,
@@ -13,7 +14,7 @@ import {
   tenths,
   waitUntilServedBy,
   waitUntilServing,
-} from './testbed.ts'
+} from '../test/hosts/testbed.ts'
 import { memoryOf, processorSeconds } from './usage.ts'
 
 /** Disconnects the active host without loss of carrier. Connects it again 2 s or more after the other host has taken over. */

@@ -1,7 +1,9 @@
 /** The cases of demo and bench. Each one causes a fault, measures the reaction, and leaves a steady cluster. Times are in ms. */
-import { type Host, processesOf } from './host.ts'
-import { crash, reboot } from './lab.ts'
-import { nowMs, signal, sleep, until, wake } from './shell.ts'
+
+import { type Host, processesOf } from '../test/hosts/host.ts'
+import { crash, reboot } from '../test/hosts/lab.ts'
+import { nowMs, signal, sleep, until, wake } from '../test/hosts/shell.ts'
+import type { Row } from '../test/hosts/stats.ts'
 import {
   beginMeasurement,
   changedAt,
@@ -12,9 +14,8 @@ import {
   tenths,
   waitUntilServedBy,
   waitUntilServing,
-} from './testbed.ts'
+} from '../test/hosts/testbed.ts'
 
-export type Row = Record<string, number | boolean | string>
 export type Case = (testbed: Testbed) => Promise<Row>
 
 const programs = { manager: 'tandemd', beat: 'tandem-beat' } as const

@@ -1,8 +1,8 @@
 /** Clusters that a case describes itself: number of hosts, configuration files, network. */
-import { type Lab, openLab } from './lab.ts'
-import { type Files, type Status, type Timing, tandem, writeFiles } from './product.ts'
-import { nowMs, sleep } from './shell.ts'
-import type { Testbed } from './testbed.ts'
+import { type Lab, openLab } from '../test/hosts/lab.ts'
+import { type Files, type Status, type Timing, tandem, writeFiles } from '../test/hosts/product.ts'
+import { nowMs, sleep } from '../test/hosts/shell.ts'
+import type { Testbed } from '../test/hosts/testbed.ts'
 
 export interface ClusterSpec {
   readonly names: readonly string[]
@@ -28,7 +28,7 @@ export async function startCluster(root: string, spec: ClusterSpec, opened: (lab
   const { names, timing, files, address, probeMs, prefix, heartbeatLink } = spec
   const lab = await openLab({
     names,
-    observerScript: `${root}/bench/observer.pl`,
+    observerScript: `${root}/test/hosts/observer.pl`,
     ...(prefix && { prefix }),
     ...(heartbeatLink && { heartbeatLink }),
   })

@@ -1,11 +1,13 @@
 /** `npm run demo`: causes faults one after the other and prints what happens; with `--json` also the figures. */
+
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs, styleText } from 'node:util'
-import { beatStopped, bothKilled, bothStopped, type Case, daemonKill, powerLoss, type Row, takeover } from './cases.ts'
-import { inNetwork } from './place.ts'
-import { closeOnSignal, serviceAddress, setUp } from './setup.ts'
-import { nowMs, run } from './shell.ts'
-import { roles, startTestbed, type Testbed } from './testbed.ts'
+import { inNetwork } from '../test/hosts/place.ts'
+import { closeOnSignal, serviceAddress, setUp } from '../test/hosts/setup.ts'
+import { nowMs, run } from '../test/hosts/shell.ts'
+import type { Row } from '../test/hosts/stats.ts'
+import { roles, startTestbed, type Testbed } from '../test/hosts/testbed.ts'
+import { beatStopped, bothKilled, bothStopped, type Case, daemonKill, powerLoss, takeover } from './cases.ts'
 
 /** The same times as in etc-examples/demo/ha.cf. */
 const timing = { keepaliveMs: 500, warntimeMs: 1500, deadtimeMs: 5000 }

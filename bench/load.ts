@@ -1,11 +1,12 @@
 /** Overloads the machine for ten minutes. The nodes must not call each other dead. */
+
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Row } from './cases.ts'
-import { nowMs, peek, sleep } from './shell.ts'
-import { beginMeasurement, note, type Testbed, tenths } from './testbed.ts'
+import { nowMs, peek, sleep } from '../test/hosts/shell.ts'
+import type { Row } from '../test/hosts/stats.ts'
+import { beginMeasurement, note, type Testbed, tenths } from '../test/hosts/testbed.ts'
 
 /** Shell scripts that run until the end of the test: busy loops, short processes, synchronous writes, and use of the page cache. */
 const loads: readonly (readonly [count: number, script: string])[] = [

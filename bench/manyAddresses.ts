@@ -2,15 +2,16 @@
  * The case `addresses1000`: a group with a thousand addresses moves after a power loss. Measures the time from the first
  * configured address until the last address answers.
  */
-import type { Row } from './cases.ts'
+
+import { crash, hostNamed, type Lab, otherThan, reboot } from '../test/hosts/lab.ts'
+import type { Announcement, Answer, Holding } from '../test/hosts/observer.ts'
+import type { Timing } from '../test/hosts/product.ts'
+import { closeOnSignal } from '../test/hosts/setup.ts'
+import { nowMs, sleep, until } from '../test/hosts/shell.ts'
+import type { Row } from '../test/hosts/stats.ts'
+import { note, type Testbed, tenths } from '../test/hosts/testbed.ts'
 import { type ClusterSpec, startCluster, timingLines, waitUntilIdle } from './clusterSpec.ts'
-import { crash, hostNamed, type Lab, otherThan, reboot } from './lab.ts'
-import type { Announcement, Answer, Holding } from './observer.ts'
-import type { Timing } from './product.ts'
 import { addressOf } from './scale.ts'
-import { closeOnSignal } from './setup.ts'
-import { nowMs, sleep, until } from './shell.ts'
-import { note, type Testbed, tenths } from './testbed.ts'
 
 const timing: Timing = { keepaliveMs: 1000, warntimeMs: 5000, deadtimeMs: 10_000 }
 

@@ -1,14 +1,15 @@
 /** A cluster of one real node and simulated peers (see `peers/`). */
+
+import type { Host } from '../test/hosts/host.ts'
+import { type Lab, openLab } from '../test/hosts/lab.ts'
+import type { SimulatedNode } from '../test/hosts/observer.ts'
+import { type Status, tandem, writeFiles } from '../test/hosts/product.ts'
+import { closeOnSignal } from '../test/hosts/setup.ts'
+import { nowMs, sleep, until } from '../test/hosts/shell.ts'
+import type { Testbed } from '../test/hosts/testbed.ts'
 import { pendingWork } from './clusterSpec.ts'
-import type { Host } from './host.ts'
-import { type Lab, openLab } from './lab.ts'
-import type { SimulatedNode } from './observer.ts'
 import { type Peers, startPeers } from './peers/peers.ts'
-import { type Status, tandem, writeFiles } from './product.ts'
 import { clusterOf, type Homes, nameOf, timing } from './scale.ts'
-import { closeOnSignal } from './setup.ts'
-import { nowMs, sleep, until } from './shell.ts'
-import type { Testbed } from './testbed.ts'
 
 /** The name of the real node. */
 export const realNode = nameOf(0)
@@ -46,7 +47,12 @@ export async function withMixedCluster(
   try {
     const spec = clusterOf(nodes, groups, homes, successor)
     const simulatedNodes = spec.names.slice(1).map((name, i) => ({ name, address: `10.77.0.${i + 2}` }))
-    lab = await openLab({ names: [realNode], simulatedNodes, observerScript: `${root}/bench/observer.pl`, prefix: 16 })
+    lab = await openLab({
+      names: [realNode],
+      simulatedNodes,
+      observerScript: `${root}/test/hosts/observer.pl`,
+      prefix: 16,
+    })
     const host = lab.hosts[0]!
     writeFiles(host, `${root}/etc-examples/demo`, spec.files)
     const product = tandem(root)

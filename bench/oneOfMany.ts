@@ -4,15 +4,15 @@
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import type { HistoryRecord } from '../src/daemon/records/record.ts'
-import type { Host } from './host.ts'
+import type { Host } from '../test/hosts/host.ts'
+import type { SimulatedNode } from '../test/hosts/observer.ts'
+import { history } from '../test/hosts/product.ts'
+import { nowMs, peek, sleep, until } from '../test/hosts/shell.ts'
 import { type MixedCluster, realNode, restorePeer, waitUntilAllIdle, withMixedCluster } from './mixedCluster.ts'
-import type { SimulatedNode } from './observer.ts'
 import { type Loss, stepsOf } from './oneOfManyReport.ts'
-import { history } from './product.ts'
 import { measureResponseTime, type ResponseTime } from './responseTime.ts'
 import { cost, type Homes, nameOf, timing } from './scale.ts'
 import type { Cost } from './scaleReport.ts'
-import { nowMs, peek, sleep, until } from './shell.ts'
 import { secondsOf } from './usage.ts'
 
 /**

@@ -1,9 +1,9 @@
 /** Formats the results of the case `oneOfMany`. */
 import type { HistoryRecord } from '../src/daemon/records/record.ts'
+import { cell, spread } from '../test/hosts/stats.ts'
 import type { RealNodeCost, Row } from './oneOfMany.ts'
 import type { ResponseTime } from './responseTime.ts'
 import { costPlot, type FailOver, failOverTable, growth, misses, percentOf } from './scaleReport.ts'
-import { cell, spread } from './stats.ts'
 
 /** The stages of a fail-over, and who measures each. "peers" are the simulated nodes. */
 export const stages = {

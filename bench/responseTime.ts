@@ -3,10 +3,10 @@
  * node takes over, it waits only for simulated nodes. So here a simulated node takes over, and the real node has to confirm.
  */
 
+import type { SimulatedNode } from '../test/hosts/observer.ts'
+import { nowMs, peek, sleep, until } from '../test/hosts/shell.ts'
 import { type MixedCluster, realNode, restorePeer, waitUntilAllIdle } from './mixedCluster.ts'
-import type { SimulatedNode } from './observer.ts'
 import { timing } from './scale.ts'
-import { nowMs, peek, sleep, until } from './shell.ts'
 
 export interface ResponseTime {
   readonly nodes: number

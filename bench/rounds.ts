@@ -1,8 +1,7 @@
 /** Cases that must succeed every time: one round of each, and the rule for its success. Times are in ms. */
+
 import type { HistoryRecord } from '../src/daemon/records/record.ts'
-import type { Row } from './cases.ts'
-import { type ClusterSpec, timingLines, waitUntilIdle } from './clusterSpec.ts'
-import type { Host } from './host.ts'
+import type { Host } from '../test/hosts/host.ts'
 import {
   clientAddress,
   crash,
@@ -13,11 +12,13 @@ import {
   healHeartbeatLink,
   otherThan,
   reboot,
-} from './lab.ts'
-import { answeredByTwo, longestGap, overlapMs } from './observer.ts'
-import { history, type Timing } from './product.ts'
-import { nowMs, sleep, until } from './shell.ts'
-import { changedAt, note, roles, type Testbed, tenths } from './testbed.ts'
+} from '../test/hosts/lab.ts'
+import { answeredByTwo, longestGap, overlapMs } from '../test/hosts/observer.ts'
+import { history, type Timing } from '../test/hosts/product.ts'
+import { nowMs, sleep, until } from '../test/hosts/shell.ts'
+import type { Row } from '../test/hosts/stats.ts'
+import { changedAt, note, roles, type Testbed, tenths } from '../test/hosts/testbed.ts'
+import { type ClusterSpec, timingLines, waitUntilIdle } from './clusterSpec.ts'
 
 export interface Round {
   readonly spec: ClusterSpec

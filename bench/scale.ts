@@ -1,9 +1,10 @@
 /** Large clusters for measurements: their configuration, and the processor time and memory that they need while idle. */
+
+import type { Timing } from '../test/hosts/product.ts'
+import { nowMs, peek, sleep } from '../test/hosts/shell.ts'
+import type { Testbed } from '../test/hosts/testbed.ts'
 import { type ClusterSpec, timingLines } from './clusterSpec.ts'
-import type { Timing } from './product.ts'
 import type { Cost } from './scaleReport.ts'
-import { nowMs, peek, sleep } from './shell.ts'
-import type { Testbed } from './testbed.ts'
 import { memoryOf, processorSeconds, secondsOf } from './usage.ts'
 
 export const timing: Timing = { keepaliveMs: 1000, warntimeMs: 3000, deadtimeMs: 10_000 }

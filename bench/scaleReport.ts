@@ -1,6 +1,7 @@
 /** Tables, curves and targets for the measurements of large clusters. */
+
+import { cell, spread } from '../test/hosts/stats.ts'
 import { type Curve, plot } from './plot.ts'
-import { cell, spread } from './stats.ts'
 
 /** The cost of an idle cluster. Times are processor time for each keepalive, in ms: the mean of all nodes. */
 export interface Cost {

@@ -1,12 +1,12 @@
 /** Runs many rounds of a case that must always succeed, counts the successes, and formats the result. */
-import type { Row } from './cases.ts'
+
+import type { Lab } from '../test/hosts/lab.ts'
+import { closeOnSignal } from '../test/hosts/setup.ts'
+import { nowMs } from '../test/hosts/shell.ts'
+import { type Count, cell, type Row, type Spread, summary } from '../test/hosts/stats.ts'
+import type { Testbed } from '../test/hosts/testbed.ts'
 import { startCluster } from './clusterSpec.ts'
-import type { Lab } from './lab.ts'
 import { rounds } from './rounds.ts'
-import { closeOnSignal } from './setup.ts'
-import { nowMs } from './shell.ts'
-import { type Count, cell, type Spread, summary } from './stats.ts'
-import type { Testbed } from './testbed.ts'
 
 export interface Tally {
   /** Rounds that finished, and how many of them succeeded. */

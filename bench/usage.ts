@@ -1,7 +1,7 @@
 /** Processor time and memory of the processes on a host. */
 import { readdirSync } from 'node:fs'
-import { type Host, processesOf } from './host.ts'
-import { peek } from './shell.ts'
+import { type Host, processesOf } from '../test/hosts/host.ts'
+import { peek } from '../test/hosts/shell.ts'
 
 /** The processes of the host, without those that keep the namespaces open. */
 function measuredPids(host: Host): number[] {

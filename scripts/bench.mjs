@@ -1,5 +1,5 @@
 /** `npm run bench`: prepares and runs bench/bench.ts. */
-import { prepare, root } from '../bench/prepare.mjs'
+import { prepare, root } from '../test/hosts/prepare.mjs'
 
 const { bench } = await prepare('bench')
 process.exit(

@@ -1,5 +1,5 @@
 /** `npm run chaos`: prepares and runs test/chaos/chaos.ts. */
-import { prepare, root } from '../bench/prepare.mjs'
+import { prepare, root } from '../test/hosts/prepare.mjs'
 
 const { chaos } = await prepare('chaos', 'test/chaos')
 process.exit(

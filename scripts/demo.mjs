@@ -1,5 +1,5 @@
 /** `npm run demo`: prepares and runs bench/demo.ts. */
-import { prepare, root } from '../bench/prepare.mjs'
+import { prepare, root } from '../test/hosts/prepare.mjs'
 
 const { demo } = await prepare('demo')
 process.exit(

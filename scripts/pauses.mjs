@@ -1,5 +1,5 @@
 /** `npm run pauses`: prepares and runs test/chaos/pauses.ts. */
-import { prepare, root } from '../bench/prepare.mjs'
+import { prepare, root } from '../test/hosts/prepare.mjs'
 
 const { pauses } = await prepare('pauses', 'test/chaos')
 process.exit(

@@ -1,7 +1,7 @@
 /** `npm run test:lab`: prepares and runs test/lab/testLab.ts. Without virtual machines it prints a warning and skips the test. */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { prepare, root } from '../bench/prepare.mjs'
+import { prepare, root } from '../test/hosts/prepare.mjs'
 
 /** The laboratory: a folder with the programs `lab` and `client.mjs`, which control virtual machines with a DRBD kernel. */
 const lab = process.env.TANDEM_LAB ?? join(dirname(root), 'shared', 'lab')

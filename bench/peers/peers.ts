@@ -1,7 +1,7 @@
 /** Starts the process with the simulated nodes and sends requests to it. */
 import { build } from 'esbuild'
-import type { Lab } from '../lab.ts'
-import { endInput, inNetwork, startReady } from '../place.ts'
+import type { Lab } from '../../test/hosts/lab.ts'
+import { endInput, inNetwork, startReady } from '../../test/hosts/place.ts'
 import type { PeersOptions, PeersReport, PeersRequest } from './requests.ts'
 
 export interface Peers {

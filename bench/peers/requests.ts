@@ -2,7 +2,7 @@
  * The protocol between the bench and the process of the simulated nodes: one JSON value in each line. All times are ms of
  * CLOCK_MONOTONIC.
  */
-import type { SimulatedNode } from '../observer.ts'
+import type { SimulatedNode } from '../../test/hosts/observer.ts'
 
 /** The argument of the process, as JSON. */
 export interface PeersOptions {

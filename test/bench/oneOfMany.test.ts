@@ -11,9 +11,9 @@ import {
   stageTable,
   stepsOf,
 } from '../../bench/oneOfManyReport.ts'
-import type { Status } from '../../bench/product.ts'
 import { clusterOf } from '../../bench/scale.ts'
 import type { HistoryRecord } from '../../src/daemon/records/record.ts'
+import type { Status } from '../hosts/product.ts'
 
 const record = (code: string, atMs: number, more: Partial<HistoryRecord> = {}): HistoryRecord => ({
   v: 1,

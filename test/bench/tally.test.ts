@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { pendingWork } from '../../bench/clusterSpec.ts'
-import type { Status } from '../../bench/product.ts'
 import { rounds } from '../../bench/rounds.ts'
 import { tally, tallyText } from '../../bench/tally.ts'
+import type { Status } from '../hosts/product.ts'
 
 const wrong = (row: { ms?: unknown }) => (Number(row.ms) > 50 ? 'late' : undefined)
 

@@ -1,7 +1,7 @@
 /** Reads the records of the tracer resources (tracer.pl): which node started and stopped which service, and when. */
 import { appendFileSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { nowMs, peek } from '../../bench/shell.ts'
+import { nowMs, peek } from '../hosts/shell.ts'
 import type { Change } from './overlaps.ts'
 
 /** One record of tracer.pl, which explains the events. */

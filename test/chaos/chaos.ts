@@ -1,6 +1,6 @@
 /** `npm run chaos`: runs real Tandem processes on hosts made of namespaces, and causes random faults that a seed determines. */
 import { parseArgs } from 'node:util'
-import { closeOnSignal } from '../../bench/setup.ts'
+import { closeOnSignal } from '../hosts/setup.ts'
 import { type Result, runIteration } from './iteration.ts'
 import {
   type ClusterSetup,

@@ -1,6 +1,7 @@
 /** Waits for a stable cluster, and checks that it agrees with the observer. */
-import { nowMs, until } from '../../bench/shell.ts'
+
 import type { Status } from '../../src/daemon/control/protocol.ts'
+import { nowMs, until } from '../hosts/shell.ts'
 import { group, hasAddress, log, status, type TestNode } from '../integration/nodeLab.ts'
 import { activeOn, findOverlaps, type Overlap } from './overlaps.ts'
 import type { ServiceGroup, TestCluster } from './testCluster.ts'

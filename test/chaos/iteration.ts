@@ -1,7 +1,8 @@
 /** Runs one scenario on a stable cluster, and then the checks that every scenario must pass. */
-import { type Gap, longestGap } from '../../bench/observer.ts'
-import { nowMs, sleep } from '../../bench/shell.ts'
+
 import { randomFor } from '../../src/simulator/random.ts'
+import { type Gap, longestGap } from '../hosts/observer.ts'
+import { nowMs, sleep } from '../hosts/shell.ts'
 import { log } from '../integration/nodeLab.ts'
 import { checkLogs, overlapsSince, waitUntilStable } from './check.ts'
 import { describeOverlap, type Overlap, totalUs } from './overlaps.ts'

@@ -1,8 +1,8 @@
 /** Network faults: a relay (relay.pl) forwards all frames instead of the switches, and loses, delays or duplicates some of them. */
 import { once } from 'node:events'
-import { endInput, inNetwork, startReady } from '../../bench/place.ts'
-import { run } from '../../bench/shell.ts'
 import { whole } from '../../src/simulator/random.ts'
+import { endInput, inNetwork, startReady } from '../hosts/place.ts'
+import { run } from '../hosts/shell.ts'
 import { port, type TestNode } from '../integration/nodeLab.ts'
 import { withTimeLimit } from './serviceManager.ts'
 import type { TestCluster } from './testCluster.ts'

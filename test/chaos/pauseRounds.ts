@@ -1,7 +1,8 @@
 /** The rounds of `npm run pauses`. Each one pauses processes or changes the clock, and checks how the cluster reacts. */
-import { nowMs, run, sleep, until } from '../../bench/shell.ts'
-import { spread } from '../../bench/stats.ts'
+
 import { between, pick } from '../../src/simulator/random.ts'
+import { nowMs, run, sleep, until } from '../hosts/shell.ts'
+import { spread } from '../hosts/stats.ts'
 import { checkNothingMoved, nodesRunning, nodesWithAddress, overlapsSince, waitUntilStable } from './check.ts'
 import { describeOverlap, totalUs } from './overlaps.ts'
 import { type Component, groupsOn, otherNodes, pause, randomActiveNode, randomNode } from './scenario.ts'

@@ -1,7 +1,7 @@
 /** `npm run pauses`: pauses real processes and changes the wall clock, many times and on several clusters at once. */
 import { parseArgs } from 'node:util'
-import { closeOnSignal } from '../../bench/setup.ts'
 import { randomFor } from '../../src/simulator/random.ts'
+import { closeOnSignal } from '../hosts/setup.ts'
 import { clockStep, describeRounds, longPause, type Round, shortPause } from './pauseRounds.ts'
 import type { TimingName } from './plan.ts'
 import { restoreCluster } from './scenario.ts'

@@ -12,7 +12,7 @@ use strict;
 use warnings;
 use Cwd ();
 use Socket;
-require(Cwd::abs_path(__FILE__) =~ s{test/chaos/[^/]+$}{bench/monotonic.pl}r);
+require(Cwd::abs_path(__FILE__) =~ s{test/chaos/[^/]+$}{test/hosts/monotonic.pl}r);
 
 my ($AF_PACKET, $ETH_P_ALL, $SIOCGIFINDEX, $SOL_PACKET, $PACKET_VNET_HDR) = (17, 3, 0x8933, 263, 15);
 my ($OUTGOING, $MSG_DONTWAIT, $FRAME) = (4, 0x40, 70_000);

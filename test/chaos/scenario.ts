@@ -1,7 +1,8 @@
 /** The type of a scenario, and the steps that several scenarios share. */
-import { type Process, processesOf } from '../../bench/host.ts'
-import { nowMs, signal, sleep, until, wake } from '../../bench/shell.ts'
+
 import { pick } from '../../src/simulator/random.ts'
+import { type Process, processesOf } from '../hosts/host.ts'
+import { nowMs, signal, sleep, until, wake } from '../hosts/shell.ts'
 import { pidOf, powerLoss, powerOn, type Said, status, type TestNode, type } from '../integration/nodeLab.ts'
 import { nodesWithAddress, waitUntilStable } from './check.ts'
 import type { ScenarioInfo } from './plan.ts'

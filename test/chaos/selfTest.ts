@@ -1,5 +1,5 @@
 /** Checks the observer before any daemon runs: activates an address and a tracer on two nodes, which the observer must report. */
-import { nowMs, sleep, until } from '../../bench/shell.ts'
+import { nowMs, sleep, until } from '../hosts/shell.ts'
 import { ip, runIn } from '../integration/nodeLab.ts'
 import { nothingActive, overlapsSince } from './check.ts'
 import { totalUs } from './overlaps.ts'

@@ -1,5 +1,5 @@
 /** The service manager of all nodes. While a node is enabled, it starts tandemd again 100 ms after each exit. */
-import { signal, until } from '../../bench/shell.ts'
+import { signal, until } from '../hosts/shell.ts'
 import { ended, type NodeLab, pidOf, startDaemon, type TestNode } from '../integration/nodeLab.ts'
 
 export interface ServiceManager {

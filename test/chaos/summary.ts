@@ -1,5 +1,5 @@
 /** The table at the end of a run, with one line for each scenario. */
-import { spread } from '../../bench/stats.ts'
+import { spread } from '../hosts/stats.ts'
 import type { Result } from './iteration.ts'
 
 const columns = ['scenario', 'runs', 'seconds', 'recovery ms', 'outage ms', 'overlap us'] as const

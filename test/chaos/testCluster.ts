@@ -2,11 +2,11 @@
 import { appendFileSync, chmodSync, cpSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Observer, startObserver } from '../../bench/observer.ts'
-import { inNetwork, newPlace, type Place } from '../../bench/place.ts'
-import { nowMs, run } from '../../bench/shell.ts'
 import type { Random } from '../../src/simulator/random.ts'
 import type { Timing } from '../../src/types.ts'
+import { type Observer, startObserver } from '../hosts/observer.ts'
+import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
+import { nowMs, run } from '../hosts/shell.ts'
 import { configure, type NodeLab, openNodes, port, type TestNode } from '../integration/nodeLab.ts'
 import { type Activity, activityIn } from './activity.ts'
 import type { Change } from './overlaps.ts'
@@ -90,7 +90,7 @@ export async function openTestCluster(
     const client = await connectClient(lab.lan, closers)
     const record = join(lab.dir, 'observer')
     const hosts = nodes.map(({ name, host }) => ({ ...host, port: port(name, 'eth0') }))
-    const observer = await startObserver(`${root}/bench/observer.pl`, client, lab.lan, hosts, 694, line => {
+    const observer = await startObserver(`${root}/test/hosts/observer.pl`, client, lab.lan, hosts, 694, line => {
       if (!/^[RWH]/.test(line)) appendFileSync(record, `${line}\n`)
     })
     closers.push(observer.close)
@@ -173,7 +173,7 @@ function writeFiles(root: string, { dir, nodes }: NodeLab, { timing, policy, fai
   const template = readFileSync(`${root}/test/chaos/tracer.pl`, 'utf8')
   for (const node of nodes.values()) {
     configure(node, { haCf: `${haCf.join('\n')}\n`, haresources: `${haresources.join('\n')}\n`, authkeys: authkeys(1) })
-    const values = { MONOTONIC: `${root}/bench/monotonic.pl`, SHARED: shared, NODE: node.name }
+    const values = { MONOTONIC: `${root}/test/hosts/monotonic.pl`, SHARED: shared, NODE: node.name }
     const script = Object.entries(values).reduce((text, [name, value]) => text.replaceAll(`@${name}@`, value), template)
     const path = join(node.configDir, 'resource.d', 'tracer')
     writeFileSync(path, script)

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { build } from 'esbuild'
-import { endInput, inNetwork, newPlace, type Place } from '../../bench/place.ts'
-import { peek, run, until } from '../../bench/shell.ts'
 import type { PingNode } from '../../src/config/settings.ts'
+import { endInput, inNetwork, newPlace, type Place } from '../hosts/place.ts'
+import { peek, run, until } from '../hosts/shell.ts'
 
 export type Order =
   | { readonly do: 'open-pings'; readonly pings: readonly PingNode[]; readonly keepaliveMs: number }

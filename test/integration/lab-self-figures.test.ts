@@ -1,7 +1,7 @@
 /** How the bench computes outages and overlaps from the records of its observer. */
 import { describe, expect, test } from 'vitest'
-import { type Answer, answeredByTwo, type Holding, longestGap, overlapMs } from '../../bench/observer.ts'
-import { cell, spread, summary } from '../../bench/stats.ts'
+import { type Answer, answeredByTwo, type Holding, longestGap, overlapMs } from '../hosts/observer.ts'
+import { cell, spread, summary } from '../hosts/stats.ts'
 
 const answer = (atMs: number, question: number, askedMs = atMs - 0.2, host = 'alpha'): Answer => ({
   atMs,

@@ -1,13 +1,13 @@
 /** Checks the measuring tools of the bench with outages and duplicate addresses of known length. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { powerLoss, takeover } from '../../bench/cases.ts'
-import { boot, type Host, powerOff, processesOf, runIn, spawnIn } from '../../bench/host.ts'
-import { crash, cut, forget, heal, type Lab, openLab, reboot } from '../../bench/lab.ts'
-import { answeredByTwo, longestGap, overlapMs, steady } from '../../bench/observer.ts'
-import { inNetwork } from '../../bench/place.ts'
-import type { Product } from '../../bench/product.ts'
-import { nowMs, run, sleep, until } from '../../bench/shell.ts'
-import type { Testbed } from '../../bench/testbed.ts'
+import { boot, type Host, powerOff, processesOf, runIn, spawnIn } from '../hosts/host.ts'
+import { crash, cut, forget, heal, type Lab, openLab, reboot } from '../hosts/lab.ts'
+import { answeredByTwo, longestGap, overlapMs, steady } from '../hosts/observer.ts'
+import { inNetwork } from '../hosts/place.ts'
+import type { Product } from '../hosts/product.ts'
+import { nowMs, run, sleep, until } from '../hosts/shell.ts'
+import type { Testbed } from '../hosts/testbed.ts'
 
 const address = '10.77.0.100'
 let lab: Lab
@@ -15,7 +15,7 @@ let alpha: Host
 let beta: Host
 
 beforeAll(async () => {
-  lab = await openLab({ names: ['alpha', 'beta'], observerScript: 'bench/observer.pl' })
+  lab = await openLab({ names: ['alpha', 'beta'], observerScript: 'test/hosts/observer.pl' })
   ;[alpha, beta] = lab.hosts as [Host, Host]
   lab.observer.probe(5, address)
 })

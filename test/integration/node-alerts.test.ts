@@ -2,8 +2,8 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { signal } from '../../bench/shell.ts'
 import type { Status } from '../../src/daemon/control/protocol.ts'
+import { signal } from '../hosts/shell.ts'
 import {
   clean,
   ended,

@@ -1,8 +1,8 @@
 /** Split policy `ask` on two nodes with a ping node. Heartbeats use eth0; service addresses and the ping node are on eth1. */
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { inNetwork } from '../../bench/place.ts'
-import { run, sleep, until } from '../../bench/shell.ts'
 import type { Status } from '../../src/daemon/control/protocol.ts'
+import { inNetwork } from '../hosts/place.ts'
+import { run, sleep, until } from '../hosts/shell.ts'
 import {
   behave,
   clean,

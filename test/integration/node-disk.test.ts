@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { signal } from '../../bench/shell.ts'
 import type { Status } from '../../src/daemon/control/protocol.ts'
+import { signal } from '../hosts/shell.ts'
 import { type HangingDisk, hangingDisk } from './hangingDisk.ts'
 import {
   behave,

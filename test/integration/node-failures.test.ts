@@ -1,6 +1,6 @@
 /** Resource scripts that fail, hang or report a wrong result, and a full state folder. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { signal } from '../../bench/shell.ts'
+import { signal } from '../hosts/shell.ts'
 import {
   behave,
   calls,

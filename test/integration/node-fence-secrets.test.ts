@@ -2,7 +2,7 @@
 import { readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { peek } from '../../bench/shell.ts'
+import { peek } from '../hosts/shell.ts'
 import {
   configure,
   log,

@@ -2,7 +2,7 @@
 import { appendFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { peek, signal } from '../../bench/shell.ts'
+import { peek, signal } from '../hosts/shell.ts'
 import {
   behave,
   calls,

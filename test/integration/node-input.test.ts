@@ -4,8 +4,8 @@ import { appendFileSync, statSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { inNetwork } from '../../bench/place.ts'
-import { run, signal } from '../../bench/shell.ts'
+import { inNetwork } from '../hosts/place.ts'
+import { run, signal } from '../hosts/shell.ts'
 import {
   calls,
   clean,

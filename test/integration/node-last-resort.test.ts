@@ -2,7 +2,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { signal } from '../../bench/shell.ts'
+import { signal } from '../hosts/shell.ts'
 import {
   calls,
   ended,

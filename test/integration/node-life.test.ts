@@ -1,6 +1,6 @@
 /** Normal operation of two nodes: cold start, orders, failback, restart of the daemons, and shutdown. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { signal, wake } from '../../bench/shell.ts'
+import { signal, wake } from '../hosts/shell.ts'
 import {
   calls,
   clean,

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { peek } from '../../bench/shell.ts'
+import { peek } from '../hosts/shell.ts'
 import {
   clean,
   configure,

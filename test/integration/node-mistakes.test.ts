@@ -3,7 +3,7 @@ import { type ExecFileException, execFile } from 'node:child_process'
 import { chmodSync, copyFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { signal } from '../../bench/shell.ts'
+import { signal } from '../hosts/shell.ts'
 import {
   calls,
   clean,

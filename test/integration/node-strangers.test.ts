@@ -1,6 +1,6 @@
 /** A host outside the cluster has the same service address, for example a server that was replaced, or because of a typing error. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { signal } from '../../bench/shell.ts'
+import { signal } from '../hosts/shell.ts'
 import {
   ended,
   hasAddress,

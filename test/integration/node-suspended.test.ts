@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { signal, sleep } from '../../bench/shell.ts'
 import type { Status } from '../../src/daemon/control/protocol.ts'
+import { signal, sleep } from '../hosts/shell.ts'
 import {
   behave,
   calls,

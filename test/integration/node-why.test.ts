@@ -2,10 +2,10 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { signal } from '../../bench/shell.ts'
 import type { Explanation } from '../../src/cli/history/explain.ts'
 import type { Timeline } from '../../src/cli/history/timeline.ts'
 import type { HistoryRecord } from '../../src/daemon/records/record.ts'
+import { signal } from '../hosts/shell.ts'
 import {
   clean,
   ended,

@@ -13,12 +13,12 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { build } from 'esbuild'
-import { boot, closeHost, type Host, newHost, powerOff, runIn, spawnIn, waitUntilDark } from '../../bench/host.ts'
-import { inNetwork, newPlace, type Place } from '../../bench/place.ts'
-import { peek, run, signal, sleep, until } from '../../bench/shell.ts'
 import { ask } from '../../src/cli/client.ts'
 import type { GroupStatus, NodeStatus, Status } from '../../src/daemon/control/protocol.ts'
 import { type Shown as Said, type as typeWords } from '../cli/fake.ts'
+import { boot, closeHost, type Host, newHost, powerOff, runIn, spawnIn, waitUntilDark } from '../hosts/host.ts'
+import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
+import { peek, run, signal, sleep, until } from '../hosts/shell.ts'
 
 export interface NodeLab {
   readonly dir: string

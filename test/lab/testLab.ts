@@ -1,6 +1,6 @@
 /** `npm run test:lab`: an Opsview cluster on two guests with real DRBD, under power losses, reboots and other faults. */
 import { parseArgs } from 'node:util'
-import { closeOnSignal } from '../../bench/setup.ts'
+import { closeOnSignal } from '../hosts/setup.ts'
 import { startWriter } from './client.ts'
 import { type NodeFailure, orderlyReboot, powerLoss } from './deaths.ts'
 import { fencingScenarios } from './fencing.ts'

@@ -1,8 +1,8 @@
 /** A host with MariaDB and Tandem, with the files of a recipe in etc-examples. Only addresses, passwords and the socket differ. */
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { runIn, spawnIn } from '../../bench/host.ts'
 import type { GroupStatus, Status } from '../../src/daemon/control/protocol.ts'
+import { runIn, spawnIn } from '../hosts/host.ts'
 import {
   configure,
   group,

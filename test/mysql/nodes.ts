@@ -1,6 +1,6 @@
 /** The recipe mysql-pair on two whole nodes: first copy, switchovers, power losses, and a promotion with accepted loss of data. */
 import { readFileSync } from 'node:fs'
-import { runIn } from '../../bench/host.ts'
+import { runIn } from '../hosts/host.ts'
 import {
   group,
   type NodeLab,

@@ -1,6 +1,6 @@
 /** The process of the primary hangs, on whole nodes: status must report it in time, and there must never be a second primary. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { runIn } from '../../bench/host.ts'
+import { runIn } from '../hosts/host.ts'
 import { group, type NodeLab, openNodes, peer, runs, status, untilStatus } from '../integration/nodeLab.ts'
 import { type Member, name, newMember, problemsOf, startTandem, untilReplicated } from './member.ts'
 import { runTandem } from './typed.ts'

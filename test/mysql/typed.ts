@@ -1,7 +1,7 @@
 /** Runs a `tandem` command on a host of the test, in the network of that host. */
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { spawnIn } from '../../bench/host.ts'
+import { spawnIn } from '../hosts/host.ts'
 import { ended, type NodeLab, type TestNode } from '../integration/nodeLab.ts'
 
 let count = 0

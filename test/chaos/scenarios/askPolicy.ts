@@ -2,9 +2,10 @@
  * Two nodes with a ping node and `split_policy ask`. A node that reaches neither its peer nor the ping node must stop its groups,
  * and no node may take a group from a peer that may be alive.
  */
-import { inNetwork } from '../../../bench/place.ts'
-import { nowMs, run, sleep, until } from '../../../bench/shell.ts'
+
 import { between } from '../../../src/simulator/random.ts'
+import { inNetwork } from '../../hosts/place.ts'
+import { nowMs, run, sleep, until } from '../../hosts/shell.ts'
 import { status, type TestNode } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, nodesWithAddress, nothingActive, waitUntilStable } from '../check.ts'
 import { startNetworkFaults } from '../networkFaults.ts'

@@ -1,6 +1,7 @@
 /** Commands of the administrator, also contradictory ones, and the replacement of the key. */
-import { nowMs, sleep, until } from '../../../bench/shell.ts'
+
 import { between, pick } from '../../../src/simulator/random.ts'
+import { nowMs, sleep, until } from '../../hosts/shell.ts'
 import { behave, configure, misbehave, status } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, nodesRunning, nodesWithAddress, waitUntilStable } from '../check.ts'
 import { groupsOn, otherNodes, randomActiveNode, recoverySince, runTandem, type Scenario } from '../scenario.ts'

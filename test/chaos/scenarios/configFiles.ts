@@ -1,9 +1,9 @@
 /** Configuration changes that reach the nodes one after the other, in random order, while other events happen. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { longestGap } from '../../../bench/observer.ts'
-import { nowMs, peek, sleep, until } from '../../../bench/shell.ts'
 import { between, pick } from '../../../src/simulator/random.ts'
+import { longestGap } from '../../hosts/observer.ts'
+import { nowMs, peek, sleep, until } from '../../hosts/shell.ts'
 import { type TestNode, type } from '../../integration/nodeLab.ts'
 import { waitUntilStable } from '../check.ts'
 import { killAndAwaitRestart, otherNodes, randomNode, runTandem, type Scenario, slackMs } from '../scenario.ts'

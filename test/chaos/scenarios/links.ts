@@ -1,7 +1,8 @@
 /** Faults of single links. While some heartbeats arrive, nothing may move. */
-import { inNetwork } from '../../../bench/place.ts'
-import { nowMs, run, sleep } from '../../../bench/shell.ts'
+
 import { between, pick } from '../../../src/simulator/random.ts'
+import { inNetwork } from '../../hosts/place.ts'
+import { nowMs, run, sleep } from '../../hosts/shell.ts'
 import { status, type TestNode } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, waitUntilStable } from '../check.ts'
 import { startNetworkFaults } from '../networkFaults.ts'

@@ -1,6 +1,7 @@
 /** Three nodes. A node that most others do not hear must stop its groups before the others take them over. */
-import { nowMs, sleep, until } from '../../../bench/shell.ts'
+
 import { between, chance, pick } from '../../../src/simulator/random.ts'
+import { nowMs, sleep, until } from '../../hosts/shell.ts'
 import type { TestNode } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, nodesWithAddress, nothingActive, waitUntilStable } from '../check.ts'
 import { startNetworkFaults } from '../networkFaults.ts'

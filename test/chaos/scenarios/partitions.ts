@@ -3,8 +3,9 @@
  * When they hear each other again, one of them must stop each group. This also happens with `split_policy ask`, if both nodes
  * reach the ping node but nothing passes between them.
  */
-import { nowMs, sleep, until } from '../../../bench/shell.ts'
+
 import { between, chance, pick } from '../../../src/simulator/random.ts'
+import { nowMs, sleep, until } from '../../hosts/shell.ts'
 import { logMark, type TestNode } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, nodesRunning, nodesWithAddress, overlapsSince, waitUntilStable } from '../check.ts'
 import { startNetworkFaults } from '../networkFaults.ts'

@@ -1,6 +1,7 @@
 /** Power losses and a full disk. */
-import { nowMs, sleep, until } from '../../../bench/shell.ts'
+
 import { between, chance, pick } from '../../../src/simulator/random.ts'
+import { nowMs, sleep, until } from '../../hosts/shell.ts'
 import { pidOf, runIn, status } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, nodesWithAddress, waitUntilStable } from '../check.ts'
 import {

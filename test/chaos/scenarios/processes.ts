@@ -1,6 +1,7 @@
 /** Killed and paused programs. The services on the node continue to run. */
-import { nowMs, peek, sleep } from '../../../bench/shell.ts'
+
 import { between, pick } from '../../../src/simulator/random.ts'
+import { nowMs, peek, sleep } from '../../hosts/shell.ts'
 import { checkNothingMoved, overlapsSince, waitUntilStable } from '../check.ts'
 import { describeOverlap } from '../overlaps.ts'
 import {

@@ -1,7 +1,8 @@
 /** Regular starts and stops of nodes. The scenarios and their names come from CTS, the test suite of Linux-HA. */
-import { processesOf } from '../../../bench/host.ts'
-import { nowMs, sleep } from '../../../bench/shell.ts'
+
 import { between, type Random } from '../../../src/simulator/random.ts'
+import { processesOf } from '../../hosts/host.ts'
+import { nowMs, sleep } from '../../hosts/shell.ts'
 import type { TestNode } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, nothingActive, waitUntilStable } from '../check.ts'
 import { type Outcome, otherNodes, randomActiveNode, randomNode, recoverySince, type Scenario } from '../scenario.ts'

@@ -6,7 +6,7 @@ import { spawn, spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
-export const root = fileURLToPath(new URL('..', import.meta.url)).replace(/\/$/, '')
+export const root = fileURLToPath(new URL('../..', import.meta.url)).replace(/\/$/, '')
 
 /** The Debian package of each program. */
 const programs = { ip: 'iproute2', nsenter: 'util-linux', unshare: 'util-linux', mount: 'mount', perl: 'perl-base' }

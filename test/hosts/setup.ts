@@ -22,7 +22,7 @@ export async function setUp(options: SetupOptions): Promise<Testbed> {
   const { root, timing, live, say } = options
   const lab = await openLab({
     names: ['alpha', 'beta'],
-    observerScript: `${root}/bench/observer.pl`,
+    observerScript: `${root}/test/hosts/observer.pl`,
     ...(options.record && { record: options.record }),
   })
   for (const host of lab.hosts) configure(host, `${root}/etc-examples/demo`, timing, options.haresources)

@@ -1,5 +1,7 @@
 /** Summarizes the results of repeated runs: medians, ranges and counts. */
-import type { Row } from './cases.ts'
+
+/** The figures of one run, by name. */
+export type Row = Record<string, number | boolean | string>
 
 export interface Spread {
   readonly n: number
