@@ -38,7 +38,7 @@ const usualSkewMs = 1_000
 const leastOrdersMs = 15_000
 /** The least time to wait for the answer to a status query. A power switch that does not answer delays the "off" by this much. */
 const leastAskMs = 10_000
-/** The pause before "off" is sent again. It is long, because management boards lock an account after several failed logins. */
+/** The pause before "off" is sent again. Without it, a wrong password would soon make a management board lock the account. */
 const orderAgainMs = 3_000
 
 export function startAttempt(options: AttemptOptions): Attempt {

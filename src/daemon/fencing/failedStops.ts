@@ -33,7 +33,7 @@ export function watchFailedStops(options: FailedStopOptions): (c: Cluster) => vo
   return c => {
     const node = underWay() === undefined ? nodeToFence(c, lacking, clock.nowMs()) : undefined
     if (node !== plan?.node) {
-      // Do nothing if the heartbeats of the node are late: after a network split, only the core may decide who fences first.
+      // Cancel the plan, also if the node is only late: after a network split, the core decides which node fences first.
       plan?.ending.abort()
       // Wait for a deadtime, so that the node can write its log and send its message.
       plan = node && { node, ending: new AbortController(), dueMs: clock.nowMs() + c.config.timing.deadtimeMs }

@@ -92,8 +92,7 @@ export function openPowerSwitch(node: NodeId, way: FenceWay, { call, proven, clo
   return {
     async ask(boot, limits) {
       const known = await proven
-      // The node has rebooted, so the saved "on" is outdated. Delete it now: after our own next restart we could no longer tell
-      // that.
+      // If the node has rebooted, delete the saved "on" now. After our own next restart we could not tell that it is outdated.
       if (boot !== '' && boot !== known.bootOf(line)) known.save(line, undefined) // rule: new-boot-ends-trust
       const devices = await askAll(limits)
       const [{ power: first } = { power: 'unknown' as const }] = devices
