@@ -12,14 +12,17 @@ import { stopFilesystem } from './stop.ts'
 const timeouts: Timeouts = { startMs: 600_000, stopMs: 120_000, monitorMs: 20_000 }
 
 export interface FilesystemOptions {
-  /** If set, monitor also reads from the file system and its device, within this time. Off by default, as a busy disk is slow. */
+  /**
+   * If set, each check also reads from the file system and its device, and fails if that takes longer than this time. Off by
+   * default, because a healthy disk under load can be slow too.
+   */
   readonly readWithinMs?: number
   readonly timeouts?: Timeouts
 }
 
 /**
- * The successor of Heartbeat's script Filesystem. The manager itself never accesses a mounted path, because that may hang:
- * separate programs do it.
+ * The agent that replaces Heartbeat's script Filesystem. The manager never accesses a mounted path itself, because an access to a
+ * dead disk or server can block forever. Child processes do it instead.
  */
 export const filesystem: Agent = {
   meta: {
@@ -55,7 +58,9 @@ export function bindFilesystem(
   const limits = options.timeouts ?? timeouts
   const readCheck = options.readWithinMs === undefined ? undefined : newReadCheck(options.readWithinMs)
   const errorCheck = newErrorCheck()
-  /** True after a program did not end in time: it may still use the device. A successful stop sets this to false. */
+  /**
+   * True after a program such as fsck, mount or umount has timed out: it might still use the device. A successful stop resets this.
+   */
   let doubt = false
   const hung = (): void => {
     doubt = true
@@ -102,7 +107,7 @@ export async function filesystemReadiness(
     ...(state.ours.length > 0 ? [] : await missingPrograms(host, resource, spec)),
   ]
   const plan = planStart(spec, state)
-  // A missing device is only a warning: the resource before this one may provide it when the group starts.
+  // A missing device is only a warning: an earlier resource of the group, such as drbddisk, might create it when the group starts.
   const awaitsDevice = hasBlockDevice(spec) && state.paths?.source?.kind === 'missing'
   if (plan.type === 'refused') return [...always, awaitsDevice ? might(plan.why) : cannot(plan.why)]
   if (plan.type !== 'mount') return always
@@ -125,7 +130,7 @@ function bootMount(fstab: string, spec: MountSpec): readonly Hindrance[] {
   ]
 }
 
-/** Programs that mount(8) calls for these types. */
+/** The helper programs that mount(8) needs for network file systems. */
 const helpers: readonly { readonly types: RegExp; readonly program: string }[] = [
   { types: /^nfs4?$/, program: 'mount.nfs' },
   { types: /^(cifs|smb3)$/, program: 'mount.cifs' },
@@ -155,7 +160,7 @@ async function kernelSupports(host: Host, resource: string, fstype: string): Pro
   const known = (host.read('/proc/filesystems') ?? '').split('\n').map(line => line.split('\t').at(-1))
   // The kernel lists `fuse` for all types such as `fuse.sshfs`.
   if (known.includes(fstype) || known.includes(fstype.split('.')[0])) return true
-  // mount loads the module by this alias.
+  // Ask modprobe, without loading anything, for the module `fs-TYPE`. The kernel loads that module itself at the first mount.
   const args = ['-n', '-q', `fs-${fstype}`]
   return (await host.run({ resource, action: 'ready', file: 'modprobe', args, timeoutMs: 5_000 })).ok
 }

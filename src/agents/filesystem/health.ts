@@ -8,8 +8,9 @@ import { type MountSpec, nameOf } from './mountSpec.ts'
 import type { MountState } from './mountState.ts'
 
 /**
- * Returns the status from the list of mounts, without touching the file system itself. A file system that is mounted read-only,
- * hidden or elsewhere is `unknown` and not `stopped`, because no other node may use the device then.
+ * Returns the status from the list of mounts, without touching the file system itself. If the file system is unexpectedly
+ * read-only, hidden by another mount, or mounted on another directory, the status is `unknown`. `stopped` would be unsafe: another
+ * node could then mount the device while this node still uses it.
  */
 export function mountStatus(spec: MountSpec, { ours, elsewhere, top, directory, paths }: MountState): Seen {
   const name = nameOf(spec.source)
@@ -37,7 +38,7 @@ export function mountStatus(spec: MountSpec, { ours, elsewhere, top, directory, 
 function whyUnusable(spec: MountSpec, { point, flags, superFlags, source }: Mount): string | undefined {
   if (superFlags.includes('shutdown')) return `${source} on ${point} was shut down after an error; see dmesg`
   if (spec.options.includes('ro')) return undefined
-  // A bind mount may be writable where the file system itself is mounted read-only.
+  // For a bind mount, ignore the flag `ro` of the underlying file system, and judge by the flags of the bind mount itself.
   const isBind = spec.source.type === 'directory'
   const readOnly = flags.includes('ro') || (!isBind && superFlags.includes('ro')) || superFlags.includes('emergency_ro')
   return readOnly
@@ -46,9 +47,9 @@ function whyUnusable(spec: MountSpec, { point, flags, superFlags, source }: Moun
 }
 
 /**
- * After an error ext4 writes nothing any more. Some kernels (6.1 and 6.12, since a backport of 2024) do not show that in the
- * flags of the mount, but all count the errors in /sys/fs/ext4/DEVICE/errors_count. Only errors after the first check count as
- * new, because the kernel keeps old errors in that number until fsck resets it.
+ * Returns a check that reports new errors of an ext4 file system. After an error, ext4 stops writing, but some kernels (6.1 and
+ * 6.12) do not show that in the mount flags. So the check reads /sys/fs/ext4/DEVICE/errors_count. That count includes old errors
+ * until fsck resets it, so only an increase since the first check is reported.
  */
 export function newErrorCheck(): (host: Pick<Host, 'read'>, mount: Mount) => string | undefined {
   let first: { readonly id: number; readonly count: number } | undefined
@@ -78,8 +79,8 @@ exec 'dd', "if=$device", 'of=/dev/null', 'iflag=direct', 'bs=4096', 'count=1', '
 export type ReadCheck = (host: Host, resource: string, directory: string, device: string) => Promise<Seen>
 
 /**
- * Reads from the file system in a separate program, because a read from a dead device or server never returns. While such a
- * program hangs, no other is started.
+ * Returns a check that reads from the file system. It reads in a child process, because a read from a dead device or server never
+ * returns. While that process hangs, later checks report the hang and start no further process.
  */
 export function newReadCheck(withinMs: number): ReadCheck {
   let stuck: { readonly pid: string; readonly startTime: string } | undefined

@@ -16,7 +16,7 @@ type Tag = 'LABEL' | 'UUID' | 'PARTLABEL' | 'PARTUUID'
 
 export interface MountSpec {
   readonly source: Source
-  /** Absolute, without a trailing slash; may contain symbolic links. */
+  /** The mount point: an absolute path without a trailing slash. It may contain symbolic links. */
   readonly directory: string
   /** The type of the file system. If it is missing, `mount` detects it. */
   readonly fstype?: string
@@ -25,15 +25,16 @@ export interface MountSpec {
 
 export const usage = 'Filesystem::DEVICE::DIRECTORY[::FSTYPE[::OPTIONS]]'
 
-/** Types without a block device: their source is a name. */
+/** File system types without a block device. Their source is a name such as `tmpfs` or `server:/export`. */
 const nameless = /^(tmpfs|ramfs|nfs4?|efs|cifs|smb3|smbfs|glusterfs|ceph|9p|hostfs|overlay|fuse(\.\w+)?)$/
 
 /** The host itself needs these directories: a typing error in haresources must not hide them under a mount. */
 const systemDirectory = /^\/(bin|boot|dev|etc|lib(32|64|x32)?|proc|root|run|sbin|sys|usr|var)?$|^\/(dev|proc|sys)\//
 
 /**
- * Accepts the sources that Heartbeat's Filesystem and its OCF agent accept: a device, `LABEL=data`, `-Ldata`, `UUID=...`,
- * `-U...`, `server:/export`, a directory with the option `bind`, `tmpfs`. A blank is written \040, as in fstab.
+ * Parses the arguments of Filesystem. It accepts the same sources as Heartbeat's script and the OCF agent: a device, `LABEL=data`,
+ * `-Ldata`, `UUID=...`, `-U...`, `server:/export`, a directory with the option `bind`, `tmpfs`. A blank is written \040, as in
+ * fstab.
  */
 export function parseMountSpec(words: readonly string[]): MountSpec | ResourceProblem {
   const args = joinBrackets(words)
@@ -107,13 +108,13 @@ function clean(path: string): string | undefined {
   return `/${parts.join('/')}`
 }
 
-/** `bind` may be written as type, but mount(8) takes it as option. */
+/** Adds the mount option `bind` if haresources has `bind` only as the file system type: mount(8) needs it as an option. */
 function withBind(source: Source, options: readonly string[]): readonly string[] {
   const needs = source.type === 'directory' && !options.includes('bind') && !options.includes('rbind')
   return needs ? ['bind', ...options] : options
 }
 
-/** Joins the parts of an IPv6 address in brackets: haresources is split at `::`, which such an address may contain. */
+/** Rejoins a source such as `[fd00::1]:/export`. Arguments in haresources are split at `::`, which also splits an IPv6 address. */
 function joinBrackets(words: readonly string[]): readonly string[] {
   const end = words[0]?.startsWith('[') ? words.findIndex(word => word.includes(']')) : 0
   return end > 0 ? [words.slice(0, end + 1).join('::'), ...words.slice(end + 1)] : words

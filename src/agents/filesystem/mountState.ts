@@ -1,4 +1,4 @@
-/** Where the file system of a resource is mounted, and what its device and directory are. */
+/** Finds out where the file system of a resource is mounted, and whether its device and mount point exist. */
 import type { Host } from '../agent.ts'
 import { type PerlRequest, runPerl } from '../agent.ts'
 import { explain, type Ran } from '../results.ts'
@@ -8,15 +8,15 @@ import { hasBlockDevice, type MountSpec, nameOf } from './mountSpec.ts'
 export interface MountState {
   /** All mounts of this host. */
   readonly mounts: readonly Mount[]
-  /** The directory of the resource as the kernel knows it: without symbolic links. */
+  /** The mount point from haresources with symbolic links resolved, as the kernel lists it. */
   readonly directory: string
-  /** The mounts of the file system at the directory of the resource. */
+  /** The mounts of the configured file system on the configured mount point. */
   readonly ours: readonly Mount[]
   /** The mounts of the same block device at other directories. */
   readonly elsewhere: readonly Mount[]
   /** The topmost mount on the directory, which hides any other mount there. */
   readonly top: Mount | undefined
-  /** What device and directory are. Undefined if the list of mounts was enough, so that they were not looked up. */
+  /** Details of the device and the mount point. Undefined if they were not looked up, because the file system was found mounted. */
   readonly paths: Paths | undefined
 }
 
@@ -25,10 +25,12 @@ export interface MountState {
  * device or server may hang.
  */
 export interface Paths {
-  /** What the source path is. Undefined if the source is not a path, such as `tmpfs`. */
+  /** Details of the device or directory to be mounted. Undefined if the source is not a path, such as `tmpfs`. */
   readonly source: PathInfo | undefined
   readonly directory: PathInfo
-  /** The device numbers (`major:minor`) of mounted btrfs devices, by path: for btrfs, mountinfo shows a number of its own. */
+  /**
+   * The device number (`major:minor`) of each mounted btrfs device, by path. For btrfs, mountinfo does not show the real number.
+   */
   readonly devices: ReadonlyMap<string, string>
 }
 
@@ -38,7 +40,9 @@ export interface PathInfo {
   readonly path: string
   /** `major:minor` of a block device. */
   readonly device?: string
-  /** A file system on this device is mounted, perhaps where our list of mounts does not show it. */
+  /**
+   * True if the kernel has a file system on this device mounted, even if only in another mount namespace or after a lazy umount.
+   */
   readonly inUse?: boolean
   /** The directory has entries. */
   readonly filled?: boolean
@@ -51,13 +55,13 @@ export async function readMountState(
 ): Promise<MountState | { readonly unknown: string }> {
   const mounts = readMounts(host)
   if (!mounts) return { unknown: '/proc/self/mountinfo cannot be read' }
-  // If the list of mounts shows the file system, do not access the paths: they may hang.
+  // If the list of mounts shows the file system, that is enough. Looking up its device and mount point could hang on a dead disk.
   const plain = findMounts(spec, mounts, undefined)
   if (plain.ours.length > 0) return plain
   const devices = mounts.flatMap(({ fstype, source }) => (fstype === 'btrfs' ? source : []))
   const paths = await inspectPaths(host, request, spec, [...new Set(devices)])
   if ('unknown' in paths) return paths
-  // Read again, as mounts may have changed meanwhile.
+  // Read the list of mounts again: it might have changed while the paths were looked up.
   return findMounts(spec, readMounts(host) ?? mounts, paths)
 }
 
@@ -105,8 +109,9 @@ function isDevice(mount: Mount, written: string | undefined, paths: Paths | unde
 }
 
 /**
- * haresources may name a device by a link of udev, such as /dev/disk/by-label/data. udev removes this link when the label changes
- * or the disk fails. Then any block device at the directory of the resource counts as that device, so that a stop unmounts it.
+ * Whether `mount` counts as the configured device although the udev link to that device, such as /dev/disk/by-label/data, is gone.
+ * udev removes the link when the label changes or the disk fails. Any block device on the mount point then counts, so that a stop
+ * still unmounts it.
  */
 function isWithoutLink({ source, point }: Mount, spec: MountSpec, paths: Paths | undefined): boolean {
   const hasLink = spec.source.type === 'tag' || nameOf(spec.source).startsWith('/dev/disk/')
@@ -114,8 +119,9 @@ function isWithoutLink({ source, point }: Mount, spec: MountSpec, paths: Paths |
 }
 
 /**
- * Whether `mount` is a bind mount of the directory `path`. Such a mount shows the file system that contains `path`, with that
- * directory as its root. If the original mount is gone already, only the end of `path` can be compared with the root.
+ * Whether `mount` is a bind mount of the directory `path`. mountinfo lists a bind mount with the device that contains `path`, and
+ * with the location of `path` on that device as `root`. If that device is no longer mounted above `path`, the location cannot be
+ * computed; then it is enough that `path` ends with `root`.
  */
 function isBindOf(mount: Mount, path: string, mounts: readonly Mount[]): boolean {
   const holders = mounts.filter(({ point }) => point === path || point === '/' || isBelow(path, point))
@@ -135,8 +141,8 @@ const isType = ({ fstype }: Mount, wanted: string): boolean => {
 }
 
 /**
- * Arguments: the source (a path, TAG=value or nothing), the directory, further devices. A label or UUID is looked up in the links
- * of udev. findfs runs only if there is no such link, because it reads every disk.
+ * A Perl program that prints the type and real path of each argument: the source (a path, TAG=value or empty), the mount point, and
+ * further devices. It finds a label or UUID through the links of udev. findfs is only the fallback, because it reads every disk.
  */
 const pathProgram = String.raw`
 use strict; use Cwd ();
@@ -194,7 +200,7 @@ async function inspectPaths(
 
 export function readPaths(ran: Ran): Paths | { readonly unknown: string } {
   const lines = ran.output.split('\n').map(line => line.split(' '))
-  // The program prints this line last.
+  // `pathProgram` prints the line `directory` last, so the output is complete if it has that line.
   const directory = lines.find(([word]) => word === 'directory')
   if (!ran.ok || directory?.length !== 6) return { unknown: explain(ran) }
   const source = lines.find(([word]) => word === 'source')

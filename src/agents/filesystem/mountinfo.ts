@@ -2,13 +2,13 @@
 
 export interface Mount {
   readonly id: number
-  /** The id of the mount below it. */
+  /** The id of the parent mount, which contains the mount point of this one. */
   readonly parent: number
   /** `major:minor` of the file system; for btrfs and network file systems no device has this number. */
   readonly device: string
   /** The part of the file system that is mounted: `/`, or the directory of a bind mount or subvolume. */
   readonly root: string
-  /** The directory where it is mounted. */
+  /** The mount point. */
   readonly point: string
   /** Options of this mount. */
   readonly flags: readonly string[]
@@ -18,12 +18,15 @@ export interface Mount {
   readonly superFlags: readonly string[]
 }
 
-/** Skips lines that it cannot read. */
+/** Parses the text of /proc/PID/mountinfo. Skips malformed lines. */
 export function parseMountinfo(text: string): readonly Mount[] {
   return text.split('\n').flatMap(line => parseLine(line) ?? [])
 }
 
-/** `36 35 98:0 /mnt1 /mnt2 rw,noatime master:1 - ext3 /dev/root rw,errors=continue`; optional fields before the dash. */
+/**
+ * Parses a line such as `36 35 98:0 /mnt1 /mnt2 rw,noatime master:1 - ext3 /dev/root rw,errors=continue`. The number of fields
+ * before the dash varies.
+ */
 function parseLine(line: string): Mount | undefined {
   const fields = line.split(' ')
   const dash = fields.indexOf('-', 6)
@@ -43,18 +46,18 @@ function parseLine(line: string): Mount | undefined {
   }
 }
 
-/** Blank, tab, newline, backslash and # are written as a backslash and three octal digits; other characters may be. */
+/** Decodes escapes such as \040 (a blank). In mountinfo and fstab, a special character is a backslash and three octal digits. */
 export function unescapeOctal(text: string): string {
   return text.replace(/\\([0-3][0-7]{2})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8)))
 }
 
-/** The mount that is visible at this directory: of several, the one on top. */
+/** The mount that is visible at the directory `point`. If several are mounted there, this is the topmost one. */
 export function topAt(mounts: readonly Mount[], point: string): Mount | undefined {
   const there = mounts.filter(mount => mount.point === point)
   return there.findLast(mount => !there.some(other => other.parent === mount.id && other !== mount))
 }
 
-/** These mounts and all that are mounted on them, in the order in which they can be unmounted. */
+/** Returns `roots` and everything that is mounted inside them, in the order for unmounting: each mount before its parent. */
 export function deepestFirst(mounts: readonly Mount[], roots: readonly Mount[]): readonly Mount[] {
   const order: Mount[] = []
   const seen = new Set<Mount>()
@@ -74,7 +77,9 @@ export const isBelow = (path: string, directory: string): boolean => path.starts
 export const describeMount = ({ source, fstype }: Mount): string =>
   source === fstype ? source : `${source} (${fstype})`
 
-/** The mount that hides `mount`, because it covers a parent directory. Another mount at the same directory does not count. */
+/**
+ * Finds a mount that hides `mount` by covering a parent directory of its mount point. A mount on the same mount point is ignored.
+ */
 export function hiderOf(mounts: readonly Mount[], mount: Mount): Mount | undefined {
   const byId = new Map(mounts.map(one => [one.id, one]))
   const seen = new Set<Mount>()
@@ -92,6 +97,6 @@ export function hiderOf(mounts: readonly Mount[], mount: Mount): Mount | undefin
 /** Lists the mount points for messages, for example `/data, /srv/www`. */
 export const pointsOf = (mounts: readonly Mount[]): string => mounts.map(({ point }) => point).join(', ')
 
-/** The command that unmounts all of them, the newest first, because it may be mounted on top of an older one. */
+/** The command that unmounts these mounts. The newest comes first, because it might be mounted on top of an older one. */
 export const umountCommand = (mounts: readonly Mount[]): string =>
   ['umount', ...mounts.map(({ point }) => point).reverse()].join(' ')

@@ -1,6 +1,6 @@
 /**
- * Mounts a file system, unless that could damage data or hide other files. A block device must be free and hold a file system, which
- * is checked first.
+ * Mounts a file system, unless that could damage data or hide other mounts. A block device must not be in use, and ext2, ext3 and
+ * ext4 are checked with fsck first.
  */
 import type { Outcome } from '../../types.ts'
 import type { Host } from '../agent.ts'
@@ -115,20 +115,22 @@ export function mountHint(output: string, fstype: string | undefined): string {
 /** A start or a stop of a file system. */
 export interface FilesystemOperation {
   readonly host: Host
-  /** As written in haresources. */
+  /** The resource as written in haresources. */
   readonly resource: string
   readonly spec: MountSpec
   /** The deadline of the whole operation, by the monotonic clock. */
   readonly untilMs: number
-  /** Called when a program does not end in time: it may still be checking or mounting. */
+  /** Called when a program such as fsck, mount or umount times out. That program might still use the device. */
   hung(): void
 }
 
 export type DeviceAccess =
   | { readonly is: 'free' }
-  /** In use by a mount (in any namespace, or detached by a lazy umount), by LVM, md or DRBD, or by a check that runs. */
+  /**
+   * The device is in use: by a mount (in any namespace, or detached by a lazy umount), by LVM, md or DRBD, or by a running fsck.
+   */
   | { readonly is: 'busy' }
-  /** The device does not exist or has no medium. `secondary`: it is a DRBD device that cannot be opened on a secondary. */
+  /** The device does not exist or has no medium. `secondary` is true for a DRBD device that is Secondary on this node. */
   | { readonly is: 'absent'; readonly why: string; readonly secondary: boolean }
   | { readonly is: 'unknown'; readonly why: string }
 
@@ -143,7 +145,7 @@ export async function openExclusively(host: Host, request: PerlRequest, device: 
   return readAccess({ ...ran, command: `opening ${device}` })
 }
 
-/** errno(3) */
+/** Error numbers of Linux, see errno(3). */
 const [EBUSY, EMEDIUMTYPE] = [16, 124]
 /** The error numbers that mean "no such device": ENOENT, ENXIO, ENODEV, ENOMEDIUM, EMEDIUMTYPE. */
 const absent: readonly number[] = [2, 6, 19, 123, EMEDIUMTYPE]
@@ -181,7 +183,7 @@ async function prepareDevice(operation: FilesystemOperation, device: string): Pr
   return checked.failed
 }
 
-/** Finds out what is on the device. `type` and `usage` are empty if blkid finds none: mount may still know the type. */
+/** Asks blkid what is on the device. If blkid recognizes nothing, `type` and `usage` are empty, and the mount is tried anyway. */
 async function contentOf(
   operation: FilesystemOperation,
   device: string,
@@ -205,12 +207,15 @@ async function runForStart(
   return ran
 }
 
-/** Only ext2, ext3 and ext4 need a check before the mount: xfs and btrfs recover while they are mounted. */
+/** The fsck program to run before the mount, if any. Only ext2, ext3 and ext4 need one: xfs and btrfs recover during the mount. */
 export function checkerFor(fstype: string, options: readonly string[]): string | undefined {
   return /^ext[234]$/.test(fstype) && !options.includes('ro') ? `fsck.${fstype}` : undefined
 }
 
-/** The exit code of fsck(8) is a sum: 1 corrected, 2 reboot, 4 left uncorrected, 8 could not work, 16 usage, 32 cancelled. */
+/**
+ * Interprets the result of fsck(8). Its exit code is a sum of flags: 1 errors corrected, 2 reboot needed, 4 errors remain, 8
+ * operational error, 16 wrong usage, 32 cancelled.
+ */
 export function readCheck(
   ran: Ran,
   program: string,

@@ -9,15 +9,15 @@ import { type FilesystemOperation, openExclusively } from './start.ts'
 import { findUsers, type MountUser, type MountUsers, signalUsers } from './users.ts'
 
 const retryEveryMs = 500
-/** A dead file server never answers: after this time `umount -f` makes the kernel give up. */
+/** Time limit for a plain umount of a network file system, which hangs if the server is dead. After that, `umount -f` is used. */
 const networkUmountMs = 20_000
 /** How long to wait until the device is free: a killed process releases it a moment after its end. */
 const releaseWithinMs = 5_000
 
 /**
- * Unmounts what is mounted on the file system, then the file system, then bind mounts of it in other places. Then the device
- * must be free.
- * @param doubt a program of an earlier start or stop did not end in time, and may still use the device.
+ * Unmounts in this order: the mounts inside the file system, the file system itself, and its bind mounts on other directories.
+ * Succeeds only if the device is free afterwards.
+ * @param doubt true if fsck, mount or umount timed out in an earlier start or stop, and might still use the device.
  */
 export async function stopFilesystem(operation: FilesystemOperation, doubt: boolean): Promise<Outcome> {
   const { host, resource, spec } = operation
@@ -74,8 +74,8 @@ async function unmountOurs(operation: FilesystemOperation, before: MountState): 
 const forceAfterMs = ({ next }: NextStep): number => (next === 'wait' ? 2_000 : limits.killAfterMs)
 
 /**
- * Repeats umount, and ends the processes that use the mount, until the list of mounts no longer has it. The exit code of umount does not
- * count.
+ * Repeats umount, and ends the processes that use the mount, until the mount is gone from /proc/self/mountinfo. Only that list
+ * decides whether the umount has succeeded, not its exit code.
  */
 async function unmountOne(operation: FilesystemOperation, mount: Mount): Promise<Outcome> {
   const { host, resource } = operation
@@ -87,7 +87,7 @@ async function unmountOne(operation: FilesystemOperation, mount: Mount): Promise
   for (;;) {
     const ran = await umount(operation, mount, force, isNetwork && !force ? networkUmountMs : undefined)
     const hangs = ran.end.by === 'timeout'
-    if (hangs) operation.hung() // the mount may already be gone from the list, although not all data are written
+    if (hangs) operation.hung() // even if the mount is gone from mountinfo, the kernel might still be writing to the device
     if (isGone(host, mount)) return done
     if (hangs && (force || !isNetwork)) return failed(`${explain(ran)}; its device or server does not answer`)
     if (!hangs && !/busy/.test(ran.output)) return failed(explain(ran))
@@ -131,7 +131,7 @@ function isGone(host: Host, { id, point, device }: Mount): boolean {
 /**
  * Waits until the kernel has released the device. A file system can stay mounted although the list of mounts does not show it:
  * after a lazy umount, or in another mount namespace.
- * @param hangs a program did not end in time, and may still use the device.
+ * @param hangs true if fsck, mount or umount has timed out, and might still use the device.
  */
 async function waitUntilFree(
   { host, resource, untilMs: endMs }: FilesystemOperation,
@@ -164,13 +164,16 @@ async function waitUntilFree(
 
 /** When to end the processes that keep a file system busy. The services of the group that use it have been stopped before. */
 export const limits = {
-  /** These three times begin when the mount is first found busy. udev or a backup may use it only for a moment. */
+  /**
+   * When to send SIGTERM, send SIGKILL and give up, counted from the first umount that fails with "busy". SIGTERM is delayed
+   * because programs such as udev often use a mount only for a moment.
+   */
   termAfterMs: 1_000,
   killAfterMs: 10_000,
   giveUpAfterMs: 15_000,
   /**
-   * Give up if all processes that use the file system are gone, or must not be ended, and it has stayed busy for this time. The
-   * kernel may need a moment to release it after the last process has ended.
+   * How long to retry umount when the mount is busy but there is no process that Tandem is allowed to end. Retrying helps because
+   * the kernel releases a mount only a moment after the last process that used it has ended.
    */
   noUserAfterMs: 3_000,
 }
@@ -183,7 +186,7 @@ export type NextStep =
 
 /**
  * Chooses the next step against processes that keep a mount busy.
- * @param noUserForMs for how long no process was found that may be ended.
+ * @param noUserForMs how long the searches have found no process that Tandem is allowed to end.
  */
 export function escalate(busyForMs: number, noUserForMs: number, users: MountUsers, manager: number): NextStep {
   const judged = users.processes.map(user => ({ user, because: whySpared(user, manager, users.managerAncestors) }))
@@ -199,7 +202,7 @@ export function escalate(busyForMs: number, noUserForMs: number, users: MountUse
   return { next: 'signal', signal: busyForMs < limits.killAfterMs ? 'TERM' : 'KILL', users: mayEnd }
 }
 
-/** `mysqld (812, fd 3 /data/db)`, at most five of them. */
+/** Lists at most five processes for a message, each in the form `mysqld (812, fd 3 /data/db)`. */
 export function listUsers(users: readonly MountUser[]): string {
   const named = users.slice(0, 5).map(({ command, pid, how, path }) => `${command} (${pid}, ${how} ${path})`)
   return users.length > 5 ? `${named.join(', ')} and ${users.length - 5} more` : named.join(', ')
@@ -215,7 +218,10 @@ function whatRemains({ kernel, cut }: MountUsers, survivors: readonly MountUser[
   return parts.length > 0 ? parts.join('; ') : 'no process that uses it was found'
 }
 
-/** System programs that are never ended, by the first 15 characters of their names. Keep this list short. */
+/**
+ * System programs that Tandem never ends. The patterns match process names, which Linux cuts to 15 characters. Keep this list
+ * short.
+ */
 const system: readonly { readonly names: RegExp; readonly because: string }[] = [
   { names: /^(systemd|init)$/, because: 'it runs the system' },
   // They manage devices, logins, the journal and host names. Without them, services hang.
@@ -226,8 +232,8 @@ const system: readonly { readonly names: RegExp; readonly because: string }[] = 
 ]
 
 /**
- * Why this process must not be ended; undefined: it may be ended. Only processes of root, and the system's D-Bus, count as system
- * programs.
+ * Why Tandem must not end this process; undefined if it is allowed to. A name in the list `system` protects a process only if that
+ * process runs as root or is the system's D-Bus.
  */
 export function whySpared(
   { pid, uid, command, ancestors }: MountUser,

@@ -1,17 +1,22 @@
-/** Finds the processes that keep a file system busy, and signals them. Separate programs read /proc, because that may hang. */
+/**
+ * Finds the processes that keep a file system busy, and signals them. Child processes read /proc for this, because reading the
+ * entry of a hanging process can block.
+ */
 import type { Host } from '../agent.ts'
 import { runPerl } from '../agent.ts'
 import { type Mount, unescapeOctal } from './mountinfo.ts'
 
 export interface MountUser {
   readonly pid: number
-  /** In clock ticks since boot. Together with the pid it identifies a process, as pids are reused. */
+  /**
+   * When the process started, in clock ticks since boot. Pids are reused, so only pid and start time together identify a process.
+   */
   readonly startTime: string
   readonly uid: number
   readonly command: string
   /** The pids of the parent, the grandparent and so on, up to process 1. */
   readonly ancestors: readonly number[]
-  /** How it uses the file system: `cwd`, `root`, `exe`, `fd 3`, `map`. */
+  /** How the process uses the file system: `cwd`, `root`, `exe`, `fd 3` (an open file) or `map` (a file mapped into memory). */
   readonly how: string
   readonly path: string
 }
@@ -24,14 +29,15 @@ export interface MountUsers {
   readonly namespaces: readonly { readonly pid: number; readonly command: string }[]
   /** The parent, grandparent and so on of the manager. These processes must not be killed. */
   readonly managerAncestors: readonly number[]
-  /** The search did not finish, because a process hangs in the kernel. */
+  /** True if the search for processes did not finish, usually because a process hangs in the kernel. */
   readonly cut: boolean
 }
 
 /**
- * Arguments: the pid of the manager, the file systems as major:minor, the directory. Links in /proc are read and not followed,
- * so that the mount is not touched. Memory maps are read last, as reading those of a hanging process may hang too. The mount
- * id of a descriptor tells whether its file is on the mount, or hidden below it.
+ * A Perl program that lists what uses a mount. Arguments: the pid of the manager, the devices as major:minor, the mount point. It
+ * reads the links in /proc without following them, so that it does not touch the mount. It reads memory maps last, because that can
+ * block if a process hangs. An open file counts only if its mount id belongs to one of the devices: a file that the mount hides has
+ * a path below the mount point too.
  */
 const searchProgram = String.raw`
 use strict; $| = 1;
@@ -133,7 +139,8 @@ export async function findUsers(
 /** Parses the output of `searchProgram`, even if the search did not finish. */
 export function readUsers(output: string): MountUsers {
   const lines = output.split('\n').map(line => line.split(' '))
-  // Without the line `manager` it is not known which processes to spare, so none may be ended.
+  // The output line `manager` lists the ancestors of tandemd, which must not be killed. If it is missing, return no process to
+  // kill.
   const knowsManager = lines.some(([first]) => first === 'manager')
   const of = (word: string) => lines.filter(([first]) => first === word).map(([, ...rest]) => rest)
   return {
@@ -180,7 +187,7 @@ for (@processes) {
 print "signalled\n";
 `
 
-/** Skips processes that have ended meanwhile, even if their pid is in use again. */
+/** Sends the signal to these processes. Skips a process that has ended meanwhile, even if a new process has the same pid. */
 export async function signalUsers(
   host: Host,
   resource: string,

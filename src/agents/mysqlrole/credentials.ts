@@ -23,7 +23,10 @@ export interface Credentials {
   readonly place: string
 }
 
-/** [tandem] has the keys that only Tandem knows: in [client], the `mysql` client would refuse `replication_password`. */
+/**
+ * The sections of the option file that Tandem reads. `replication_password` belongs in [tandem], because the `mysql` client refuses
+ * unknown keys in [client].
+ */
 const sections = ['client', 'client-mariadb', 'tandem']
 
 /** Reads the database accounts of a resource. @param resource as written in haresources. */
@@ -76,11 +79,6 @@ function readFile(path: string): ReadonlyMap<string, string> | ResourceProblem {
   }
 }
 
-/**
- * Reads an option file of MariaDB and MySQL as their programs do (`my_print_defaults`). Its rules differ from those of other ini files:
- * `#` starts a comment anywhere outside quotes, `;` only at the start of a line, and a backslash starts an escape sequence.
- */
-
 /** Escape sequences, by the character after the backslash. Unknown sequences stay unchanged. */
 const escapes: Readonly<Record<string, string>> = {
   n: '\n',
@@ -94,13 +92,16 @@ const escapes: Readonly<Record<string, string>> = {
 }
 
 /**
- * Returns the options of these sections by name, with `-` instead of `_` in the names. If an option occurs several times, the
- * last value counts. An option without `=` is left out.
+ * Parses an option file as MariaDB and MySQL do: `#` starts a comment anywhere outside quotes, `;` only at the start of a line, and
+ * a backslash starts an escape sequence.
+ *
+ * Returns the options of `sections` by name, with `-` instead of `_` in the names. If an option occurs several times, the last
+ * value counts. An option without `=` is left out.
  */
 export function readOptions(file: Buffer, sections: readonly string[]): ReadonlyMap<string, string> {
   const options = new Map<string, string>()
   let isWanted = false
-  // latin1 makes one character of each byte: the programs of the server also read bytes, not UTF-8.
+  // Decode as latin1, one character per byte, because MariaDB and MySQL also parse this file as bytes, not as UTF-8.
   for (const raw of file.toString('latin1').split('\n')) {
     const line = trim(raw)
     if (line === '' || /^[#;!]/.test(line)) continue
@@ -118,8 +119,8 @@ export function readOptions(file: Buffer, sections: readonly string[]): Readonly
 }
 
 /**
- * Removes blanks as the programs of the server do, including the byte A0. In UTF-8, letters such as `à` end with that byte, so a
- * password that ends with such a letter needs quotes.
+ * Trims blanks as MariaDB and MySQL do: they also treat the byte 0xA0 as a blank. In UTF-8, letters such as `à` end with that byte,
+ * so a password that ends with such a letter needs quotes.
  */
 const trim = (text: string): string => text.replace(/^[ \t\r\v\f\xa0]+|[ \t\r\v\f\xa0]+$/g, '')
 

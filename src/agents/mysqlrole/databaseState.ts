@@ -8,7 +8,7 @@ export interface DatabaseState {
   readonly flavour: Flavour
   /** The server ID (MariaDB) or UUID (MySQL). It is part of the GTID of each transaction that this server wrote. */
   readonly server: string
-  /** Only replication and privileged accounts can write. */
+  /** True if the server is read-only. Replication and privileged accounts can still write. */
   readonly readOnly: boolean
   /** The state of replication; undefined: the database is not a replica. */
   readonly replica: Replica | undefined
@@ -18,7 +18,7 @@ export interface DatabaseState {
   readonly gtids: Gtids
   /** The last transaction of each GTID domain in the binary log (MariaDB), or all transactions (MySQL). */
   readonly position: string
-  /** The position of the thread that applies the relay log. */
+  /** The GTID position up to which this server has applied the transactions that it received as a replica. */
   readonly applied: string
   /** The state of semi-synchronous replication; undefined if its plugin is not installed. */
   readonly semiSync: SemiSync | undefined
@@ -38,13 +38,13 @@ export interface SemiSync {
 export interface Replica {
   readonly sourceHost: string
   readonly sourcePort: number
-  /** The thread that fetches from the source. connecting: the source does not answer. */
+  /** The state of the thread that fetches transactions from the source. `connecting` means that the source does not answer. */
   readonly receiver: 'running' | 'connecting' | 'stopped'
   /** The thread that applies the relay log. */
   readonly applier: 'running' | 'stopped'
   /** The server reports that all of the relay log is applied. */
   readonly idle: boolean
-  /** 0 = no error. */
+  /** The number of the last error of the thread that fetches transactions; 0 if there is none. */
   readonly receiverErrno: number
   readonly receiverError: string
   readonly applierErrno: number
@@ -54,7 +54,10 @@ export interface Replica {
   readonly received: string
   /** True if the replica has applied all that it has received, judging by positions in the binary log of the source. */
   readonly positionsEqual: boolean
-  /** Seconds behind the source; undefined while the source is silent. May be 0 although transactions are missing. */
+  /**
+   * The lag in seconds as the replica reports it; undefined while it is not connected. It can be 0 although transactions are
+   * missing.
+   */
   readonly behindS: number | undefined
 }
 
@@ -77,8 +80,10 @@ export async function readState(session: Session): Promise<DatabaseState> {
 }
 
 /**
- * @param variables the system variables of the server. Their names are in lower case, like those in `status`.
- * @param rows one for each source from which the database replicates.
+ * Builds the state of a database from the results of its queries.
+ * @param variables the system variables of the server, by name in lower case.
+ * @param rows the result of SHOW REPLICA STATUS: one row for each source from which the database replicates.
+ * @param status the status variables of the server, by name in lower case.
  */
 export function stateOf(
   variables: ReadonlyMap<string, string>,
@@ -177,12 +182,15 @@ const usesGtid = (flavour: Flavour, row: Row): boolean =>
     ? /^(Slave_Pos|Current_Pos)$/i.test(String(row['Using_Gtid']))
     : Number(row['Auto_Position']) === 1
 
-/** Errors of a source that is dead or unreachable: the server tries again by itself. After any other error replication stays broken. */
+/**
+ * Error numbers that a replica reports when its source is dead or unreachable. The replica then reconnects by itself. After any
+ * other error, replication stays broken.
+ */
 const temporaryErrors = new Set([
   0, 1040, 1053, 1130, 1158, 1159, 1160, 1161, 1226, 1429, 2002, 2003, 2005, 2006, 2013, 2026, 2055,
 ])
 
-/** Why replication cannot continue by itself; undefined if it can, or if only the source is silent. */
+/** Why replication cannot continue by itself; undefined if it can. A source that does not answer is not counted as a failure. */
 export function replicationFailure(replica: Replica): string | undefined {
   if (replica.applierErrno !== 0)
     return `its replication stopped at a transaction that failed (${replica.applierErrno}: ${short(replica.applierError)})`

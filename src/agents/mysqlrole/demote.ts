@@ -9,12 +9,12 @@ import { type Statements, statementsFor } from './statements.ts'
 
 const checks = 40
 const checkAgainMs = 100
-/** Time for statements to end by themselves before their sessions are killed. */
+/** How long running statements of clients can delay the switch to read-only before Tandem kills the sessions of all clients. */
 const patienceMs = 1_000
 
 /**
- * Also succeeds if no database process runs. Fails if the process does not answer, because it may still write later. Throws a
- * DatabaseError if the database reports an error.
+ * Makes the database of this node read-only. Also succeeds if no database server runs. Fails if the server does not answer, because
+ * it might accept writes again later. Throws a DatabaseError if the server reports an error.
  */
 export async function demote(pair: Pair): Promise<Outcome> {
   try {
@@ -31,8 +31,8 @@ export async function demote(pair: Pair): Promise<Outcome> {
 
 async function demoteWith(pair: Pair, session: Session): Promise<Outcome> {
   const before = await readState(session)
-  // A read-only database without a source may be a primary that an earlier stop did not fully demote: clients with privileges may
-  // still write to it.
+  // A read-only replica needs no demotion. A read-only database that is not a replica does: an earlier stop might have failed
+  // before it disconnected the privileged clients, which can still write.
   if (before.readOnly && before.replica !== undefined) return done
   await setReadOnly(pair, statementsFor(before.version))
   await killClients(pair, session)
@@ -56,7 +56,8 @@ function writtenHere({ flavour, gtids, server }: DatabaseState): string {
 }
 
 /**
- * Ends a demotion. If another database answers, it may now become the primary, so this node stops recording its own as `primary`.
+ * Ends a demotion. If another database answers, that one might be promoted next and get newer data. So this node then changes the
+ * recorded role of its own database from `primary` to `unknown`.
  */
 async function finish(pair: Pair): Promise<Outcome> {
   const { others } = await readOthers(pair)
@@ -65,7 +66,9 @@ async function finish(pair: Pair): Promise<Outcome> {
   return done
 }
 
-/** Setting a server read-only waits for running statements. If they take too long, their sessions are killed. */
+/**
+ * Makes the server read-only. The server first waits for running statements; if they take too long, this kills the client sessions.
+ */
 async function setReadOnly(pair: Pair, statements: Statements): Promise<void> {
   const setting = withOwn(pair, session => executeSlowly(pair, session, ...statements.readOnly(true)))
   const ended = setting.then(
@@ -88,7 +91,7 @@ async function killClients({ settings }: Pair, session: Session): Promise<void> 
     try {
       await session.query(`KILL ${Number(row['id'])}`)
     } catch (error) {
-      if (!(error instanceof DatabaseError) || error.kind !== 'error') throw error // otherwise the session has already ended
+      if (!(error instanceof DatabaseError) || error.kind !== 'error') throw error // KILL fails if the session has just ended
     }
   }
 }

@@ -23,7 +23,7 @@ function parseMariadbWord(word: string): Entry[] {
   return number === undefined ? [] : [[`${domain}-${server}`, [1, Number(number)]]]
 }
 
-/** Since MySQL 8.3, a tag may follow the UUID: `UUID:tag:1-5`. It becomes part of the name. */
+/** Parses `UUID:1-5:7`. Since MySQL 8.3, a tag can follow the UUID (`UUID:tag:1-5`); the key of the entry is then `UUID:tag`. */
 function parseMysqlWord(word: string): Entry[] {
   const [uuid = '', ...parts] = word.toLowerCase().split(':')
   let name = uuid
@@ -77,7 +77,10 @@ function cut(interval: Interval, known: readonly Interval[]): Interval[] {
 
 export const includesAll = (gtids: Gtids, wanted: Gtids): boolean => subtract(wanted, gtids).size === 0
 
-/** Writes GTIDs as text. For MariaDB only the last number of each server: the numbers before it may belong to other servers. */
+/**
+ * Formats GTIDs as text. For MariaDB, it writes only the last number of each server and no interval: all servers of a domain share
+ * one counter, so lower numbers can belong to other servers.
+ */
 export function formatGtids(flavour: Flavour, gtids: Gtids): string {
   const words = [...gtids].map(([name, intervals]) =>
     flavour === 'MariaDB'
@@ -98,13 +101,15 @@ export function binlogState(state: string, applied: string): string {
   const last = new Map<string, string>()
   for (const word of `${state},${applied}`.split(',').map(one => one.trim())) {
     const server = word.slice(0, word.lastIndexOf('-'))
-    last.delete(server) // so that it moves to the end
+    last.delete(server) // a Map keeps the order of insertion: this makes `set` put the server last
     if (word !== '') last.set(server, word)
   }
   return [...last.values()].join(',')
 }
 
-/** Whether `position` is at or after `target`. For MariaDB the number per domain counts, whichever server wrote it. */
+/**
+ * Whether `position` is at or after `target`. For MariaDB, compares the highest number in each GTID domain, and ignores server IDs.
+ */
 export function hasReached(flavour: Flavour, position: string, target: string): boolean {
   if (flavour === 'MySQL') return includesAll(parseGtids(flavour, position), parseGtids(flavour, target))
   const [here, there] = [numbersByDomain(position), numbersByDomain(target)]
@@ -125,6 +130,6 @@ function numbersByDomain(text: string): Map<string, number> {
   return highest
 }
 
-/** Whether the transactions originate from that server. @param name a key of `Gtids`. @param server its number, or its UUID. */
+/** Whether `server` (a server ID or UUID) wrote the transactions that a `Gtids` map stores under the key `name`. */
 export const isWrittenBy = (flavour: Flavour, name: string, server: string): boolean =>
   flavour === 'MariaDB' ? name.endsWith(`-${server}`) : name === server || name.startsWith(`${server}:`)

@@ -1,4 +1,7 @@
-/** What a node records about the databases that replicate. The database servers themselves do not know it after a crash. */
+/**
+ * What a node records in files about the roles of the databases and the last state of the primary. After a crash, the database
+ * servers cannot supply these facts.
+ */
 import type { Host } from '../agent.ts'
 import type { TextFiles } from '../durableFiles.ts'
 
@@ -14,42 +17,42 @@ export interface Sighting {
   /** Monotonic time of the last check that found the primary writable. */
   readonly atMs: number
   /**
-   * When a check first found that the primary was no longer writable (monotonic clock). If the primary first gave no answer and was
-   * later found read-only or stopped, this is the time of that later check.
+   * When a check first found the primary not writable (monotonic clock). Exception: if the primary did not answer at first, this
+   * moves to the check that finds it read-only or stopped, because it might have accepted writes until then.
    */
   readonly lostAtMs?: number
   /** When a check last found the primary read-only or stopped (monotonic clock). Checks without an answer do not change this. */
   readonly closedAtMs?: number
-  /** What the last check found if the primary was not writable. `closed` means read-only or stopped. */
+  /** The state of the primary at the last check, unless it was writable. `closed`: read-only or stopped. `silent`: no answer. */
   readonly lost?: 'closed' | 'silent'
-  /** At `atMs`, every commit that the primary acknowledged was also on this node. */
+  /** True if, at `atMs`, this node had received every commit that the primary had acknowledged to a client. */
   readonly inSync: boolean
-  /** The replica of this node was connected to the primary. */
+  /** True if the replica on this node was connected to the primary at `atMs`. */
   readonly receiving: boolean
   readonly lagMs: number
   /** The transactions that the primary had at `atMs`, as GTIDs. */
   readonly has: string
 }
 
-/** An operator accepted that data may be lost. */
+/** An operator's consent to a promotion that might lose data: `tandem mysql promote --accept-data-loss`. */
 export interface Acceptance {
   readonly reason: string
-  /** ISO 8601. */
+  /** When the operator gave the consent, in ISO 8601 format. */
   readonly at: string
 }
 
 /** What this node remembers about the role of its database, also over a reboot. */
 export interface Memory {
   /**
-   * primary: this node has promoted its database. After a demotion, this stays `primary` until another database answers, because
-   * only then another one can be promoted.
+   * `primary` means that no other database can have been promoted since this one was. So the value stays `primary` even after a
+   * demotion, as long as no other database answers.
    */
   readonly role: 'primary' | 'replica' | 'rebuilding' | 'unknown'
-  /** The nodes that could take over when this node last had the primary. They may have newer data now. */
+  /** The nodes whose replicas could have been promoted when this node last ran the primary. They might have newer data now. */
   readonly successors?: readonly string[]
   /** Set if an operator forced the promotion of this database although the rules had refused it. */
   readonly forced?: Acceptance & { readonly refusal: string }
-  /** Transactions of this database that the primary does not have. `file`: saved there as SQL; `unsaved`: why not. */
+  /** Transactions of this database that the primary lacks. They are saved as SQL in `file`, or `unsaved` says why saving failed. */
   readonly errant?: { readonly gtids: string } & SavedTransactions
   /**
    * Databases of the primary that are missing on this node. Replication cannot copy them, because they were created before the
@@ -62,28 +65,28 @@ export type SavedTransactions = { readonly file: string } | { readonly unsaved: 
 
 const nothing: Memory = { role: 'unknown' }
 
-/** Reads and writes the records of this node. A write throws if the disk fails; the records are then empty. */
+/** Reads and writes the state files of this node. If `remember` or `begin` cannot write, it deletes the old record and throws. */
 export interface MemoryFiles {
   memory(): Memory
   remember(change: Partial<Memory>): Promise<void>
   /** Records a new role. Clears `forced`, `errant` and `lacks`, which applied only to the previous role. */
   begin(role: Memory['role']): Promise<void>
-  /** Accepts a loss of data for the next promotion, if it follows within ten minutes. */
+  /** Records an operator's consent to a loss of data. It applies to the next promotion, if that follows within ten minutes. */
   accept(acceptance: Acceptance): Promise<void>
   accepted(): Acceptance | undefined
-  /** Removes the acceptance after its use. */
+  /** Removes the operator's consent to a loss of data, after a promotion has used it. */
   clearAcceptance(): void
   sighting(): Sighting | undefined
   saveSighting(sighting: Sighting): Promise<void>
-  /** When each other database last answered while this node had the primary: monotonic times by node. */
+  /** For each other node: when its database last answered while this node ran the primary (monotonic clock). */
   answers(): Readonly<Record<string, number>>
   saveAnswers(answers: Readonly<Record<string, number>>): Promise<void>
 }
 
-/** How long an accepted loss of data stays accepted. Short, because the operator has judged only the present situation. */
+/** How long an operator's consent to a loss of data is valid. Short, because the operator has judged only the present situation. */
 const acceptedForMs = 600_000
 
-/** Opens the records of one mysqlrole resource. @param name the argument of the resource; part of the file names. */
+/** Opens the state files of one resource. @param name the NAME in `mysqlrole::NAME`; it is part of the file names. */
 export function memoryFiles(
   { lasting, sinceBoot, clock }: Pick<Host, 'lasting' | 'sinceBoot' | 'clock'>,
   name: string,
@@ -120,7 +123,9 @@ export function memoryFiles(
   }
 }
 
-/** Treats a damaged file as missing. That is safe: with less information, the rules refuse more promotions, never fewer. */
+/**
+ * Reads a JSON file, and treats a damaged file as missing. That is safe: a missing record can only cause a promotion to be refused.
+ */
 function read<T>(files: TextFiles, file: string): T | undefined {
   try {
     return JSON.parse(files.read(file) ?? '') as T

@@ -1,4 +1,4 @@
-/** The agent that moves the role of the primary between databases that replicate. The servers run on all nodes. */
+/** The agent mysqlrole. A database server runs on every node; the agent makes one the primary, and the others replicate from it. */
 
 import { type Agent, type BindContext, type Bound, type Host, type Timeouts, timeoutsFor } from '../agent.ts'
 import { findProgram, notInstalled } from '../program.ts'
@@ -15,7 +15,7 @@ import { statementsFor, unsupported } from './statements.ts'
 import { findSuccessors } from './status.ts'
 import { tend } from './upkeep.ts'
 
-/** During a start, the replica first applies what it has received. That may take up to twice drain_timeout (agents.ini). */
+/** A start promotes a replica, which first applies all received transactions. That can take twice drain_timeout (agents.ini). */
 const timeouts: Timeouts = { startMs: 180_000, stopMs: 60_000, monitorMs: 20_000 }
 
 export const mysqlrole: Agent = {
@@ -30,7 +30,7 @@ export const mysqlrole: Agent = {
   },
   bind(args, context) {
     const { operations } = context
-    // `tandem check` checks haresources without agents.ini.
+    // There are no settings when `tandem check` checks haresources alone, without agents.ini.
     if (operations === undefined) return bound(undefined, context)
     const settings = readMysqlSettings(args, context.resource, context.node, operations)
     return isProblem(settings) ? settings : bound(settings, context)

@@ -11,21 +11,21 @@ export type PairHost = Pick<Host, 'clock' | 'run' | 'openDatabase' | 'livedUntil
 
 export interface Pair {
   readonly host: PairHost
-  /** As written in haresources. */
+  /** The resource as written in haresources. */
   readonly resource: string
-  /** This node. */
+  /** The name of this node. */
   readonly node: string
   readonly settings: MysqlSettings
   readonly memory: MemoryFiles
 }
 
-/** Opens a session with this node's database for `work`. Throws a DatabaseError. */
+/** Connects to the database of this node, runs `work`, and disconnects. Throws a DatabaseError if the database fails. */
 export function withOwn<T>(pair: Pair, work: (session: Session) => Promise<T>): Promise<T> {
   const { settings, node } = pair
   return withSession(pair, { socket: settings.socket, ...settings.addresses.get(node)! }, work)
 }
 
-/** Opens a session with the database of `node` for `work`. Throws a DatabaseError. */
+/** Connects to the database of `node`, runs `work`, and disconnects. Throws a DatabaseError if the database fails. */
 export const withDatabaseOf = <T>(pair: Pair, node: string, work: (session: Session) => Promise<T>): Promise<T> =>
   withSession(pair, pair.settings.addresses.get(node)!, work)
 
@@ -64,7 +64,7 @@ export async function readOthers(pair: Pair): Promise<OthersSeen> {
   return { others, notRunning, aliveUntilMs: new Map(aliveUntilMs) }
 }
 
-/** What the promotion rules need to know. */
+/** Collects the facts from which `decidePromotion` decides whether the database of this node can become the primary. */
 export const situationOf = ({ node, settings, memory }: Pair, own: DatabaseState, seen: OthersSeen): Situation => ({
   ...seen,
   node,
@@ -100,8 +100,8 @@ export async function executeSlowly(
 }
 
 /**
- * Waits until the new role is saved on disk. If the disk is full, the role changes anyway. That is safe: a missing record can only
- * cause a later promotion to be refused.
+ * Waits until the new role of the database is saved on disk. If saving fails, for example on a full disk, this only logs the error.
+ * That is safe: a missing record can only cause a later promotion to be refused.
  */
 export async function recorded({ host, resource }: Pair, writing: Promise<void>): Promise<void> {
   const why = await whyNotRecorded(writing)

@@ -22,7 +22,7 @@ import { type Statement, type Statements, statementsFor, unsupported } from './s
 /** Promotes the database of this node, or returns why that is refused. Throws a DatabaseError if the database reports an error. */
 export function promote(pair: Pair): Promise<Outcome> {
   return withOwn(pair, async session => {
-    // Read this database before the primary. In the other order, it could seem to have transactions that the primary lacks.
+    // Read this database first. Otherwise a transaction replicated between the two reads would seem to exist only here.
     const own = await readState(session)
     const old = unsupported(own.version)
     if (old !== undefined) return failed(old)
@@ -31,8 +31,8 @@ export function promote(pair: Pair): Promise<Outcome> {
 }
 
 /**
- * Waits for databases that do not answer: after a power loss of all nodes, they may need longer to start than this one. Also
- * waits for a former primary that still accepts writes: its node may still be stopping the group.
+ * Decides on the promotion. Retries for up to drain_timeout while another database does not answer (it might still be starting
+ * after a power loss), or still accepts writes (its node might still be stopping the group).
  */
 async function decide(pair: Pair, own: DatabaseState): Promise<Promotion> {
   const untilMs = pair.host.clock.nowMs() + pair.settings.drainTimeoutMs
@@ -67,8 +67,8 @@ async function perform(pair: Pair, session: Session, own: DatabaseState, decisio
 }
 
 /**
- * Finds a server with databases that are missing on this node. This check is for a server without transactions: GTIDs do not show
- * data from before the binary log was enabled.
+ * Returns a reason to refuse the promotion if another server has databases that this one lacks. Used if this server has no GTIDs:
+ * comparing GTIDs cannot reveal data that were written before the binary log was enabled.
  */
 async function findFilledDatabase(pair: Pair, session: Session): Promise<string | undefined> {
   const here = await listDatabases(session)
@@ -85,7 +85,7 @@ async function findFilledDatabase(pair: Pair, session: Session): Promise<string 
   return undefined
 }
 
-/** In a planned move both databases must reach the same position. Otherwise a client has written to one of them meanwhile. */
+/** Checks that the old primary is still read-only and at the same position as this database. If not, returns what is wrong. */
 async function compareWithSource(pair: Pair, session: Session, source: string): Promise<string | undefined> {
   const own = await readState(session)
   const old = await withDatabaseOf(pair, source, readState)
@@ -127,7 +127,7 @@ async function applyWhatIsPossible(pair: Pair, session: Session, own: DatabaseSt
 interface TakeOptions {
   /** An operator has accepted that transactions are missing. */
   readonly mayMissData?: boolean
-  /** The old primary answers and will soon be a replica: from the first commit on, commits wait until it has received them. */
+  /** True if the old primary answers and will soon be a replica. The new primary then makes commits wait for it from the start. */
   readonly replicaComes?: boolean
 }
 
@@ -169,7 +169,10 @@ async function takeRole(
   return done
 }
 
-/** Waits until all received transactions are applied. A thread stopped without an error means: applied from the files. */
+/**
+ * Waits until the replica has applied all received transactions. If its SQL thread is stopped without an error, nothing is left to
+ * wait for: `applyFiles` has applied the relay log instead.
+ */
 async function applyRest(pair: Pair, session: Session): Promise<'applied' | 'late' | { readonly failure: string }> {
   const untilMs = pair.host.clock.nowMs() + pair.settings.drainTimeoutMs
   for (;;) {
@@ -202,11 +205,9 @@ export function semiSyncOfPrimary({ settings }: Pair, { semiSync }: Statements, 
 export type Target = { readonly to: string } | 'received'
 
 /**
- * The next step in applying the relay log, which contains the transactions that a replica has received. All of them are applied
- * before replication is stopped for the promotion, because they would be lost otherwise.
- *
- * `apply-files` applies the files of the relay log with mariadb-binlog. It is needed if both replication threads of MariaDB are
- * stopped and the replica uses GTIDs: `START SLAVE` would then delete the relay log.
+ * The next step in applying the relay log, which holds the transactions that a replica has received. They must all be applied
+ * before the promotion, which deletes that log. `apply-files` applies the log files with mariadb-binlog. That is needed if MariaDB
+ * uses GTIDs and both replication threads are stopped: `START SLAVE` would then delete the relay log.
  */
 export type Step = 'done' | 'wait' | 'start-applier' | 'start-replica' | 'apply-files' | { readonly failed: string }
 
@@ -228,7 +229,7 @@ export function nextStep(state: DatabaseState, replica: Replica, target: Target)
 
 const checkAgainMs = 50
 
-/** Returns why not everything could be applied; undefined: all is applied. Replication still runs after a failure. */
+/** Makes the replica apply its relay log up to `target`. Returns why that failed, or undefined. Never stops replication. */
 export async function applyRelayLog(pair: Pair, session: Session, target: Target): Promise<string | undefined> {
   const untilMs = pair.host.clock.nowMs() + pair.settings.drainTimeoutMs
   for (;;) {

@@ -7,14 +7,16 @@ import { formatGtids, type Gtids, hasReached, isWrittenBy, parseGtids, subtract,
 import type { Memory, Sighting } from './memory.ts'
 import type { HostPort, MysqlSettings } from './settings.ts'
 
-/** The databases of the other nodes; undefined: no answer. */
+/** The state of the database of each other node; undefined if that database does not answer. */
 export type Others = ReadonlyMap<string, DatabaseState | undefined>
 
 export interface OthersSeen {
   readonly others: Others
   /** The nodes that did not answer because no database process listens there. */
   readonly notRunning: ReadonlySet<string>
-  /** Until when each node may have been alive. A node has no entry if that is unknown. */
+  /**
+   * For each node, the latest time at which it might still have been alive, judging by its heartbeats. No entry if that is unknown.
+   */
   readonly aliveUntilMs: ReadonlyMap<string, number>
 }
 
@@ -47,14 +49,20 @@ export type Promotion =
   | { readonly do: 'nothing' }
   | {
       readonly do: 'promote'
-      /** What to apply before the promotion: all received transactions or, if the source answers, all up to its position. */
+      /**
+       * Which transactions the replica must apply before its promotion: none, all that it has received, or all up to the position
+       * `to` of the old primary `source`. The last form is used if the old primary still answers.
+       */
       readonly applyFirst: 'nothing' | 'received' | { readonly to: string; readonly source: string }
     }
   | { readonly refused: Refusal; readonly why: string }
 
 const refuse = (refused: Refusal, why: string): Promotion => ({ refused, why })
 
-/** Whether an operator may override the refusal. Not with two primaries: their data could never be merged. */
+/**
+ * Whether an operator can force a refused promotion. Never while another database accepts writes: the data of two primaries could
+ * not be merged.
+ */
 export const canBeOverridden = (refused: Refusal): boolean => refused !== 'two-primaries'
 
 export function decidePromotion(situation: Situation): Promotion {
@@ -89,7 +97,9 @@ export function findPrimary(others: Others): readonly [string, DatabaseState] | 
   return found.length === 1 ? found[0] : undefined
 }
 
-/** The node from which a database replicates; undefined if the source is none of `databases` in agents.ini. */
+/**
+ * The node from which a database replicates; undefined if the address of its source is not in the key `databases` of agents.ini.
+ */
 export function sourceNode({ settings }: Pick<Situation, 'settings'>, replica: Replica): string | undefined {
   const isSource = ([, { host, port }]: readonly [string, HostPort]): boolean =>
     host === replica.sourceHost && port === replica.sourcePort
@@ -179,7 +189,10 @@ function errantSince(own: DatabaseState, { has, writer }: Sighting): string | un
 export const errantIn = ({ flavour, gtids }: DatabaseState, sourceHas: Gtids, writer: string): Gtids =>
   new Map([...subtract(gtids, sourceHas)].filter(([name]) => !isWrittenBy(flavour, name, writer)))
 
-/** Why acknowledged commits of the source may be missing on this replica. undefined: none is missing, or semi_sync is off. */
+/**
+ * Why this replica might lack commits that the old primary acknowledged to clients. Undefined if it has them all, or if semi_sync
+ * is off: the operator has then accepted such a loss.
+ */
 function whyCommitsMayBeMissing({ settings, aliveUntilMs, node }: Situation, sighting: Sighting): string | undefined {
   const { source, inSync } = sighting
   if (!settings.semiSync) return undefined
@@ -191,7 +204,10 @@ function whyCommitsMayBeMissing({ settings, aliveUntilMs, node }: Situation, sig
   return undefined
 }
 
-/** With several replicas a commit waits only for the fastest one. That may have been a replica that does not answer now. */
+/**
+ * Why another replica might have commits that this one lacks. A commit waits only for the fastest replica, so a replica that does
+ * not answer now might be the only one that received the newest commits.
+ */
 function whyAnotherMayHaveMore({ others, settings, node }: Situation, source: string): string | undefined {
   const silent = [...others].find(([node, other]) => node !== source && other === undefined)?.[0]
   if (!settings.semiSync || silent === undefined) return undefined
@@ -199,9 +215,9 @@ function whyAnotherMayHaveMore({ others, settings, node }: Situation, source: st
 }
 
 /**
- * For how long the primary may have accepted writes after it was last seen writable. While its node is alive, a database that does
- * not answer may still serve clients. The time from `lostAtMs` to `closedAtMs` does not count: the database was read-only or not
- * running.
+ * For how long the old primary might have accepted writes after this node last saw it writable. A database that does not answer
+ * this node might still serve clients, so the time counts until its node died (`nodeUntilMs`). The time from `lostAtMs` to
+ * `closedAtMs` is left out: checks found the database read-only or stopped then.
  */
 function unseenWritableMs(
   { atMs, lostAtMs = atMs, closedAtMs }: Sighting,
@@ -213,8 +229,8 @@ function unseenWritableMs(
 }
 
 /**
- * Whether all received transactions are applied. With the GTIDs of MariaDB, both the position and the reported state of the
- * server must show it.
+ * Whether the replica has applied all transactions that it has received. For MariaDB with GTIDs, reaching the received position is
+ * not enough: the server must also report that it has read all of its relay log.
  */
 export function hasAppliedAll({ flavour, applied }: DatabaseState, replica: Replica): boolean {
   if (!replica.usesGtid) return replica.idle && replica.positionsEqual

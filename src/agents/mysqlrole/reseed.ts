@@ -27,9 +27,9 @@ export interface Progress {
 
 export type Rebuilt =
   | { readonly from: string; readonly bytes: number; readonly tookMs: number }
-  /** The rebuild has failed. isBegun: the old data are already deleted. Otherwise nothing has changed. */
+  /** The rebuild has failed. If `isBegun` is set, the old data are already deleted; otherwise nothing has changed. */
   | { readonly why: string; readonly isBegun?: true }
-  /** Nothing has changed, because only the plan was requested. */
+  /** The result of a dry run: what the command would do. */
   | { readonly plan: string }
 
 export interface ReseedOptions {
@@ -66,7 +66,7 @@ export function reseed(pair: Pair, { acceptDataLoss, dryRun, tell }: ReseedOptio
       return {
         why: `the transactions ${lost} exist only on ${node} and would be lost. To accept that, type on ${node}: tandem mysql reseed ${resource} --accept-data-loss --reason WHY`,
       }
-    // Checked before the old data are deleted.
+    // Look for the dump and client programs now, so that a missing program is noticed before the old data are deleted.
     const programs = findPrograms(statements)
     if ('why' in programs) return programs
     if (dryRun)
@@ -112,7 +112,7 @@ async function rebuild(
   const { replicationUser: user, replicationPassword: password } = settings
   const source = { ...settings.addresses.get(from)!, user, password }
   await execute(session, ...statements.replicateFrom(source, false), statements.startReplica)
-  // From now on this database is an ordinary replica: the rules refuse to promote it while it lags.
+  // The copy is complete, so the role `rebuilding` need no longer prevent a promotion. The usual checks of a replica apply instead.
   await recorded(pair, memory.begin('replica'))
   const failure = await catchUp(pair, session, from, tell)
   if (failure !== undefined) return { why: `the data were copied, but ${failure}`, isBegun: true }
@@ -125,7 +125,7 @@ async function measure(session: Session): Promise<{ about: number; state: string
   return { about: Number(size?.['bytes'] ?? 0), state: String(state[0]?.['Value'] ?? '') }
 }
 
-/** Deletes all databases but the system schemas: the dump replaces only those that the source has. */
+/** Deletes all databases except the system schemas. Loading the dump alone would keep databases that the primary does not have. */
 async function dropAll(session: Session): Promise<void> {
   await session.query('SET SESSION sql_log_bin=0')
   for (const name of await listDatabases(session))
@@ -201,8 +201,8 @@ async function copyFrom(
     bytes += chunk.length
     onBytes(bytes)
   })
-  // Do not close the input of the client when the dump ends: the client would commit an incomplete dump. The input is closed
-  // below, after a complete one.
+  // `end: false` keeps the input of the client open if the dump program fails: at the end of its input, the client would commit the
+  // incomplete dump. The input is closed below, only after the dump has succeeded.
   source.stdout.pipe(target.stdin, { end: false })
   const sourceKilled = targetEnd.then(() => source.kill())
   const sourceError = await sourceEnd

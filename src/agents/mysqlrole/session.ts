@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path'
 export type Row = Readonly<Record<string, unknown>>
 
 export interface DatabaseAddress {
-  /** A unix socket; host and port are used if it is missing. */
+  /** The path of a Unix socket. If it is undefined, the connection uses `host` and `port`. */
   readonly socket?: string | undefined
   readonly host: string
   readonly port: number
@@ -17,8 +17,8 @@ export interface DatabaseAddress {
 
 export interface Session {
   /**
-   * Returns an empty list for a statement without a result. Throws a DatabaseError. A query that exceeds its time limit ends the
-   * session.
+   * Runs a statement and returns its rows, if any. Throws a DatabaseError if it fails. If it exceeds its time limit, the connection
+   * is closed too.
    */
   query(text: string, values?: readonly (string | number)[], withinMs?: number): Promise<readonly Row[]>
   close(): void
@@ -64,7 +64,10 @@ async function loadDriver(): Promise<Driver> {
   return loaded.createConnection === undefined ? loaded.default! : loaded
 }
 
-/** Limit for the TCP connection: a live host accepts it at once, even if its database hangs. */
+/**
+ * Time limit for opening the TCP connection. It is short, because a live host accepts connections at once even if its database
+ * hangs.
+ */
 const connectMs = 2_000
 
 export const openDatabase: OpenDatabase = async (address, withinMs) => {
@@ -78,7 +81,7 @@ export const openDatabase: OpenDatabase = async (address, withinMs) => {
     dateStrings: true,
     supportBigNumbers: true,
   })
-  // The next query reports the error.
+  // Ignore error events of the connection: the next query fails and reports the error.
   connection.on('error', () => undefined)
   const limited = <T>(ms: number, work: (end: (error: DriverError | null, value?: T) => void) => void): Promise<T> =>
     new Promise((resolve, reject) => {

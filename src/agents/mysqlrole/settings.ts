@@ -91,7 +91,7 @@ export interface HostPort {
 }
 
 export interface MysqlSettings extends Credentials {
-  /** The argument in haresources; part of file names. */
+  /** The NAME in `mysqlrole::NAME`, or `database` if there is none. It is part of the names of the state files. */
   readonly name: string
   /** The address of the database of each node. */
   readonly addresses: ReadonlyMap<string, HostPort>

@@ -32,14 +32,15 @@ export interface Statements {
   replicateFrom(source: SourceAddress, wasPrimary: boolean): readonly Statement[]
   readOnly(on: boolean): readonly Statement[]
   /**
-   * Used before a rebuild: removes replication settings, binary logs and GTIDs. After that, only privileged accounts can write.
+   * Removes replication settings, binary logs and GTIDs before `tandem mysql reseed` loads a copy. After that, only privileged
+   * accounts can write.
    */
   readonly resetAll: readonly Statement[]
   /** Options of the dump program for a consistent copy of all databases with its GTID position, without locks. */
   readonly dumpOptions: readonly string[]
-  /** Sent before the dump, in the same session: keeps the copied rows out of the binary log. */
+  /** Sent to the server before a dump is loaded, in the same session: keeps the loaded rows out of the binary log. */
   readonly disableBinlog: string
-  /** Used after a copy: tells this server which transactions the binary log of the source has. */
+  /** After a dump was loaded: sets the GTID history of this server to `state`, so that it matches the server that was copied. */
   setHistory(state: string): readonly Statement[]
   readonly binlogs: Statement
   readonly semiSync: SemiSyncNames
@@ -51,7 +52,7 @@ export interface Statements {
   }
 }
 
-/** Names of system variables; the last three are status variables. */
+/** The names of the server variables for semi-synchronous replication. The last three are status variables, the others settings. */
 export interface SemiSyncNames {
   readonly sourceEnabled: string
   readonly replicaEnabled: string
@@ -138,7 +139,7 @@ const mysql: Statements = {
   // super_read_only=ON also sets read_only, and read_only=OFF also clears super_read_only.
   readOnly: on => [[on ? 'SET GLOBAL super_read_only=ON' : 'SET GLOBAL read_only=OFF']],
   resetAll: resetMysql('RESET BINARY LOGS AND GTIDS'),
-  // The dump then sets gtid_purged to the transactions of the source.
+  // With --set-gtid-purged, loading the dump also tells the server which transactions (GTIDs) the copy contains.
   dumpOptions: [...dumpAll, '--set-gtid-purged=ON'],
   disableBinlog: 'SET SESSION sql_log_bin=0;',
   setHistory: () => [],
@@ -156,7 +157,7 @@ const mysql: Statements = {
   programs: { client: ['mysql'], dump: ['mysqldump'], binlog: ['mysqlbinlog'] },
 }
 
-/** MySQL 8.0 and 8.1 have the new statements too, except the one that deletes the binary logs. */
+/** MySQL 8.0 and 8.1 use the same statements as 8.2, except that RESET MASTER deletes the binary logs. */
 const mysql80: Statements = { ...mysql, resetAll: resetMysql('RESET MASTER') }
 
 export const flavourOf = (version: string): Flavour => (/mariadb/i.test(version) ? 'MariaDB' : 'MySQL')

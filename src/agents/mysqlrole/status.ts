@@ -93,7 +93,7 @@ function prospect(situation: Situation): Pick<DataReport, 'ifDies' | 'lacking'> 
 
 const noAnswer = 'it does not answer'
 
-/** For each node without the primary: why its database could not be promoted if the primary died now, or undefined if it could. */
+/** For each node except `primary`: why its database could not be promoted if the primary died now, or undefined if it could. */
 export function findSuccessors(situation: Situation, primary: string): (readonly [string, string | undefined])[] {
   const { node, own, others } = situation
   const all = new Map<string, DatabaseState | undefined>([[node, own], ...others])
@@ -102,7 +102,7 @@ export function findSuccessors(situation: Situation, primary: string): (readonly
   )
 }
 
-/** Applies the rules of a promotion as if the primary had died at this moment. */
+/** Why the database of node `name` would not be promoted if the primary died now; undefined if it would be. */
 function whyNotPromoted(
   { memory, settings, node, sighting }: Situation,
   all: ReadonlyMap<string, DatabaseState | undefined>,
@@ -113,7 +113,8 @@ function whyNotPromoted(
   const { replica } = state
   if (replica === undefined || sourceNode({ settings }, replica) !== primary) return `it is not a replica of ${primary}`
   const { server, semiSync, gtids } = all.get(primary)!
-  // The databases were asked one after the other, so each may seem to lack the newest transactions of the primary.
+  // The databases answer at different moments, so one can seem ahead of another. To avoid a false alarm, compare only the
+  // transactions that did not come from the primary.
   const withErrant = (its: DatabaseState): DatabaseState => ({ ...its, gtids: errantIn(its, gtids, server) })
   const receiving = replica.receiver === 'running'
   const decision = decidePromotion({

@@ -75,7 +75,7 @@ function taskOfReplica(situation: Situation, source: string, primary: DatabaseSt
   return replicationFailure(own.replica!) === undefined ? { do: 'start-replica' } : nothing
 }
 
-/** What to record about the primary after this check; undefined: nothing new. */
+/** The state of the primary as this node has just seen it, to be saved for a later promotion. Undefined: keep the saved state. */
 export function sightingOf(situation: Situation, nowMs: number): Sighting | undefined {
   const { own, others, sighting } = situation
   const primary = findPrimary(others)
@@ -110,7 +110,10 @@ function sightingOfLost({ sighting, others, notRunning }: Situation, nowMs: numb
   return sighting.lost === 'silent' ? undefined : { ...sighting, lostAtMs, lost: 'silent' }
 }
 
-/** A replica reports its lag only while it is connected. After that, the time since the last check is added to the last lag. */
+/**
+ * How far this replica is behind the primary. The server reports its lag only while it is connected. If it is disconnected and
+ * lacks transactions, the lag is that of the previous check plus the time since then.
+ */
 function lagOf({ own, sighting }: Situation, primary: DatabaseState, nowMs: number): number {
   const replica = own.replica!
   const reportedMs = (replica.behindS ?? 0) * 1_000
@@ -119,9 +122,9 @@ function lagOf({ own, sighting }: Situation, primary: DatabaseState, nowMs: numb
 }
 
 /**
- * Checks all databases, does what the database of this node needs next, and returns the status. The status also shows database
- * errors. `stand` tells whether the group runs here. It is called only after the databases are read, because a start or stop may
- * have begun in the meantime.
+ * Checks all databases, does what the database of this node needs next, and returns the status, including database errors.
+ * @param stand tells whether the group runs on this node. It is a function so that it can be asked after the databases have
+ * answered: the group might start or stop while they are being read.
  */
 export async function tend(pair: Pair, stand: () => GroupPresence): Promise<DataReport> {
   try {
@@ -144,10 +147,9 @@ export async function tend(pair: Pair, stand: () => GroupPresence): Promise<Data
 }
 
 /**
- * While this node has the primary, records which other nodes could take over after a crash, and may then have newer data.
- *
- * A replica refuses to take over if it has not reached the primary for longer than semi_sync_timeout. Its node is removed from
- * the record only after twice that time, because the two nodes do not check at the same moment.
+ * While this node runs the primary, records which other nodes could take over if it crashed. After a crash, this node is not
+ * promoted again until their databases answer, because they might have newer data. A node stays in the record for twice
+ * semi_sync_timeout after its last answer: its replica refuses to take over after one such timeout, and the second is a margin.
  */
 async function recordSuccessors({ memory, settings, host }: Pair, { own, others }: Situation, stand: GroupPresence) {
   if (stand === 'not-held' && memory.memory().role === 'primary' && findPrimary(others) !== undefined)
@@ -158,11 +160,11 @@ async function recordSuccessors({ memory, settings, host }: Pair, { own, others 
   const answers = { ...memory.answers(), ...Object.fromEntries(answering) }
   await memory.saveAnswers(answers)
   const isRecent = (node: string): boolean => nowMs - answers[node]! <= 2 * settings.semiSyncTimeoutMs
-  // Save the role again too: that may have failed at the promotion, because the disk was full.
+  // Save the role with each check, because saving it during the promotion might have failed on a full disk.
   await memory.remember({ role: 'primary', successors: Object.keys(answers).filter(isRecent) })
 }
 
-/** Returns why the task failed, for `tandem status`; undefined: it did not. */
+/** Performs the task. Returns why it failed, for `tandem status`, or undefined. */
 async function perform(
   pair: Pair,
   session: Session,
@@ -205,7 +207,7 @@ async function perform(
   }
 }
 
-/** Sets semi-synchronous replication when the replication starts. A restart of the server restores the values of `my.cnf`. */
+/** The semi-sync settings of a replica. They are sent at each start of replication, because a server restart resets them. */
 function semiSyncOfReplica({ settings }: Pair, own: DatabaseState): readonly Statement[] {
   if (own.semiSync === undefined) return []
   const { semiSync } = statementsFor(own.version)
@@ -234,7 +236,9 @@ async function replicate(
   host.note(`${resource}: the database of ${pair.node} is now a replica of ${source}`)
 }
 
-/** Databases that the primary had before it had a binary log: replication never brings them. */
+/**
+ * Lists the databases that the primary has and this node lacks. Replication cannot copy those that are older than the binary log.
+ */
 async function missingDatabases(pair: Pair, session: Session, source: string): Promise<string> {
   const [here, there] = [await listDatabases(session), await withDatabaseOf(pair, source, listDatabases)]
   return there.filter(name => !here.includes(name)).join(', ')
@@ -250,7 +254,7 @@ mkdir -p "$(dirname "$file")"
 mv "$file.new" "$file"
 `
 
-/** Saves the errant transactions as SQL in a file. With MariaDB, the file also has the later transactions: see `selectionOf`. */
+/** Saves the transactions that the primary lacks (`gtids`) as SQL in a file. With MariaDB, the file also has all later ones. */
 async function saveErrant(pair: Pair, session: Session, own: DatabaseState, gtids: Gtids): Promise<SavedTransactions> {
   const { host, resource, settings } = pair
   const name = formatGtids(own.flavour, gtids)
@@ -276,8 +280,7 @@ async function saveErrant(pair: Pair, session: Session, own: DatabaseState, gtid
 }
 
 /**
- * Returns the options of mysqlbinlog that select transactions. MySQL can select single ones; MariaDB can only set where to start
- * in each GTID domain.
+ * The options of mysqlbinlog that select `gtids`. MySQL selects exactly these; MariaDB can only set a start in each GTID domain.
  */
 function selectionOf(flavour: Flavour, gtids: Gtids): string[] {
   if (flavour === 'MySQL') return [`--include-gtids=${formatGtids(flavour, gtids)}`]
