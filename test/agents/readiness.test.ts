@@ -161,7 +161,9 @@ describe('a file system', () => {
   })
   test('of a type that the kernel supports, can load, or does not know', async () => {
     const xfs = { words: ['/dev/drbd0', '/mnt/shared', 'xfs'] }
-    expect(await ready('', good, xfs)).toEqual(['error: the kernel does not support xfs; modprobe xfs says why'])
+    expect(await ready('', good, xfs)).toEqual([
+      'error: the kernel does not support xfs; to see why, type: modprobe xfs',
+    ])
     expect(await ready('', good, { ...xfs, modules: ['fs-xfs'] })).toEqual([])
     expect(await ready('', good, { words: ['x', '/mnt/shared', 'fuse.sshfs'] })).toEqual([])
     // Without a written type, mount detects it.

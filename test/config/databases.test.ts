@@ -71,7 +71,7 @@ test('a third node without a database is an error on all nodes, until ha.cf says
     expect(problemOn(node)).toMatchObject({
       code: 'HA414',
       text: 'agents.ini, [mysqlrole::main], databases: gamma is missing',
-      fix: 'add gamma=ADDRESS:3306 or, if gamma should only vote, write in ha.cf: spare alpha beta',
+      fix: 'add "gamma=ADDRESS:3306" or, if gamma should only vote, write in ha.cf: spare alpha beta',
     })
     expect(problemOn(node, 'spare alpha beta')).toBeUndefined()
   }

@@ -255,7 +255,7 @@ describe('tmpfs and bind', () => {
     expect(await made.start(host, noLease)).toEqual({ ok: true })
     expect(notes.join()).toContain(`${point}/x/y did not exist and was created`)
     expect(await bind(['tmpfs2', `${point}/x/y`, 'tmpfs']).start(host, noLease)).toMatchObject(
-      why(`tmpfs is mounted on ${point}/x/y already; umount ${point}/x/y`),
+      why(`tmpfs is mounted on ${point}/x/y already; to unmount it, type: umount ${point}/x/y`),
     )
     expect(await bind(['tmpfs', point, 'tmpfs']).start(host, noLease)).toMatchObject(why(`would hide ${point}/x/y`))
     runIn('touch', `${other}/file`)
@@ -360,7 +360,9 @@ withDisk('a file system on a disk', () => {
     runIn('mount', device, other)
     expect(await ext4().start(host, noLease)).toMatchObject(why(`${device} is mounted on ${other} already`))
     expect(await ext4().monitor(host)).toMatchObject({ status: 'unknown' })
-    expect(await ext4().stop(host)).toMatchObject(why(`still mounted on ${other}; umount ${other}`))
+    expect(await ext4().stop(host)).toMatchObject(
+      why(`still mounted on ${other}; to unmount it, type: umount ${other}`),
+    )
     runIn('umount', other)
     await ext4().start(host, noLease)
     runIn('mount', '--bind', point, other)

@@ -37,7 +37,7 @@ export const filesystem: Agent = {
         kind: 'time or off',
         default: 'off',
         summary:
-          'time limit for reading from the file system at each check, to notice a disk or file server that hangs; off: checks do not read from it',
+          'makes each check read from the file system and fail if that takes longer than this time, which reveals a hanging disk or file server; off: checks do not read',
       },
     ],
   },
@@ -153,7 +153,7 @@ async function missingPrograms(host: Host, resource: string, spec: MountSpec): P
   const isKnown = has(`mount.${fstype}`) || (await kernelSupports(host, resource, fstype))
   return isKnown
     ? unchecked
-    : [...unchecked, cannot(`the kernel does not support ${fstype}; modprobe ${fstype} says why`)]
+    : [...unchecked, cannot(`the kernel does not support ${fstype}; to see why, type: modprobe ${fstype}`)]
 }
 
 async function kernelSupports(host: Host, resource: string, fstype: string): Promise<boolean> {

@@ -61,7 +61,7 @@ export function newErrorCheck(): (host: Pick<Host, 'read'>, mount: Mount) => str
     if (Number.isNaN(count)) return undefined
     if (first?.id !== id || count < first.count) first = { id, count }
     return count > first.count
-      ? `${source} on ${point} has had ${count - first.count} new errors, and may no longer accept writes; see dmesg`
+      ? `${source} on ${point} has had ${count - first.count} new errors, and might have stopped accepting writes; see dmesg`
       : undefined
   }
 }

@@ -48,7 +48,9 @@ export function parseMountSpec(words: readonly string[]): MountSpec | ResourcePr
   }
   if (!/^[a-z0-9._-]*$/i.test(fstype)) return { problem: `"${fstype}" in ${written} is not a file system type` }
   if (/[\s\\]/.test(optionText) || optionText.startsWith('-')) {
-    return { problem: `"${optionText}" in ${written} are not mount options; write them as in noatime,acl` }
+    return {
+      problem: `"${optionText}" in ${written} are not mount options; write a list with commas and without blanks, such as "noatime,acl"`,
+    }
   }
   const options = optionText.split(',').filter(option => option !== '')
   if (options.includes('loop')) {
@@ -70,7 +72,8 @@ function readSource(
 ): Source | ResourceProblem {
   const isBind = options.includes('bind') || options.includes('rbind') || fstype === 'bind'
   if (isBind || fstype === 'none') {
-    if (!isBind) return { problem: `${written}: type none requires the option bind; write ...::none::bind` }
+    if (!isBind)
+      return { problem: `${written}: type none requires the option bind; end the resource with "::none::bind"` }
     const path = clean(device)
     return path ? { type: 'directory', path } : { problem: `"${device}" in ${written} is not the path of a directory` }
   }
@@ -88,7 +91,7 @@ function readSource(
   const path = clean(device)
   if (path) return { type: 'device', path }
   return {
-    problem: `"${device}" in ${written} is not a device; write one as in /dev/drbd0, LABEL=data, UUID=... or server:/export`,
+    problem: `"${device}" in ${written} is not a device; use one of these forms: /dev/drbd0, LABEL=data, UUID=..., server:/export`,
   }
 }
 

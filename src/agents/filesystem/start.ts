@@ -45,8 +45,11 @@ export function planStart(spec: MountSpec, state: MountState): StartPlan {
     return status === 'running' ? { type: 'running' } : refused(why)
   }
   if (elsewhere.length > 0)
-    return refused(`${name} is mounted on ${pointsOf(elsewhere)} already; ${umountCommand(elsewhere)}`)
-  if (top) return refused(`${describeMount(top)} is mounted on ${directory} already; umount ${directory}`)
+    return refused(
+      `${name} is mounted on ${pointsOf(elsewhere)} already; to unmount it, type: ${umountCommand(elsewhere)}`,
+    )
+  if (top)
+    return refused(`${describeMount(top)} is mounted on ${directory} already; to unmount it, type: umount ${directory}`)
   const hidden = mounts.filter(({ point }) => isBelow(point, directory))
   const below = pointsOf(hidden)
   if (below !== '') return refused(`a mount on ${directory} would hide ${below}; unmount ${below} first`)
@@ -72,7 +75,7 @@ function wrongSource(spec: MountSpec, kind: string | undefined): string | undefi
   if (!hasBlockDevice(spec)) return undefined
   if (kind === 'missing')
     return spec.source.type === 'tag'
-      ? `no device has ${name}; blkid lists labels and UUIDs, but not those of DRBD devices that are Secondary`
+      ? `no device has ${name}; the command "blkid" lists all labels and UUIDs, except those of DRBD devices that are Secondary`
       : `there is no device ${name} on this node; write the resource that provides it before Filesystem in haresources`
   return kind === 'block' ? undefined : `${name} is not a block device`
 }
@@ -102,13 +105,15 @@ async function outcomeOf({ host, resource, spec }: FilesystemOperation, ran: Ran
 /** What to do about an error message of mount(8). */
 export function mountHint(output: string, fstype: string | undefined): string {
   if (/unknown filesystem type/.test(output))
-    return `; the kernel does not support this type: modprobe ${fstype ?? 'TYPE'} says why`
+    return `; the kernel does not support this file system type; to see why, type: modprobe ${fstype ?? 'TYPE'}`
   const helper = /mount\.(\w+)/.exec(output)?.[1] ?? fstype ?? ''
-  if (/helper program/.test(output) && /^nfs/.test(helper)) return '; apt-get install nfs-common'
-  if (/helper program/.test(output) && /^(cifs|smb)/.test(helper)) return '; apt-get install cifs-utils'
+  if (/helper program/.test(output) && /^nfs/.test(helper))
+    return '; to install the helper program, type: apt-get install nfs-common'
+  if (/helper program/.test(output) && /^(cifs|smb)/.test(helper))
+    return '; to install the helper program, type: apt-get install cifs-utils'
   if (/[Ww]rong medium type/.test(output)) return '; DRBD is Secondary on this node'
   if (/Structure needs cleaning/.test(output)) return '; run xfs_repair on the device by hand, on one node only'
-  if (/bad superblock|bad option/.test(output)) return '; dmesg may say more'
+  if (/bad superblock|bad option/.test(output)) return '; for details from the kernel, type: dmesg'
   return ''
 }
 
@@ -164,7 +169,7 @@ async function prepareDevice(operation: FilesystemOperation, device: string): Pr
   const { host, resource, spec } = operation
   const access = await openExclusively(host, { resource, action: 'start' }, device)
   if (access.is === 'busy')
-    return `${device} is in use on this host, but the list of mounts does not show why. Possible causes: LVM, md or DRBD on top of it, a mount in another namespace, or a lazy umount that has not ended; lsblk ${device} may show more`
+    return `${device} is in use on this host, but the list of mounts does not show why. Possible causes: LVM, md or DRBD on top of it, a mount in another namespace, or a lazy umount that has not ended; to see what is built on the device, type: lsblk ${device}`
   if (access.is === 'unknown') return `${device} cannot be opened: ${access.why}`
   if (access.is === 'absent') {
     const cause = access.secondary
@@ -228,6 +233,6 @@ export function readCheck(
   if (end.code === 1) return { note: `${program} has corrected ${device}: ${said}` }
   const result =
     end.code & 4 ? 'some errors were not corrected' : end.code & 2 ? 'a reboot is needed' : 'the check could not run'
-  const fix = end.code & 4 ? `; run ${program} -f ${device} by hand, on one node only` : ''
+  const fix = end.code & 4 ? `; to repair the file system, type on one node only: ${program} -f ${device}` : ''
   return { failed: `${program} ${device}: ${result} (exit code ${end.code}), it said: ${said}${fix}` }
 }

@@ -46,7 +46,7 @@ export async function stopFilesystem(operation: FilesystemOperation, doubt: bool
 }
 
 const mountedElsewhere = ({ spec }: FilesystemOperation, mounts: readonly Mount[]): string =>
-  `${nameOf(spec.source)} is still mounted on ${pointsOf(mounts)}; ${umountCommand(mounts)}`
+  `${nameOf(spec.source)} is still mounted on ${pointsOf(mounts)}; to unmount it, type: ${umountCommand(mounts)}`
 
 function mountsNow({ host, spec }: FilesystemOperation, { mounts, paths }: MountState): MountState {
   return findMounts(spec, readMounts(host) ?? mounts, paths)
@@ -61,7 +61,10 @@ async function unmountOurs(operation: FilesystemOperation, before: MountState): 
     if (host.clock.nowMs() > operation.untilMs)
       return failed(`another program mounts ${next.point} again after each umount; stop that program`)
     const hider = hiderOf(mounts, next)
-    if (hider) return failed(`${next.point} is hidden by a mount on ${hider.point}; umount ${hider.point} first`)
+    if (hider)
+      return failed(
+        `${next.point} is hidden by a mount on ${hider.point}; to remove that mount, type: umount ${hider.point}`,
+      )
     const outcome = await unmountOne(operation, next)
     if (!outcome.ok) return outcome
   }
@@ -144,13 +147,13 @@ async function waitUntilFree(
   for (;;) {
     const access = await openExclusively(host, { resource, action: 'stop' }, device)
     if (access.is === 'free' || access.is === 'absent') return done
-    if (access.is === 'unknown') return failed(`${device} may still be in use: ${access.why}`)
+    if (access.is === 'unknown') return failed(`cannot find out whether ${device} is still in use: ${access.why}`)
     if (host.clock.nowMs() >= untilMs) break
     await new Promise<void>(resolve => void host.clock.after(retryEveryMs, resolve))
   }
   if (hangs)
     return failed(
-      `${device} is still in use: it does not answer, and umount, mount or fsck hangs; the most recent writes may not be on the disk`,
+      `${device} is still in use: it does not answer, and umount, mount or fsck hangs; the most recent writes might not be on the disk`,
     )
   const numbers = paths?.source?.device ? [{ device: paths.source.device }] : []
   const { namespaces } = await findUsers(host, resource, directory, [...ours, ...numbers])
@@ -158,7 +161,7 @@ async function waitUntilFree(
   return failed(
     others.length > 0
       ? `${device} is still mounted in the mount namespace of ${others.join(', ')}; stop that program`
-      : `${device} is unmounted but still in use. Possible causes: it hangs with unwritten data, a lazy umount, or fsfreeze`,
+      : `${device} is unmounted but still in use. Possible causes: the device hangs with unwritten data, or the file system was unmounted lazily or frozen with fsfreeze`,
   )
 }
 

@@ -54,7 +54,7 @@ const mostBytes = 1_048_576
 
 function readFile(path: string): ReadonlyMap<string, string> | ResourceProblem {
   if (!path.startsWith('/'))
-    return { problem: `"${path}" is not a full path; write credentials = /etc/mysql/tandem.cnf` }
+    return { problem: `"${path}" is not a full path; write, for example: credentials = /etc/mysql/tandem.cnf` }
   try {
     const file = statSync(path)
     if (!file.isFile() || file.size > mostBytes)
@@ -68,7 +68,7 @@ function readFile(path: string): ReadonlyMap<string, string> | ResourceProblem {
     const options = readOptions(content, sections)
     if (options.has('password') || options.has('replication-password')) return options
     const hint = /^\s*!include/m.test(content.toString()) ? ' (Tandem does not follow !include)' : ''
-    return { problem: `${path} has no password${hint}; write password = "..." in its section [client]` }
+    return { problem: `${path} has no password${hint}; add this line to its section [client]: password = "..."` }
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === undefined) throw error

@@ -132,12 +132,12 @@ function findWrongSettings(flavour: Flavour, variables: ReadonlyMap<string, stri
   const format = variables.get('binlog_format')
   const gtid = flavour === 'MariaDB' ? 'gtid_strict_mode' : 'gtid_mode'
   return [
-    ...(isOn(variables.get('log_bin')) ? [] : ['log_bin is off: write log_bin = mysql-bin in my.cnf']),
-    ...(isOn(updates) ? [] : ['log_slave_updates is off: write log_slave_updates = ON in my.cnf']),
+    ...(isOn(variables.get('log_bin')) ? [] : ['log_bin is off; write in my.cnf: log_bin = mysql-bin']),
+    ...(isOn(updates) ? [] : ['log_slave_updates is off; write in my.cnf: log_slave_updates = ON']),
     ...(format === undefined || format === 'ROW'
       ? []
-      : [`binlog_format is ${format}: write binlog_format = ROW in my.cnf`]),
-    ...(isOn(variables.get(gtid)) ? [] : [`${gtid} is off: write ${gtid} = ON in my.cnf`]),
+      : [`binlog_format is ${format}; write in my.cnf: binlog_format = ROW`]),
+    ...(isOn(variables.get(gtid)) ? [] : [`${gtid} is off; write in my.cnf: ${gtid} = ON`]),
   ]
 }
 

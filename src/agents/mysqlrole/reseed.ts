@@ -55,12 +55,12 @@ export function reseed(pair: Pair, { acceptDataLoss, dryRun, tell }: ReseedOptio
     const primary = findPrimary((await readOthers(pair)).others)
     if (primary === undefined)
       return {
-        why: 'there is no primary to copy from: start the group of the database first; tandem status shows why it does not run',
+        why: 'there is no primary to copy from: start the group of the database first; to see why it does not run, type: tandem status',
       }
     const [from, source] = primary
     const statements = statementsFor(source.version)
     if (source.flavour !== own.flavour)
-      return { why: `${from} runs ${source.flavour} and ${node} ${own.flavour}: install the same server on both` }
+      return { why: `${from} runs ${source.flavour} but ${node} runs ${own.flavour}: install the same server on both` }
     const lost = lostTransactions(pair, own, source)
     if (lost !== undefined && !acceptDataLoss)
       return {

@@ -61,7 +61,7 @@ export const keys: readonly AgentKey[] = [
     name: 'answer_within',
     kind: 'time',
     default: '5s',
-    summary: 'how long a database may take to answer; if it needs longer, Tandem treats it as hanging',
+    summary: 'time limit for each answer of a database; if it needs longer, Tandem treats it as hanging',
   },
   {
     name: 'look_every',
@@ -122,7 +122,7 @@ export function readMysqlSettings(
   if ('problem' in addresses) return { problem: `${place}: ${addresses.problem}` }
   if (!addresses.found.has(node)) {
     const others = [...addresses.found.keys()].join(' ')
-    const fix = `add ${node}=ADDRESS:3306 or, if ${node} should only vote, write in ha.cf: spare ${others}`
+    const fix = `add "${node}=ADDRESS:3306" or, if ${node} should only vote, write in ha.cf: spare ${others}`
     return { problem: `${place}: ${node} is missing; ${fix}` }
   }
   const credentials = readCredentials(resource, operations)
@@ -142,7 +142,7 @@ export function readMysqlSettings(
   }
 }
 
-const example = 'write databases = alpha=10.0.0.1:3306, beta=10.0.0.2:3306'
+const example = 'write, for example: databases = alpha=10.0.0.1:3306, beta=10.0.0.2:3306'
 
 function readAddresses(text: string): { readonly found: ReadonlyMap<string, HostPort> } | ResourceProblem {
   const found = new Map<string, HostPort>()

@@ -61,7 +61,7 @@ describe('the arguments of Filesystem', () => {
     ['/dev/drbd0::data', '"data" in Filesystem::/dev/drbd0::data is not the absolute path'],
     ['/dev/drbd0::/data/../etc', 'is not the absolute path'],
     ['/dev/drbd0::', '"" in Filesystem::/dev/drbd0:: is not the absolute path'],
-    ['drbd0::/data', '"drbd0" in Filesystem::drbd0::/data is not a device; write one as in /dev/drbd0'],
+    ['drbd0::/data', '"drbd0" in Filesystem::drbd0::/data is not a device; use one of these forms: /dev/drbd0'],
     ['::/data::ext4', '"" in'],
     ['/dev/drbd0::/data::ext4,xfs', 'is not a file system type'],
     ['/dev/drbd0::/data::ext4::-o ro', 'are not mount options'],

@@ -162,15 +162,25 @@ describe('the status', () => {
 describe('a start', () => {
   const refused = (why: string) => ({ type: 'refused', why: expect.stringContaining(why) })
   test.each<[string, readonly string[], Partial<Paths> | undefined, string]>([
-    [ext4, [drbd('/mnt')], {}, '/dev/drbd0 is mounted on /mnt already; umount /mnt'],
-    [ext4, [drbd('/mnt'), drbd('/srv')], {}, 'is mounted on /mnt, /srv already; umount /srv /mnt'],
-    [ext4, ['20 1 8:2 / /data rw - xfs /dev/sda2 rw'], {}, '/dev/sda2 (xfs) is mounted on /data already; umount /data'],
+    [ext4, [drbd('/mnt')], {}, '/dev/drbd0 is mounted on /mnt already; to unmount it, type: umount /mnt'],
+    [ext4, [drbd('/mnt'), drbd('/srv')], {}, 'is mounted on /mnt, /srv already; to unmount it, type: umount /srv /mnt'],
+    [
+      ext4,
+      ['20 1 8:2 / /data rw - xfs /dev/sda2 rw'],
+      {},
+      '/dev/sda2 (xfs) is mounted on /data already; to unmount it, type: umount /data',
+    ],
     [ext4, ['20 1 8:2 / /data/x rw - xfs /dev/sda2 rw'], {}, 'would hide /data/x'],
     [ext4, [drbd('/data', 'rw', 'ro')], undefined, 'is read-only'],
     [ext4, [], { directory: { kind: 'other', path: '/data' } }, '/data is not a directory'],
     [ext4, [], { source: { kind: 'missing', path: '/dev/drbd0' } }, 'there is no device /dev/drbd0 on this node'],
     [ext4, [], { source: { kind: 'other', path: '/dev/drbd0' } }, '/dev/drbd0 is not a block device'],
-    ['LABEL=a::/data', [], { source: { kind: 'missing', path: 'LABEL=a' } }, 'no device has LABEL=a; blkid lists'],
+    [
+      'LABEL=a::/data',
+      [],
+      { source: { kind: 'missing', path: 'LABEL=a' } },
+      'no device has LABEL=a; the command "blkid" lists',
+    ],
     [
       '/srv/x::/data::none::bind',
       [],

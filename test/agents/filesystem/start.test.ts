@@ -19,7 +19,7 @@ describe('the output of programs', () => {
       4,
       {
         failed: expect.stringContaining(
-          'some errors were not corrected (exit code 4), it said: last; run fsck.ext4 -f /dev/x',
+          'some errors were not corrected (exit code 4), it said: last; to repair the file system, type on one node only: fsck.ext4 -f /dev/x',
         ),
       },
     ],
@@ -45,13 +45,17 @@ describe('the output of programs', () => {
     expect(readAccess(ran({ output }))).toEqual(access)
   })
   test.each([
-    ["mount: /data: unknown filesystem type 'foo'.", 'foo', 'modprobe foo says why'],
+    ["mount: /data: unknown filesystem type 'foo'.", 'foo', 'to see why, type: modprobe foo'],
     [
       'mount: bad option; for several filesystems (e.g. nfs, cifs) you might need a /sbin/mount.nfs4 helper program.',
       'nfs4',
-      '; apt-get install nfs-common',
+      '; to install the helper program, type: apt-get install nfs-common',
     ],
-    ['mount: wrong fs type, bad option, bad superblock on /dev/x', 'ext4', '; dmesg may say more'],
+    [
+      'mount: wrong fs type, bad option, bad superblock on /dev/x',
+      'ext4',
+      '; for details from the kernel, type: dmesg',
+    ],
     ['mount: /dev/drbd0: Wrong medium type', 'ext4', '; DRBD is Secondary on this node'],
     ['mount: /data: mount(2) system call failed: Structure needs cleaning.', 'xfs', '; run xfs_repair on the device'],
     ['mount: permission denied', 'ext4', ''],

@@ -37,9 +37,13 @@ describe('stop', () => {
   })
   test('fails where it is mounted elsewhere, or in another namespace', async () => {
     fake.mounts = [drbd.replace('/data', '/mnt')]
-    expect(await bind().stop(fake.host)).toMatchObject(why('/dev/drbd0 is still mounted on /mnt; umount /mnt'))
+    expect(await bind().stop(fake.host)).toMatchObject(
+      why('/dev/drbd0 is still mounted on /mnt; to unmount it, type: umount /mnt'),
+    )
     fake.mounts = [drbd.replace('/data', '/mnt'), drbd.replace('20 1', '21 20').replace('/data', '/mnt/www')]
-    expect(await bind().stop(fake.host)).toMatchObject(why('mounted on /mnt, /mnt/www; umount /mnt/www /mnt'))
+    expect(await bind().stop(fake.host)).toMatchObject(
+      why('mounted on /mnt, /mnt/www; to unmount it, type: umount /mnt/www /mnt'),
+    )
     fake.mounts = []
     fake.answers['look'] = () => looked('source block /dev/drbd0 147:0 - used')
     fake.answers['claim'] = () => exited(0, 'error 16 Device or resource busy\n')
@@ -145,7 +149,7 @@ describe('stop', () => {
       '1 1 8:1 / / rw - ext4 /dev/sda1 rw',
     ]
     expect(await bind('/dev/drbd0::/mnt/data').stop(fake.host)).toMatchObject(
-      why('hidden by a mount on /mnt; umount /mnt first'),
+      why('hidden by a mount on /mnt; to remove that mount, type: umount /mnt'),
     )
     expect(fake.calls).toEqual([])
   })

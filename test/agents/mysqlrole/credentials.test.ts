@@ -70,7 +70,7 @@ describe.runIf(isRoot)('an option file', () => {
     [
       'without a password',
       () => writeFileSync(file, '[client]\nuser = x\n'),
-      'has no password; write password = "..."',
+      'has no password; add this line to its section [client]: password = "..."',
     ],
     ['that includes another one', () => writeFileSync(file, '!include /x.cnf\n'), 'does not follow !include'],
   ])('%s is refused, and no message shows a password', (_, damage, says) => {

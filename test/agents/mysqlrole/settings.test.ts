@@ -26,13 +26,13 @@ describe('databases', () => {
   test.each([
     [
       '',
-      'agents.ini, [mysqlrole::main], databases: no value; write databases = alpha=10.0.0.1:3306, beta=10.0.0.2:3306',
+      'agents.ini, [mysqlrole::main], databases: no value; write, for example: databases = alpha=10.0.0.1:3306, beta=10.0.0.2:3306',
     ],
     ['alpha=10.0.0.1', 'only one node, and at least two are needed'],
     ['alpha=10.0.0.1 alpha=10.0.0.2', 'alpha is named twice'],
     ['alpha:10.0.0.1', '"alpha:10.0.0.1" is not NODE=ADDRESS:PORT'],
     ['alpha=10.0.0.1:99999 beta=10.0.0.2', 'is not NODE=ADDRESS:PORT'],
-    ['beta=10.0.0.1 gamma=10.0.0.2', 'alpha is missing; add alpha=ADDRESS:3306'],
+    ['beta=10.0.0.1 gamma=10.0.0.2', 'alpha is missing; add "alpha=ADDRESS:3306"'],
   ])('%j: %s', (databases, expected) =>
     expect(read({ databases })).toEqual({ problem: expect.stringContaining(expected) }),
   )
