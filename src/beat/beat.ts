@@ -1,6 +1,6 @@
 /**
- * The heartbeat process: sockets, signatures, timers and the connection to the manager around the pure `beatStep`. It reads no
- * file and starts no program, and it continues to send heartbeats when its manager is gone.
+ * The heartbeat process. Its logic is in the pure function `beatStep`; this file adds sockets, signatures, timers and the
+ * connection to the manager. The process reads no file and starts no program. It goes on sending heartbeats without a manager.
  */
 import { randomBytes } from 'node:crypto'
 import { fnv1a } from '../config/digest.ts'
@@ -36,7 +36,7 @@ export interface BeatOptions {
   /** The process was started at real-time priority. */
   readonly realtime: boolean
   exit(code: number): void
-  /** Called after each timer event once there are settings, as a sign of life for the watchdog. */
+  /** Called after each timer event once settings have arrived, so that systemd can be told that this process does not hang. */
   onActive?(timing: Timing): void
 }
 
@@ -54,7 +54,7 @@ const statsEveryMs = 5_000
 const collectEveryMs = 60_000
 /** Garbage collection takes about 5 ms. It starts only if nothing is due within this time. */
 const idleForCollectionMs = 50
-/** The longest time that this process waits, before it exits, until its final heartbeats have been sent. */
+/** Before it exits, this process waits at most this long until its final heartbeats have been sent. */
 const farewellMs = 300
 
 export const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
@@ -79,7 +79,8 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   const alarm = startAlarm(nowMs, onTimer)
   const watchdog = await openWatchdogLink(runDir)
   /**
-   * How long this node may keep its groups. Undefined until the manager sends it; the watchdog keeps its previous limit until then.
+   * How long this node may keep its groups, for `bin/watchdog`. Until the manager has sent it, `bin/watchdog` is told nothing and
+   * keeps its previous deadline.
    */
   let holdLimit: HoldLimit | undefined
   const manager = await listen(runDir, { onConnect: greetManager, onLine: take })
@@ -126,9 +127,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     watchdog.tell(sentMs + takenInMs({ ...state, ...holdLimit }, timing, sentMs) - nowMs(), timing)
   }
 
-  /**
-   * V8 lets the heap of a process that is mostly idle grow for hours. So collect once a minute, in the pause after a heartbeat.
-   */
+  /** Collects garbage once a minute, just after a heartbeat. Otherwise V8 lets the heap of a mostly idle process grow for hours. */
   function collectGarbage(): void {
     const atMs = nowMs()
     if (atMs - collectedMs < collectEveryMs || nextBeatMs(state) - atMs < idleForCollectionMs) return
@@ -193,7 +192,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     holdLimit = { takenAtMs, supportMs }
     manager.tell(queue.allowWaiting(calm ? active?.settings.timing.warntimeMs : undefined))
     post({ type: 'alive', turnMs })
-    tellWatchdog() // without delay: contact may have returned just before the watchdog would reset the host
+    tellWatchdog() // at once: the manager might have extended the deadline just before `bin/watchdog` resets the host
   }
 
   function useReport({ report, turnMs }: Extract<ToBeat, { type: 'report' }>): void {
@@ -205,8 +204,8 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   }
 
   /**
-   * Tells the peers that this node has left the cluster, in place of a manager that has died. Every heartbeat from now on says
-   * this: a peer that misses one learns it from the next.
+   * Tells the peers that this node has stopped its groups and left the cluster. `bin/last-resort` requests this after the manager
+   * has died. All later heartbeats repeat it, so a lost heartbeat does no harm.
    */
   function leaveForManager(): void {
     const { report, managerTurnMs } = state
@@ -270,7 +269,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   return { end: () => post({ type: 'end' }) }
 }
 
-/** Tests the keys before they are used. Returns an error text if the settings cannot be used. */
+/** Prepares the settings for use, and tests their signing keys. Returns an error text if the settings cannot be used. */
 function activate(settings: BeatSettings): Active | string {
   const book = codebook(settings.clusterName, settings.nodes, settings.groups, fnv1a)
   if (!book.indexOf.has(settings.self)) return `the settings do not list this node, ${settings.self}`

@@ -9,20 +9,21 @@ export type Interfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[]
 export interface Endpoint {
   readonly kind: Link['kind']
   readonly family: 'udp4' | 'udp6'
-  /** The address of this node to send from, with the interface if it is link-local. */
+  /** The address of this node to send from. A link-local address includes its interface, as in `fe80::1%eth0`. */
   readonly local: string
-  /** For `ucast`: every address of this node that the ha.cf of the peer may name, `local` first. */
+  /** For `ucast`: the addresses of this node to listen on, because the peer might send to any of them. `local` is the first. */
   readonly locals: readonly string[]
   /** The broadcast address, the peer or the multicast group. */
   readonly target: string
   readonly port: number
   /** For multicast: the interface in the form that `addMembership` takes. */
   readonly via: string
-  /** Other sockets may listen on the same address and port. Linux then lets any user of this host do so. */
+  /** Whether other sockets may listen on the same address and port (SO_REUSEADDR). Linux then allows that to any local user. */
   readonly isShared: boolean
   /**
-   * Contains the network card, the addresses and the target. If it changes, the sockets must be opened again. For a link-local
-   * address also the number of the interface: it changes if the interface is created anew, and the sockets are bound to it.
+   * A text made of the network card, the addresses and the target. If it changes, the sockets must be opened again. For a
+   * link-local address it also contains the index of the interface: the sockets are bound to that index, which changes if the
+   * interface is created anew.
    */
   readonly signature: string
 }
@@ -33,11 +34,11 @@ export interface Endpoint {
 export type EndpointOrReason = Endpoint | { readonly missing: string } | { readonly own: true }
 
 export interface AddressPreferences {
-  /** Service addresses. They move between nodes, and there may be thousands. */
+  /** Service addresses. Links must not use them, because they move between nodes. */
   readonly avoid: ReadonlySet<string>
   /** All addresses in `ucast` lines. If one belongs to this node, the peers send to it. */
   readonly named: readonly string[]
-  /** The address in use, which is kept while it exists. */
+  /** The local address that the link uses now. It is preferred to other addresses of the interface. */
   readonly current?: string | undefined
 }
 
@@ -152,8 +153,8 @@ function endpoint(
 }
 
 /**
- * Marks the endpoints of this node that need the same address and port: two `ucast` peers behind one interface, or two interfaces
- * in one subnet. Only these are opened for sharing.
+ * Sets `isShared` on the links that must listen on the same address and port as another link. That happens with two `ucast` peers
+ * behind one interface, or with two interfaces in one subnet.
  */
 export function withShared(found: readonly EndpointOrReason[]): readonly EndpointOrReason[] {
   const all = found.flatMap(one => ('signature' in one ? listenAddresses(one) : []))

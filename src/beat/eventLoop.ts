@@ -51,7 +51,7 @@ export function startAlarm(nowMs: () => number, ring: () => void): Alarm {
   }
 }
 
-/** Of each 40 ms, at least 10 ms are left to other programs. */
+/** The heartbeat process leaves the processor to other programs for at least 10 ms of every 40 ms. */
 const spanMs = 40
 const restMs = 10
 

@@ -78,8 +78,8 @@ export function isKeys(value: unknown): boolean {
 }
 
 /**
- * Checks generations, epoch counters and numbers of stop orders. The limit is far below the largest safe integer. So the numbers
- * can still be counted up for years, and saved in the state file.
+ * Checks a counter, such as the number of starts of a node or of moves of a group. The limit is far below the largest safe integer,
+ * so that an accepted counter can still grow for years and be saved in the state file.
  */
 export const isCounter = isWhole(highestCounter)
 const isDigest = isWhole(0xffffffff)

@@ -21,14 +21,14 @@ export function readKeys({ send, secrets }: NonNullable<BeatSettings['keys']>): 
   return { send, secrets: new Map(keys) }
 }
 
-/** The datagram to send: `bytes`, which must name the key `send`, and their signature. */
+/** Appends the signature to `bytes`. It signs with key number `send`, so the header in `bytes` must contain that number. */
 export function signed({ send, secrets }: SigningKeys, bytes: Uint8Array): Buffer {
   return Buffer.concat([bytes, hmac(secrets.get(send)!, bytes)])
 }
 
 export type Unverified = 'short' | 'long' | 'not-tandem' | 'unknown-key' | 'wrong-key'
 
-/** The signed bytes, or why the datagram is refused. */
+/** Checks the signature. Returns the datagram without its signature, or why the datagram is refused. */
 export function verified(
   { secrets }: SigningKeys,
   datagram: Uint8Array,

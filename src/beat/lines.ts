@@ -11,19 +11,19 @@ import { sameReport } from '../membership/report.ts'
 import type { Claim, GroupName, LinkName, NodeId, Report, Suspension, Timing } from '../types.ts'
 
 export type ToBeat =
-  /** Sent first to a heartbeat process without settings, and again after a reload or by a new manager. */
+  /** The manager sends this after each connect, and whenever the settings change. */
   | { readonly type: 'settings'; readonly settings: BeatSettings }
-  /** The content of the next heartbeats; a change is sent at once. `turnMs`: when the manager decided it. */
+  /** What the next heartbeats say about this node and its groups. `turnMs`: when the manager wrote this report. */
   | { readonly type: 'report'; readonly report: WireReport; readonly turnMs: number }
   /**
-   * Shows that the manager is alive. It sends this at least once per keepalive, as the answer to each `turn` line. `calm`: until
-   * the next report, the heartbeat process may delay lines that contain no change; see `LineQueue`.
+   * Shows that the manager is alive. The manager answers `turn` lines with it, so at least once per keepalive. `calm`: until the
+   * next report, the heartbeat process may delay passing on heartbeats that change nothing; see `LineQueue`.
    */
   | ({ readonly type: 'alive'; readonly turnMs: number; readonly calm?: boolean } & HoldLimit)
   | { readonly type: 'stats?' }
   /** Sent by `bin/last-resort` after the manager has died: all groups are stopped here, and this node has left the cluster. */
   | { readonly type: 'left' }
-  /** Send the last report a few times, then exit with code 0. */
+  /** Tells the heartbeat process to send a few final heartbeats, and then to exit with code 0. */
   | { readonly type: 'end' }
 
 export interface BeatSettings {
@@ -34,7 +34,7 @@ export interface BeatSettings {
   readonly links: readonly Link[]
   /** Counts the starts of the heartbeat process. Saved to disk before it is sent. A running process ignores later values. */
   readonly gen: number
-  /** True if `gen` may be too low, because the state folder was lost or cannot be written. A peer may then correct it once. */
+  /** The state folder was lost or cannot be written, so `gen` might be too low. It is raised once if a peer refuses it. */
   readonly genGuessed: boolean
   /** Key numbers 0 to 255, secrets in hexadecimal. Left out: the heartbeat process continues with the keys it has. */
   readonly keys?: { readonly send: number; readonly secrets: Readonly<Record<string, string>> } | undefined
@@ -51,7 +51,9 @@ export type FromBeat =
       readonly hasSettings: boolean
       readonly gen?: number
       readonly boot?: string
-      /** The keys in use. If authkeys has errors, the manager passes them on to the next heartbeat process. */
+      /**
+       * The keys in use. The manager remembers them, so that it can give them to a new heartbeat process if authkeys has errors.
+       */
       readonly keys?: BeatSettings['keys']
       readonly realtime: boolean
       /** The watchdog device of this host is open. */
@@ -86,9 +88,9 @@ export type Trouble =
 export interface WireReport extends Omit<Report, 'claims' | 'dead' | 'idle'> {
   readonly dead: readonly NodeId[]
   readonly idle: readonly NodeId[]
-  /** All claims. */
+  /** What the node reports about each of its groups. */
   readonly claims?: WireClaims
-  /** Only the claims that differ from the previous report of the same node over this connection. */
+  /** Like `claims`, but only the entries that have changed since the previous report of the same node on this connection. */
   readonly changed?: WireClaims
 }
 export type WireClaims = readonly (readonly [GroupName, Claim])[]
@@ -129,8 +131,8 @@ export interface LinkStats {
 }
 
 /**
- * @param previous the previous report of the same node over this connection. If it has the same groups, only the claims that have
- * changed since are written.
+ * Converts a report to its JSON form. `previous` is the previous report of the same node on this connection. If it has the same
+ * groups, the result contains only the groups whose entry has changed.
  */
 export function toWire({ claims, suspension, dead, idle, ...rest }: Report, previous?: Report): WireReport {
   const fields = {
@@ -164,7 +166,8 @@ const sharedPart = ({ epoch, disarmedEndMs, maintainedEndMs, groups }: Suspensio
 }
 
 /**
- * @param known the previous report of the same node over this connection. Unchanged claims stay the same objects.
+ * Converts a report from its JSON form. `known` is the previous report of the same node on this connection; its objects are reused
+ * for groups that have not changed.
  * @returns undefined if the report contains only changes and there is no previous one
  */
 export function fromWire(report: WireReport, known?: Report): Report | undefined {
@@ -180,20 +183,20 @@ function merged(claims: Report['claims'], changed: WireClaims = []): Report['cla
   return all
 }
 
-/** Combines the refusals that `beatStep` and `refusals.ts` have counted, without the reasons that did not occur. */
+/** Merges the counts of refused datagrams from `beatStep` and `refusals.ts`, and omits reasons with a count of 0. */
 export function refusedOf(counts: BeatCounts, unread: Readonly<Record<string, number>>): Record<string, number> {
   const { pauses: _, longestLateMs: __, longestLateAtMs: ___, ...refused } = counts
   return Object.fromEntries(Object.entries({ ...refused, ...unread }).filter(([, times]) => times > 0))
 }
 
-/** The deadline for the watchdog: from when another node may start the groups of this node. Empty if there is no such deadline. */
+/** The deadline for `bin/watchdog`: the time from which another node may start the groups of this node. Empty: no deadline. */
 export interface HoldLimit {
-  /** By the monotonic clock. */
+  /** The deadline, in milliseconds of the monotonic clock. */
   readonly takenAtMs?: number | undefined
   /**
-   * Only with a witness or at least three nodes. When a majority has acknowledged a heartbeat of this node, the deadline becomes
-   * the send time of that heartbeat plus `supportMs`. tandem-beat computes that itself, so that the limit stays right while the
-   * manager hangs or is restarted.
+   * Only with a witness or at least three nodes. When a majority has acknowledged a heartbeat of this node, the deadline moves to
+   * the send time of that heartbeat plus `supportMs`. The heartbeat process computes that itself, so that the deadline still moves
+   * while the manager hangs or is restarted.
    */
   readonly supportMs?: number | undefined
 }
@@ -220,8 +223,8 @@ export function newLines(): (line: BeatLine) => FromBeat {
 }
 
 /**
- * The reverse of `newLines`, in the manager. An unchanged report is the same object as before. Undefined: the line refers to a
- * report that this connection has not sent.
+ * Returns a function with which the manager restores a heartbeat that `newLines` has shortened. An unchanged report stays the same
+ * object. The function returns undefined if the line refers to an earlier report that it has not seen.
  */
 export function newHeard(): (line: WireHeard) => Heard | undefined {
   const known = new Map<NodeId, Report>()
@@ -244,8 +247,8 @@ export interface LineQueue {
   add(line: FromBeat): readonly FromBeat[]
   /**
    * Sets which lines may wait from now on, and returns the lines to send now.
-   * @param withinMs a heartbeat may wait if the manager on the node that sent it was active within this time; undefined: none may
-   * wait.
+   * @param withinMs a heartbeat of a peer may wait only if the manager of that peer was active within this time. Undefined: no
+   * heartbeat may wait.
    */
   allowWaiting(withinMs: number | undefined): readonly FromBeat[]
 }

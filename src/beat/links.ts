@@ -1,4 +1,4 @@
-/** All links of this node. Each is checked once a keepalive, and opened again when its interface is back. */
+/** The heartbeat links of this node. Each is checked once per keepalive, and opened again when its interface works again. */
 import type { RemoteInfo } from 'node:dgram'
 import { networkInterfaces } from 'node:os'
 import type { Link } from '../config/settings.ts'
@@ -25,10 +25,10 @@ export interface Links {
    * Replaces the links after a reload. Links that have not changed stay open. `avoid`: service addresses, which no link may use.
    */
   configure(links: readonly Link[], avoid: readonly string[]): void
-  /** Compares the links with the interfaces of this moment: opens, closes and reports. */
+  /** Opens or closes each link according to the current state of its interface, and reports links that fail or recover. */
   check(): void
   send(bytes: Uint8Array): void
-  /** Calls back when all datagrams have left. */
+  /** Calls back when all pending datagrams have been sent. */
   idle(then: () => void): void
   stats(): readonly LinkStats[]
   close(): void

@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util'
 import { startBeat } from './beat.ts'
 import { newHeartbeatWatchdog } from './serviceManager.ts'
 
-/** Standard output may be a pipe, and its reader may have exited. That must not end the heartbeats. */
+/** Ignore write errors: if the output is a pipe whose reader has exited, this process must still send heartbeats. */
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
 
 function readOptions(): { runDir: string; realtime: boolean } {
@@ -33,7 +33,7 @@ startBeat({ ...options, exit: code => process.exit(code), onActive: watchdog.act
     watchdog.ready()
     process.on('SIGTERM', () => beat.end())
     process.on('SIGINT', () => beat.end())
-    // Ignored: SIGHUP, sent when the terminal of a manual start closes, and SIGUSR2, which made Heartbeat log less.
+    // Do not exit on SIGHUP (the terminal was closed) or SIGUSR2 (operators sent it to Heartbeat to make it log less).
     for (const signal of ['SIGHUP', 'SIGUSR2'] as const) process.on(signal, () => {})
   },
   (error: Error) => {

@@ -22,9 +22,9 @@ export interface ManagerListener {
 const longestLine = 4 * 1024 * 1024
 /**
  * How many bytes may wait for the manager to read them. If there are more, this process disconnects the manager, which then
- * connects again and gets the current state. The limit leaves room for a manager that is only busy: 15 peers that start 100
- * groups each report 3 MB of changes. In memory, short lines need up to four times their length, and `bin/tandem-beat` allows
- * this process 32 MB.
+ * connects again and gets the current state. The limit is high enough for a manager that is only busy: 15 peers that each start 100
+ * groups cause 3 MB of messages. It cannot be much higher: queued lines take up to four times their length in memory, and
+ * `bin/tandem-beat` limits the heap to 32 MB.
  */
 const longestQueue = 4 * 1024 * 1024
 
@@ -61,7 +61,7 @@ export async function listen(runDir: string, listener: ManagerListener): Promise
   }
 }
 
-/** The umask gives the socket its final mode when it is created, so no other user can connect before a chmod. */
+/** Listens on a Unix socket with mode 0600. Uses the umask, because another user could connect before a later chmod. */
 export function bind(server: Server, path: string): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', reject)

@@ -71,7 +71,7 @@ function problemToBeat(line: JsonObject): string | undefined {
   }
 }
 
-/** One `ucast` line for each node on 16 interfaces. */
+/** The highest number of links: enough for one `ucast` line for each node on each of 16 interfaces. */
 const mostLinks = 16 * mostNodes
 /** The highest number of addresses in one group. */
 const mostAddresses = 1_000
@@ -122,7 +122,7 @@ export function readFromBeat(value: unknown): FromBeat | { readonly problem: str
   return problem === undefined ? (value as unknown as FromBeat) : { problem }
 }
 
-/** Milliseconds since the host started. The limit is thousands of years. */
+/** Checks a time in milliseconds since the host started. The upper limit equals thousands of years. */
 const isInstant: Check = value => isNumber(value) && (value as number) >= 0 && (value as number) < 2 ** 48
 const isBoot: Check = value => typeof value === 'string' && /^[0-9a-f]{32}$/.test(value)
 const isPid: Check = value => isWhole(2 ** 22)(value) && value !== 0

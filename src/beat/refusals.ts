@@ -1,7 +1,4 @@
-/**
- * Datagrams that are refused before their content is used: counted by reason, and reported where an operator can correct the
- * cause.
- */
+/** Counts datagrams with a wrong signature or format, by reason. Reports those whose cause an operator can correct. */
 
 import { wire } from '../membership/datagram.ts'
 import type { RefusedPacket } from '../membership/packet.ts'
@@ -14,8 +11,8 @@ type Mistake = Extract<Trouble, 'wrong-key' | 'wrong-cluster' | 'unknown-node' |
 const readVersions = wire.oldest === wire.newest ? wire.newest : `${wire.oldest} to ${wire.newest}`
 const reportEveryMs = 60_000
 /**
- * How many source addresses are remembered. They can be forged, so there may be very many. Datagrams from further ones are
- * counted, but not reported.
+ * How many source addresses of refused datagrams are remembered. An attacker can forge any number of them. Datagrams from further
+ * addresses are counted, but not reported.
  */
 const mostSources = 64
 
@@ -29,7 +26,7 @@ const mistakes: Readonly<Partial<Record<Reason, Mistake>>> = {
 }
 
 export interface Refusals {
-  /** Counts a datagram. Returns the mistake to report now: each at most once a minute for each source address. */
+  /** Counts a refused datagram. Returns the configuration mistake to report, at most once a minute per mistake and source. */
   count(reason: Reason, source: string): Mistake | undefined
   counts(): Readonly<Record<string, number>>
 }

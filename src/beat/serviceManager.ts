@@ -7,7 +7,7 @@ import type { Timing } from '../types.ts'
 
 export type Write = (fd: number, text: string) => void
 
-/** The shortest time limit of the watchdog. With a shorter one, a healthy process on a busy host would be killed. */
+/** The shortest limit for the watchdog of systemd. With a shorter one, systemd would kill a healthy process on a busy host. */
 const shortestWatchdogMs = 1_000
 
 /**
@@ -29,9 +29,7 @@ export function notifier(
   }
 }
 
-/**
- * How long a process may hang before it is restarted: a quarter of the deadtime, so that its peers do not declare the node dead.
- */
+/** How long a daemon may hang before systemd restarts it: a quarter of deadtime, so it is back before peers declare it dead. */
 export const watchdogMs = (deadtimeMs: number): number => Math.max(shortestWatchdogMs, deadtimeMs / 4)
 
 export const watchdogLine = (limitMs: number): string => `WATCHDOG_USEC=${Math.round(limitMs * 1_000)}`

@@ -33,13 +33,13 @@ export interface Listener {
 const receiveBufferBytes = 65_536
 
 /**
- * How often to try to send one datagram. An ICMP message that has arrived makes one try fail. All three tries fail only if two
- * more such messages arrive within microseconds.
+ * How often to try to send one datagram. If an ICMP error has arrived for a socket, Linux fails the next send on it. All three
+ * tries fail only if two more ICMP errors arrive within microseconds.
  */
 const mostTries = 3
 
 export function openLink(link: Link, endpoint: Endpoint, { onDatagram, onBroken }: Listener): OpenLink {
-  // Node.js may report that the port is in use before this function returns. Report it later, when the caller has the link.
+  // Node.js can report an error, such as a port in use, before this function returns. Delay it until the caller has the link.
   const listener: Listener = { onDatagram, onBroken: error => queueMicrotask(() => onBroken(error)) }
   switch (link.kind) {
     case 'bcast':
@@ -52,9 +52,9 @@ export function openLink(link: Link, endpoint: Endpoint, { onDatagram, onBroken 
 }
 
 /**
- * Opens one socket for each address of this node that the ha.cf of the peer may name, and connects it to the peer. All sockets
- * send until a datagram from the peer arrives. After that, only the socket that received it sends. A forged datagram can make
- * additional sockets send, but cannot stop the right one.
+ * Opens one socket for each address of this node to which the peer might send, and connects it to the peer. At first all sockets
+ * send. Once datagrams of the peer arrive, only the sockets that have received one send. So a forged datagram can make an
+ * additional socket send, but cannot silence the socket that the peer uses.
  */
 function openUnicast(endpoint: Endpoint, listener: Listener): OpenLink {
   const connected = new Set<Socket>()
@@ -150,7 +150,7 @@ function openPair(endpoint: Endpoint, listener: Listener, pair: Pair): OpenLink 
       try {
         pair.rejoin(receiver)
       } catch {
-        return // It has joined already, which is the usual case.
+        return // The socket is still a member of the multicast group, which is the usual case.
       }
       attempt(listener, () => pair.sending(sender))
     },
@@ -167,7 +167,7 @@ function newSocket({ family, isShared }: Endpoint, listener: Listener): Socket {
     reuseAddr: isShared,
     ipv6Only: family === 'udp6',
     recvBufferSize: receiveBufferBytes,
-    // The targets are addresses. Skip the name server, which a heartbeat must never wait for.
+    // The targets are IP addresses, so skip the DNS lookup: a heartbeat must never wait for a name server.
     lookup: (address, _options, found) => found(null, address, family === 'udp6' ? 6 : 4),
   })
   socket.on('error', (error: NodeJS.ErrnoException) => {

@@ -15,11 +15,11 @@ export interface LastSigns extends HoldLimit {
   readonly peers?: readonly { readonly lastHeard: Pick<Heard, 'echoedSentAtMs'> | undefined }[]
 }
 
-/** How many milliseconds after the heartbeat of `sentMs` another node may start the groups of this node, if it hears no later one. */
+/** The time from `sentMs` until another node may start the groups of this node, if no heartbeat sent after `sentMs` arrives. */
 export function takenInMs(signs: LastSigns, timing: Timing, sentMs: number): number {
   const { managerTurnMs, takenAtMs = Number.POSITIVE_INFINITY } = signs
-  // If our manager hangs, peers accept our heartbeats only for a grace time. The last accepted one may be a keepalive before its
-  // end.
+  // If our manager hangs, the peers count our heartbeats as signs of life only for `managerGraceMs`. The last heartbeat that they
+  // count might be sent up to a keepalive before that time is over.
   const lastSignMs = Math.min(sentMs, managerTurnMs + managerGraceMs(timing) - timing.keepaliveMs)
   return Math.min(lastSignMs + timing.deadtimeMs, Math.max(takenAtMs, supportEndMs(signs))) - sentMs
 }

@@ -13,7 +13,10 @@ export interface BeatConfig {
   readonly links: readonly LinkName[]
   /** Counts the starts of the heartbeat process on this node. Saved to disk before the first heartbeat. */
   readonly gen: number
-  /** The state folder was lost or cannot be written. `gen` may be too low then, and a peer may correct it once. */
+  /**
+   * True if `gen` might be too low, because the state folder was lost or cannot be written. If a peer then refuses `gen`, this
+   * process raises it once.
+   */
   readonly genGuessed: boolean
   readonly realtime: boolean
   /** Replaces the protocol versions of this build, for tests of an upgrade. */
@@ -26,14 +29,14 @@ export type BeatEvent =
    * `config.gen`; after a reload they stay the same.
    */
   | { readonly type: 'settings'; readonly config: BeatConfig; readonly boot: string }
-  /** The content of the next heartbeats. `turnMs`: when the manager decided it. */
+  /** What this node says about itself and its groups in the next heartbeats. `turnMs`: when the manager wrote this report. */
   | { readonly type: 'report'; readonly report: Report; readonly turnMs: number }
   | { readonly type: 'alive'; readonly turnMs: number }
   /** A new manager has connected. It gets the state of the links and the last heartbeat of each peer. */
   | { readonly type: 'attach' }
   | { readonly type: 'end' }
   | { readonly type: 'datagram'; readonly datagram: Datagram; readonly link: LinkName }
-  /** The time of `nextBeatMs` has come, and all sockets have been read since. A `timer` event before that time has no effect. */
+  /** Sent when the time that `nextBeatMs` returns has come, after all sockets were read. If sent earlier, it has no effect. */
   | { readonly type: 'timer' }
 
 export type BeatEffect =
@@ -49,7 +52,7 @@ export type BeatLine =
   | { readonly type: 'gen'; readonly gen: number }
   | { readonly type: 'heard'; readonly heard: Heard }
   | { readonly type: 'link'; readonly peer: NodeId; readonly link: LinkName; readonly up: boolean }
-  /** All heartbeats received before `atMs` have been reported. `lateMs`: the delay of this process. */
+  /** The manager now has all heartbeats that arrived before `atMs`. `lateMs`: how late the timer of this process fired. */
   | { readonly type: 'turn'; readonly atMs: number; readonly lateMs: number }
   /**
    * `peer` sends new heartbeats, but they do not show that it receives the heartbeats of this node. `nodes`: the nodes in the
@@ -72,8 +75,8 @@ export interface BeatPeer {
   readonly countedSeq: number
   readonly countedSentAtMs: number | undefined
   /**
-   * When the latest heartbeat of the peer arrived. A pause of this process moves the time forward, because the pause is not
-   * silence of the peer. Undefined: no heartbeat has arrived.
+   * When the silence of the peer began: the arrival of its latest heartbeat. If this process was paused, the time is moved forward,
+   * so that the pause does not count as silence. Undefined: no heartbeat has arrived.
    */
   readonly silentSinceMs: number | undefined
   /**
@@ -88,7 +91,7 @@ export interface BeatPeer {
   readonly lastEchoes: LastEchoes | undefined
 }
 
-/** The echoes in the latest heartbeat of a peer, which show which nodes the peer hears. */
+/** The echoes (acknowledgements) in the latest heartbeat of a peer. They show which nodes the peer hears. */
 export interface LastEchoes {
   readonly boot: string
   readonly atMs: number
@@ -110,12 +113,12 @@ export interface FormerStart {
   readonly nextSeq: number
 }
 
-/** Limits the heartbeats that are sent between the regular ones because the report has changed. */
+/** When the report of this node changes, an extra heartbeat is sent. This record limits how many of them are sent. */
 export interface News {
-  /** How many changes were sent immediately since `sinceMs`. */
+  /** How many changes of the report were sent immediately since `sinceMs`. */
   readonly count: number
   readonly sinceMs: number
-  /** When a delayed heartbeat is due. Infinity: there is none. */
+  /** When to send the changes that were held back. Infinity: there are none. */
   readonly dueMs: number
 }
 
@@ -123,7 +126,7 @@ export const noNews: News = { count: 0, sinceMs: Number.NEGATIVE_INFINITY, dueMs
 
 /** The number of datagrams that were not used, by reason, and the delays of this process. */
 export interface BeatCounts {
-  /** Heartbeats of this process that came back. */
+  /** Heartbeats that this process sent and then received itself, as happens with broadcasts. */
   readonly own: number
   /**
    * Heartbeats with the name of this node from another process: another machine has the same name, or old heartbeats were
@@ -131,11 +134,11 @@ export interface BeatCounts {
    */
   readonly ownName: number
   readonly unknownNode: number
-  /** Heartbeats that do not echo the boot ID of this node, so they may be replayed ones. */
+  /** Heartbeats that acknowledge no heartbeat of this process. They might be old ones that an attacker sends again. */
   readonly hello: number
   readonly gen: number
   readonly sameName: number
-  /** Heartbeats that may be old: they were delayed on the way, or read after a pause of this process. */
+  /** Heartbeats that might be outdated: the network delayed them, or they waited in a socket while this process was paused. */
   readonly stale: number
   /** Pauses of this process in the last hour. */
   readonly pauses: number
@@ -156,18 +159,18 @@ export interface BeatState {
   readonly managerTurnMs: number
   /** When the next regular heartbeat is due. */
   readonly nextSendMs: number
-  /** Heartbeats between the regular ones. */
+  /** Limits the extra heartbeats that are sent when `report` changes. */
   readonly news: News
   readonly sent: Sent
   readonly peers: readonly BeatPeer[]
   /**
-   * The last other process that used the name of this node. If it repeats the current `boot` of this node, it runs on another
-   * machine. Otherwise its heartbeats may be old ones that were recorded and sent again.
+   * The latest other process whose heartbeats had the name of this node. If it acknowledges heartbeats of this process, it is
+   * running on another machine. Otherwise its heartbeats might be old ones that an attacker sends again.
    */
   readonly twin: Candidate | undefined
   /**
-   * The last pause of this process. `freshSeq` is the first heartbeat that this node sent after it. A received heartbeat that
-   * echoes `freshSeq` or a later one is certainly newer than the pause.
+   * The last pause of this process. `freshSeq` is the number of the first heartbeat that this node sent afterwards. If a heartbeat
+   * of a peer acknowledges that number or a higher one, the peer certainly sent it after the pause.
    */
   readonly pause: { readonly wokeAtMs: number; readonly freshSeq: number } | undefined
   readonly complainedAtMs: ReadonlyMap<string, number>
@@ -203,7 +206,7 @@ export const newBeat: BeatState = {
   },
 }
 
-/** The work in progress of `beatStep`: a copy of the state, which may change, and the effects so far. */
+/** What `beatStep` works on while it handles one event: a writable copy of the state, and the effects collected so far. */
 export interface Step {
   readonly state: { -readonly [Key in keyof BeatState]: BeatState[Key] }
   readonly config: BeatConfig

@@ -1,8 +1,8 @@
 /**
  * Statistics of the heartbeat process for status and metrics: losses on each link, and which node hears which.
  *
- * If the heartbeats of a node arrive but never echo (acknowledge) those of this node, it does not hear this node. Operators need
- * to see that, so such nodes are included. No decision depends on the statistics.
+ * The statistics include nodes whose heartbeats arrive but never acknowledge ours. Such a node does not hear this node, and
+ * operators need to see that. No decision depends on the statistics.
  */
 import type { LinkName, NodeId } from '../types.ts'
 import type { BeatCounts, BeatPeer, BeatState, LastEchoes } from './beatState.ts'
@@ -55,15 +55,15 @@ function peerStats({ name, session, countedSentAtMs, paths }: BeatPeer, nowMs: n
 export interface PeerHearing {
   readonly node: NodeId
   /**
-   * True: the heartbeats of the peer repeat the current `boot` of this node. False: the peer does not hear this node, or the
-   * heartbeats are old ones that were recorded and sent again.
+   * True: the peer acknowledges heartbeats of this process. False: the peer does not hear this node, or its heartbeats are old ones
+   * that an attacker sends again.
    */
   readonly proven: boolean
   /** The time since the latest heartbeat of the peer arrived. */
   readonly ageMs: number
   /** How long the peer had been sending heartbeats, without a gap of warntime, when the latest one arrived. */
   readonly forMs: number
-  /** The nodes that the peer hears. `ageMs`: how old their latest heartbeat was when the peer reported this. */
+  /** The nodes that the peer hears. `ageMs`: how long the peer had not heard that node when it sent its latest heartbeat. */
   readonly hears: readonly Heard[]
 }
 
@@ -80,8 +80,8 @@ export interface Hearing {
 }
 
 /**
- * Updates what this node knows about which nodes a peer hears. A heartbeat that does not repeat the current `boot` of this node
- * may be an old one that was recorded and sent again. So it does not replace a recent heartbeat that does.
+ * Records which nodes a peer hears, from its heartbeat. `proven` is false if the heartbeat acknowledges none of ours, so that it
+ * might be a replay by an attacker. Such a heartbeat does not overwrite the data from a recent proven one.
  */
 export function echoesAfter(
   before: LastEchoes | undefined,
@@ -103,7 +103,7 @@ export function hearing({ boot, peers, pause }: BeatState, nowMs: number): Heari
     if (lastEchoes === undefined) return []
     const { atMs, sinceMs, proven, echoes } = lastEchoes
     const hears = echoes.flatMap(({ peer, boot: echoed, ageMs }): Heard | [] => {
-      // An echo of a heartbeat of this node counts only if it contains the current `boot`. `others` does not contain this node.
+      // The peer hears this node only if it acknowledges the current heartbeat process (`tag`), and not one from before a restart.
       const counts = others.has(peer) || echoed === tag
       return counts ? { node: peer, ageMs } : []
     })

@@ -65,7 +65,7 @@ export function writeVarint(to: Writer, value: number): void {
   writeUint(to, 1, rest)
 }
 
-/** An unnecessary zero byte at the end is an error, and so is a number with more than 53 bits. */
+/** Reads what `writeVarint` wrote. A needless zero byte at the end is an error, and so is a number with more than 53 bits. */
 export function readVarint(from: Reader): number {
   let value = 0
   for (let scale = 1; scale < 2 ** 56; scale *= 128) {
@@ -91,7 +91,7 @@ export function writeFlags<Name extends string>(
   )
 }
 
-/** Ignores flags that it does not know: a newer node may send more. */
+/** Reads what `writeFlags` wrote. Ignores bits without a name, because a node with a newer version might send more flags. */
 export function readFlags<Name extends string>(from: Reader, names: readonly Name[]): Readonly<Record<Name, boolean>> {
   const bits = readVarint(from)
   return Object.fromEntries(names.map((name, at) => [name, Math.floor(bits / 2 ** at) % 2 === 1])) as Record<

@@ -29,7 +29,10 @@ const flags = [
   'contents',
   ...claimFlags.slice(5),
 ] as const
-/** State and reason share a byte, with room for 8 states and 31 reasons. The last number means an unknown reason. */
+/**
+ * The code for a reason that this version does not know. It is the highest value that fits: one byte of a claim holds the state of
+ * the group (3 bits) and the reason why the group was assigned to its node (5 bits).
+ */
 const unknownReason = 31
 
 export interface Claims {
@@ -39,7 +42,8 @@ export interface Claims {
 }
 
 /**
- * Skips claims with a group or node that a reload has removed from the configuration. The manager replaces such claims at once.
+ * Encodes the claims (what this node reports about each group). Skips those that name a group or node that a reload has just
+ * removed: the manager is about to send new claims.
  */
 export function writeClaims(
   to: Writer,
@@ -69,7 +73,7 @@ export function writeClaims(
   to.bytes[countAt] = count
 }
 
-/** A newer manager may send reasons that this process does not know. */
+/** The code of the reason why a group was assigned to its node. After an upgrade the manager might use reasons unknown here. */
 function reasonNumber(because: Reason): number {
   const index = reasons.indexOf(because)
   return index < 0 ? unknownReason : index
@@ -78,7 +82,7 @@ function reasonNumber(because: Reason): number {
 /**
  * Decodes the claims in a heartbeat.
  * @param nodes the node list of the sender.
- * @param before the previous claims of the sender. Those that are unchanged stay the same objects.
+ * @param before the previous claims of the sender. For an unchanged claim, the object from `before` is returned.
  */
 export function readClaims(
   from: Reader,
@@ -110,7 +114,7 @@ function readClaim(from: Reader, nodes: readonly NodeId[]): { readonly claim: Cl
   const word = readByte(from)
   const state = claimStates[word % 8]
   if (state === undefined) from.fault ??= 'malformed'
-  // A newer version may have more reasons. They are only shown to operators, so an unknown one is not an error.
+  // A newer node might send a reason for the assignment that is unknown here. That is no error: reasons are only displayed.
   const because: Reason = reasons[word >> 3] ?? 'unknown'
   const { operator, maintained, halts, contents, ...marks } = readFlags(from, flags)
   const claim: Claim = {
@@ -124,9 +128,9 @@ function readClaim(from: Reader, nodes: readonly NodeId[]): { readonly claim: Cl
 }
 
 /**
- * The highest valid value of the counters in a heartbeat, which number the moves of groups and the orders of operators. All nodes
- * adopt the highest number that they receive, and the next one is higher by one. So a damaged heartbeat must not introduce a
- * number so high that no higher one is possible.
+ * The highest valid value of the counters in a heartbeat, which number the moves of groups and the orders of operators. Each node
+ * adopts the highest number that it receives, and counts on from there. Without this limit, one damaged heartbeat could bring a
+ * number so high that the nodes cannot count on.
  */
 export const highestCounter = 2 ** 48 - 1
 

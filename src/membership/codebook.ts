@@ -8,7 +8,7 @@ import type { Reader } from './bytes.ts'
 
 export interface Codebook {
   readonly clusterId: number
-  /** Sorted by code point. The index is the number in a heartbeat. */
+  /** The node names, sorted by code point. A heartbeat refers to a node by its index in this list. */
   readonly nodes: readonly NodeId[]
   readonly indexOf: ReadonlyMap<NodeId, number>
   readonly nodeHash: ReadonlyMap<NodeId, number>
@@ -20,7 +20,7 @@ export interface Codebook {
 type Hash = (text: string) => number
 
 /**
- * Nodes with the same names in their configuration files get the same numbers, whatever the order of the names.
+ * Builds the tables that translate names into numbers. The order of the names in the configuration files does not matter.
  *
  * @param hash returns 32 bits, see `fnv1a`.
  */
@@ -67,8 +67,8 @@ function byCodePoint(a: string, b: string): number {
 }
 
 /**
- * Returns the number of a name, and throws if it has none. That would be a bug: heartbeats and codebook come from the same
- * settings.
+ * Returns `value`, the result of a lookup in the codebook, and throws if it is missing. That would be a bug, because the codebook
+ * is built from the same settings as the heartbeats.
  */
 export function known<Value>(value: Value | undefined, what: string): Value {
   if (value === undefined) throw new Error(`cannot encode a heartbeat: ${what} is not in the lists of this cluster`)
@@ -83,8 +83,8 @@ export function nodeAt(from: Reader, nodes: readonly NodeId[], index: number): N
 }
 
 /**
- * The name for a node or group that is not in the configuration files of this node. No real name starts with `#`, because `#`
- * starts a comment in these files.
+ * A placeholder name for a node or group that a peer reports, but that the configuration files of this node do not list. No real
+ * name starts with `#`, because `#` starts a comment in these files.
  */
 const unlisted = <Name extends string>(hash: number): Name => `#${hash.toString(16).padStart(8, '0')}` as Name
 

@@ -5,8 +5,8 @@ import type { NodeId, Report } from '../types.ts'
 export interface Echo {
   readonly peer: NodeId
   /**
-   * The `bootTag` of the peer, a random number that changes at each start. To the peer, an echo of the current number proves
-   * that this heartbeat is not a recording.
+   * The random number that the peer chose at its start and sends in its heartbeats (see `bootTag`). When the peer finds its current
+   * number here, it knows that this heartbeat is not a recording from before its start.
    */
   readonly boot: string
   /** The number of the newest heartbeat that has arrived from the peer. */
@@ -18,7 +18,7 @@ export interface Echo {
    * refuses the peer.
    */
   readonly counted: boolean
-  /** Set if the heartbeats of the peer are refused: its generation (count of starts) must be higher than this. */
+  /** Set if this node refuses the peer: the generation (count of starts) that the peer must exceed to be accepted. */
   readonly knownGen: number | undefined
 }
 
@@ -45,7 +45,7 @@ export interface Datagram {
   readonly report: Report
 }
 
-/** The first 8 bytes of `boot`, which an echo contains. */
+/** Shortens `boot`, the random ID of a heartbeat process, to the 8 bytes that an acknowledgement (`Echo`) contains. */
 export const bootTag = (boot: string): string => boot.slice(0, 16)
 
 const longestManagerAgeMs = 65_535
@@ -59,9 +59,9 @@ export const managerAgeMs = (turnMs: number, nowMs: number): number =>
 /**
  * The protocol versions that a build reads and writes, from 1 to 15.
  *
- * A cluster can contain two neighbouring versions while its nodes are upgraded one by one. Each heartbeat contains the newest
- * version that its sender reads, and is written in the newest version that all nodes read. A node that has not been heard yet may
- * read only the oldest one.
+ * A cluster can contain two consecutive versions while its nodes are upgraded one by one. Each heartbeat contains the newest
+ * version that its sender reads, and is written in the newest version that all nodes read. A node that has not been heard yet is
+ * assumed to read only the oldest one.
  */
 export interface Wire {
   readonly oldest: number
@@ -71,7 +71,7 @@ export interface Wire {
 /** When you change the format of heartbeats, increase `newest` by one, and set `oldest` to the version before it. */
 export const wire: Wire = { oldest: 1, newest: 1 }
 
-/** The version of the next heartbeat. @param peers with the newest version that each of them reads. */
+/** The protocol version for the next heartbeat: the newest one that all peers read, but not older than `oldest`. */
 export function versionToSend({ oldest, newest }: Wire, peers: readonly { readonly reads: number }[]): number {
   let version = newest
   for (const { reads } of peers) if (reads < version) version = reads

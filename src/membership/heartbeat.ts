@@ -2,10 +2,10 @@
  * The heartbeat process as a function that maps a state and an event to the next state and effects. It handles no bytes and no
  * sockets, so the simulator can run it too.
  *
- * - It sends a heartbeat at each keepalive. If the report changes or a peer needs an answer, it sends one at once, or a little
- *   later if there were many.
- * - It sends a `turn` to the manager at each keepalive, and when the silence of a peer reaches warntime or deadtime. A `turn`
- *   means that all sockets have been read. So the manager notices a dead peer as early as possible, and never too early.
+ * - It sends a heartbeat at each keepalive. It sends an extra one if a peer needs an answer, or if the report (the state of this
+ *   node and its groups) changes. After many changes, the extra heartbeat is delayed a little.
+ * - It sends a `turn` message to the manager at each keepalive, and when the silence of a peer reaches warntime or deadtime. The
+ *   message says that all sockets have been read. So the manager notices a dead peer as early as possible, and never too early.
  * - If a timer is late by more than a quarter of deadtime, this process was paused, and the datagrams in its sockets are old.
  */
 import type { LinkName, Next, NodeId, Report, Timing } from '../types.ts'
@@ -26,7 +26,7 @@ import { sameReport } from './report.ts'
 import { isUrgent, newsAt, sendHeartbeat } from './sending.ts'
 
 const nothing: readonly BeatEffect[] = []
-/** How many heartbeats are sent before this process exits. If a single one were lost, no later heartbeat would replace it. */
+/** How often this process sends its final heartbeat before it exits. One would not be enough, because it might be lost. */
 const lastHeartbeats = 3
 
 export function beatStep(before: BeatState, event: BeatEvent, nowMs: number): Next<BeatState, BeatEffect> {
@@ -76,9 +76,9 @@ function leave(step: Step): void {
 }
 
 /**
- * Reports to a new manager which links are up, and the latest heartbeat of each peer. From their times the manager sees which peers
- * have died, and need not wait initdead for them. If this node had left the cluster, the old heartbeats are not passed on, because
- * the other nodes have taken over its groups since.
+ * Reports to a new manager which links are up, and the latest heartbeat of each peer. From the arrival times the manager sees which
+ * peers have died, and need not wait initdead for them. If the previous manager had announced the shutdown of this node, the stored
+ * heartbeats are not passed on: the other nodes have taken over its groups since.
  */
 function informManager(step: Step): void {
   const saidGoodbye = step.state.report?.left === true
@@ -105,8 +105,8 @@ const withoutRunningGroups = (report: Report): Report => ({
 const isOld = ({ pause }: BeatState, heardAtMs: number): boolean => pause !== undefined && heardAtMs < pause.wokeAtMs
 
 /**
- * Called after a pause of this process. First informs the manager. Also stores the number of the next heartbeat: when a peer has
- * received that one, its own later heartbeats are newer than the pause.
+ * Called after a pause of this process: reports the pause to the manager, and sends a heartbeat. Stores the number of that
+ * heartbeat, because a heartbeat of a peer that acknowledges it cannot have waited in a socket during the pause.
  */
 function resume(step: Step, lateMs: number): void {
   step.state.pause = { wokeAtMs: step.nowMs, freshSeq: step.state.sent.seq + 1 }
@@ -119,7 +119,7 @@ function turn(step: Step, lateMs: number, paused: boolean): void {
   const { keepaliveMs } = config.timing
   state.counts = withDelay(state.counts, lateMs, paused, nowMs)
   if (nowMs >= state.nextSendMs) {
-    // Keep the fixed times: after a delay, send one heartbeat now, skip the others that were missed, and do not shift later ones.
+    // Stay on the fixed schedule: after a delay, send only one heartbeat for all that were missed, and do not shift later ones.
     state.nextSendMs += keepaliveMs * (Math.floor((nowMs - state.nextSendMs) / keepaliveMs) + 1)
     sendHeartbeat(step)
     reportSilentLinks(step)
@@ -131,7 +131,7 @@ function turn(step: Step, lateMs: number, paused: boolean): void {
   }
 }
 
-/** Adds a delay of this process to the statistics. They start anew when the longest recorded delay is too old. */
+/** Adds a delay of this process to the statistics. Resets them when the longest recorded delay is an hour old (`memoryMs`). */
 function withDelay(before: BeatCounts, lateMs: number, paused: boolean, nowMs: number): BeatCounts {
   const isOld = nowMs - before.longestLateAtMs >= memoryMs
   const pauses = (isOld ? 0 : before.pauses) + (paused ? 1 : 0)

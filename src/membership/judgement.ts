@@ -23,9 +23,9 @@ import {
  *
  * - A delay of this node does not count as silence of the peers. After a long delay (a pause of this node, or a restart of the
  *   heartbeat process), each peer again has a full deadtime to send a heartbeat.
- * - A turn that waited in the queue of the manager declares no peer dead, because newer heartbeats may wait behind it.
- * - If a turn waited for warntime, the manager was paused, and the peers may have declared this node dead. So this node listens
- *   for a while before it can declare itself isolated.
+ * - If the turn has waited in the event queue of the manager, no peer is declared dead: newer heartbeats might be queued too.
+ * - If the turn has waited for a warntime, the manager was paused, and the peers might have declared this node dead. So this node
+ *   listens to them for a while before it can conclude that it is cut off.
  */
 export function turn(
   m: Membership,
@@ -58,12 +58,12 @@ export function turn(
   return [{ ...excused, turnAtMs: atMs, beatAtMs, peers: peers ?? excused.peers }, changes]
 }
 
-/** Whether a `turn` message has waited so long in the queue of the manager that newer heartbeats may wait behind it. */
+/** Whether a message of the heartbeat process from `atMs` was queued so long that newer heartbeats might be queued behind it. */
 export const hasWaited = ({ timing }: Membership, atMs: number, nowMs: number): boolean =>
   nowMs - atMs > judgeWithinMs(timing) // rule: no-deaths-by-delayed-tick
 
 function excuse(m: Membership, atMs: number, lateMs: number, paused: boolean): Membership {
-  // Never move these times backwards: this event may have been delayed, and a newer heartbeat may have been processed already.
+  // Never move the arrival time of a heartbeat backwards: a heartbeat newer than `atMs` might have been processed already.
   const later = (ms: number): number => Math.max(ms, paused ? atMs : Math.min(atMs, ms + lateMs)) // rule: receive-times-only-grow
   const give = (trace: Trace): Trace => ({
     ...trace,
@@ -91,9 +91,9 @@ export function afterIsolation(m: Membership): Membership {
 }
 
 /**
- * After a pause of this node, the last report of a silent peer does not count until the peer sends a heartbeat or a deadtime has
- * passed. During the pause the peer may have taken over groups of this node, even if it was dead or had left before. If its power
- * switch has said "off", the switch must say so again: the peer may have been switched on meanwhile.
+ * After a pause of this node, marks the last report of each silent peer as doubtful, until the peer sends a heartbeat or a deadtime
+ * has passed. During the pause the peer might have taken over groups of this node, even if it was dead or shut down before. If the
+ * peer was fenced by its power switch, it must be fenced again: it might have been switched on meanwhile.
  */
 function doubt(m: Membership, atMs: number): Membership['peers'] {
   const doubted = ({ node, health }: Peer): boolean => health !== 'unseen' && isUnheard(m, m.traces.get(node)!, atMs)

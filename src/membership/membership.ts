@@ -5,12 +5,12 @@ import type { Fenced } from '../reasons.ts'
 import type { Health, LinkName, NodeId, Report, Timing } from '../types.ts'
 import { supportedUntilMs } from './report.ts'
 
-/** A heartbeat, as the heartbeat process reports it to the manager. An old one that an attacker sends again is not reported. */
+/** A heartbeat of a peer, as the heartbeat process passes it to the manager. Replayed heartbeats are not passed on. */
 export interface Heard {
   readonly from: NodeId
   /** Counts the starts of the heartbeat process of the sender. Only shown to operators. */
   readonly gen: number
-  /** Identifies the start of the heartbeat process of the sender. After a new start, its earlier reports no longer count. */
+  /** Random ID of the heartbeat process of the sender. A new ID means a restart, and earlier reports then no longer count. */
   readonly boot: string
   readonly seq: number
   /** When the heartbeat arrived, in milliseconds of the monotonic clock. */
@@ -44,7 +44,7 @@ export interface Peer {
   readonly realtime: boolean
   /** The manager of the peer has been inactive for at least warntime. */
   readonly sick: boolean
-  /** The last report of the peer may be outdated, because it may be from before a pause or a restart of this node. */
+  /** The last report of the peer might be outdated: the peer might have sent it before this node paused or restarted. */
   readonly doubtful: boolean
   /** The peer has recently received a heartbeat of this node, and counted it as a sign of life. */
   readonly hearsUs: boolean
@@ -58,8 +58,8 @@ export const deadtimeOf = ({ timing }: Pick<Membership, 'timing'>, { deadtimeMs 
   Math.max(timing.deadtimeMs, deadtimeMs)
 
 /**
- * How long a peer may be silent before it counts as late. A peer with a longer keepalive than ours gets the difference as extra
- * time, but at most the same share of its deadtime as our warntime is of ours.
+ * How long a peer may be silent before it counts as late: our warntime, plus the time by which its keepalive exceeds ours. The
+ * result is capped at the same fraction of its deadtime as our warntime is of our deadtime.
  */
 export function warntimeOf(m: Pick<Membership, 'timing'>, peer: Pick<Peer, 'deadtimeMs' | 'keepaliveMs'>): number {
   const { keepaliveMs, warntimeMs, deadtimeMs } = m.timing
@@ -82,7 +82,7 @@ export interface Trace {
   readonly countedAtMs: number
   /** The earliest time at which the peer can have written its latest report, by the clock of this node. */
   readonly saidAtMs: number
-  /** When the peer last reported that it starts no groups. */
+  /** The latest time at which the peer reported that it will not start any group, for example because it is in standby. */
   readonly startsNothingAtMs: number
   /** When a heartbeat last showed that the peer is alive, but does not hear this node. */
   readonly unprovenAtMs: number
@@ -96,7 +96,7 @@ export interface Membership {
   readonly turnAtMs: number
   /** When the heartbeat process of this node was last active. */
   readonly beatAtMs: number
-  /** When this manager started. The report of a peer may be outdated until the peer has received a heartbeat of this manager. */
+  /** When this manager started. A peer that has received no heartbeat sent since then might act on outdated information. */
   readonly bornAtMs: number
   /** When a heartbeat last arrived from another machine that has the same name as this node, and started earlier. */
   readonly twinAtMs: number
@@ -188,7 +188,7 @@ export function hear(m: Membership, heard: Heard): readonly [Membership, readonl
   return [{ ...m, traces, beatAtMs, peers: after === peer ? m.peers : new Map(m.peers).set(peer.node, after) }, changes]
 }
 
-/** A peer that is in standby, leaving or without a writable disk cannot start groups before it reports a change. */
+/** Whether the peer might start groups. If not, it must first send a report in which these flags are cleared. */
 const mayStart = ({ startsNothing, standby, leaving, unwritable }: Report): boolean =>
   !startsNothing && !standby && !leaving && !unwritable
 
@@ -205,10 +205,10 @@ function meet(
 ): readonly [Peer, readonly Change[]] {
   const restarted = heard.boot !== peer.boot
   const saysLeft = heard.report.left
-  // A "left" report that arrived before this manager started does not count: the peer may have started again since.
+  // Ignore a shutdown notice that arrived before this manager started: the peer might have started again since.
   const left = saysLeft && heard.atMs >= bornAtMs // rule: old-shutdown-notice-does-not-count
-  // A heartbeat from long before this manager started does not show that the peer is up. The next `turn` event decides whether
-  // the peer is dead.
+  // A new manager also gets old heartbeats that the heartbeat process has stored. They do not show that the peer is still up. The
+  // next `turn` event decides whether the peer is dead.
   const isOld = turnAtMs - heard.atMs >= timing.warntimeMs
   const heardOf = isOld ? (peer.health === 'unseen' ? 'late' : peer.health) : healthAfter[peer.health].heard
   const health = saysLeft ? (left ? 'dead' : 'late') : managerLives ? heardOf : peer.health
@@ -262,7 +262,7 @@ export function hearUnproven(m: Membership, node: NodeId, atMs: number, nodes: r
   return { ...m, traces: new Map(m.traces).set(node, { ...trace, unprovenAtMs: atMs, unprovenNodes: nodes }) }
 }
 
-/** Marks a silent peer as fenced and dead. If only an operator has confirmed that, a later heartbeat revives the peer. */
+/** Marks a silent peer as fenced and dead. If the only evidence is the word of an operator, a later heartbeat undoes this. */
 export function markFenced(m: Membership, node: NodeId, fenced: Fenced): Membership {
   const peer = m.peers.get(node)
   if (peer?.health !== 'dead' && peer?.health !== 'late') return m
@@ -273,7 +273,7 @@ export function markFenced(m: Membership, node: NodeId, fenced: Fenced): Members
 /** What has happened to a peer. As in Heartbeat, a silent peer is late after warntime and dead after deadtime. */
 export type Notice = 'heard' | 'warntime' | 'deadtime'
 
-/** unseen: no heartbeat since this node started. For such a peer initdead replaces deadtime. */
+/** The next health of a peer. `unseen`: not heard since this node started; such a peer is dead after initdead, not deadtime. */
 export const healthAfter: Readonly<Record<Health, Readonly<Record<Notice, Health>>>> = {
   unseen: { heard: 'up', warntime: 'unseen', deadtime: 'dead' },
   up: { heard: 'up', warntime: 'late', deadtime: 'dead' },
@@ -282,17 +282,17 @@ export const healthAfter: Readonly<Record<Health, Readonly<Record<Notice, Health
 }
 
 /**
- * When the heartbeat process has read all its sockets, it sends a `turn`, and the manager declares silent peers dead. A `turn`
- * that has waited for longer than this time declares no peer dead, because newer heartbeats may wait behind it.
+ * The manager declares silent peers dead when the heartbeat process reports that it has read all its sockets. If that message was
+ * queued for longer than this time, no peer is declared dead: newer heartbeats might be queued behind it.
  */
 export const judgeWithinMs = ({ keepaliveMs }: Timing): number => Math.max(50, keepaliveMs / 4)
 
-/** The manager makes no decisions if the last `turn` message of the heartbeat process is older than this. */
+/** The manager makes no decisions if the heartbeat process has not reported for this long that it has read its sockets. */
 export const laggingAfterMs = ({ keepaliveMs, deadtimeMs }: Timing): number => keepaliveMs + deadtimeMs / 4
 
 /**
- * How long a node counts as alive if its heartbeat process runs without a manager. Without address leases there is no limit: the
- * node keeps its addresses, and a takeover would give them to two nodes.
+ * How long a node counts as alive if its heartbeat process runs without a manager. There is no limit if deadtime is too short for
+ * service addresses that expire by themselves: the node would keep them, and after a takeover two nodes would have them.
  */
 export const managerGraceMs = (timing: Timing): number =>
   leaseSeconds(timing) === 0 ? Number.POSITIVE_INFINITY : Math.min(Math.max(timing.deadtimeMs, 5_000), 60_000)

@@ -62,8 +62,8 @@ export const longestBytes = 2400
 export const highestGen = 2 ** 48 - 1
 
 /**
- * Why a heartbeat is refused. `next-version` is harmless: the sender uses a newer protocol version, and changes to an older one
- * when it hears this node.
+ * Why a heartbeat is refused. `next-version` is harmless: the sender uses the next newer protocol version, and falls back to the
+ * version of this node as soon as it hears this node.
  */
 export type RefusedPacket =
   | 'truncated'
@@ -88,7 +88,7 @@ export function keyIdOf(bytes: Uint8Array): number | undefined {
   return magic.every((byte, index) => bytes[index] === byte) ? bytes[keyIdAt] : undefined
 }
 
-/** The versions in the header of a heartbeat. The signature may be wrong, so use them only for messages to operators. */
+/** The protocol versions that a datagram claims to have. Its signature might be wrong, so use them only in messages. */
 export const saidVersions = (bytes: Uint8Array): ReturnType<typeof versionsOf> => versionsOf(bytes[versionAt] ?? 0)
 
 /** Returns the bytes to sign and send. */
@@ -126,8 +126,8 @@ function writeEcho(to: Writer, book: Codebook, echo: Echo): void {
 /**
  * Decodes a heartbeat, without the signature at its end. If it is refused, returns the reason. Never throws.
  *
- * @param reportCache a cache for reports. Each codebook needs its own.
- * @param known the versions to accept.
+ * @param reportCache avoids decoding the same report twice. Use it only with one `book`.
+ * @param known the protocol versions to accept.
  */
 export function decode(
   book: Codebook,

@@ -1,7 +1,4 @@
-/**
- * The heartbeats of one peer over one link: how many were lost or copied, the gaps between them, and how long they were on their
- * way.
- */
+/** Statistics about the heartbeats of one peer over one link: losses, duplicates, gaps, and round-trip times. */
 import type { LinkName, Timing } from '../types.ts'
 import type { Echo } from './datagram.ts'
 
@@ -11,7 +8,7 @@ export interface Path {
   readonly received: number
   /** Heartbeats that arrived again: the network repeats datagrams, or an attacker replays them. */
   readonly copies: number
-  /** Missing heartbeats. A heartbeat that arrives late is subtracted again. */
+  /** The number of heartbeats that have not arrived. It decreases if one of them arrives late. */
   readonly lost: number
   /** The longest time between two heartbeats in the last hour. */
   readonly longestGapMs: number
@@ -58,7 +55,7 @@ export function pass(path: Path, seq: number, nowMs: number): Path {
   }
 }
 
-/** Forgets which heartbeats have arrived. Used for a new start of the peer, which numbers its heartbeats from 1 again. */
+/** Forgets which heartbeats have arrived. Called when the peer has restarted, because it then numbers them from 1 again. */
 export const forgetSeqs = (path: Path): Path => (path.window === undefined ? path : { ...path, window: undefined })
 
 export const silentFor = (path: Path, deadtimeMs: number, nowMs: number): boolean =>
@@ -112,17 +109,17 @@ function split([first, last]: Hole, seq: number): readonly Hole[] {
 /**
  * The round-trip time of heartbeats. It shows whether a switch, or an attacker without a key, delays them.
  *
- * Each heartbeat says which heartbeat of this node its sender received last, and how long ago. That gives the round-trip time. If
- * it is more than half a deadtime, the heartbeat does not count as a sign of life, and its sender learns that. So delayed
- * heartbeats cannot keep a dead node alive, and their sender knows that other nodes may declare it dead.
+ * Each heartbeat of a peer says which heartbeat of this node the peer received last, and how long ago. That gives the round-trip
+ * time. If it exceeds half a deadtime, this node does not count the heartbeat as a sign of life, and tells the peer so. Thus
+ * delayed heartbeats cannot make a dead peer seem alive, and a live peer knows that it might be declared dead.
  *
- * After a pause a peer reads old heartbeats late, which looks like a delay on the network. So a delay counts as uncertain during
- * its first few keepalives.
+ * A peer that was paused reads our heartbeats late, which looks like a delay on the network. So during the first few keepalives of
+ * a delay, this node assumes that the cause might be such a pause.
  */
 export interface RoundTrip {
   /**
-   * The newest heartbeat of this node that the peer has received, counted or not, and when it was sent. If that time is no longer
-   * stored, it is the earliest possible time.
+   * The number of the newest heartbeat of this node that the peer has received, and when this node sent it. If the send time is no
+   * longer stored, `sentAtMs` is the earliest time that is possible.
    */
   readonly receivedSeq: number
   readonly sentAtMs: number
@@ -144,10 +141,10 @@ export const noRoundTrip: RoundTrip = {
   lateSinceMs: undefined,
 }
 
-/** A delay is uncertain for this many keepalives. */
+/** For this many keepalives, late heartbeats of a peer might be caused by a pause of that peer, and not by the network. */
 const doubtfulKeepalives = 2.5
 
-/** NTP changes the speed of a clock by at most 500 ppm (adjtimex(2)), so two clocks differ by at most twice that. */
+/** NTP changes the speed of a clock by at most 500 ppm (adjtimex(2)), so the speeds of two clocks differ by at most 1000 ppm. */
 const clockDrift = 0.001
 
 interface Delay {
@@ -164,8 +161,8 @@ export function delayOf(before: RoundTrip, echo: Echo, sent: Sent, timing: Timin
     ? (sentAtMs(sent, seq) ?? Math.max(before.sentAtMs, earliestMs(sent, seq, timing)))
     : before.sentAtMs
   const tookMs = nowMs - mineAtMs - ageMs
-  // If our heartbeats do not reach the peer, it acknowledges the same one for hours. Do not mistake the clock drift in that time
-  // for a delay.
+  // If our heartbeats no longer reach the peer, it can acknowledge the same one for hours. The two clocks drift apart in that time.
+  // Subtract the drift, so that it does not look like a delay on the network.
   const mostDriftMs = isNewer ? clockDrift * ageMs : before.driftMs + clockDrift * (nowMs - before.atMs) // rule: steady-delay-stays-a-delay
   const driftMs = Math.min(mostDriftMs, tookMs)
   const delayMs = tookMs - driftMs
@@ -206,7 +203,7 @@ export function sentAtMs({ seq, older, newer }: Sent, asked: number): number | u
   return ms === undefined ? undefined : Math.abs(ms)
 }
 
-/** The earliest time at which that heartbeat may have been sent: this node sends at least one in each keepalive. */
+/** The earliest possible send time of heartbeat number `asked`, given that this node sends at least one per keepalive. */
 const earliestMs = (sent: Sent, asked: number, { keepaliveMs }: Timing): number =>
   (sentAtMs(sent, sent.seq) ?? 0) - Math.max(0, sent.seq - asked) * keepaliveMs
 

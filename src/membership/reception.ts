@@ -1,7 +1,7 @@
 /**
- * Processes received heartbeats. An attacker can record heartbeats and send them again. So only proven heartbeats count as signs
- * of life: they echo `boot`, a random number that is new at each start of this node. The others are answered, so that their
- * sender learns `boot`.
+ * Processes received heartbeats. An attacker can record heartbeats and send them again. So a heartbeat counts as a sign of life
+ * only if it repeats (echoes) `boot`, a random number that this node chooses at each start. Other heartbeats are only answered, so
+ * that their sender learns `boot`.
  */
 import type { LinkName, NodeId } from '../types.ts'
 import { type BeatPeer, complain, count, type FormerStart, type Step, setPeer, tell } from './beatState.ts'
@@ -22,9 +22,9 @@ export function receive(step: Step, datagram: Datagram, link: LinkName): void {
 }
 
 /**
- * Lowers the protocol version that this node uses for a peer, if the peer reads only an older one. Any heartbeat can do that,
- * even an old one that an attacker sends again, because all nodes also read the older version. Only a heartbeat that is certainly
- * new can raise the version. Otherwise this node might send a version that the peer cannot read.
+ * Lowers the protocol version for a peer that says it reads only an older one. This trusts even a heartbeat that might be a replay,
+ * which is harmless: all nodes read the older version. Raising the version needs a heartbeat that is certainly new, because
+ * otherwise this node might send a version that the peer cannot read.
  */
 function withOlderVersion(step: Step, index: number, peer: BeatPeer, reads: number): BeatPeer {
   if (reads >= peer.reads) return peer
@@ -60,7 +60,7 @@ function receiveFrom(step: Step, index: number, peer: BeatPeer, datagram: Datagr
       receiveNews(step, index, peer, datagram, link, verdict.echo)
       break
     case 'open':
-      // If nothing shows that the sender is running now, this is a replayed heartbeat from before the last restart of the peer.
+      // Unless it acknowledges a recent heartbeat of ours, this heartbeat might be a replay. It must not replace a known session.
       if (peer.session !== undefined && !isRunning(step, peer, datagram, verdict.echo))
         receiveHello(step, index, peer, datagram) // rule: no-session-by-recording
       else open(step, index, peer, datagram, link, verdict.echo)
@@ -74,14 +74,14 @@ function open(step: Step, index: number, peer: BeatPeer, datagram: Datagram, lin
 }
 
 /**
- * Whether a peer has restarted and lost its state folder, so that its generation (count of starts) is not higher than before. A
- * second machine with the same name would look alike, so the previous process of the peer must have been silent for a deadtime.
+ * Whether a peer has lost its state folder and restarted, so that its generation (count of starts) has not grown. A second machine
+ * with the same name would look the same. To rule that out, the old process must have been silent for a deadtime.
  */
 function hasLostGeneration(step: Step, peer: BeatPeer, datagram: Datagram, echo: Echo | undefined): echo is Echo {
   return isSilent(step, peer) && isRunning(step, peer, datagram, echo)
 }
 
-/** No heartbeat of the peer has counted for a deadtime. */
+/** Whether this node has accepted no heartbeat of the peer as a sign of life for a deadtime. */
 function isSilent({ config, nowMs }: Step, { silentSinceMs, session }: BeatPeer): boolean {
   return nowMs - (silentSinceMs ?? session?.newestAtMs ?? nowMs) >= config.timing.deadtimeMs
 }
@@ -134,7 +134,7 @@ function receiveHello(step: Step, index: number, peer: BeatPeer, datagram: Datag
   reply(step, index, datagram)
 }
 
-/** Forgets the session of a peer that has restarted. Its new process has received none of our earlier heartbeats. */
+/** Forgets what this node knew about the old heartbeat process of a peer that has restarted. */
 function withoutSession({ state }: Step, peer: BeatPeer): BeatPeer {
   const { boot = '', gen = 0, newest: lastSeq = 0 } = peer.session ?? {}
   const former = boot === '' ? undefined : { boot, gen, lastSeq, nextSeq: state.sent.seq + 1 }
@@ -210,8 +210,8 @@ function receiveCopy(step: Step, index: number, peer: BeatPeer, { seq }: Datagra
 }
 
 /**
- * Whether a heartbeat may have waited in a socket during a pause of this process. Heartbeats of a peer count again when the peer
- * has received one that this node sent after the pause. They also count after warntime: by then the sockets contain no old ones.
+ * Whether a heartbeat might have waited in a socket during a pause of this process. That is ruled out if the peer acknowledges a
+ * heartbeat that this node sent after the pause, or if the pause ended a warntime ago: by then all old ones have been read.
  */
 function isStale({ state, config, nowMs }: Step, receivedSeq: number): boolean {
   if (state.pause === undefined || receivedSeq >= state.pause.freshSeq) return false
@@ -230,9 +230,9 @@ function updatePaths(step: Step, peer: BeatPeer, seq: number, link: LinkName): r
 }
 
 /**
- * Processes a heartbeat with the name of this node. It may be one of its own heartbeats that came back, or an old one that an
- * attacker sends again. But if it echoes the current start of this node, another machine with the same name is running now. Of
- * the two machines, the one that has sent fewer heartbeats started later, and must not run groups.
+ * Processes a heartbeat with the name of this node. It might be our own that came back, or an old one that an attacker sends again.
+ * But if it acknowledges a heartbeat of this process, another machine with the same name is running now. Of the two machines, the
+ * one that has sent fewer heartbeats started later, and must not run groups.
  */
 function receiveOwn(step: Step, datagram: Datagram): void {
   const { state, config, nowMs } = step
@@ -248,9 +248,7 @@ function receiveOwn(step: Step, datagram: Datagram): void {
   complain(step, 'same-name', config.self, text)
 }
 
-/**
- * Whether a restarted peer sent this heartbeat just now. It then acknowledges a recent heartbeat of ours, which a replay cannot.
- */
+/** Whether a new process of the peer sent this heartbeat just now: unlike a replay, it acknowledges a recent one of ours. */
 function isRunning(
   { state, config, nowMs }: Step,
   peer: BeatPeer,
@@ -276,13 +274,13 @@ function reportConflict(
 }
 
 /**
- * Called when a peer refuses the heartbeats of this node, because it knows a start of this node with the generation (count of
- * starts) `knownGen`. If this node has only guessed its generation, it now uses a higher one. Otherwise it reports the problem.
+ * Called when a peer refuses this node, because it demands a generation (count of starts) higher than `knownGen`. If this node has
+ * only guessed its generation, it now uses a higher one. Otherwise it reports the problem.
  */
 function learnGen(step: Step, peer: NodeId, knownGen: number): void {
   const { state, config } = step
   if (state.gen > knownGen) return
-  if (state.gen === knownGen && state.raised) return // the peer refused a heartbeat from before the correction
+  if (state.gen === knownGen && state.raised) return // the peer refused a heartbeat sent before `gen` was raised
   if (config.genGuessed && !state.raised && !state.trusted && knownGen < highestGen) {
     state.gen = knownGen + 1
     state.raised = true

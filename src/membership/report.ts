@@ -15,7 +15,10 @@ import { readClaims, readCounter, sameClaim, writeClaims } from './claims.ts'
 import { type Codebook, nodeAt } from './codebook.ts'
 
 const flags = ['suspension', ...nodeFlags] as const
-/** Added to the number of the split_policy if a list follows: the nodes that the sender has promised not to call dead. */
+/**
+ * A bit in the byte that holds split_policy. If it is set, the report also lists the nodes that the sender has promised not to
+ * declare dead.
+ */
 const exemptFlag = 16
 
 /** A node sends the same report in many heartbeats, so it is encoded only once. */
@@ -51,13 +54,13 @@ function writeFields(to: Writer, book: Codebook, report: Report): void {
 }
 
 /**
- * The latest report of each sender as bytes and as an object, so that equal bytes need not be decoded again. Only for senders with
- * the same node list as this node. Create a new cache with each new codebook, because the same bytes then mean other nodes and
- * groups.
+ * The latest report of each sender, both as bytes and decoded, so that equal bytes need not be decoded again. It is used only for
+ * senders with the same node list as this node. Create a new cache after each change of the settings, because the same bytes can
+ * then mean other nodes and groups.
  */
 export type ReportCache = Map<NodeId, { readonly bytes: Uint8Array; readonly report: Report }>
 
-/** Reads the rest of the bytes. @param nodes the node list of the sender. */
+/** Decodes the report, which is the last part of a heartbeat. `nodes` is the node list of the sender. */
 export function readReport(
   from: Reader,
   book: Codebook,
@@ -118,8 +121,8 @@ function readNodes(from: Reader, nodes: readonly NodeId[]): ReadonlySet<NodeId> 
 }
 
 /**
- * Writes a suspension (fail-over disarmed, groups in maintenance) without its groups. Each group in maintenance has a flag in its
- * claim.
+ * Writes what operators have suspended with `tandem disarm` or `tandem maintenance`, and for how long. The groups in maintenance
+ * are not listed here: `writeClaims` sets a flag for each of them.
  */
 function writeSuspension(to: Writer, { epoch, disarmedEndMs, maintainedEndMs }: Suspension, minter: number): void {
   writeVarint(to, epoch.counter)
@@ -135,8 +138,8 @@ function readSuspension(from: Reader, nodes: readonly NodeId[]): Omit<Suspension
 }
 
 /**
- * The longest remaining time of a suspension that a heartbeat may contain. Operators can order at most a day. A damaged heartbeat
- * must not introduce a much longer time.
+ * The longest remaining time of `tandem disarm` or `tandem maintenance` that a heartbeat may contain. Operators can order at most a
+ * day. This limit keeps a damaged heartbeat from suspending fail-over for years.
  */
 export const longestSuspensionMs = 31 * 86_400_000
 
@@ -188,9 +191,10 @@ export function sameNodes(a: ReadonlySet<NodeId>, b: ReadonlySet<NodeId>): boole
 }
 
 /**
- * Returns a time after which the sender cannot declare this node dead for one deadtime. Usually it is when this node sent the
- * heartbeat that the sender has acknowledged. If the sender has just withdrawn a promise not to declare this node dead, that
- * promise still binds it until it accepts a later heartbeat.
+ * The sender of `heard` cannot declare this node dead until a deadtime after the returned time. Usually that time is when this node
+ * sent the heartbeat that the sender acknowledges. But the sender might have just withdrawn a promise (`exempt`) never to declare
+ * this node dead. Then it is the arrival time of `heard`, because the promise holds until the sender accepts a later heartbeat of
+ * this node.
  *
  * @param peers all other nodes
  */

@@ -33,7 +33,7 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
   step.effects.push({ type: 'send', datagram })
 }
 
-/** Hosts have different clocks. So a heartbeat contains remaining times, rounded down, in place of end times. */
+/** Replaces the end times of `tandem disarm` and `tandem maintenance` by remaining times, because hosts have different clocks. */
 function withRemainingTimes(report: Report, nowMs: number): Report {
   const { suspension } = report
   if (suspension === undefined) return report
@@ -89,9 +89,9 @@ function candidateEcho(peer: BeatPeer, heard: Candidate, knownGen: number | unde
 }
 
 /**
- * Answers a heartbeat at once, unless the peer has had too many answers.
+ * Answers a heartbeat of a peer with an extra heartbeat, unless that peer has reached its limit of answers per second.
  *
- * @param heard the heartbeat to echo, even if it may be a recording. Undefined: the answer is a usual heartbeat.
+ * @param heard the heartbeat to acknowledge, even if it might be a replay. Undefined: the answer is a normal heartbeat.
  * @param knownGen set if the sender is refused: its generation (count of starts) must be higher than this.
  */
 export function reply(step: Step, index: number, heard?: Datagram, knownGen?: number): void {
@@ -107,11 +107,11 @@ export function reply(step: Step, index: number, heard?: Datagram, knownGen?: nu
 }
 
 /**
- * How many changes per keepalive are sent immediately: enough to move a few groups. Further changes are sent together after a
- * short delay, because a node that starts a hundred groups has two hundred changes, and up to fifteen peers read each heartbeat.
+ * How many changes of the report per keepalive get a heartbeat of their own: enough to move a few groups. Further changes are sent
+ * together after a short delay. Otherwise a node that starts a hundred groups would send two hundred heartbeats to each peer.
  */
 export const newsAtOnce = 8
-/** After many changes, the next heartbeat is delayed by a keepalive divided by this number. */
+/** Changes of the report beyond `newsAtOnce` are held back for a keepalive divided by this number. */
 const gapsPerKeepalive = 20
 
 /** Called when the report has changed. Sets when to send a heartbeat (`dueMs`): now, or a little later after many changes. */
@@ -122,5 +122,5 @@ export function newsAt(news: News, keepaliveMs: number, nowMs: number): News {
   return { count, sinceMs, dueMs: Math.min(dueMs, nowMs + keepaliveMs / gapsPerKeepalive) }
 }
 
-/** Whether a change must be sent without delay, because other nodes base their decisions on it. */
+/** Whether the report must be sent without delay: this node has shut down, or its list of dead peers has changed. */
 export const isUrgent = (was: Report, now: Report): boolean => now.left !== was.left || !sameNodes(was.dead, now.dead)

@@ -3,8 +3,9 @@
  * heartbeat process has a new random number, `boot`. A heartbeat is proven to be new if it repeats (echoes) the current `boot` of
  * this node. Only proven heartbeats count. The others are only answered, with an echo of their own `boot`.
  *
- * A session is a start of a peer from which a proven heartbeat has arrived. Verdicts: `open` starts a session, `news` is a new
- * heartbeat of the session, `copy` an earlier one, `hello` is only answered. `gen` (generation) counts the starts of a node.
+ * A session is one run of the heartbeat process of a peer, from which a proven heartbeat has arrived. `gen` (generation) counts the
+ * starts of that process. Each heartbeat gets one of these verdicts: `open` starts a session, `news` is a new heartbeat of the
+ * session, `copy` is an earlier one, and `hello` is answered but does not count.
  *
  *     known session       heartbeat                                 verdict
  *     none                with an echo                              open
@@ -20,8 +21,8 @@
  * Refused peers get an answer too, which contains the `gen` that they must exceed.
  *
  * If the disk of a node is copied to another machine, both have the same name. The copy has started once more, so its `gen` is
- * higher, and it looks like a restart of the node. But after a restart the old session is silent, while a node that was copied goes
- * on sending. So a new session replaces the old one only after a silence of two heartbeats.
+ * higher, and it looks like a restart of the node. But after a real restart the old session is silent, whereas the original of a
+ * copy goes on sending. So a new session replaces the old one only when the old one has missed two heartbeats.
  */
 import { bootTag, type Datagram, type Echo } from './datagram.ts'
 
@@ -52,13 +53,14 @@ export interface Candidate {
 export type SessionVerdict =
   | { readonly type: 'open' | 'news' | 'copy'; readonly echo: Echo }
   | { readonly type: 'hello' }
-  /** If `echo` is set, the sender has heard the current start of this node. So it may be a second machine with the same name. */
+  /** If `echo` is set, the refused sender has heard this process. So it might be a second machine with the name of the peer. */
   | { readonly type: 'refused'; readonly reason: 'gen' | 'same-name'; readonly echo: Echo | undefined }
 
 const hello: SessionVerdict = { type: 'hello' }
 
 /**
- * A restart of a peer is accepted only when its old process has been silent for this many keepalives: more than one lost heartbeat.
+ * A restart of a peer is accepted only when its old process has been silent for this many keepalives. One lost heartbeat must not
+ * be enough, because the new process might run on a second machine with the same name.
  */
 const silentKeepalives = 2.5
 
@@ -85,8 +87,8 @@ export function judge(
 }
 
 /**
- * Updates the `Candidate` of a peer with a heartbeat that could be a replay. An actual replay has a lower generation or sequence
- * number, and changes nothing.
+ * Remembers the newest of the heartbeats of a peer that could be replays. A heartbeat with a lower generation (count of starts) or
+ * an earlier number changes nothing.
  */
 export function candidateAfter(now: Candidate | undefined, datagram: Datagram, nowMs: number): Candidate {
   const { boot, gen, seq } = datagram
@@ -95,11 +97,12 @@ export function candidateAfter(now: Candidate | undefined, datagram: Datagram, n
 }
 
 /**
- * Whether the generation of the peer is final. A node that has lost its state guesses it, and corrects it in its first heartbeats.
+ * Whether the generation (count of starts) in this heartbeat is final. A node that has lost its state folder guesses its
+ * generation, and corrects it within its first few heartbeats.
  */
 export const isSettled = ({ seq }: Datagram): boolean => seq > 5
 
-/** The highest number of answers to one peer in a second. An attacker may send many heartbeats in its name. */
+/** How many heartbeats of one peer are answered per second at most. An attacker could send a flood of recorded ones. */
 export const mostAnswers = 10
 
 export interface Answers {
@@ -107,7 +110,7 @@ export interface Answers {
   readonly count: number
 }
 
-/** Counts one more answer. Undefined: the limit is reached. */
+/** Counts one more answer to a heartbeat of a peer. Undefined: do not answer, because `mostAnswers` is reached. */
 export function answer(spent: Answers, nowMs: number): Answers | undefined {
   if (nowMs - spent.sinceMs >= 1000) return { sinceMs: nowMs, count: 1 }
   return spent.count < mostAnswers ? { sinceMs: spent.sinceMs, count: spent.count + 1 } : undefined

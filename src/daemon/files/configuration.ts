@@ -24,9 +24,9 @@ export interface StartSettings {
   /** For `tandem status`: the problems of the files that these settings come from. */
   readonly problems: readonly ConfigProblem[]
   /**
-   * Where the settings come from. new: the present files. old: the copy, because the present files have errors. changed: the
-   * copy, because the present files have changed and must first pass the checks of a reload. These checks are needed if this node
-   * holds resources, or if it remembers groups that must stay stopped.
+   * Where the settings come from. `new`: the present files. `old`: the stored copy of the last valid files, because the present
+   * files have errors. `changed`: the stored copy too, because the present files have changed and must first pass the checks of a
+   * reload. These checks are needed if this node runs resources, or if it remembers groups that must stay stopped.
    */
   readonly from: 'new' | 'old' | 'changed'
   /** The keys in the present authkeys file. A heartbeat process that has just started gets them if `settings` has none. */
@@ -42,12 +42,13 @@ export function readPresent(configDir: string, node: string | undefined): ReadFi
 /**
  * Chooses the settings for a start; undefined: the node cannot start.
  *
- * An error in a file must not end running services. So if the files have errors, the stored copy is used. The copy is also used
- * if the files have changed and this node holds resources, or would start a group that must stay stopped: a restart must not do
- * what a reload would refuse. If there is no copy, this node has never run, so no running service depends on its start.
+ * An error in a file must not end running services. So if the files have errors, the stored copy of the last valid files is used. A
+ * restart must not do what a reload would refuse. So the copy is also used if the files have changed, and this node runs resources
+ * or would start a group that must stay stopped. If there is no copy, this node has never run, and errors in the files prevent the
+ * start.
  *
- * The copy has no keys. If authkeys has changed or has errors, the settings have no keys either. The heartbeat process is another
- * process and may still run: it keeps the keys that it has.
+ * The copy does not include authkeys. So if the copy is used and authkeys has changed or has errors, the settings have no keys. A
+ * heartbeat process that is still running then keeps its current keys.
  */
 export function settingsAtStart(
   { files, settings, problems }: ReadFiles,
@@ -60,8 +61,8 @@ export function settingsAtStart(
   const kept = copy.read()
   if (kept === undefined) return present
   const hasBadKeys = problems.some(({ file, level }) => file === files.authKeys.name && level === 'error')
-  // These files were valid when they took effect. Do not check for interfaces, scripts and files with passwords: this host may
-  // have lost some since, and must start nevertheless.
+  // The stored files were valid when they took effect. Do not check again that their interfaces, scripts and password files exist:
+  // some might be gone by now, and tandemd must start nevertheless.
   const { interfaces: _, settingsProblem: __, fileAt: ___, ...facts } = hostFacts(kept.folder, () => undefined, node)
   const older = readSettings({ ...kept.files, authKeys: files.authKeys }, facts, hasBadKeys ? keysAsBefore : undefined)
   if (older.settings === undefined) return present
@@ -77,8 +78,8 @@ export function settingsAtStart(
   if (isSame && present !== undefined) return present
   return {
     settings: hasSameKeys ? older.settings : { ...older.settings, keys: keysAsBefore },
-    // The files have not changed since they were valid. So report their errors: they are about this host, such as a missing
-    // interface.
+    // If the files are unchanged since they were valid, their errors come from a change of this host, such as a missing interface.
+    // Report these errors.
     problems: isSame ? problems : older.problems,
     from: isSame ? 'new' : present === undefined ? 'old' : 'changed',
     presentKeys: keys,
@@ -89,9 +90,9 @@ const sameFiles = (a: ConfigFiles, b: ConfigFiles): boolean =>
   a.haCf.text === b.haCf.text && a.haResources.text === b.haResources.text && a.agentsIni?.text === b.agentsIni?.text
 
 /**
- * The problem that `tandem status` shows when the present files have errors and the copy is in force.
+ * The problem that `tandem status` shows when the configuration files have errors, and an older copy of them is in use.
  *
- * @param problems of the present files; at least one is an error.
+ * @param problems the problems of the present files; at least one is an error.
  */
 export function oldFilesProblem(problems: readonly ConfigProblem[]): StatusProblem {
   const [first, ...more] = problems.filter(({ level }) => level === 'error')
@@ -107,7 +108,7 @@ export function oldFilesProblem(problems: readonly ConfigProblem[]): StatusProbl
 /**
  * The problem that `tandem status` shows when the files were changed while tandemd did not run.
  *
- * @param why the new files were refused; undefined: they have not been checked yet.
+ * @param why the reason why the new files were refused; undefined: they have not been checked yet.
  */
 export function changedFilesProblem(why?: string): StatusProblem {
   if (why === undefined)
@@ -129,13 +130,13 @@ export function changedFilesProblem(why?: string): StatusProblem {
 export const problemPlace = ({ file, line, column }: Pick<ConfigProblem, 'file' | 'line' | 'column'>): string =>
   [file, ...(line > 0 ? [line, column] : [])].join(':')
 
-/** A problem as a line for the log. */
+/** Converts a problem that `tandem status` shows into the level and text of a log line. */
 export const lineOf = ({ level, text, fix }: StatusProblem): [Level, string] => [
   level === 'error' ? 'ERROR' : 'WARN',
   fix === undefined ? text : `${text}; ${fix}`,
 ]
 
-/** A problem as a line for the log. After a reload by SIGHUP the operator finds the problems only there. */
+/** Formats a problem of a configuration file for the log. After a reload by SIGHUP, the log is the only place that shows it. */
 export const problemLine = (problem: ConfigProblem): string =>
   `${problemPlace(problem)}: [${problem.code}] ${problem.text}; ${problem.why}; fix: ${problem.fix}`
 

@@ -55,7 +55,7 @@ export function hostFacts(configDir: string, hasScript: HostFacts['hasScript'], 
   }
 }
 
-/** Returns a problem of the settings in agents.ini. Problems of the arguments in haresources are reported elsewhere. */
+/** Returns what is wrong with the settings of a resource in agents.ini. Its arguments in haresources are checked elsewhere. */
 function settingsProblem(configDir: string, resource: Resource, operations: Operations, node: NodeId) {
   const agent = builtin(resource.agent)
   if (agent?.meta.keys === undefined) return undefined
@@ -197,7 +197,10 @@ function showDefaultRoutes(family: string): string {
   }
 }
 
-/** Returns an empty list if `ip` fails. Then a service address that is also the address of this host itself is not refused. */
+/**
+ * Lists the interfaces with their addresses. If `ip` fails, the list is empty, and the configuration check cannot notice that a
+ * service address is the permanent address of this host.
+ */
 function showInterfaces(): readonly Interface[] {
   try {
     return readInterfaces(runIp('-j', 'addr', 'show'))

@@ -2,11 +2,11 @@
  * Decides whether new settings may replace the old ones now. With the new settings, every live peer must still hear this node. A
  * resource that runs here and is not in the new files is stopped first, because tandemd does not know it afterwards.
  *
- * New keys, links or a new cluster name are tried first: if the reload cut this node off from a live peer, each of the two would
- * soon take over the groups of the other. During the trial only the heartbeat process has the new settings. The core
- * (`cluster.ts`, which makes all decisions) keeps the old ones. It gets no `turn` events (reports that the heartbeat process has
- * read all its sockets). Without them it declares no peer dead, and starts, stops and moves nothing. After the trial, the core
- * treats the gap between two `turn` events like a pause of this node: it does not count as silence of the peers.
+ * New keys, links or a new cluster name get a trial first: if they cut this node off from a live peer, each of the two would soon
+ * take over the groups of the other. During the trial only the heartbeat process has the new settings. The core (`cluster.ts`,
+ * which makes all decisions) keeps the old ones. To act, the core needs regular `turn` events, which say that the heartbeat process
+ * has read all its sockets. The trial withholds them, so the core declares no peer dead, and starts, stops and moves nothing.
+ * Afterwards it treats the trial like a pause of this node, which does not count as silence of the peers.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { nowMs } from '../../agents/clock.ts'
@@ -28,13 +28,11 @@ import { keysHash } from './configuration.ts'
 /** What a reload needs of the running node. */
 export interface ReloadableNode {
   state(): Cluster
-  /** An unfinished order to switch off another node, as a sentence. A reload now could leave that node off. */
+  /** Describes a fencing of another node that is in progress, if any. A reload now could leave that node switched off. */
   fencingUnderWay?(): string | undefined
-  /** Resources that may run here although their scripts are missing, as sentences. */
+  /** One sentence for each resource whose script is missing, and that might still be running here. */
   missingScripts(): readonly string[]
-  /**
-   * Tries new keys, new links or a new name of the cluster. Returns the peers that would be lost; see the function `peersLostBy`.
-   */
+  /** Tries new keys, links or a new cluster name. Returns the peers from which they would cut this node off. */
   peersLostBy(next: Settings): Promise<readonly NodeId[]>
   /** Returns to the old settings after a trial in which no peer was lost. */
   endTrial(): void
@@ -43,10 +41,10 @@ export interface ReloadableNode {
 }
 
 /**
- * Returns why the settings may not change now, as a sentence; undefined: they may. If the new files rename a group that an
- * operator has stopped, the stop is then on disk under the new name too.
+ * Returns a sentence that says why a reload is refused now, or undefined if it is allowed. If the new files rename a group that an
+ * operator has stopped, this also saves the stop order under the new name.
  *
- * @param tell is called with what the reload waits for, if the trial takes longer than a second.
+ * @param tell gets a progress message for the operator if trying the new keys or links takes longer than a second.
  */
 export async function whyNotNow(
   node: ReloadableNode,
@@ -65,7 +63,7 @@ export async function whyNotNow(
     clearTimeout(timer)
     if (lost.length > 0) return cutOffText(lost, changes)
   }
-  // Check again, because a job or a move may have begun during the trial or the write.
+  // Check again: a start, stop or move of a group might have begun while the new settings were tried or the state was saved.
   const late = (await carryHalts(node.state(), next, stateFile)) ?? (await whyRefusedWhenIdle(node, next))
   if (changes.length > 0) node.endTrial() // before the caller stops removed resources, which may take long or fail
   return late
@@ -81,11 +79,11 @@ async function whyRefusedWhenIdle(
 }
 
 /**
- * New configuration files may give another name to a group that an operator has stopped. Saves the stop for the new name too, so
- * that the group stays stopped. Returns why that failed; undefined: it is on disk.
+ * If the new files rename a group that an operator has stopped, saves the stop order for the new name too, so that the group stays
+ * stopped. Returns an error text if that cannot be saved.
  */
 async function carryHalts(c: Cluster, next: Settings, stateFile: Pick<StateFile, 'save'>): Promise<string | undefined> {
-  const present = stopsToSave(c) // includes orders that are still being saved, so that this write does not undo them
+  const present = stopsToSave(c) // includes stop orders that are still being saved, so that this write keeps them
   const halts = carriedHalts(present, c.config.groups, next.groups)
   if (halts === present) return undefined
   return stateFile.save({ halts: storedHalts(halts) }).then(
@@ -95,8 +93,8 @@ async function carryHalts(c: Cluster, next: Settings, stateFile: Pick<StateFile,
 }
 
 /**
- * The saved state with which the core starts after the reload. A group that an operator has stopped is in it under its new name.
- * `carryHalts` has saved these names already, but since then the old core may have saved its own state again.
+ * The state with which tandemd continues after the reload. Stop orders of operators are carried over to renamed groups.
+ * `carryHalts` has done that on disk already, but tandemd might have saved its state with the old names again since.
  */
 export function savedForNext(saved: Saved, was: Pick<Settings, 'groups'>, next: Pick<Settings, 'groups'>): Saved {
   return { ...saved, halts: carriedHalts(saved.halts, was.groups, next.groups) }
@@ -118,7 +116,7 @@ export async function untilSettled(node: Pick<ReloadableNode, 'state'>): Promise
   while (!isIdle(node.state()) || !knowsPeers(node.state())) await sleep(100)
 }
 
-/** After a start or a reload: every peer has been heard, or a deadtime has passed. */
+/** Whether this node knows which peers are up: each is heard or dead, or a deadtime has passed since the start or reload. */
 const knowsPeers = ({ members, config }: Cluster): boolean =>
   nowMs() >= members.bornAtMs + config.timing.deadtimeMs ||
   [...members.peers.values()].every(({ health, doubtful }) => health === 'dead' || (health === 'up' && !doubtful))
@@ -127,8 +125,8 @@ const knowsPeers = ({ members, config }: Cluster): boolean =>
 const saveLimitMs = 2_000
 
 /**
- * Resolves when the state of this node is on disk, or cannot be written. After a reload or a restart, tandemd reads the state
- * there, and would otherwise not know of a stop that has just failed.
+ * Waits until the state of this node is on disk, or cannot be written. After a reload or a restart, tandemd reads its state from
+ * disk. Without this wait it could forget, for example, that a resource has just failed to stop.
  */
 export async function untilSaved(node: Pick<ReloadableNode, 'state'>): Promise<void> {
   const untilMs = nowMs() + saveLimitMs
@@ -147,15 +145,15 @@ function cutOffText(lost: readonly NodeId[], changes: readonly ConnectionChange[
   return `with the new settings this node and ${lost.join(', ')} would not hear each other, and both would run the services; changed: ${what}; to change that while the cluster runs: ${how}`
 }
 
-/** Limits the trial, because the operator waits for its result. */
+/** New keys or links are tried for at most this long, because the operator waits for the result of the reload. */
 const longestTrialMs = 20_000
 
 /**
  * How long new settings are tried: usually a warntime.
  *
- * If they cut off a peer, the two nodes must hear each other again before one of them begins to stop its groups. After the trial
- * this takes up to three keepalives, so with a short deadtime the trial is shorter. It takes at least 2.5 keepalives, because a
- * peer needs up to two to answer.
+ * If they cut off a peer, the two nodes must hear each other again before one of them begins to stop its groups. Regaining contact
+ * takes up to three keepalives, so a short deadtime shortens the trial. But the trial lasts at least 2.5 keepalives, because a peer
+ * needs up to two to answer.
  */
 export function trialMs(timing: Timing): number {
   const { keepaliveMs, warntimeMs, deadtimeMs } = timing
@@ -164,9 +162,9 @@ export function trialMs(timing: Timing): number {
 }
 
 /**
- * Tries the new settings as soon as each peer is either heard or dead. Returns the peers that were up before, but with the new
- * settings are not heard or do not hear this node. If there are any, the old settings are in force again; otherwise the heartbeat
- * process keeps the new ones.
+ * Waits until each peer is either heard or dead, and then tries the new settings. Returns the peers that were up, and have lost
+ * contact with this node in either direction. If there are any, the heartbeat process returns to the old settings; otherwise it
+ * keeps the new ones.
  */
 export async function peersLostBy(
   next: Settings,
@@ -196,8 +194,8 @@ const hasLatePeer = ({ members }: Cluster): boolean =>
   [...members.peers.values()].some(({ health }) => health === 'late')
 
 /**
- * Waits with the old settings for the peers that fell silent during the trial. True if one of them sends heartbeats again: the new
- * settings had cut it off. False if all of them are dead.
+ * Called when the old settings are back, for the peers that fell silent under the new ones. Resolves to true if one of them is
+ * heard again, which shows that the new settings had cut it off. Resolves to false when all of them are dead.
  */
 async function anyAlive(peers: readonly NodeId[], state: () => Cluster): Promise<boolean> {
   const before = state().members
@@ -243,9 +241,9 @@ const overlapKeys =
   'write the new key as another line of authkeys on all nodes and type "tandem reload" on each; then change the line "auth" in the same way, and remove the old key last'
 
 /**
- * Stops resources that the new configuration files no longer list. Until these files are in force, nothing else is started or
- * stopped in the groups of these resources. Returns why a stop failed, or why the settings may not change any more. In both cases
- * the old settings stay, and this node checks again which resources of these groups are running.
+ * Stops resources that the new configuration files no longer list. Until the new files are in force, nothing else starts or stops
+ * in their groups. Returns an error text if a stop failed, or if the reload has become impossible meanwhile. The old settings then
+ * stay in force, and this node checks again which resources of these groups are running.
  */
 export async function stopRemoved(
   next: Settings,

@@ -41,7 +41,7 @@ export function heartbeatSettings(settings: Settings, gen: number, genGuessed: b
   }
 }
 
-/** Returns undefined if the settings have no keys. The heartbeat process then keeps the keys that it has. */
+/** The keys in hexadecimal, for the heartbeat process. Undefined if there are none: that process then keeps its current keys. */
 export function heartbeatKeys({ send, secrets }: Keys): BeatSettings['keys'] {
   const written = [...secrets].map(([id, secret]) => [id, Buffer.from(secret).toString('hex')] as const)
   return written.length === 0 ? undefined : { send, secrets: Object.fromEntries(written) }

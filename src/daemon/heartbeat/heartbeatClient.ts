@@ -50,10 +50,7 @@ export interface HeartbeatClientOptions {
 
 export interface HeartbeatClient {
   publish(report: Report): void
-  /**
-   * Sets whether the heartbeat process may hold back heartbeats that contain no change. Called after all waiting events were
-   * processed.
-   */
+  /** Sets whether the heartbeat process may delay passing on heartbeats of peers that contain no change. */
   calm(isCalm: boolean): void
   /** The pid of the heartbeat process; undefined if none is connected. */
   pid(): number | undefined
@@ -65,16 +62,16 @@ export interface HeartbeatClient {
   troubles(): Status['problems']
   /** Which nodes the peers hear, by their last heartbeats; undefined unless `refresh` has just succeeded. */
   hearing(): Hearing | undefined
-  /** Requests fresh statistics. Resolves when they have arrived, or soon after without them. */
+  /** Requests fresh statistics from the heartbeat process. Resolves when they have arrived, or after a short time limit. */
   refresh(): Promise<void>
   /**
    * Switches the heartbeat process to the keys, links and cluster name of these settings, as a trial. No peer is declared dead
    * until `restore` is called. Resolves with the time at which the settings took effect.
    */
   tryOut(next: Settings): Promise<number>
-  /** Ends the trial: the settings from before it are in use again. */
+  /** Ends the trial that `tryOut` began: the heartbeat process gets its previous settings back. */
   restore(): void
-  /** Makes the heartbeat process send its last heartbeat and end. Calls back when it has ended, or soon after. */
+  /** Makes the heartbeat process send its last heartbeats and exit. Calls back when it has exited, or after a time limit. */
   end(then: () => void): void
   /** Disconnects; the heartbeat process goes on. */
   close(): void
@@ -82,12 +79,12 @@ export interface HeartbeatClient {
 
 type Turn = Extract<Event, { type: 'turn' }>
 
-/** The heartbeat process may take this long for its last heartbeat. */
+/** How long tandemd waits for the heartbeat process to send its last heartbeats and exit. */
 const endLimitMs = 1_000
 const refreshLimitMs = 300
-/** The result of `hearing` contains ages of heartbeats, which are correct only for a short time. */
+/** How long the data about which node hears which are valid. They contain ages of heartbeats, so they are soon outdated. */
 const hearingLastsMs = 300
-/** A new heartbeat process waits no longer than this until its generation (count of starts) is saved to disk. */
+/** How long a new heartbeat process must wait at most for tandemd to save its generation (count of starts) to disk. */
 const generationLimitMs = 1_000
 /** Invalid lines from the heartbeat process are logged at most once in this time. */
 const refusalEveryMs = 60_000
@@ -101,7 +98,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   let stats: BeatStats | undefined
   let heard: { readonly hearing: Hearing; readonly atMs: number } | undefined
   let ready = false
-  /** A trial is running: the heartbeat process uses other settings than tandemd itself. */
+  /** True while a reload tries new keys or links: only the heartbeat process has the new settings. */
   let trying = false
   let calm = false
   let heardOf = newHeard()
@@ -155,8 +152,8 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   }
 
   /**
-   * A `turn` line says that the heartbeat process has read all its sockets, so that the core can declare silent peers dead. The
-   * last one is delivered after the lines that arrived with it, because these may show that peers are alive.
+   * A `turn` line says that the heartbeat process has read all its sockets, and lets tandemd declare silent peers dead. So the
+   * latest one is held back until the lines that arrived with it are processed: they might show that a peer is alive.
    */
   function takeTurn(line: Turn): void {
     if (turn === undefined) queueMicrotask(passTurn)
@@ -211,7 +208,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     }
   }
 
-  /** Logs seldom, so that a heartbeat process that sends only invalid lines does not fill the log. */
+  /** Logs an invalid message of the heartbeat process, at most once a minute, so that such messages cannot fill the log. */
   function refuse(problem: string): void {
     if (nowMs() - refusedAtMs < refusalEveryMs) return
     refusedAtMs = nowMs()
@@ -292,7 +289,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       setTimeout(ended, endLimitMs)
     },
     close() {
-      // End the trial first: the next manager may have no keys, and then uses those that the heartbeat process has.
+      // Restore the old keys first: if authkeys has errors, the next tandemd takes over the keys of the heartbeat process.
       if (trying) restore()
       connection.close()
     },

@@ -11,7 +11,7 @@ import { readJsonLines, writeJsonLine } from '../jsonLines.ts'
 export interface HeartbeatProcess {
   send(line: object): void
   connected(): boolean
-  /** Ends the process that this object started, if it is not connected yet and so cannot be told to end. */
+  /** Sends SIGTERM to a heartbeat process that tandemd has started, but that is not connected yet and so gets no messages. */
   endUnconnected(): void
   /** Disconnects. The heartbeat process goes on unless it was told to end. */
   close(): void
@@ -71,11 +71,11 @@ export function keepHeartbeatProcess(
       socket = undefined
       if (closed) return
       listener.onLost('the connection to the heartbeat process ended')
-      later(attach, retryMs) // not at once: if the process was our child, its exit event must arrive first
+      later(attach, retryMs) // wait, so that the exit event of a child process is handled before a new one is started
     })
   }
 
-  /** No process answers: waits for the one that is starting, or starts one. */
+  /** Called if no heartbeat process answers on the socket. Waits for the one that is starting, or starts one. */
   function absent(): void {
     if (closed) return
     if (program === undefined) return awaited()
@@ -174,7 +174,7 @@ function openLog(runDir: string): number | undefined {
 }
 
 let allowed: boolean | undefined
-/** Whether SCHED_RR is allowed; tried once. Containers and cgroups without a real-time budget refuse it. */
+/** Whether real-time priority (SCHED_RR) is allowed; tested once. Containers and cgroups without a real-time budget refuse it. */
 export function realtimeAllowed(): boolean {
   allowed ??= spawnSync('chrt', ['-R', '-r', '20', 'true'], { stdio: 'ignore' }).status === 0
   return allowed

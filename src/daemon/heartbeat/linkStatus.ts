@@ -1,4 +1,4 @@
-/** What the statistics of the heartbeat process say about links and refused datagrams. Pure. */
+/** Pure functions that turn the statistics of the heartbeat process into the status of links and refused datagrams. */
 import type { BeatStats, FromBeat } from '../../beat/lines.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { LinkName, NodeId } from '../../types.ts'
@@ -64,7 +64,7 @@ export const closedLinks = (stats: BeatStats | undefined): readonly ClosedLink[]
     .filter(({ open, own, where }) => !open && !own && where !== '')
     .map(({ link, where }) => ({ name: link, why: where }))
 
-/** On which links and port this node listens, for status when it hears no other node. */
+/** The links and the port on which this node listens. `tandem status` shows them if this node hears no other node. */
 export const listeningOn = ({ links }: Settings, stats: BeatStats | undefined): Listening => ({
   listening: (stats?.links ?? []).filter(({ open }) => open).map(({ link, where }) => `${link} (${where})`),
   refused: refusedCounts(stats),
@@ -73,8 +73,8 @@ export const listeningOn = ({ links }: Settings, stats: BeatStats | undefined): 
 })
 
 /**
- * Refused datagrams by reason, without those that are normal: echoes of own broadcasts, and the first ones of a session. `copies`
- * counts datagrams that arrived twice over one link, because the network repeats them or an attacker replays them.
+ * Refused datagrams by reason. Omits the normal ones: this node's own broadcasts, and the first heartbeats of a peer after a start.
+ * `copies` counts datagrams that arrived twice over one link, because the network repeats them or an attacker replays them.
  */
 export function refusedCounts(stats: BeatStats | undefined): Record<string, number> {
   const { own: _, hello: __, ...rest } = stats?.refused ?? {}
@@ -92,11 +92,9 @@ export interface HeartbeatTroubles {
   problems(): readonly StatusProblem[]
 }
 
-/**
- * A problem is over if it was not reported again within this time. The heartbeat process reports each one at most once a minute.
- */
+/** A problem with heartbeats is over if it is not reported again within this time. A lasting one is reported once a minute. */
 const toldLastsMs = 90_000
-/** A problem is over if its counter has not grown for this time. The counters arrive every 5 s. */
+/** A problem is also over if its count of refused datagrams has not grown for this time. The counts arrive every 5 s. */
 const countLastsMs = 12_000
 
 /**

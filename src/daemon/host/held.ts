@@ -1,7 +1,7 @@
 /**
- * The file `held` in the run folder: which groups this node holds, and how to stop each of their resources without tandemd. The
- * program `bin/last-resort` does that if tandemd has ended and cannot be started again. It has neither Node.js nor a JSON parser,
- * so each line of the file is a list of words, with special characters as %XX.
+ * The file `held` in the run folder lists the groups that run on this node, and how to stop each of their resources. If tandemd has
+ * ended and cannot be started again, the Perl script `bin/last-resort` reads the file and stops them. That script has no JSON
+ * parser, so each line of the file is a list of words, with special characters written as %XX.
  */
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -21,14 +21,14 @@ export interface HeldGroups {
   readonly timing: Timing
   /** The pid of the heartbeat process; undefined if none is connected at the moment. */
   readonly beatPid: number | undefined
-  /** Groups that may be running here and must be stopped. */
+  /** Groups that might be running here. `bin/last-resort` stops them. */
   readonly groups: readonly GroupName[]
-  /** Groups that may be running here and are in maintenance: they are not stopped. */
+  /** Groups in maintenance that might be running here. `bin/last-resort` does not stop them. */
   readonly untouched: readonly GroupName[]
   lastStops(group: GroupName): readonly LastStop[]
 }
 
-/** Each write waits this long, so that several moves at once lead to one write. */
+/** Each write of the file `held` is delayed this long, so that several moves of groups cause only one write. */
 const gatherMs = 20
 /** A failed write is repeated after this time: the run folder may have been full. */
 const againMs = 500
@@ -45,7 +45,8 @@ export function watchHeldGroups(
   let seenPid: number | undefined
   return (c, beatPid) => {
     const { maintained } = c.standing
-    // Maintenance of a group also ends if this node is cut off or another node runs the group too, so check each time.
+    // While a group is in maintenance, check at every call: its maintenance can end although `maintained` is unchanged, if this
+    // node is cut off or another node runs the group too.
     const hasChanged = c.groups !== seen?.groups || maintained !== seen.standing.maintained || maintained.size > 0
     if (!hasChanged && beatPid === seenPid) return
     seen = c
@@ -63,7 +64,7 @@ export function watchHeldGroups(
 export function holdLimit(c: Cluster): HoldLimit {
   if (!byMajority(c)) return { takenAtMs: takenAtMs(c) }
   const { nodes, timing } = c.config
-  // If most nodes were shut down, no node can take over, and a stop may take as long as it needs.
+  // If so many nodes were shut down that no majority is left, no node can take over. So there is no deadline for stopping groups.
   const shutDown = [...c.members.peers.values()].filter(({ left }) => left).length
   if (nodes.length - shutDown < majorityOf(nodes.length)) return {}
   const supportMs = holdingTimes(c).deadtimeMs

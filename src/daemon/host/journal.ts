@@ -28,8 +28,8 @@ interface Entry extends Line {
 }
 
 /**
- * If standard output goes to systemd's journal, its lines begin with a priority `<N>`, otherwise with a date with milliseconds.
- * `defer` may postpone the writing, so that a take-over does not wait for it. Each line has the time at which it was logged.
+ * Opens the log. On standard output each line begins with a priority `<N>` if systemd's journal reads it, otherwise with the date.
+ * `defer` may postpone the writing, so that a take-over does not wait for it. A line still shows the time at which it was logged.
  */
 export function openJournal(
   node: string,
@@ -97,7 +97,7 @@ export function openJournal(
     syslog.stdin?.write(line)
   }
 
-  /** One long-lived logger(1). It reads the priority from each line. The tag is that of Heartbeat. */
+  /** Starts one logger(1) process for all syslog lines. It reads the priority from each line, and uses the tag `heartbeat`. */
   function startLogger(facility: string): ChildProcess {
     const child = startProcess('logger', ['-t', 'heartbeat', '-p', `${facility}.info`, '--prio-prefix'], {
       stdio: ['pipe', 'ignore', 'ignore'],
@@ -108,7 +108,7 @@ export function openJournal(
       complain('syslog', `nothing is written to syslog: logger(1) ${why}`)
     }
     child.on('error', error => gone(`cannot be started: ${error.message}`))
-    child.stdin?.on('error', () => undefined) // ignored: logger is about to exit, and that is reported
+    child.stdin?.on('error', () => undefined) // a failed write means that logger is exiting, which the next line reports
     child.on('exit', (code, signal) => gone(`ended (${signal ?? `exit ${code}`})`))
     return child
   }
@@ -149,7 +149,7 @@ function lineOf(date: Date, node: string, pid: number, level: Level, text: strin
 /** Appends to log files in the background: a slow or hanging disk must not delay the manager. */
 export interface LogFiles {
   append(file: string, line: string): void
-  /** At the end of the process: writes all pending lines, but not to a disk that hangs. */
+  /** Writes all pending lines before the process exits. Does nothing if an earlier write has been hanging for a second. */
   flushNow(): void
 }
 
@@ -168,7 +168,7 @@ export function openLogFiles({ failed, worked }: LogFileEvents): LogFiles {
   let writing = false
   let sinceMs = Number.POSITIVE_INFINITY
 
-  /** Writes to one file at a time, so that a hanging disk blocks only one of the four threads that Node.js has for files. */
+  /** Writes to one file at a time, so that a hanging disk blocks only one of the few threads that Node.js has for files. */
   async function write(): Promise<void> {
     for (const [file, text] of waiting) {
       waiting.delete(file)

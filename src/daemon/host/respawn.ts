@@ -19,7 +19,7 @@ export interface Respawned {
   stop(): void
 }
 
-/** Ends the programs that a killed tandemd has left, so that each program runs only once. `use` then starts the programs. */
+/** First ends the `respawn` programs left over from a killed tandemd, so that none runs twice. `use` then starts them. */
 export function keepRespawning(runDir: string, journal: Pick<Journal, 'say'>): Respawned {
   const pidFile = join(runDir, 'respawn.pids')
   const children = new Map<string, ChildProcess>()

@@ -11,8 +11,8 @@ export interface Service {
   /** Reports that tandemd runs and answers requests. */
   ready(): void
   /**
-   * From now on the service manager kills this process if `alive` is not called for a quarter of the deadtime. `poke` is called
-   * when nothing else happens; it must run the core once, which leads to a call of `alive`.
+   * From now on systemd kills this process if `alive` is not called for a quarter of the deadtime. If `alive` has not been called
+   * for a while, a timer calls `poke`. That function must make the event loop of tandemd run, which then calls `alive`.
    */
   watch(deadtimeMs: number, poke: () => void): void
   /** Called each time the core has processed all waiting events. */
@@ -22,8 +22,8 @@ export interface Service {
 }
 
 /**
- * systemd has no watchdog while it stops a unit. Instead, it kills a daemon that does not ask for more time before this limit is
- * over. The limit is also the TimeoutStopSec of the unit.
+ * While tandemd shuts down, it repeatedly asks systemd for this much more time. If it hangs and stops asking, systemd kills it.
+ * This replaces the watchdog of systemd, which is off during a stop. The TimeoutStopSec of the unit has the same value.
  */
 const extensionMs = 15_000
 
@@ -74,9 +74,9 @@ export function switchWatchdog(isOn: boolean): void {
 }
 
 /**
- * The systemd units that this node runs as resources must not all be stopped at once at a shutdown of the host. A drop-in of tandemd's own
- * unit orders them to stop after tandemd, which first stops them itself, in the order of haresources. Their own unit files are not
- * changed. (How tandemd stops them during a shutdown: `src/agents/systemd.ts`.)
+ * At a shutdown of the host, systemd would stop all units that are resources at once. They must stop in the order that haresources
+ * defines. So a drop-in file for tandemd.service makes systemd stop tandemd first, and tandemd stops these units itself (see
+ * `src/agents/systemd.ts`). Their own unit files are not changed.
  */
 
 export const dropInFolder = '/run/systemd/system/tandemd.service.d'
@@ -85,14 +85,14 @@ const fileName = '50-resources.conf'
 export interface ShutdownOrder {
   readonly folder: string
   readonly run: RunProgram
-  /** Logs why systemd may stop the units in another order at a shutdown. */
+  /** Logs a failure to write or load the drop-in file. */
   readonly say: (text: string) => void
 }
 
 /** Writes the drop-in if it has changed, and makes systemd read it. Never rejects. */
 export async function orderAtShutdown(units: readonly string[], { folder, run, say }: ShutdownOrder): Promise<void> {
   const path = join(folder, fileName)
-  // Exists until systemd has read the change, so that the next start of tandemd repeats a failed attempt.
+  // This marker file exists until systemd has read the drop-in, so that the next start of tandemd repeats a failed attempt.
   const unread = `${path}.unread`
   const wanted = dropIn(units)
   if (wanted === textOf(path) && !existsSync(unread)) return
