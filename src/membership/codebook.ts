@@ -71,7 +71,7 @@ function byCodePoint(a: string, b: string): number {
  * is built from the same settings as the heartbeats.
  */
 export function known<Value>(value: Value | undefined, what: string): Value {
-  if (value === undefined) throw new Error(`cannot encode a heartbeat: ${what} is not in the lists of this cluster`)
+  if (value === undefined) throw new Error(`cannot encode a heartbeat: ${what} is not a node of this cluster`)
   return value
 }
 

@@ -94,7 +94,7 @@ const wasReverted = (step: Step, peer: BeatPeer, echo: Echo): boolean =>
   isSilent(step, peer) && echo.seq > peer.trip.receivedSeq
 
 function reportReverted(step: Step, { name }: BeatPeer): void {
-  const text = `${name} repeats the numbers of earlier heartbeats, so its heartbeats do not count: it was probably reverted to a snapshot with its memory; type on ${name}: systemctl restart tandem-beat`
+  const text = `${name} repeats the numbers of earlier heartbeats, so its heartbeats do not count: it is probably a virtual machine that was reverted to a snapshot; type on ${name}: systemctl restart tandem-beat`
   complain(step, 'reverted', name, text)
 }
 
@@ -244,7 +244,7 @@ function receiveOwn(step: Step, datagram: Datagram): void {
   const isOlder = seq > state.sent.seq || (seq === state.sent.seq && boot < state.boot)
   if (isOlder) tell(step, { type: 'twin', atMs: nowMs })
   const here = isOlder ? '; this machine started later, so it runs no groups' : ''
-  const text = `another machine has the node name ${config.self} too (generation, the count of starts: ${gen} there, ${state.gen} here)${here}: shut down one of the two machines, or give it another name and an empty state folder`
+  const text = `another machine has the node name ${config.self} too (count of starts: ${gen} there, ${state.gen} here)${here}: shut down one of the two machines, or give it another name and an empty state folder`
   complain(step, 'same-name', config.self, text)
 }
 

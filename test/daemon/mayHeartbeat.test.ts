@@ -17,7 +17,7 @@ function ask(tandem: { readonly state: string; readonly atBoot: boolean }) {
   })
   return { mayStart: status === 0, says: stdout }
 }
-const refusal = { mayStart: false, says: expect.stringContaining('first run: systemctl disable --now tandemd') }
+const refusal = { mayStart: false, says: expect.stringContaining('first type: systemctl disable --now tandemd') }
 
 test('Heartbeat may start where Tandem is only installed', () => {
   expect(ask({ state: 'inactive', atBoot: false })).toEqual({ mayStart: true, says: '' })

@@ -72,7 +72,7 @@ describe('systemd units that are resources', () => {
     code = 1
     await order('a.service')
     expect(said.at(-1)).toMatch(
-      /^systemctl daemon-reload failed: at a shutdown .* may stop the units in haresources in the wrong order; type: systemctl daemon-reload$/,
+      /^systemctl daemon-reload failed: at a shutdown .* might stop the units in haresources in the wrong order; type: systemctl daemon-reload$/,
     )
     rmSync(join(folder, 'tandemd.service.d'), { recursive: true })
     writeFileSync(join(folder, 'tandemd.service.d'), '')

@@ -122,7 +122,7 @@ export function changedFilesProblem(why?: string): StatusProblem {
     level: 'error',
     code: 'FILES',
     text,
-    fix: 'correct the files or follow the advice in the message, then type "tandem reload"',
+    fix: 'correct the files or remove the cause, then type "tandem reload"',
   }
 }
 

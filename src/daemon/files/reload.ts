@@ -238,7 +238,7 @@ const oneNodeAlone =
 const overlapLinks =
   'add the new link to ha.cf on all nodes, keep the old one, and type "tandem reload" on each; then remove the old one in the same way'
 const overlapKeys =
-  'write the new key as another line of authkeys on all nodes and type "tandem reload" on each; then change the line "auth" in the same way, and remove the old key last'
+  'write the new key as another line of authkeys on all nodes and type "tandem reload" on each; then write its number in the line "auth" on all nodes, and reload each again; remove the old key last'
 
 /**
  * Stops resources that the new configuration files no longer list. Until the new files are in force, nothing else starts or stops

@@ -115,7 +115,7 @@ export async function orderAtShutdown(units: readonly string[], { folder, run, s
   }
 }
 
-const consequence = 'at a shutdown of this host, systemd may stop the units in haresources in the wrong order'
+const consequence = 'at a shutdown of this host, systemd might stop the units in haresources in the wrong order'
 /** Time limit of `systemctl daemon-reload`, in which systemd reads all its units again. */
 const reloadLimitMs = 60_000
 
