@@ -8,8 +8,8 @@ import type { Terminal } from './terminal.ts'
 const code = { ok: 0, fail: 1, parameter: 11, timeout: 12, unknown: 13 } as const
 
 /**
- * The states of a node in the words of Heartbeat. `late` (no heartbeat for longer than warntime) and `sick` (its tandemd does not
- * respond) did not exist there. Such a node is not dead, so it counts as active.
+ * Maps Tandem's node states to the words that Heartbeat printed. Heartbeat had no `late` (no heartbeat for longer than warntime)
+ * and no `sick` (tandemd does not respond). Such a node is not dead, so it is shown as active.
  */
 const nodeWords: Readonly<Record<NodeState, string>> = {
   up: 'active',
@@ -21,16 +21,16 @@ const nodeWords: Readonly<Record<NodeState, string>> = {
 
 interface Call {
   readonly name: string
-  /** The option letters given. */
+  /** The one-letter options on the command line, such as `m` for `-m`. */
   readonly flags: ReadonlySet<string>
-  /** The value of `-p` of hbparameter. */
+  /** The NAME in `cl_status hbparameter -p NAME`. */
   readonly parameter: string | undefined
   readonly words: readonly string[]
   readonly runDir: string
   readonly terminal: Terminal
 }
 
-/** Returns the exit code. If no sub-command is given, prints the usage. */
+/** Runs `cl_status` and returns its exit code. Without a sub-command, it prints the usage. */
 export async function clStatus(args: readonly string[], runDir: string, terminal: Terminal): Promise<number> {
   const [name, ...rest] = args
   if (name === undefined || name === '-h' || name === '--help') {
@@ -46,7 +46,7 @@ export async function clStatus(args: readonly string[], runDir: string, terminal
     const isStopped = read.code === exit.notRunning
     if (isStopped && name === 'hbstatus') return stopped(call, read.why)
     const reason = isStopped ? "hb_api_signon: Can't initiate connection to heartbeat" : read.why
-    // For `hbstatus`, the exit code `fail` means that the daemon is stopped.
+    // `hbstatus` must not return `fail` here: scripts would conclude that the daemon is stopped, but it might be running.
     const exitCode = name === 'hbstatus' ? code.unknown : code.fail
     return complain(terminal, exitCode, 'Cannot signon with heartbeat', `REASON: ${reason}`)
   }
@@ -144,8 +144,8 @@ function nodeNamed(status: Status, name: string): NodeStatus | undefined {
 }
 
 /**
- * The links of a node with the two states of Heartbeat, up and dead. The status has no links for this node itself. So for this
- * node, the result is the links of all other nodes, always as up.
+ * The heartbeat links of a node, each as up or dead, the only states that Heartbeat had. The status lists no links for the local
+ * node. For that node, this returns the links over which it hears the other nodes, and reports them all as up.
  */
 function linksOf(node: NodeStatus, status: Status): { name: string; state: 'up' | 'dead' }[] {
   const own = node.here && node.links.length === 0
@@ -186,8 +186,8 @@ function clientstatus(call: Call): number {
 }
 
 /**
- * The answer of `rscstatus`: which groups run on this node. local: at least one that normally runs here. foreign: only others.
- * Unlike Heartbeat, this does not count a group whose start has failed.
+ * The answer of `cl_status rscstatus`: which groups run on this node. If only some groups do, the answer is "local" if one of them
+ * normally runs here, otherwise "foreign". Unlike Heartbeat, this does not count a group whose start has failed.
  */
 function holding(status: Status): string {
   if (status.groups.some(({ state }) => state === 'starting' || state === 'stopping')) return 'transition'
@@ -223,16 +223,16 @@ const optionLetters: Readonly<Record<string, string>> = {
 }
 
 interface Options {
-  /** The letters given. */
+  /** The one-letter options on the command line, such as `m` for `-m`. */
   readonly flags: ReadonlySet<string>
   readonly words: readonly string[]
   /** The value of `-p`, the only option with a value. */
   readonly parameter: string | undefined
-  /** What getopt returns for an unknown letter. */
+  /** `?` if the command line has an unknown option, as getopt(3) would return it; otherwise undefined. */
   readonly wrong: string | undefined
 }
 
-/** Parses like getopt: options anywhere, letters joined or separate. */
+/** Parses the arguments like getopt(3): options can stand anywhere, and `-mv` is the same as `-m -v`. */
 function parseOptions(args: readonly string[], letters: string): Options {
   const flags = new Set<string>()
   const words: string[] = []

@@ -1,6 +1,6 @@
 /**
- * Sends requests to the daemon over its unix socket and reads the answers. Never hangs, whatever the daemon does. For an order it
- * prints the progress, and returns the result as exit code.
+ * Sends requests to the daemon over its unix socket and reads the answers. Each request has a time limit, so a hanging daemon
+ * cannot block the command. For an order, such as a move, this file also prints the progress and the result.
  */
 import { connect } from 'node:net'
 import { join } from 'node:path'
@@ -18,7 +18,7 @@ import { clean, clockOf, dayOf, span, type Terminal } from './terminal.ts'
 
 export const defaultRunDir = usualFolders.runDir
 
-/** Longest line accepted: the status of 100 groups with 100 resources each has about 1 MB. */
+/** The longest line that is accepted from the daemon. For comparison: the status of 100 groups of 100 resources is about 1 MB. */
 const longestLine = 8 * 1024 * 1024
 
 export type Reply =
@@ -33,8 +33,9 @@ export interface AskOptions {
 }
 
 /**
- * Sends one request and waits for the line with `done`. Requests that only read use monitor.sock if this user may not open
- * control.sock. Exit code 3: no daemon; 4: no permission; 5: no answer in time; 1: no valid answer.
+ * Sends one request to the daemon and waits for its final answer. If this user has no permission for control.sock, a request that
+ * only reads is sent to monitor.sock instead. After a failure, `code` in the reply is the exit code: 3 no daemon, 4 no permission,
+ * 5 no answer in time, 1 no valid answer.
  */
 export async function ask(runDir: string, request: ControlRequest, options: AskOptions): Promise<Reply> {
   const reply = await reach(runDir, request, options)
@@ -123,7 +124,10 @@ function nonsense(path: string, text: string): string {
   return `the answer at ${path} is not from tandemd: ${beginning}; to see which program listens there, type: ss -xlp`
 }
 
-/** An error in the configuration files that keeps the daemon from starting; undefined: none that this user can see. */
+/**
+ * Returns a message about the first error in the configuration files, to explain why the daemon is not running. Returns undefined
+ * if the files that this user can read have no errors.
+ */
 export async function fileErrorText(configDir: string): Promise<string | undefined> {
   // Loaded only when needed, because the code that reads the files is a large part of the program.
   const { problemPlace, readPresent } = await import('../daemon/files/configuration.ts')
@@ -146,12 +150,12 @@ export interface OrderOptions {
   readonly dryRun?: boolean
 }
 
-/** The daemon answers when the timeout of the order is over. Wait this much longer for that answer. */
+/** When an order times out, the daemon itself reports that. The command waits this much longer, so that it gets the report. */
 const graceMs = 3000
-/** Longest wait for a daemon that only has to accept or refuse. */
+/** With `--no-wait`: how long the command waits for the daemon to accept or refuse the order. */
 const acceptMs = 10_000
 
-/** Returns the exit code of the order: done, failed, refused, or not done in time. */
+/** Sends an order to the daemon, prints its progress and result, and returns the exit code: done, failed, refused or timed out. */
 export async function orderCommand(order: Order, options: OrderOptions, terminal: Terminal): Promise<number> {
   const timeoutMs = Math.round(options.timeoutS * 1000)
   const say = (line: string): void => {
@@ -197,14 +201,17 @@ function clockAfter(ms: number): string {
   return `${day}${clockOf(then.toISOString()).slice(0, 8)}`
 }
 
-/** Printed when the daemon sends no reason of its own. */
+/** The message for each exit code of an unsuccessful order. Used only if the daemon sends no text. */
 const failures: Readonly<Record<number, string>> = {
   [exit.failed]: 'the order failed; to see the reason, type: tandem status',
   [exit.refused]: 'the daemon refused the order and gave no reason; see "journalctl -u tandemd"',
   [exit.timedOut]: 'the order is not done yet, but still in progress; to follow it, type: tandem status --watch',
 }
 
-/** Returns a line for each group that has moved, and the text of the daemon unless it only repeats these lines. */
+/**
+ * The lines to print after an order. `moved`: one line for each group that has moved. `text`: the daemon's own message, which is
+ * left out after a successful move because it would say the same.
+ */
 function resultOf(
   order: Order,
   { moved = [], text = '', code = exit.done }: ControlResponse,

@@ -1,6 +1,7 @@
 /**
- * `tandem-drbd-fence`: the fence-peer handler for drbd.conf, successor of Heartbeat's drbd-peer-outdater and dopd. While it runs,
- * DRBD has frozen the I/O of the resource, or delays its promotion.
+ * `tandem-drbd-fence`: the program that DRBD calls to ask about a peer to which it has no connection ("fence-peer" in drbd.conf).
+ * Until the program exits, DRBD freezes the I/O of the resource, or does not make it primary. Replaces Heartbeat's
+ * drbd-peer-outdater and dopd.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -35,7 +36,7 @@ Exit codes, as defined by DRBD:
 
 /** Pause between two status requests to the daemon. */
 const retryMs = 250
-/** drbdadm, which runs this program for the kernel, waits for it no longer than 600 s. */
+/** The longest time that this program waits. It is just below the 600 s after which its caller, drbdadm, gives up. */
 const longestMs = 590_000
 
 export async function drbdFence(words: readonly string[], terminal: Terminal): Promise<number> {
@@ -54,7 +55,7 @@ export async function drbdFence(words: readonly string[], terminal: Terminal): P
   let hasTold = false
   const say = (text: string): void => terminal.err(`tandem-drbd-fence: ${resource}: ${text}\n`)
   const end = (code: number, why: string): number => {
-    say(`${why}; exit code ${code}`) // DRBD logs only the exit code
+    say(`${why}; exit code ${code}`) // log the reason here, because DRBD logs only the exit code
     return code
   }
   for (;;) {
@@ -114,19 +115,22 @@ export type FenceAnswer =
   /** The state of the peer is clear: exit with `code`. */
   | { readonly code: number; readonly why: string }
   /**
-   * The state of the peer is not clear yet. Ask the daemon again, and exit with `later` when the time of `-t` is over.
-   * `untilOff`: the peer is dead and the disk is frozen, so wait longer than that, until the peer is off or heard again.
+   * The state of the peer is not clear yet. Ask the daemon again; if it is still unclear at the timeout (option `-t`), exit with
+   * the code `later`. With `untilOff`, the timeout is extended until the peer is switched off or sends heartbeats again.
    */
   | { readonly later: number; readonly why: string; readonly untilOff?: boolean }
 
-/** Use only reports that the peer sent at least this long after DRBD called: older ones may show an earlier state of its disk. */
+/**
+ * The peer's report that its disk is outdated counts only if the peer sent it at least this long after DRBD started this program.
+ * An earlier report might describe the disk as it was before DRBD lost the connection.
+ */
 const freshReportMs = 1_000
 
 /**
- * The answer to DRBD, from what Tandem knows of the peer. Pure.
+ * Decides from the status of the cluster which exit code tells DRBD the state of its peer. Has no side effects.
  * @param peer host name of the peer in DRBD's configuration.
  * @param resource name of the DRBD resource.
- * @param waitedMs how long ago DRBD has asked.
+ * @param waitedMs the time since DRBD started this program.
  */
 export function fenceAnswer(status: Status, peer: string, resource: string, waitedMs: number): FenceAnswer {
   const node = nodeNamed(status, peer)
@@ -153,7 +157,8 @@ export function fenceAnswer(status: Status, peer: string, resource: string, wait
           code: fenceCodes.dead,
           why: `${node.name} is silent, and gets no majority to take over from this node`,
         }
-      // Wait that long only if this node is primary: a waiting promotion blocks all other commands for this DRBD resource.
+      // Extend the timeout (`untilOff`) only if this node is already the DRBD primary. Otherwise DRBD is trying to make it primary,
+      // and all other commands for this DRBD resource are blocked while we wait.
       const why = `${node.name} sends no heartbeats, but may be alive`
       return { later: fenceCodes.unknown, why, untilOff: isPrimary }
     }
@@ -180,7 +185,7 @@ function groupWith({ drbd = [], groups }: Status, resource: string): GroupStatus
   return groups.find(group => group.name === name)
 }
 
-/** Finds a node by its name, also without the domain if that is unique. */
+/** Finds the node with this host name. If none matches exactly, compares the names without domains; then only one may match. */
 function nodeNamed({ nodes }: Status, peer: string): NodeStatus | undefined {
   const wanted = peer.toLowerCase()
   const short = (name: string): string => name.split('.')[0]!

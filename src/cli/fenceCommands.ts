@@ -1,4 +1,4 @@
-/** `tandem fence`: the power switches with which the nodes switch off a dead node. */
+/** `tandem fence`: commands that show, test and use the power switches with which one node can switch off another. */
 import type { Command } from 'commander'
 import { exit, type FenceRequest, fenceMs, type Status } from '../daemon/control/protocol.ts'
 import type { NodeId } from '../types.ts'
@@ -67,7 +67,7 @@ export function addFence(program: Command, terminal: Terminal, finish: (code: nu
     .description('Test the power switches of the nodes, switch a node off, or confirm that a node is off')
   const flags = () => program.opts<{ runDir: string; color: boolean }>()
   const fail = failOn(terminal)
-  /** Prints the steps and the result, and returns the exit code. */
+  /** Sends the request to the daemon, prints its progress and result, and returns the exit code. */
   async function carryOut(request: FenceRequest): Promise<number> {
     const print = (text: string): void => terminal.out(`${clean(text)}\n`)
     const reply = await ask(flags().runDir, request, { timeoutMs: fenceMs[request.verb], onNote: print })
@@ -172,7 +172,7 @@ function fencesAsJson({ node, time, nodes }: Status): string {
   return `${JSON.stringify({ schema: 'tandem/fence/v1', node, time, nodes: fences }, null, 2)}\n`
 }
 
-/** A row for each node, and below the table what is wrong, and what to type. */
+/** The output of `tandem fence status`: a table with a row for each node, followed by the problems and how to fix them. */
 function renderFences(status: Status, width: number): string {
   const nodes = status.nodes.filter(({ witness }) => !witness)
   const words = { on: 'on', off: 'off', unknown: 'no answer' }

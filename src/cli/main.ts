@@ -32,12 +32,15 @@ function question(text: string): Promise<string> {
   })
 }
 
-/** DRBD starts its handler tandem-drbd-fence without stderr. So messages also go to the kernel log, beside those of DRBD. */
+/**
+ * Writes a message to the kernel log, where DRBD logs too. DRBD runs tandem-drbd-fence without stderr, so the message would
+ * otherwise be lost.
+ */
 function logBesideDrbd(text: string): void {
   try {
     writeFileSync('/dev/kmsg', `<4>${text}`)
   } catch {
-    // The write fails without root, and in containers. The exit code, which DRBD waits for, does not depend on this message.
+    // Ignore the error: the write fails without root and in containers, and DRBD needs only our exit code.
   }
 }
 
@@ -47,7 +50,7 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit()
 })
 
-/** The wrapper in bin/ passes the name it was called by as a hidden first argument. */
+/** The shell script in bin/ passes the name under which it was started as first argument: `--called=NAME`. */
 const [first = '', ...rest] = process.argv.slice(2)
 const named = first.startsWith('--called=')
 const called = named ? first.slice('--called='.length) : (process.argv[1] ?? 'tandem')

@@ -21,10 +21,10 @@ const parser = new XMLParser({
   alwaysCreateTextNode: true,
   parseTagValue: false,
   isArray: (_tag, _path, _isLeaf, isAttribute) => !isAttribute,
-  stopNodes: ['*.longdesc'], // not used, and some agents have "<" in its text
+  stopNodes: ['*.longdesc'], // do not parse <longdesc>: it is not needed, and some agents have a bare "<" in it
 })
 
-/** Returns undefined if `xml` is not such a description. Missing parts are empty. */
+/** Parses the XML in which an agent or fence program describes itself. Returns undefined for any other text. */
 export function readMetaData(xml: string): MetaData | undefined {
   const agent = parse(xml)['resource-agent']?.[0]
   if (agent === undefined) return undefined
@@ -63,7 +63,10 @@ const isTrue = (text = ''): boolean => /^(1|true|yes)$/.test(text)
 const oneLine = (text = ''): string => text.replace(/\s+/g, ' ').trim()
 const summaryOf = ({ shortdesc }: Element): string => oneLine(shortdesc?.[0]?._)
 
-/** Asks a fence program for its metadata. It gets no address and no password. Undefined: it printed none within 20 s. */
+/**
+ * Runs a fence program to get its description of itself, without passing it an address or a password. Returns undefined if the
+ * program fails, prints no description, or takes longer than 20 s.
+ */
 export function fenceMetaData(path: string): MetaData | undefined {
   const limits = { timeout: 20_000, killSignal: 'SIGKILL' } as const
   const ran = spawnSync(path, {

@@ -41,7 +41,7 @@ export async function runOn(
   return failureCode(words, exit.failed)
 }
 
-/** ssh(1): the connection or the login failed. */
+/** The exit code of ssh if the connection or the login has failed. */
 const sshFailed = 255
 
 function ssh(args: readonly string[], terminal: Terminal): Promise<number> {

@@ -69,7 +69,7 @@ export interface OrderFlags {
   readonly dryRun: boolean
 }
 
-/** Flags that override a safety check, and the reason that they require. */
+/** The `--accept-...` options, each of which turns off a safety check, and `--reason`, which they require. */
 export interface OverrideFlags extends OrderFlags {
   readonly acceptTwoHolders?: boolean
   readonly acceptStaleDisk?: boolean
@@ -155,7 +155,9 @@ function addStopAndStart(program: Command, terminal: Terminal, send: ReturnType<
   add('start', 'Start a group that was stopped with "tandem stop"', aboutStart)
 }
 
-/** Adds user and time for those who find the group stopped later: "anna, 2026-11-21 14:05: new schema". */
+/**
+ * Puts user and time before the reason, so that other operators see who stopped the group: "anna, 2026-11-21 14:05: new schema".
+ */
 function signed(reason: string | undefined, env: Terminal['env']): string {
   const now = new Date().toISOString()
   const user = env['SUDO_USER'] ?? userInfo().username
@@ -179,7 +181,10 @@ const withOverrides = (command: Command): Command =>
     )
     .option('--reason <text>', overrideReasonText)
 
-/** The safety check that is overridden, if any. An override requires --reason, so that the history shows why it was used. */
+/**
+ * Returns the risk that the operator accepts with an `--accept-...` option, if any, and the text of `--reason`. Such an option
+ * requires `--reason`, so that the history shows why it was used.
+ */
 export function overrideIn(flags: OverrideFlags, command: Command): { accept?: Risk; reason?: string } {
   const { acceptTwoHolders, acceptStaleDisk, acceptOutage, reason } = flags
   const set = { 'two-holders': acceptTwoHolders, 'stale-disk': acceptStaleDisk, outage: acceptOutage }

@@ -21,7 +21,7 @@ export async function run(called: string, args: readonly string[], terminal: Ter
   return moveGroups(called, name, rest, { runDir, wait }, terminal)
 }
 
-/** Takes out the two options that Heartbeat's commands did not have. */
+/** Separates `--run-dir` and `--wait` from the other arguments. Tandem adds these two options to Heartbeat's commands. */
 function addedOptions(args: readonly string[]): { rest: string[]; runDir: string | undefined; wait: boolean } {
   const rest: string[] = []
   let runDir: string | undefined = defaultRunDir
@@ -39,8 +39,8 @@ function addedOptions(args: readonly string[]): { rest: string[]; runDir: string
 const orders = { hb_takeover: 'takeover', hb_standby: 'give-away' } as const
 
 /**
- * `hb_takeover` and `hb_standby` with the arguments, messages and exit codes of Heartbeat 3.0.6: they return at once, with 0
- * when the order was delivered. With `--wait` they return the result, with the exit codes of tandem.
+ * Runs `hb_takeover` or `hb_standby` with the arguments, messages and exit codes of Heartbeat 3.0.6: the command exits with 0 as
+ * soon as the daemon has the order. With `--wait` it waits until the groups have moved, and uses the exit codes of `tandem`.
  * @param called the path of the program, which the usage text shows.
  */
 async function moveGroups(
@@ -62,7 +62,7 @@ async function moveGroups(
     terminal.err(`${called}: ${reply.why}\n`)
     return reply.code
   }
-  // Heartbeat returned 0 for a refused order too. At least print the reason.
+  // If the daemon refuses the order, print its reason, but still exit with 0, as Heartbeat did.
   if (reply.answer.code !== undefined && reply.answer.code !== exit.done)
     terminal.err(`${called}: ${reply.answer.text ?? 'refused'}\n`)
   return exit.done
@@ -70,7 +70,7 @@ async function moveGroups(
 
 const isScope = (word: string): word is Scope => scopes.some(scope => scope === word)
 
-/** Heartbeat's usage text, half on stdout and half on stderr, and its exit code. */
+/** Prints the usage as Heartbeat did, partly on stdout and partly on stderr, and returns Heartbeat's exit code. */
 function usage(called: string, mistake: string | undefined, terminal: Terminal): number {
   terminal.out(mistake === undefined ? 'usage:\n' : `${mistake}\nusage:\n`)
   terminal.err(`${called} [all|foreign|local|failback]\n`)

@@ -16,7 +16,7 @@ import { namesCommand, statusCommand } from './status/statusCommand.ts'
 import { addSuspensions } from './suspensionCommands.ts'
 import { clean, type Terminal } from './terminal.ts'
 
-/** Names that other cluster managers use, and the command here that does the same. */
+/** Command names of other cluster managers, each with the Tandem command that is suggested to an operator who types it. */
 const otherNames: Readonly<Record<string, string>> = {
   failover: 'tandem takeover (on the node that gets the groups)',
   migrate: 'tandem move GROUP --to NODE',
@@ -127,7 +127,7 @@ function suggest(name: string | undefined, terminal: Terminal): void {
   if (ours !== undefined) terminal.err(`For "${name}" use: ${ours}\n`)
 }
 
-/** Omits `(default: false)` and `(default: [])`, because readers expect these defaults. */
+/** The help text of an option, without `(default: false)` and `(default: [])`: these defaults are obvious. */
 const optionDescription = (option: Option): string =>
   new Help().optionDescription(option).replace(/ \(default: (?:false|\[\])\)$/, '')
 
@@ -197,7 +197,7 @@ export function commands(terminal: Terminal, finish: (code: number) => void): Co
   return program
 }
 
-/** After wrong options or arguments, a command refers to its own help, such as `tandem move --help`. */
+/** Makes the command and its sub-commands name their own help, such as `tandem move --help`, after a usage error. */
 function nameOwnHelp(command: Command, parent: string): void {
   const path = `${parent} ${command.name()}`
   command.showHelpAfterError(`Options and examples: ${path} --help`)

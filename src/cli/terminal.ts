@@ -1,4 +1,4 @@
-/** The terminal of a command, and the format of what it prints: durations, times, lists, and text of a given width and tone. */
+/** The terminal that a command prints to, and functions that format durations and times, wrap text and colour it. */
 
 import { createColors } from 'picocolors'
 import { printable } from '../config/untrustedText.ts'
@@ -23,8 +23,8 @@ export interface Terminal {
 const ownControls = /^(?:\u001b\[H\u001b\[J|\r\u001b\[K)|\u001b\[(?:0|1|2|22|31|32|33|39)m|\n/g
 
 /**
- * Replaces every control character except our own. All output passes here: text of another node, a script or a file cannot
- * control the terminal.
+ * Replaces all control characters except those in `ownControls`. All output goes through this function, so that text from another
+ * node, a script or a file cannot control the operator's terminal.
  */
 export function safeForTerminal(text: string): string {
   const own = text.match(ownControls) ?? []
@@ -36,7 +36,7 @@ export function safeForTerminal(text: string): string {
 
 /** How wide a text may be, and whether it has colours. */
 export interface Layout {
-  /** Longest line. */
+  /** The maximum number of characters in a line. */
   readonly width: number
   readonly color: boolean
 }
@@ -51,7 +51,7 @@ export function wantsColor(terminal: Terminal, color: boolean): boolean {
   return color && terminal.isTty && !terminal.env['NO_COLOR'] && terminal.env['TERM'] !== 'dumb'
 }
 
-/** A function that prints the reason of a failure to stderr and returns the exit code. */
+/** Returns a function that prints an error message to stderr and returns the exit code that it was given. */
 export const failOn =
   (terminal: Pick<Terminal, 'err'>) =>
   (code: ExitCode, why: string): ExitCode => {
@@ -59,7 +59,7 @@ export const failOn =
     return code
   }
 
-/** A duration: `0.3 s`, `42 s`, `12 min`, `3 h 12 min`, `3 d 4 h`. */
+/** Formats a duration, as in `0.3 s`, `42 s`, `12 min`, `3 h 12 min` or `3 d 4 h`. */
 export function span(seconds: number): string {
   const s = Math.max(0, seconds)
   if (s < 9.95) return `${s.toFixed(1)} s`
@@ -74,7 +74,7 @@ export function span(seconds: number): string {
 
 export { listed as list } from '../note.ts'
 
-/** Text of another node, a script or a file as one line: control characters and runs of white space become one space. */
+/** Turns untrusted text into one printable line: control characters and runs of white space become one space. */
 export const clean = (text: string): string =>
   printable(text, ' ')
     .replace(/[\t ]+/g, ' ')
@@ -133,7 +133,7 @@ export function fineSpan(ms: number): string {
   return ms < 59_999 ? `${(ms / 1000).toFixed(3)} s` : `${(ms / 1000).toFixed(1)} s`
 }
 
-/** The meaning of a piece of text, from which `painter` selects its colour. */
+/** Says whether a text is good news, a warning and so on. `painter` selects the colour of the text from this. */
 export type Tone = 'plain' | 'dim' | 'good' | 'warn' | 'bad'
 
 export interface Toned {

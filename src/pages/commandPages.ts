@@ -20,7 +20,7 @@ const files = [
 ] as const
 const fileList = section('FILES', ...files.map(([path, text]) => tagged(bold(path), text)))
 
-/** The words that the page uses without explaining them again. */
+/** The terms that the manual page tandem(8) defines once and then uses. */
 const terms = [
   ['resource', 'something that Tandem starts and stops, such as an IP address, a file system or a service'],
   ['service address', 'an IP address that moves with its group; clients connect to it'],
@@ -33,7 +33,7 @@ const terms = [
   ['order', 'a command that changes something in the cluster, such as "tandem move"'],
 ] as const
 
-/** Every command without sub-commands, with the words that call it. */
+/** Lists all commands that have no sub-commands, each with its full name as words, such as `agent`, `list`. */
 export function leaves(
   command: Command,
   words: readonly string[] = [],
@@ -43,7 +43,7 @@ export function leaves(
   return below.flatMap(one => leaves(one, [...words, one.name()]))
 }
 
-/** Omits `false` and the empty list, because readers expect these defaults. */
+/** The text " (default: ...)" for an option or argument. Empty for booleans and lists, whose defaults are obvious. */
 const defaultText = (usual: unknown): string =>
   usual === undefined || typeof usual === 'boolean' || Array.isArray(usual) ? '' : ` (default: ${usual})`
 
@@ -58,12 +58,15 @@ function after(command: Command): string {
   const write = (part: string): void => {
     text += part
   }
-  const emitter = command as unknown as EventEmitter // missing in the types of commander
+  const emitter = command as unknown as EventEmitter // a Command is an EventEmitter, but commander's types omit that
   emitter.emit('afterHelp', { error: false, command, write })
   return text
 }
 
-/** `stop` and `start` check their argument themselves, for a better message. Only its description says that it is required. */
+/**
+ * Writes a required argument as `<name>`, and an optional one as `[name]`. `tandem stop` and `tandem start` declare their required
+ * argument as optional, to print their own error message if it is missing. Its description then begins with "required:".
+ */
 const argumentText = (argument: Command['registeredArguments'][number]): string =>
   argument.required || argument.description.startsWith('required:') ? `<${argument.name()}>` : `[${argument.name()}]`
 
@@ -80,7 +83,7 @@ function commandPart({ words, command }: { words: readonly string[]; command: Co
   )
 }
 
-/** The text of the page about a command; if it has sub-commands, about each of them. */
+/** The part of the manual page that describes a command, or each of its sub-commands if it has any. */
 function commandParts(command: Command): readonly string[] {
   const parts = leaves(command, [command.name()]).map(commandPart)
   const shared = command.commands.length === 0 ? '' : prose(after(command))

@@ -1,7 +1,7 @@
 /** The bash completion for tandem, from its tree of commands. */
 import type { Command, Option } from 'commander'
 
-/** A command and what may follow it. */
+/** A command, and the words that the completion offers after it. */
 interface Place {
   /** The command without `tandem`, such as `agent list`. */
   readonly path: string
@@ -9,7 +9,9 @@ interface Place {
   readonly words: readonly string[]
   /** Options with a value, and the possible values; undefined: any text. */
   readonly values: readonly (readonly [option: string, words: Values | undefined])[]
-  /** What to offer as the first argument. `groups` also for the event of `tandem timeline`, which accepts a group too. */
+  /**
+   * Which names to offer as the first argument. `tandem timeline` gets `groups`, because it accepts a group in place of an event.
+   */
   readonly first: 'groups' | 'nodes' | undefined
 }
 
@@ -27,14 +29,17 @@ function valuesOf(option: Option): Place['values'] {
   return flagsOf(option).map(flag => [flag, words] as const)
 }
 
-/** The commands below this one that `--help` shows. */
+/** The sub-commands of a command, without those that `--help` hides. */
 export const subcommands = (command: Command): readonly Command[] =>
   command
     .createHelp()
     .visibleCommands(command)
     .filter(one => one.name() !== 'help')
 
-/** The command and all commands below it. @param shared options of the program, which every command accepts. */
+/**
+ * Lists what the completion offers after this command and after each of its sub-commands.
+ * @param shared the global options of `tandem`, which every command accepts.
+ */
 export function places(
   command: Command,
   path: readonly string[] = [],
@@ -58,7 +63,10 @@ function valueCase([option, words]: Place['values'][number]): string {
   return `        ${quoted(option)}) ${words === undefined ? 'COMPREPLY=()' : offer(words)}; return ;;`
 }
 
-/** The shell code that offers these words. @param into options of `mapfile`. */
+/**
+ * Returns bash code that offers `words` as completions.
+ * @param into options for bash's `mapfile`, which stores the completions; with `-O` it adds them to earlier ones.
+ */
 function offer(words: Values, into = '-t'): string {
   const source =
     words === 'folder'
@@ -78,7 +86,9 @@ ${values.map(valueCase).join('\n')}
       ${offer(words)}${first ? `\n      ${offer(first, after)}` : ''}
       ;;`
 
-/** The script finds the command in the words typed so far, such as `agent list`, and offers what may follow it. */
+/**
+ * Returns the completion script. It finds the command, such as `agent list`, in the words typed so far, and offers what can follow.
+ */
 export function bashCompletion(program: Command): string {
   const all = places(program)
   return `# bash completion for tandem(8)

@@ -6,7 +6,7 @@ import { bold, page, paragraph, prose, roff, section, seeAlso, tagged, verbatim 
 
 const checkText =
   'To check the file, type "tandem check". For each mistake it shows the line, the reason, and how to correct it.'
-/** The example file without its comments, which would repeat the page. */
+/** The section EXAMPLE of a manual page: a sample file without its comments, which would only repeat the page. */
 const example = (name: string, text: string): string =>
   section(
     'EXAMPLE',
@@ -20,7 +20,7 @@ const example = (name: string, text: string): string =>
   )
 const rules = Object.entries(directives) as readonly (readonly [Directive, DirectiveRule])[]
 const supportedAs = (is: DirectiveRule['support']['is']) => rules.filter(([, rule]) => rule.support.is === is)
-/** A refused directive with one allowed value is shown as `crm (except "crm no")`. */
+/** The heading for a directive of ha.cf. If Tandem refuses all its values but one, the heading is like `crm (except "crm no")`. */
 const term = ([name, { usage, support }]: readonly [Directive, DirectiveRule]): string =>
   `${bold(name)} ${roff(support.is === 'refused' && support.unless ? `(except "${name} ${usage}")` : usage)}`
 const because = ([, { support: why }]: readonly [Directive, DirectiveRule]): string =>

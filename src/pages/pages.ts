@@ -8,7 +8,7 @@ import { clStatusPage, movePage, tandemdPage, tandemPage } from './commandPages.
 import { bashCompletion } from './completion.ts'
 import { agentsIniPage, authKeysPage, haCfPage, haResourcesPage } from './filePages.ts'
 
-/** `commands` requires a terminal. This one is never used: the pages only read descriptions, and run no command. */
+/** A dummy terminal for `commands()`. Nothing is printed to it: this file only reads the help texts, and runs no command. */
 const unusedTerminal = {
   out: () => true,
   err: () => true,
@@ -90,7 +90,9 @@ export function licenceOf(folder: string): Licence {
   return { name, version, license, text, holders }
 }
 
-/** A text as value of a DEP-5 field: lines begin with a space, and an empty line is a dot. */
+/**
+ * Formats a text for a field of debian/copyright (DEP-5 format): each line begins with a space, and an empty line becomes a dot.
+ */
 const indented = (text: string): string =>
   text
     .split('\n')
@@ -98,8 +100,8 @@ const indented = (text: string): string =>
     .join('\n')
 
 /**
- * Makes a suffix for the name of a licence from the name of its package. Two packages with the same licence need different names
- * for it, because the texts name different copyright holders.
+ * Turns a package name into a suffix for its licence name in debian/copyright. Each package needs its own licence name there, even
+ * if two use the same licence, because the texts name different copyright holders.
  */
 const suffixOf = (name: string): string => name.replace(/[^a-z0-9.]+/gi, '-').replace(/^-/, '')
 

@@ -30,7 +30,7 @@ export interface Page {
   readonly version: string
 }
 
-/** Heartbeat's package has pages of the same names in section 5. With this suffix both packages can be installed. */
+/** The manual section for our configuration files. Not plain "5", where Heartbeat's package installs pages with the same names. */
 export const filesSection = '5tandem'
 
 export function page({ name, section: number, about, version }: Page, ...parts: readonly string[]): string {
@@ -58,7 +58,7 @@ function item(line: string): string {
   return term === undefined ? commandLine(line) : tagged(bold(term), meaning)
 }
 
-/** An indented command. If it is too long for the terminal, the rest is indented further. */
+/** Formats an example command, indented. If it is too long for the terminal, its continuation lines are indented further. */
 const commandLine = (line: string): string => `.PP\n.in +8\n.ti -4\n${roff(line)}\n.in\n`
 
 export const seeAlso = (...pages: readonly string[]): string =>

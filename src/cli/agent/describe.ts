@@ -34,12 +34,12 @@ export interface Description {
   readonly kind: Kind | 'built in'
   /** Path of the script or unit; missing for built-in agents. */
   readonly from?: string
-  /** Path of an init script of the same name, which is not used because of the unit. */
+  /** Path of an init script that Tandem ignores, because a systemd unit of the same name takes precedence. */
   readonly unusedScript?: string
   readonly summary: string
   /** Other names of the agent. */
   readonly aliases: readonly string[]
-  /** How it is written in haresources. */
+  /** How to write the agent and its arguments in haresources. */
   readonly usage: string
   readonly safety: SafetyClass
   /** The parameters of an OCF agent. */
@@ -51,7 +51,7 @@ export interface Description {
     readonly summary: string
     readonly own: boolean
   }[]
-  /** The section of agents.ini for all resources of the agent. */
+  /** The name of the section in agents.ini whose settings apply to all resources with this agent. */
   readonly section: string
 }
 
@@ -85,7 +85,9 @@ async function describe(words: string, configDir: string): Promise<Description |
   }
 }
 
-/** Finds the name that the catalog has for an agent typed as `Filesystem`, `ocf::heartbeat:Filesystem` or `systemd::nginx`. */
+/**
+ * Finds the agent that the operator typed, such as `ocf::heartbeat:Filesystem`, in one source of agents, and returns its bare name.
+ */
 function nameIn({ written, names }: AgentSource, words: string): string | undefined {
   return names.find(name => words === name || words === written.replace('NAME', name).replace(/\[.*/, ''))
 }

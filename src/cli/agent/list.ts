@@ -18,7 +18,7 @@ export interface AgentListOptions {
   readonly json: boolean
 }
 
-/** Exit code 1 if no name matches. */
+/** Runs `tandem agent list`. Exit code 1 if the name of no agent matches the filter. */
 export function agentList({ configDir, filter = '', color, json }: AgentListOptions, terminal: Terminal): ExitCode {
   const matches = (name: string): boolean => name.toLowerCase().includes(filter.toLowerCase())
   const all = catalog(configDir, { ...filesHere, names: namesIn })
@@ -91,7 +91,7 @@ export interface AgentSource {
   readonly translated?: true
   /** The folder; undefined for built-in agents. */
   readonly from: string | undefined
-  /** How an agent of this place is written in haresources; NAME is one of `names`. */
+  /** How these agents are written in haresources, such as `systemd::NAME`. NAME stands for one of `names`. */
   readonly written: string
   readonly names: readonly string[]
 }
@@ -105,8 +105,8 @@ export function namesIn(folder: string): readonly string[] {
 }
 
 /**
- * Lists the places in the order in which `resolve` searches them for a name without a prefix. A name that exists in several
- * places is listed only in the first. Agents that need a prefix, such as `ocf::`, come last.
+ * Lists all agents on this host, grouped by source (built in, resource.d, systemd, ...), in the order in which the daemon searches
+ * the sources. A name that several sources have is listed only in the first. Agents that need a prefix, such as `ocf::`, come last.
  */
 export function catalog(configDir: string, disk: AgentFiles): readonly AgentSource[] {
   const folders = [...new Set([`${configDir}/resource.d`, '/etc/ha.d/resource.d'])]

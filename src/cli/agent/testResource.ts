@@ -30,7 +30,10 @@ export interface AgentTestOptions {
   readonly acceptOutage: boolean
 }
 
-/** Exit code 0: the agent follows the rules; 1: it breaks one; 2: no such resource; 4: not tested, and the reason is printed. */
+/**
+ * Runs `tandem agent test`. Exit code 0: the agent follows the rules for agents; 1: it breaks one; 2: no such resource; 4: not
+ * tested, and the reason is printed.
+ */
 export async function agentTest(text: string, options: AgentTestOptions, terminal: Terminal): Promise<ExitCode> {
   const typed = readTyped(text, options.configDir)
   const fail = failOn(terminal)
@@ -88,7 +91,7 @@ async function runTest(
     terminal.err('tandem: interrupted; please wait until the resource is stopped\n')
   })
   const notes: string[] = []
-  // The kernel removes a service address 8 s after its last renewal, also if this process is killed during the test.
+  // A tested IP address gets a lifetime of 8 s at a time. So the kernel removes it if this process is killed during the test.
   const host = createHost({ runDir: options.runDir, leaseSeconds: 8, report: ({ text }) => void notes.push(text) })
   const begin = (step: ContractStep): void => {
     if (terminal.isTty && !options.json) terminal.out(beginningOf(step, layout))
@@ -163,7 +166,7 @@ function headingOf({ color }: Layout): string {
   return `\n${createColors(color).dim(heading)}\n`
 }
 
-/** The steps, for --dry-run. */
+/** The output of `--dry-run`: the steps that the test would run. */
 function renderDryRun({ color }: Layout): string {
   const c = createColors(color)
   const heading = `${'step'.padEnd(columns.step)} must`

@@ -19,7 +19,7 @@ export interface TypedResource {
   readonly operations: Operations
   /** The group of haresources that has the resource, if any. */
   readonly group: Group | undefined
-  /** agents.ini has errors. The lines with errors are ignored here. */
+  /** True if agents.ini has errors. The faulty lines were then ignored. */
   readonly faultyIni: boolean
 }
 
@@ -74,7 +74,7 @@ function operationsFor(resource: Resource, { agentsIni }: ConfigFiles, { agentKe
   return { operations: read.get(resource.name) ?? usualOperations, faultyIni: about.problems.some(isError) }
 }
 
-/** The groups of haresources, as far as they can be read if the file has errors. */
+/** Reads the groups from haresources. If the file has errors, returns those groups that can still be read. */
 const groupsIn = ({ haResources }: ConfigFiles, host: HostFacts): readonly Group[] =>
   readHaResources(haResources.text ?? '', { nodes: [], spares: [], host, taken: nothingTaken }, newDiagnostics(''))
 

@@ -41,7 +41,9 @@ export async function runCheck({ configDir, node, format, color }: CheckOptions)
   return { output: rendered === '' ? summary : `${rendered}\n${summary}`, exitCode, settings }
 }
 
-/** The facts about this host. Agents are searched where the daemon searches them. */
+/**
+ * What the check of the configuration needs to know about this host, such as which agents exist. It finds them as the daemon does.
+ */
 function factsFor(configDir: string, node: string | undefined): HostFacts {
   const facts = hostFacts(configDir, () => undefined, node)
   const contextOf = (resource: Resource) => earlyContext(resource, facts.nodeName as NodeId, configDir)
@@ -120,7 +122,7 @@ const cuts: Readonly<Record<SplitPolicy, string>> = {
   wait: 'a node takes over only if an operator orders it (split_policy wait)',
 }
 
-/** For each node the programs that can switch it off, with their addresses and plugs. */
+/** Lists for each node the fence programs that can switch it off, with the address and outlet of each power switch. */
 function describeFences({ fences }: Settings): string {
   const sayDevice = ({ program, parameters }: FenceDevice): string =>
     [program, ...placeParameters.flatMap(name => parameters.get(name) ?? [])].join(' ')

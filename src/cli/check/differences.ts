@@ -1,10 +1,10 @@
-/** The differences between two nodes that cause trouble when a group moves. Pure. */
+/** Finds the differences between two nodes that cause trouble when a group moves from one to the other. Does no I/O. */
 import { isShellSafe } from '../../config/untrustedText.ts'
 import type { Facts, Skew } from './facts.ts'
 
 /** One result of `tandem check --live`. */
 export interface Finding {
-  /** A note does not change the exit code. */
+  /** Errors and warnings change the exit code of `tandem check`; notes do not. */
   readonly level: 'error' | 'warning' | 'note'
   readonly text: string
 }
@@ -22,8 +22,8 @@ export function differences(mine: Facts, theirs: Facts, skew: Skew | undefined):
 }
 
 /**
- * A shell command for the operator to copy. Its arguments come from another node. If one of them has characters that are special
- * in a shell, only the name of the command is shown.
+ * Builds a shell command for the operator to copy. Its arguments can come from another node and are not trusted: if one of them has
+ * characters that are special in a shell, only the name of the command is shown.
  */
 function command(parts: TemplateStringsArray, ...values: readonly (string | undefined)[]): string {
   if (values.every((value = '') => isShellSafe(value))) return String.raw(parts, ...values)
@@ -74,7 +74,7 @@ function accounts({ mine, theirs }: Pair): readonly Finding[] {
   return [...users, ...groups, ...missing(mine, theirs), ...missing(theirs, mine)]
 }
 
-/** Symbolic links to a shared disk. On a node without such a link, a service finds an empty or old folder after a move. */
+/** Compares the symbolic links that point to a shared disk. If a node lacks one, a service that moves there misses its data. */
 function links({ mine, theirs }: Pair): readonly Finding[] {
   const missing = (one: Facts, other: Facts): readonly Finding[] =>
     missingIn(one.links, other.links).map(path => ({
@@ -101,7 +101,7 @@ function packages({ mine, theirs }: Pair): readonly Finding[] {
   return [...versions, ...missing(mine, theirs), ...missing(theirs, mine)]
 }
 
-/** Reports different ssh keys, but only as a note: they matter only if ssh clients use a service address. */
+/** Reports ssh keys that differ between the nodes. This is only a note, because many clusters run no service that uses ssh. */
 function keys({ mine, theirs }: Pair): readonly Finding[] {
   const hosts = compare(mine.hostKeys, theirs.hostKeys, name => name)
   const users = compare(mine.userKeys, theirs.userKeys, name => name)

@@ -1,4 +1,4 @@
-/** Facts that must be the same on all nodes: how this node gathers its own, and how it gets those of another node. */
+/** Collects the facts that `tandem check --live` compares between nodes, such as user IDs and package versions. */
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -45,18 +45,18 @@ export interface PeerFacts {
   readonly facts: Facts
   /** How the facts came to this node: `by ssh`, or `from beta.json`. */
   readonly by: string
-  /** The difference between the clocks. Missing if the facts are from a file, because the age of the file is unknown. */
+  /** How far the other node's clock is from ours. Missing if the facts come from a file, because its age is unknown. */
   readonly skew?: Skew
 }
 
 /** The difference between two clocks, positive if the clock of the other node is ahead. */
 export interface Skew {
   readonly apartMs: number
-  /** The error of this measurement. */
+  /** By how much `apartMs` can be wrong: half the time that the ssh command took. */
   readonly uncertainMs: number
 }
 
-/** Finds the facts in the output of `tandem facts`, which may begin with text that the login prints. */
+/** Parses the output of `tandem facts`. Skips other lines, such as a greeting that the ssh login prints. */
 export function readFacts(output: string): Facts | { readonly problem: string } {
   const line = output.split('\n').find(text => text.startsWith('{"schema":"tandem/facts/'))
   if (line === undefined) return { problem: 'no facts found; "tandem facts" prints them' }
@@ -91,7 +91,7 @@ export async function factsBySsh(host: Host, node: NodeId): Promise<PeerFacts | 
   return { facts, by: 'by ssh', skew: { apartMs: facts.atMs - (beforeMs + afterMs) / 2, uncertainMs } }
 }
 
-/** Accounts of services that keep their files on a shared disk. */
+/** The users and Unix groups whose IDs are compared between nodes: those of services that often keep files on a shared disk. */
 const accounts = [
   'nagios',
   'naemon',
@@ -125,13 +125,13 @@ const packages = [
   'monitoring-plugins-basic',
 ]
 
-/** State, name and version, see dpkg-query(1). */
+/** Makes dpkg-query(1) print the state, name and version of each package. */
 const packageFormat = `${['db:Status-Abbrev', 'Package', 'Version'].map(field => `\${${field}}`).join(' ')}\\n`
 
-/** Folders in which administrators replace the data of a service by a link to a shared disk. */
+/** The folders that are searched for symbolic links to a shared disk. Administrators usually create such links here. */
 const linkFolders = ['/etc', '/usr/local', '/var/lib', '/var/log', '/var/www', '/srv', '/opt']
 
-/** The facts of this node. Changes nothing. */
+/** Collects the user IDs, ssh keys, symbolic links and package versions of this node. Changes nothing on it. */
 export async function gatherFacts(host: Host, settings: Settings): Promise<Facts> {
   const run = async (file: string, args: readonly string[]): Promise<readonly string[]> => {
     const ran = await host.run({ resource: 'facts', action: file, file, args, timeoutMs: 10_000 })
@@ -169,7 +169,7 @@ function findArguments({ groups }: Settings): readonly string[] {
     return 'problem' in parsed ? [] : [parsed.directory]
   })
   const targets = folders.flatMap(folder => ['-o', '-lname', folder, '-o', '-lname', `${folder}/*`])
-  // -false keeps the expression valid if there is no file system.
+  // Each target begins with `-o` (or), so `-false` comes first. It also keeps the parentheses from being empty.
   return [...linkFolders, '-maxdepth', '2', '-type', 'l', '(', '-false', ...targets, ')', '-printf', 'link\t%p\t%l\n']
 }
 

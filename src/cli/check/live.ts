@@ -1,4 +1,4 @@
-/** `tandem check --live`: whether each resource could start on this host, and whether the nodes differ where they must not. */
+/** `tandem check --live`: checks whether each resource could start on this host, and compares this host with the other nodes. */
 import { createColors } from 'picocolors'
 import type { BindContext, Bound, Host } from '../../agents/agent.ts'
 import { createHost } from '../../agents/host.ts'
@@ -21,9 +21,9 @@ export interface LiveOptions {
   readonly runDir: string
   readonly format: 'text' | 'json' | 'gcc'
   readonly color: boolean
-  /** Files with the facts of other nodes. */
+  /** The files given with `--facts`. Each contains the output of `tandem facts` on another node. */
   readonly files: readonly string[]
-  /** Ask the nodes without such a file by ssh. */
+  /** Whether to run `tandem facts` by ssh on the nodes for which `files` has no file. */
   readonly ssh: boolean
 }
 
@@ -44,7 +44,7 @@ interface ResourceResult {
 
 interface Comparison {
   readonly node: string
-  /** `by ssh`, `from beta.json`; undefined: not compared, and the findings say why. */
+  /** How the facts of the node were obtained: `by ssh` or `from beta.json`. Undefined if that failed; `findings` then says why. */
   readonly by: string | undefined
   readonly findings: readonly Finding[]
 }
@@ -68,7 +68,7 @@ export async function addLiveChecks(checked: CheckResult, options: LiveOptions):
   return { output: both, exitCode: worst, settings }
 }
 
-/** The facts of this node, for `tandem facts`. */
+/** Collects what `tandem facts` prints about this node: user IDs, package versions and so on. */
 export const factsHere = (settings: Settings, runDir: string): Promise<Facts> =>
   withHost(runDir, host => gatherFacts(host, settings))
 
@@ -131,7 +131,7 @@ export async function look(bound: Bound, host: Host): Promise<Pick<ResourceResul
   return { status, findings: [...unclear, ...hindrances, ...advice] }
 }
 
-/** Finds stops that took too long, in the records that `tandem history` shows. Returns none if this user cannot read them. */
+/** Searches the history of this node for resources that were slow to stop. Finds none if this user cannot read the history. */
 async function findSlowStops(settings: Settings, stateDir: string): Promise<readonly Finding[]> {
   const times = newStopTimes()
   const found = await readRecords(stateDir, stopQuery).catch(() => undefined)
@@ -147,7 +147,7 @@ function compareWith(node: NodeId, mine: Facts, found: PeerFacts | { readonly pr
   return { node, by: undefined, findings: [{ level: 'warning', text: `${found.problem}; ${byHand}` }] }
 }
 
-/** A file given with --facts that cannot be used. */
+/** Returns an error if a file given with `--facts` is unreadable, or does not come from another node of this cluster. */
 function wrongFile(
   file: string,
   found: PeerFacts | { readonly problem: string },

@@ -98,7 +98,7 @@ export function parseInstant(word: string, now: Date): Date | undefined {
   return Number.isNaN(date.getTime()) ? undefined : date
 }
 
-/** How many records to read at most: more than a group usually has between two moves. */
+/** `tandem timeline` reads at most this many records. That is more than a group usually produces between two moves. */
 const recordsRead = 5_000
 
 /**
@@ -121,8 +121,8 @@ export async function timelineCommand(name: string, options: ReadOptions, termin
 }
 
 /**
- * The event that `name` means: the identifier of a move, such as `web/12.beta`. If there is none, returns the result of the
- * search, which says why.
+ * Turns the argument of `tandem timeline` into the identifier of a move, such as `web/12.beta`. If no move is found, returns the
+ * failed or empty search result, from which the caller builds the error message.
  */
 async function eventOf(name: string, options: ReadOptions): Promise<string | Found> {
   if (/\/\d+\.[^/]+$/.test(name)) return name

@@ -24,7 +24,9 @@ export interface Explanation {
   readonly before: readonly HistoryRecord[]
   /** When a service address of the group was lost, and when it was back, the newest first. */
   readonly addresses: readonly HistoryRecord[]
-  /** The nodes that this node can switch off, with the last test and proof. Missing without fence lines. */
+  /**
+   * The nodes that this node can switch off, and when their power switches were last tested. Missing if ha.cf has no fence line.
+   */
   readonly fencing?: readonly NodeStatus[]
 }
 
@@ -62,7 +64,7 @@ export async function explainCommand(name: string, options: ReadOptions, termina
   return exit.done
 }
 
-/** The last moves of a group; undefined: of all groups. */
+/** Reads the latest moves of a group from the history, or those of all groups if `group` is undefined. */
 const findMoves = (group: string | undefined, options: ReadOptions): Promise<Found> =>
   findRecords(options, { ...(group === undefined ? {} : { group }), codes: ['assigned'], limit: movesShown + 1 })
 
@@ -94,9 +96,9 @@ export function explain(
 }
 
 /**
- * The record of the decision that put the group on its present node, found by its epoch (the number of the decision). A restarted
- * daemon may no longer know that number. Then the record of the last move counts, if the group still runs on the node to which it
- * moved.
+ * Finds the record of the decision that put the group on its present node. It searches for the number of that decision (`epoch`) in
+ * the status. After a restart the daemon might not know the number. Then the latest recorded move is used, provided that the group
+ * still runs on the node to which that move led.
  */
 function decisionFor(
   group: GroupName,
@@ -129,7 +131,7 @@ export function renderExplain(explanation: Explanation, width: number): string {
 
 const leadSize = 10
 
-/** A section: its title at the left, its texts beside it. Text before a tab gets a column of its own. */
+/** Lays out a section, with the title at the left and the texts beside it. A tab in a text splits it into two columns. */
 function titled(title: string, texts: readonly string[], width: number): string[] {
   const rows = texts.map(text => (text.includes('\t') ? text.split('\t') : ['', text]) as [string, string])
   const column = Math.min(30, Math.max(...rows.map(([name]) => name.length)))
@@ -212,7 +214,7 @@ function viewText(view: NodeView): string {
   return words.join(', ')
 }
 
-/** Shown when the decision is not in the records. */
+/** The section "decision" of the output, if the history of this node does not say how the group came to its present node. */
 function undecided({ now, group, node }: Explanation, width: number): string[] {
   if (now === undefined) return titled('decision', ['not in the records'], width)
   if (now.epoch.counter === 0) return titled('decision', [`none: the group has never moved; ${now.because}`], width)

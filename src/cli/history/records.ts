@@ -36,7 +36,7 @@ type Folders = Pick<ReadOptions, 'runDir' | 'stateDir'>
 
 const readTimeoutMs = 10_000
 
-/** Asks the daemon, or reads its files if it is not running. */
+/** Gets the matching history records from the daemon or, if it is not running, from the files that it has written. */
 export async function findRecords({ runDir, stateDir }: Folders, query: RecordQuery): Promise<Found> {
   const reply = await ask(runDir, { verb: 'records', query }, { timeoutMs: readTimeoutMs })
   if (reply.ok) {
@@ -62,7 +62,7 @@ export async function findRecords({ runDir, stateDir }: Folders, query: RecordQu
   }
 }
 
-/** Says on stderr that the records come from files, and how many damaged lines were left out. */
+/** Tells the operator on stderr if the records were read from files instead of the daemon, and if damaged lines were skipped. */
 export function reportSource({ source, skipped }: FoundRecords, { stateDir }: Folders, terminal: Terminal): void {
   if (source === 'files')
     terminal.err(`tandem: the daemon is not running; the records come from ${recordPaths(stateDir).current}\n`)

@@ -1,4 +1,4 @@
-/** The phases of one move and how long each took, computed from the records of one node. Durations are by the monotonic clock. */
+/** Computes from the history of one node which phases the move of a group had, and how long each took by the monotonic clock. */
 import type { HistoryRecord } from '../../daemon/records/record.ts'
 
 /** The phases of a move, in the order in which they happen. `wait` is the time between two other phases. */
@@ -34,9 +34,10 @@ export interface Timeline {
 }
 
 /**
- * @param records oldest first: those of the group that moved, and those that belong to no group.
+ * Splits one move of a group into its phases.
+ * @param records the history, oldest first: the records about that group, and those that belong to no group.
  * @param event the move to show, such as `web/12.beta`: move 12 of the group web, decided by beta.
- * @returns undefined if no record is about the event.
+ * @returns undefined if no record is about this move.
  */
 export function timelineOf(records: readonly HistoryRecord[], event: string): Timeline | undefined {
   const found = recordsOfEvent(records, event)
@@ -69,15 +70,15 @@ export function timelineOf(records: readonly HistoryRecord[], event: string): Ti
 
 interface EventRecords {
   readonly decision: HistoryRecord | undefined
-  /** The records of the move after its decision, up to the first that says how the move ended. */
+  /** The records about the move, from just after the decision to move until the first record of its success or failure. */
   readonly own: readonly HistoryRecord[]
-  /** The earlier records up to the decision, from the same boot of the host. */
+  /** The records from the boot of the host up to the decision to move. */
   readonly before: readonly HistoryRecord[]
 }
 
 /**
- * Selects the records of one move. If the group is started again later without a move, for example after a reboot, those records
- * have the same event ID; they are left out. If the decision itself is not recorded, selects the last start.
+ * Selects the records of one move. Later starts of the group on the same node, for example after a reboot, have the same event ID
+ * as the move, but are left out. If the decision to move is not in the records, selects the records of the group's latest start.
  */
 function recordsOfEvent(records: readonly HistoryRecord[], event: string): EventRecords | undefined {
   const ofEvent = records.filter(record => record.event === event)
@@ -107,7 +108,7 @@ const isEnd = ({ code, claim }: HistoryRecord): boolean =>
 interface Span {
   readonly name: PhaseName
   readonly what: string
-  /** When the span begins; undefined if it begins where the previous one ended. */
+  /** When the phase begins; undefined if it begins when the previous phase ends. */
   readonly fromMs: number | undefined
   readonly toMs: number
   readonly failed?: true
@@ -115,7 +116,7 @@ interface Span {
 
 const ordered = ['takeover', 'give-away', 'standby', 'failback-order', 'moved']
 
-/** What led to the decision: an order, or the death of a node and its fencing. */
+/** The phases before the decision to move the group: an operator's order, or detecting and fencing a dead node. */
 function runUp(before: readonly HistoryRecord[], decision: HistoryRecord): readonly Span[] {
   const move = decision.move!
   const last = (code: string, fits: (record: HistoryRecord) => boolean): HistoryRecord | undefined =>
@@ -140,7 +141,7 @@ function runUp(before: readonly HistoryRecord[], decision: HistoryRecord): reado
   ]
 }
 
-/** Moves follow an order at once. So an order that is older than this did not cause the move. */
+/** An operator's order leads to the decision to move at once. So an order given more than this long before did not cause it. */
 const orderMs = 10_000
 
 function spanOf({ job, code, claim, peer, atMs }: HistoryRecord, decision: HistoryRecord | undefined): readonly Span[] {
@@ -156,7 +157,7 @@ function spanOf({ job, code, claim, peer, atMs }: HistoryRecord, decision: Histo
   return claim === 'running' && peer === move.to ? [{ name: 'start', what: there, fromMs: undefined, toMs: atMs }] : []
 }
 
-/** A gap of less than 1 ms between two phases is not shown as a wait: it counts for the second phase. */
+/** A gap of less than 1 ms between two phases is added to the second phase, instead of being shown as a wait. */
 const gapMs = 1
 
 /** Fills the gaps between the phases with waits, so that the durations add up to that of the whole move. */

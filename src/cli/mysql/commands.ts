@@ -110,7 +110,7 @@ export function addMysql(program: Command, terminal: Terminal, finish: (code: nu
     })
 }
 
-/** Returns the text of --reason, which --accept-data-loss requires: people will ask later why data were lost. */
+/** Returns the text of `--reason`, or fails without one: `--accept-data-loss` requires a reason. */
 function requireReason({ reason }: AcceptFlags, command: Command): string {
   if (!reason?.trim()) command.error('error: --accept-data-loss requires --reason TEXT')
   return reason!.trim().slice(0, 300)

@@ -9,9 +9,8 @@ import { failOn, type Terminal } from '../terminal.ts'
 import { type Folders, findPair } from './switchover.ts'
 
 /**
- * Makes the database of this node the primary, although the agent mysqlrole refuses that because transactions may be lost. Exit
- * code 2: no such resource; 4: refused, nothing has changed; otherwise the exit code of the order that starts the group on this
- * node.
+ * Makes the database of this node the primary, even if the agent mysqlrole would refuse because transactions might be lost. Exit
+ * code 2: no such resource; 4: refused, nothing has changed. Otherwise returns the result of starting the group on this node.
  */
 export async function promoteCommand(
   resource: string | undefined,
@@ -40,7 +39,7 @@ export async function promoteCommand(
     const code = await orderCommand({ verb: 'clear', group: group.name }, options, terminal)
     if (code !== exit.done) return code
   }
-  // The order `clear` above may have started the group already. Otherwise, order it to move here.
+  // Clearing the failure above might already have started the group on this node. If not, move the group here.
   const code = (await runsHere(folders.runDir, group.name))
     ? exit.done
     : await orderCommand({ verb: 'move', group: group.name, to: read.status.node as NodeId, reason }, options, terminal)
@@ -90,7 +89,7 @@ export async function reseedCommand(
   }
 }
 
-/** Prints how a reseed ended. */
+/** Prints the result of `tandem mysql reseed`, and returns its exit code. */
 export function report(resource: string, result: Rebuilt, terminal: Terminal): ExitCode {
   if ('why' in result) return failOn(terminal)(result.isBegun ? exit.failed : exit.refused, result.why)
   if ('plan' in result) terminal.out(`${result.plan}\n`)
@@ -105,7 +104,7 @@ export function report(resource: string, result: Rebuilt, terminal: Terminal): E
 
 const barSize = 30
 
-/** `[######........................]  20 %  52 MB of about 260 MB`. The size of a copy is only an estimate. */
+/** A progress line such as `[######........]  20 %  52 MB of about 260 MB`. The total is an estimate, so the bar stops at 99 %. */
 export function progressText({ doing, bytes }: Progress): string {
   if (bytes === undefined) return doing
   const share = bytes.about > 0 ? Math.min(0.99, bytes.done / bytes.about) : 0

@@ -31,7 +31,7 @@ export interface SwitchoverFlags {
   readonly dryRun: boolean
 }
 
-/** Exit code 0: done; 1: failed; 3: no daemon; 4: refused, nothing has changed; 5: not done in time. */
+/** Runs `tandem switchover`. Exit code 0: done; 1: failed; 3: no daemon; 4: refused, nothing has changed; 5: not done in time. */
 export async function switchover(
   word: string,
   folders: Folders,
@@ -98,9 +98,9 @@ function targetOf(
 }
 
 /**
- * Checks with the rule of the agent mysqlrole whether the replica may become the primary, and waits until the replica has nearly
- * caught up: then the move blocks writes only for a moment.
- * @returns why the group cannot move; undefined: it can.
+ * Checks that the agent mysqlrole would accept the replica as the new primary. Then waits until the replica has nearly caught up
+ * with the primary, so that the move blocks writes only for a moment.
+ * @returns the reason why the group cannot move, or undefined if it can.
  */
 async function waitUntilReady(
   pair: Pair,
@@ -112,7 +112,8 @@ async function waitUntilReady(
   const untilMs = pair.host.clock.nowMs() + timeoutS * 1_000
   const goal = await withDatabaseOf(pair, from, readState)
   for (;;) {
-    // Read the replica before the primary. In the other order, it could seem to have transactions that the primary lacks.
+    // Read the replica first. If we read the primary first, the replica could receive new transactions between the two reads, and
+    // would seem to have transactions that the primary lacks.
     const own = await withDatabaseOf(pair, to, readState)
     const theirs = await withDatabaseOf(pair, from, readState)
     const refusal = refusalOf(pair, own, from, to, theirs)
@@ -136,7 +137,7 @@ function refusalOf(
   theirs: DatabaseState,
 ): string | undefined {
   if (theirs.readOnly) return `the database of ${from} is read-only, so it is not the primary`
-  // Judge the databases as they will be during the move: the old primary is read-only then.
+  // The move makes the old primary read-only before it promotes the replica. So check the promotion as if that had happened.
   const others = new Map([[from, { ...theirs, readOnly: true }]])
   const looked = { others, notRunning: new Set<string>(), aliveUntilMs: new Map<string, number>() }
   const decision = decidePromotion({
@@ -150,7 +151,10 @@ function refusalOf(
   return 'refused' in decision ? `the database of ${to} cannot become the primary: ${decision.why}` : undefined
 }
 
-/** Compares the databases after the move. The old primary is read-only by then, so the result stays true. */
+/**
+ * Checks after the move that only the new primary accepts writes, and that it has all transactions of the old one. Returns what is
+ * wrong, or undefined.
+ */
 async function compare(pair: Pair, from: string, to: string, terminal: Terminal): Promise<string | undefined> {
   const [old, now] = [await withDatabaseOf(pair, from, readState), await withDatabaseOf(pair, to, readState)]
   if (now.readOnly) return `the database of ${to} is still read-only after the move`
@@ -182,7 +186,10 @@ function readOwnSettings({ configDir, node }: Pick<Folders, 'configDir' | 'node'
   return settings ?? `the files in ${configDir} have errors; to see them, type: tandem check --config-dir ${configDir}`
 }
 
-/** Finds the databases of a resource or group; without a name, those of the only mysqlrole resource. A text says what is wrong. */
+/**
+ * Finds the replicated databases of the named resource or group. The name can be left out if haresources has only one mysqlrole
+ * resource. Returns an error message as a string on failure.
+ */
 export function findPair(name: string | undefined, folders: Folders, terminal: Terminal): FoundPair | string {
   const settings = readOwnSettings(folders)
   if (typeof settings === 'string') return settings
@@ -209,7 +216,10 @@ const pairsOf = ({ groups }: Settings) =>
     group.resources.filter(({ agent }) => agent === 'mysqlrole').map(resource => ({ group, resource })),
   )
 
-/** Uses the folders of the daemon, so that the daemon finds what is saved here. */
+/**
+ * The environment in which this command runs code of the agent mysqlrole. It uses the daemon's folders, so that the daemon sees
+ * what the command saves, such as the operator's acceptance of data loss.
+ */
 function hostOf({ runDir, stateDir }: Folders, terminal: Terminal): PairHost {
   const logs = join(runDir, 'agents')
   return {

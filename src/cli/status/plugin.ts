@@ -9,19 +9,19 @@ import { clean, type Terminal } from '../terminal.ts'
 import { readStatus, renderStatus } from './statusCommand.ts'
 import { groupRows } from './statusSentences.ts'
 
-/** The exit codes of plugins. They differ from those of all other commands. */
+/** The exit codes that Nagios expects from a plugin. Other `tandem` commands use these numbers with other meanings. */
 const pluginCodes = { OK: 0, WARNING: 1, CRITICAL: 2, UNKNOWN: 3 } as const
 type State = keyof typeof pluginCodes
 
-/** The exit code of a command that could not run: `code`, or with --plugin among `args` the code for UNKNOWN. */
+/** The exit code for a command that could not run. Normally this is `code`; with `--plugin` it is Nagios's code for UNKNOWN. */
 export const failureCode = (args: readonly string[], code: ExitCode): number =>
   args.includes('--plugin') ? pluginCodes.UNKNOWN : code
 
 const stateOf: Readonly<Record<Status['state'], State>> = { ok: 'OK', degraded: 'WARNING', down: 'CRITICAL' }
 
-/** Nagios reads 4 KiB of the output if it was not built with another limit. */
+/** By default, Nagios reads only the first 4 KiB of a plugin's output. */
 const longestOutput = 4096
-/** Leaves room for the performance data within the 1 KiB that old versions of NRPE transmit. */
+/** Old versions of NRPE transmit only 1 KiB. The summary sentence is cut at this length, so that the performance data still fit. */
 const longestSentence = 500
 
 export async function pluginCommand(
@@ -35,8 +35,8 @@ export async function pluginCommand(
 }
 
 /**
- * The result if there is no status. A daemon that does not run is CRITICAL: nothing monitors this node, and it cannot take over. If
- * this user may not read the status, the state of the cluster is UNKNOWN.
+ * The result for Nagios if the status cannot be read. Missing permission gives UNKNOWN. A daemon that does not answer is CRITICAL,
+ * because this node then neither monitors its resources nor takes over groups.
  */
 function withoutStatus({ code, why }: { readonly code: number; readonly why: string }): [State, string] {
   if (code !== exit.refused) return ['CRITICAL', firstLine('CRITICAL', why)]
@@ -77,7 +77,8 @@ function groupSentences(status: Status): string {
 }
 
 /**
- * Each value as `label=value;warning;critical;minimum;maximum`. The range `2:` for `warning` means: warn if the value is below 2.
+ * The performance data for Nagios. Each value has the form `label=value;warning;critical;minimum;maximum`. A `warning` of `2:`
+ * means: warn if the value is below 2.
  */
 function performanceData({ nodes, groups, timing }: Status): string {
   const count = (label: string, all: readonly unknown[], good: readonly unknown[]): string =>
@@ -95,14 +96,14 @@ function performanceData({ nodes, groups, timing }: Status): string {
   ].join(' ')
 }
 
-/** Replaces each "|" in the sentence, because this character begins the performance data. */
+/** The first line of the output. Each "|" in the sentence becomes "/", because Nagios reads performance data after a "|". */
 function firstLine(state: State, sentence: string, data?: string): string {
   const text = clean(sentence).replaceAll('|', '/')
   const short = text.length > longestSentence ? `${text.slice(0, longestSentence - 4)} ...` : text
   return `TANDEM ${state} - ${short}${data === undefined ? '' : ` | ${data}`}\n`
 }
 
-/** Leaves out the last lines of the page if there are too many bytes. */
+/** Joins the first line and the status page, and drops lines at the end of the page until the result fits into `bytes`. */
 function within(bytes: number, first: string, page: string): string {
   const lines = page.replaceAll('|', '/').trimEnd().split('\n')
   while (lines.length > 0 && Buffer.byteLength(`${first}${lines.join('\n')}\n`) > bytes) lines.pop()

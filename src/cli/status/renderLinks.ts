@@ -4,7 +4,7 @@ import { clean, type Layout, painter, span, type Tone, type Toned, wrap } from '
 
 type Paint = (cell: Toned) => string
 
-/** A cluster has at most 16 nodes. The table for 16 nodes needs a width of 80 characters. */
+/** The output of `tandem status --links`. A width of 80 characters is enough for the largest cluster, which has 16 nodes. */
 export function renderLinks(status: Status, { width, color }: Layout): string {
   const paint = painter(color)
   const { hearing } = status
@@ -22,7 +22,7 @@ export function renderLinks(status: Status, { width, color }: Layout): string {
 const gap = 1
 const longestName = 20
 
-/** The headings of the columns are names if they fit, otherwise the numbers of the rows. */
+/** The table of which node hears which. If the node names do not fit above the columns, rows and columns are numbered. */
 function gridLines({ rows }: HearingStatus, width: number, paint: Paint): string[] {
   const names = shortNames(rows.map(({ listener }) => listener))
   const widest = Math.max(4, ...names.map(name => name.length))
@@ -61,7 +61,7 @@ function cellOf({ listener, known, hears }: HearingRow, node: string, size: numb
 
 const age = (seconds: number): string => (seconds < 9.95 ? seconds.toFixed(1) : `${Math.min(999, Math.round(seconds))}`)
 
-/** Explains the signs that are in the grid. */
+/** Explains the symbols (DEAF, -, ?) that occur in the table of which node hears which. */
 function legend(rows: readonly HearingRow[], size: number, width: number): string[] {
   const states = rows.flatMap(({ hears }) => hears)
   const signs = [
@@ -103,7 +103,7 @@ function cutLines(status: Status, { rows, cuts }: HearingStatus, width: number, 
   )
 }
 
-/** What this node hears on each link, in columns. */
+/** A table with a row for each heartbeat link from another node: its state, lost heartbeats, longest gap and last heartbeat. */
 function linkLines({ node, nodes }: Status, width: number, paint: Paint): string[] {
   const peers = nodes.filter(({ here, links }) => !here && links.length > 0)
   if (peers.length === 0) return []
@@ -111,7 +111,7 @@ function linkLines({ node, nodes }: Status, width: number, paint: Paint): string
   const titles = ['from', 'link', 'state', 'lost', 'longest gap', 'last'].map((text): Toned => ({ text, tone: 'dim' }))
   const sizes = titles.map((_, at) => Math.max(...[titles, ...cells].map(row => row[at]!.text.length)))
   const spare = Math.min(0, width - sizes.reduce((sum, size) => sum + size + 2, -2))
-  // Cut long names first, such as those of multicast links.
+  // If the table is too wide, shorten the link names first (those of multicast links are long), then the node names.
   const [first = 0, second = 0] = sizes
   const link = Math.max(Math.min(12, second), second + spare)
   const from = Math.max(4, first + spare + second - link)

@@ -25,7 +25,10 @@ type Read =
 const readingMs = 5000
 const homeAndClear = '\u001b[H\u001b[J'
 
-/** Exit code 0 if all is well, otherwise 6. For one group: 0 if it runs and another node could take it over. */
+/**
+ * Runs `tandem status`. Exit code 0 if the cluster is healthy, otherwise 6. If a group is given, healthy means that this group runs
+ * and another node could take it over.
+ */
 export async function statusCommand(options: StatusOptions, terminal: Terminal): Promise<number> {
   if (options.links && options.group !== undefined) {
     terminal.err(`tandem: --links shows nodes, not groups; type it without a group: tandem status --links\n`)
@@ -51,11 +54,11 @@ export async function statusCommand(options: StatusOptions, terminal: Terminal):
   return well ? exit.done : exit.degraded
 }
 
-/** The group to show; undefined: all. If the name on the command line fits no group, or several, a text that says so. */
+/** Finds the group named on the command line; undefined if none is named. Returns an error message unless exactly one matches. */
 const groupOf = ({ group }: StatusOptions, { groups }: Status): GroupStatus | string | undefined =>
   group === undefined ? undefined : groupCalled(group, groups)
 
-/** `tandem names`: the groups or nodes of the cluster, a line each, for the completion of the shell. */
+/** `tandem names`: prints the names of the groups or nodes, one on each line. The bash completion uses them. */
 export async function namesCommand(what: string, runDir: string, terminal: Terminal): Promise<number> {
   const read = await readStatus(runDir)
   if (!read.ok) return exit.failed
@@ -96,7 +99,7 @@ function asText(status: Status, options: StatusOptions, terminal: Terminal, heig
 const pageHeight = (terminal: Terminal): number =>
   terminal.isTty ? Math.max(10, terminal.rows()) : Number.POSITIVE_INFINITY
 
-/** Prints a page, or a line of JSON, every second until interrupted. Goes on while the daemon is not running. */
+/** `tandem status --watch`: prints the status every second until Ctrl-C, and keeps trying if the daemon is not running. */
 async function watch(options: StatusOptions, terminal: Terminal): Promise<number> {
   const interrupted = new Promise<'interrupted'>(resolve => terminal.whenInterrupted(() => resolve('interrupted')))
   for (;;) {
@@ -135,7 +138,7 @@ function showPage(read: Read, options: StatusOptions, terminal: Terminal): void 
 export interface RenderOptions extends Layout {
   /** The number of lines available. If the page is too long, resources are left out, but never explanations or commands. */
   readonly height: number
-  /** Only this group, with all its details. */
+  /** Show only the group with this name; undefined: show all groups. */
   readonly group?: string | undefined
 }
 
@@ -204,8 +207,9 @@ function groupTable({ nodes }: Status, rows: readonly GroupRow[], width: number)
 }
 
 /**
- * Aligned columns, with the sentences of each row to their right. On a narrow terminal the sentences are below the row, and only
- * a short first one stays on the right. A name that is too long for its column gets a line of its own.
+ * Lays out a table in which each row is followed by explanatory sentences. They stand to the right of the row if the terminal is
+ * wide enough. Otherwise they go below it, except a first sentence that fits. A name that is too long for the first column gets a
+ * line of its own.
  */
 function table(
   titles: readonly string[],
@@ -247,7 +251,7 @@ function cellsLine(cells: readonly Piece[], sizes: readonly number[]): Line {
   })
 }
 
-/** Cuts a line that is still too long. */
+/** Cuts off the line after `width` characters. */
 function cut(line: Line, width: number): Line {
   let left = width
   return line.map(piece => {

@@ -26,7 +26,9 @@ export interface GroupRow extends NodeRow {
   readonly since: string
 }
 
-/** Rank 0 is the worst. `means` is shown if the daemon gives no reason. */
+/**
+ * How each state of a node is shown. Nodes are sorted by `rank`, worst first. `means` explains the state if the daemon does not.
+ */
 const nodeStates: Readonly<Record<NodeState, { rank: number; tone: Tone; means: string }>> = {
   dead: { rank: 0, tone: 'bad', means: 'no heartbeat for longer than deadtime' },
   sick: { rank: 1, tone: 'bad', means: 'its heartbeats arrive, but its tandemd does not respond' },
@@ -59,7 +61,7 @@ export function nodeRows(status: Status): NodeRow[] {
   return [...nodes, ...(status.pings ?? []).map(pingRow)]
 }
 
-/** Ping nodes are listed below the nodes. */
+/** The row for a ping node: a host, such as a router, that the nodes ping to test their own network connection. */
 const pingRow = ({ name, state, lastS }: PingStatus): NodeRow => ({
   name: clean(name),
   state,
@@ -186,7 +188,7 @@ function groupSentences(status: Status, group: GroupStatus, level: Detail): Tone
   return sentences.filter(sentence => sentence !== undefined)
 }
 
-/** Why the group is on its node and, if that is not its home, whether it will return by itself. */
+/** Says why the group is on its node and, if it normally runs on another node, whether it will return there by itself. */
 function policy(status: Status, group: GroupStatus): string {
   const settled = group.on.length === 1 && group.on[0] === group.owner
   if (group.owner === group.home || !settled) return group.because
