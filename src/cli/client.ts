@@ -115,7 +115,7 @@ function unreachable(error: NodeJS.ErrnoException, path: string, runDir: string)
 function noAnswer(request: ControlRequest, timeoutMs: number): string {
   const after = `no answer from the daemon within ${timeoutMs / 1000} s`
   return request.verb === 'order'
-    ? `${after}; the order may still be in progress; to follow it, type: tandem status --watch`
+    ? `${after}; the order might still be in progress; to follow it, type: tandem status --watch`
     : `${after}; for the reason, see "journalctl -u tandemd"; to restart the daemon, type: systemctl restart tandemd (resources keep running)`
 }
 

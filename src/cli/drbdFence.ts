@@ -19,9 +19,9 @@ program itself. Write in the configuration of DRBD:
   handlers { fence-peer "/usr/bin/tandem-drbd-fence"; }
 
   -t SECONDS   how long to wait until the state of the peer is clear (default: 60).
-               While the disk is frozen because the peer is dead, this program waits
-               until the peer is off or heard again, for up to 10 minutes. If that
-               takes longer, tandemd unfreezes the disk itself.
+               If DRBD has frozen the disk and the peer sends no heartbeats, the
+               program waits up to 10 minutes, until the peer is switched off or sends
+               heartbeats again. If that happens later, tandemd unfreezes the disk.
   -p PEER      host name of the peer (default: from DRBD)
   -r RESOURCE  name of the DRBD resource (default: from DRBD)
 
@@ -155,7 +155,7 @@ export function fenceAnswer(status: Status, peer: string, resource: string, wait
       if (isPrimary && node.death === 'barred')
         return {
           code: fenceCodes.dead,
-          why: `${node.name} is silent, and gets no majority to take over from this node`,
+          why: `${node.name} sends no heartbeats, and cannot take over: it lacks a majority of the nodes`,
         }
       // Extend the timeout (`untilOff`) only if this node is already the DRBD primary. Otherwise DRBD is trying to make it primary,
       // and all other commands for this DRBD resource are blocked while we wait.
@@ -177,7 +177,7 @@ function answerForLive(node: NodeStatus, group: GroupStatus | undefined, waitedM
   // if the peer could start the group: otherwise no node might have a usable copy.
   return group?.couldStartOn.includes(node.name)
     ? { later: fenceCodes.active, why: `${node.name} is up, and could start ${group.name}` }
-    : { later: fenceCodes.unknown, why: `${node.name} is up, and its disk may have newer data` }
+    : { later: fenceCodes.unknown, why: `${node.name} is up, and its disk might have newer data` }
 }
 
 function groupWith({ drbd = [], groups }: Status, resource: string): GroupStatus | undefined {

@@ -8,14 +8,15 @@ import { readStatus } from './status/statusCommand.ts'
 import { clean, dayOf, failOn, layoutOf, list, span, type Terminal, wrap } from './terminal.ts'
 
 const aboutStatus = `
-For each other node, the command shows when this node last asked the power switches of that node,
-what they said, and when this node last switched it off: with "tandem fence prove", or because it
-was dead. Only that proves that fencing works.
+For each other node, the command shows when this node last asked its power switches ("tested"),
+and what they answered ("says"). It also shows when this node last really switched the other node
+off ("proven"), with "tandem fence prove" or after a failure. An answer from a power switch does
+not prove that fencing works; only switching the node off does.
 
 Exit codes: 0 no problem is known, 6 fencing of a node does not work.`
 
 const aboutTest = `
-This node asks each power switch in the fence lines of ha.cf whether its node is on. Nothing is
+This node asks each power switch in ha.cf whether the node that it powers is on. Nothing is
 switched on or off. Type the command on each node, because each node must reach the power
 switches of the others.
 
@@ -37,7 +38,7 @@ const aboutProve = `
 The node on which you type the command tests each other node, one after the other. It
   1. checks that the cluster is healthy, and moves the groups of the tested node away
   2. switches the tested node off with its power switches, as if it were dead
-  3. checks that the right node has lost its power: only it must stop sending heartbeats
+  3. checks that the right node has lost its power: its heartbeats must stop, and no others
   4. switches the tested node on again, waits until it is back, and moves its groups back
 
 Each move interrupts a group for a moment, and automatic fail-over is suspended until the tested
@@ -54,10 +55,10 @@ confirm that it is off. If the power switch does not answer, for example because
 power too, check yourself that the node is off. Then type this command on the node that is to
 take over. With three or more nodes, type it on each running node.
 
-If the node runs after all, its groups may run on two nodes, which can destroy their data.
+If the node is in fact still on, its groups might run on two nodes, which can destroy their data.
 
-The command is refused unless the node has been silent for deadtime. The confirmation is valid
-until the node sends heartbeats again.
+The command is refused unless the node has sent no heartbeats for the "deadtime" set in ha.cf.
+The confirmation is valid until the node sends heartbeats again.
 
   tandem fence confirm beta --reason "pulled both plugs"`
 
@@ -117,11 +118,18 @@ export function addFence(program: Command, terminal: Terminal, finish: (code: nu
           ? nodes.filter(one => !one.here && !one.witness).map(({ name }) => name)
           : [node.toLowerCase()]
       if (!yes && !(await isConfirmed(names, terminal)))
-        return finish(fail(exit.refused, 'nothing was switched off; to confirm the test without a question, add --yes'))
+        return finish(
+          fail(
+            exit.refused,
+            'nothing was switched off; to run the test without being asked for confirmation, add --yes',
+          ),
+        )
       let isInterrupted = false
       terminal.whenInterrupted(() => {
         isInterrupted = true
-        terminal.err('tandem: please wait until the node is back; tandemd also goes on if you press Ctrl-C again\n')
+        terminal.err(
+          'tandem: please wait until the tested node is back; if you press Ctrl-C again, tandemd still completes the test\n',
+        )
       })
       for (const name of names) {
         const code = await carryOut({ verb: 'fence-prove', node: name })
@@ -150,7 +158,7 @@ export function addFence(program: Command, terminal: Terminal, finish: (code: nu
     .command('confirm')
     .description('Confirm that a dead node is off, so that this node can take over its groups')
     .argument('<node>', 'the dead node')
-    .requiredOption('--reason <text>', 'how you know that it is off; "tandem history" shows it on this node')
+    .requiredOption('--reason <text>', 'how you know that the node is off; "tandem history" shows this text')
     .addHelpText('after', aboutConfirm)
   withOrderOptions(confirm).action((node: string, { reason, ...flags }: OrderFlags & { reason: string }) => {
     if (reason.trim() === '') confirm.error('error: --reason must say how you know that the node is off')

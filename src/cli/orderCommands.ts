@@ -32,7 +32,7 @@ const aboutClear = `
 First repair the cause of the failure. Then type this command on the node where the group
 failed.
 
-If a node could not stop a group and then stopped sending heartbeats, the group may still run
+If a node could not stop a group and then stopped sending heartbeats, the group might still run
 there, so no other node starts it. Make sure that the group is stopped there, or that the node
 is switched off. Then type "tandem clear GROUP" on the node that is to start the group.`
 
@@ -57,7 +57,7 @@ If a group is down because it has failed, use "tandem clear GROUP" instead, on t
 where it failed. To start the daemon of this node, type "systemctl start tandemd".`
 
 export const groupText =
-  'name of the group. You can also give its IP address, or any other word that only its line in haresources has'
+  'name of the group. You can also give its IP address, or any other word from its line in haresources that no other group has'
 const historyText = 'your reason for this order; "tandem history" shows it on this node'
 export const reasonText = 'your reason for this order; "tandem status" and "tandem history" show it on this node'
 export const overrideReasonText = `${historyText}. Required with each --accept option`
@@ -122,7 +122,7 @@ export function addOrders(program: Command, terminal: Terminal, finish: (code: n
   withOrderOptions(standby).action((which: Scope, flags: OrderFlags) =>
     send(which === 'all' ? { verb: 'standby' } : { verb: 'give-away', scope: which }, flags),
   )
-  const unstandby = program.command('unstandby').description('End standby: this node may run groups again')
+  const unstandby = program.command('unstandby').description('End standby: allow this node to run groups again')
   withOrderOptions(unstandby).action((flags: OrderFlags) => send({ verb: 'unstandby' }, flags))
   addStopAndStart(program, terminal, send)
   const clear = program
@@ -166,18 +166,18 @@ function signed(reason: string | undefined, env: Terminal['env']): string {
 }
 
 export const twoHoldersText =
-  'let Tandem start groups that may still run on a node that has no contact with this one. Tandem cannot check that node: before you use this option, make sure that it is switched off or has stopped these groups'
+  'let Tandem start groups that might still run on a node that has no contact with this one. Tandem cannot check that node: before you use this option, make sure that it is switched off or has stopped these groups'
 
 const withOverrides = (command: Command): Command =>
   command
     .option('--accept-two-holders', twoHoldersText)
     .option(
       '--accept-stale-disk',
-      'let Tandem start groups although another node may have newer data for them. Tandem cannot check that: before you use this option, make sure that the other node has no newer data',
+      'let Tandem start groups although another node might have newer data for them. Tandem cannot check that: before you use this option, make sure that the other node has no newer data',
     )
     .option(
       '--accept-outage',
-      'move groups even if the last check found that the new node cannot start them; they may then be down for a while',
+      'move groups even if Tandem expects that they cannot start on the new node; they might then be down for a while',
     )
     .option('--reason <text>', overrideReasonText)
 
@@ -202,7 +202,7 @@ function scope(word: string): Scope {
   const found = scopes.find(known => known === word)
   if (found !== undefined) return found
   throw new InvalidArgumentError(
-    `It must be one of ${scopes.join(', ')}; to move a single group: tandem move GROUP --to NODE.`,
+    `It must be one of ${scopes.join(', ')}; to move a single group, type: tandem move GROUP --to NODE.`,
   )
 }
 

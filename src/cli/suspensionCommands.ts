@@ -28,18 +28,18 @@ While automatic fail-over is suspended:
 
 The command waits until all running nodes have saved the order on disk. Then it prints the
 names of the nodes that have not saved it, for example because they are switched off. Such a
-node could take over groups after its start. So until it has saved the order too, any node that
-loses contact with the others stops its groups as usual.
+node does not know that fail-over is suspended, and could take over groups when it starts. So
+until all nodes have saved the order, a node that loses contact stops its groups as usual.
 
 Fail-over works again when the time given with --for is over, even if nodes were restarted in
-the meantime. From then on, other nodes may start the groups of a node without contact. So such
-a node stops its groups about one deadtime (see ha.cf) before the time is over.
+the meantime. A node that has no contact with the others stops its groups shortly before that
+(by about the "deadtime" of ha.cf), so that the others can then start them safely.
 
   tandem disarm --for 30m --reason "new firmware for the switch"
   tandem arm    # as soon as the work is done`
 
 const aboutArm = `
-A node that has no contact with the others does not learn that fail-over works again, and may
+A node that has no contact with the others does not learn that fail-over works again, and might
 keep its groups running. So no other node takes over these groups until the time that you gave
 with "tandem disarm --for" is over.
 

@@ -77,7 +77,7 @@ Exit codes of "tandem status --plugin":
   0  OK
   1  WARNING: the cluster is degraded
   2  CRITICAL: a group is down, or the daemon does not answer
-  3  UNKNOWN: there is no such group, or this user may not read the status
+  3  UNKNOWN: there is no such group, or this user has no permission to read the status
 
 The kernel removes the service addresses of this node if the daemon does not renew them in
 time, for example because it hangs. The "address lease" in the output is the time that is
@@ -137,7 +137,7 @@ export function commands(terminal: Terminal, finish: (code: number) => void): Co
   const program = new Command('tandem')
     .description('Shows what runs on which node and why, and moves, stops and starts groups of services.')
     .version(`tandem ${about.version}`, '-V, --version', 'print the version')
-    .option('--on <node>', 'run the command on that node, with ssh')
+    .option('--on <node>', 'run the command on the given node, using ssh')
     .option('--run-dir <dir>', 'folder with the sockets of the daemon', defaultRunDir)
     .option('--no-color', 'do not use colours; the same as setting NO_COLOR')
     .helpOption('-h, --help', 'print this help')
@@ -222,19 +222,19 @@ function addFiles(program: Command, terminal: Terminal, finish: (code: number) =
 }
 
 const aboutAlertTest = `
-The command sends a test message with each alert line of ha.cf, and prints for each line
-whether the mail server or the program accepted the message. An accepted mail can still get
-lost, so check that it has arrived. Type the command on each node, because it tests only the
-node on which you type it.
+Each "alert" line in ha.cf names a recipient of messages about the cluster. The command sends
+a test message to each recipient, and prints whether the mail server or the program accepted
+it. An accepted mail can still get lost, so check that it has arrived. Type the command on each
+node, because it tests only the node on which you type it.
 
 Exit codes: 0 the message was accepted for at least one alert line, 1 it was accepted for none.`
 
 function addAlerts(program: Command, terminal: Terminal, finish: (code: number) => void): void {
   program
     .command('alert')
-    .description('Test the alert lines of ha.cf, which send messages about the cluster')
+    .description('Test whether messages about the cluster reach the recipients in ha.cf')
     .command('test')
-    .description('Send a test message with each alert line of ha.cf')
+    .description('Send a test message to the recipient of each "alert" line in ha.cf')
     .addHelpText('after', aboutAlertTest)
     .action(async () => {
       const { runDir } = program.opts<{ runDir: string }>()

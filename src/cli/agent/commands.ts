@@ -9,7 +9,7 @@ and stops the resource on this host, in these steps: monitor, start, start, moni
 stop, monitor. The second start and the second stop must succeed too, although there is nothing
 left to do. Monitor must report correctly whether the resource runs.
 
-Another node may run a resource that is in haresources. To test such a resource, first stop
+A resource that is in haresources might be running on another node. To test it, first stop
 the daemon on all nodes with "systemctl stop tandemd", which stops all groups. Make sure that
 the resource runs on no node, and add --accept-two-holders.
 
@@ -60,10 +60,10 @@ export function addAgents(program: Command, terminal: Terminal, finish: (code: n
     .option('--dry-run', 'print the plan, and do nothing', false)
     .option(
       '--accept-two-holders',
-      'required to test a resource that is in haresources, because another node may run it. Before you use this option, stop the daemon on all nodes, and make sure that the resource runs on none of them',
+      'test the resource although it is in haresources, and so might be running on another node. Before you use this option, stop the daemon on all nodes, and make sure that the resource runs on none of them',
       false,
     )
-    .option('--accept-outage', 'proceed although the resource runs here: the test stops it', false)
+    .option('--accept-outage', 'test the resource even if it is running on this host; the test stops it', false)
     .addHelpText('after', aboutTest)
     .action(async (resource: string, flags: TestFlags) => {
       const { agentTest } = await import('./testResource.ts')

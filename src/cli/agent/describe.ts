@@ -81,7 +81,9 @@ async function describe(words: string, configDir: string): Promise<Description |
   const names = sources.flatMap(source => source.names)
   const meant = closestWord(words, names)
   return {
-    problem: meant ? `${typed.problem}; did you mean "${meant}"?` : `${typed.problem}; all agents: tandem agent list`,
+    problem: meant
+      ? `${typed.problem}; did you mean "${meant}"?`
+      : `${typed.problem}; to list all agents, type: tandem agent list`,
   }
 }
 
@@ -250,7 +252,7 @@ function parameterLines(
     const text = `${summary || '(not described)'}${usual === undefined ? '' : ` (${usual})`}`
     return row(`${name}${required ? '*' : ''}`, widest, text, width)
   })
-  return ['', ...dimly(`${how}; * is required; defaults in brackets`, width, c), ...rows]
+  return ['', ...dimly(`${how}; * marks required ones; defaults are in parentheses`, width, c), ...rows]
 }
 
 const dimly = (text: string, width: number, c: ReturnType<typeof createColors>): string[] =>

@@ -28,7 +28,10 @@ export function agentList({ configDir, filter = '', color, json }: AgentListOpti
   if (json)
     terminal.out(`${JSON.stringify({ schema: 'tandem/agents/v1', agents: sources.flatMap(asJson) }, null, 2)}\n`)
   else if (sources.length > 0) terminal.out(renderSources(sources, filter !== '', layoutOf(terminal, color)))
-  else terminal.err(`tandem: no agent on this host has "${filter}" in its name; all agents: tandem agent list\n`)
+  else
+    terminal.err(
+      `tandem: no agent on this host has "${filter}" in its name; to list all agents, type: tandem agent list\n`,
+    )
   return sources.length > 0 ? exit.done : exit.failed
 }
 
@@ -59,11 +62,11 @@ function renderSources(sources: readonly AgentSource[], filtered: boolean, { wid
     const how = source.written === 'NAME' ? '' : `, used as ${source.written}`
     const shown = filtered ? source.names : source.names.filter(name => !ofSystemd.test(name))
     const hidden = source.names.length - shown.length
-    const more = hidden > 0 ? ` and ${hidden} of systemd itself` : ''
+    const more = hidden > 0 ? ` and ${hidden} internal units of systemd` : ''
     const names = wrap(`${shown.map(clean).join(', ')}${more}`, width - 2).map(line => `  ${line}`)
     return [`${c.bold(`${title}`)}${c.dim(`${from}${how}`)}`, ...names]
   })
-  const last = [c.dim('details of an agent: tandem agent describe NAME')]
+  const last = [c.dim('for details of an agent, type: tandem agent describe NAME')]
   return `${[...blocks, last].map(lines => lines.join('\n')).join('\n\n')}\n`
 }
 

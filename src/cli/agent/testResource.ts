@@ -56,7 +56,7 @@ export async function agentTest(text: string, options: AgentTestOptions, termina
   if (verdict.endedBy === 'runs-already')
     return fail(
       exit.refused,
-      `${typed.resource.name} runs here, according to its monitor, and the test would stop it: stop it yourself first, or use --accept-outage. If it does not run, its monitor is wrong: use --accept-outage to see what to correct`,
+      `${typed.resource.name} runs here, according to its monitor, and the test would stop it: stop it yourself first, or use --accept-outage. If the resource is in fact stopped, the monitor of its agent is faulty: test with --accept-outage to see what to correct`,
     )
   if (verdict.breaches.length > 0) return exit.failed
   return verdict.endedBy === 'interrupted' ? exit.refused : exit.done
@@ -75,7 +75,7 @@ async function obstacleFor({ resource, group }: TypedResource, options: AgentTes
     return `the running daemon controls ${name}${place}; to test it anyway, ${alone}`
   }
   if (group && !options.acceptTwoHolders)
-    return `${name} is in haresources, and another node may run it now; to test it anyway, ${alone}`
+    return `${name} is in haresources, and another node might run it now; to test it anyway, ${alone}`
   return undefined
 }
 
@@ -215,7 +215,7 @@ function renderVerdict({ breaches, endedBy, left, trials }: ContractResult, outp
       : [
           '',
           c.red(
-            `the resource ${left === 'running' ? 'is still running' : 'may still be running'}: check it, and stop it by hand`,
+            `the resource ${left === 'running' ? 'is still running' : 'might still be running'}: check it, and stop it by hand`,
           ),
         ]
   const sentence =

@@ -82,7 +82,7 @@ export function describeSettings(settings: Settings): string {
       ? [['fencing', 'by witness and hardware watchdog: this node is reset before the other one takes over'] as const]
       : []),
     ...(settings.fencesFailedStop
-      ? [['failed stop', 'another node switches the node off, and takes over'] as const]
+      ? [['failed stop', 'a node that cannot stop a group is switched off, and another node takes over'] as const]
       : []),
     ...(settings.fences.size === 0 && settings.unfencedTakeover === false
       ? [['data', 'only an operator moves groups with data from a silent node (unfenced_takeover no)'] as const]
@@ -148,7 +148,7 @@ function describeUnfenced(settings: Settings): [string, string][] {
   )
   if (storage.length === 0 || !isUnfenced(settings)) return []
   const drbd = storage.some(isOnDrbd) ? '; to see whether DRBD prevents that, type: tandem check --live' : ''
-  return [['data', `no fencing: if a silent node still runs, two nodes may write to the same data${drbd}`]]
+  return [['data', `no fencing: if a silent node still runs, two nodes might write to the same data${drbd}`]]
 }
 
 function describeKeys({ send, secrets }: Settings['keys']): string {

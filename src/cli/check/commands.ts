@@ -37,7 +37,7 @@ export function addCheck(program: Command, terminal: Terminal, finish: (code: nu
     .command('check')
     .description('Check ha.cf, haresources, authkeys and agents.ini, and show how to correct each problem')
     .option('--config-dir <dir>', 'folder with the configuration files', usualFolders.configDir)
-    .option('--node <name>', 'check whether the files are correct on the node with this name (default: this node)')
+    .option('--node <name>', 'check the files as if this host were the node with this name')
     .addOption(new Option('--format <format>', 'output format').choices(['text', 'json', 'gcc']).default('text'))
     .option('--live', 'also check this host, and compare it with the other nodes', false)
     .option(
@@ -49,7 +49,8 @@ export function addCheck(program: Command, terminal: Terminal, finish: (code: nu
     .addHelpText('after', aboutLive)
     .action(async (flags: CheckFlags, command: Command) => {
       const { configDir, node, format, live, facts, ssh } = flags
-      if (facts.length > 0 && !live) command.error('error: --facts requires --live: tandem check --live --facts FILE')
+      if (facts.length > 0 && !live)
+        command.error('error: --facts requires --live; type: tandem check --live --facts FILE')
       if (live && format === 'gcc') command.error('error: --live supports the formats text and json, not gcc')
       if (live && node !== undefined)
         command.error(`error: --live checks only this host: type "tandem check --live" on ${node}`)

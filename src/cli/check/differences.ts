@@ -44,7 +44,7 @@ function configurations({ mine, theirs }: Pair): readonly Finding[] {
       : [
           {
             level: 'error',
-            text: `ha.cf differs between ${nodes}, or one of these keys in agents.ini: retries, failover_limit, forget_after; ${repair}`,
+            text: `ha.cf differs between ${nodes}, or agents.ini differs in retries, failover_limit or forget_after; ${repair}`,
           } as const,
         ]),
     ...(mine.groupsDigest === theirs.groupsDigest
@@ -59,7 +59,7 @@ function accounts({ mine, theirs }: Pair): readonly Finding[] {
     const [uid, gid] = here.split(':')
     return {
       level: 'error',
-      text: `user ${name} has uid:gid ${here} on ${mine.node} and ${there} on ${theirs.node}, so on ${theirs.node} the files of ${name} on a shared disk belong to another user; on ${theirs.node} stop the services of ${name}, type ${command`usermod -u ${uid} -g ${gid} ${name}`}, and correct the owner of its local files with chown`,
+      text: `user ${name} has uid:gid ${here} on ${mine.node} and ${there} on ${theirs.node}, so on ${theirs.node} the files of ${name} on a shared disk belong to another user; on ${theirs.node} stop the services of ${name}, type "${command`usermod -u ${uid} -g ${gid} ${name}`}", and correct the owner of its local files with chown`,
     }
   })
   const groups = compare<Finding>(mine.groups, theirs.groups, (name, here, there) => ({
@@ -117,7 +117,7 @@ function keys({ mine, theirs }: Pair): readonly Finding[] {
     ...(users.length > 0
       ? [
           note(
-            `the ssh keys of ${users.join(', ')} differ: other hosts may accept ssh logins from only one of the nodes`,
+            `the ssh keys of ${users.join(', ')} differ: other hosts might accept ssh logins from only one of the nodes`,
           ),
         ]
       : []),
@@ -137,7 +137,7 @@ function clocks({ mine, theirs }: Pair, skew: Skew | undefined): readonly Findin
   return [
     {
       level: 'warning',
-      text: `the clock of ${theirs.node} is ${seconds} s ${direction} the clock of ${mine.node}; check the time service on both: chronyc tracking`,
+      text: `the clock of ${theirs.node} is ${seconds} s ${direction} the clock of ${mine.node}; to check the time service, type on both nodes: chronyc tracking`,
     },
   ]
 }

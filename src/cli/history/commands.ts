@@ -44,7 +44,7 @@ export function addHistory(program: Command, terminal: Terminal, finish: (code: 
     .option('--group <group>', 'list only records about this group, and general ones such as the failure of a node')
     .option(
       '--since <when>',
-      'list only records since a time, such as 09:30 or "2026-11-21 09:30", or from the last hours or days, such as 2h or 7d',
+      'list only records since this time: 09:30, "2026-11-21 09:30", 2h (2 hours ago) or 7d (7 days ago)',
       instant,
     )
     .option('--limit <count>', 'list only the newest records, at most this many', count, 40)
@@ -134,7 +134,7 @@ async function eventOf(name: string, options: ReadOptions): Promise<string | Fou
   return (found.ok ? found.records[0]?.event : undefined) ?? found
 }
 
-const eventsText = 'to see the events (in brackets), type: tandem history'
+const eventsText = 'to see the moves with their identifiers in brackets, type: tandem history'
 
 function whyNoEvent(name: string, found: Found): string {
   if (!found.ok) return found.why

@@ -124,7 +124,7 @@ export function renderExplain(explanation: Explanation, width: number): string {
     ...titled('before', before.map(moveLine), width),
     ...(decision === undefined
       ? []
-      : ['', ...wrap(`how long each phase took: tandem timeline ${decision.event}`, width)]),
+      : ['', ...wrap(`to see how long each phase took, type: tandem timeline ${decision.event}`, width)]),
   ]
   return lines.map(line => `${line.trimEnd()}\n`).join('')
 }
@@ -196,7 +196,7 @@ function decided({ time, event, node }: HistoryRecord, move: MoveRecord, width: 
 
 function rejectedTexts({ rejected, decidedHere, epoch }: MoveRecord): readonly string[] {
   if (!decidedHere) return [`the alternatives are recorded only on ${epoch.minter}: type the same command there`]
-  if (rejected.length === 0) return ['no alternatives: no other node may run the group']
+  if (rejected.length === 0) return ['no alternatives: no other node is allowed to run the group']
   return rejected.map(({ choice, node, why }) => `${choice === 'stay' ? 'leave it on' : 'give it to'} ${node}: ${why}`)
 }
 

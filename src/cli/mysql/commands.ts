@@ -19,12 +19,12 @@ transactions of the old one. At the end the command checks that no transaction i
 
 const aboutPromote = `
 Tandem refuses to make a replica the primary if its replication is broken or lags, or if it
-may lack committed transactions. With this command the database of this node becomes the
+might lack committed transactions. With this command the database of this node becomes the
 primary anyway. The transactions that it lacks are lost.
 
-If the database has not become the primary within 10 minutes, Tandem refuses again, and you
-must repeat the command. "tandem status" shows the text of --reason as long as this database
-is the primary.
+Your acceptance of the loss is valid for 10 minutes. If the database has not become the
+primary by then, repeat the command. "tandem status" shows the text of --reason as long as
+this database is the primary.
 
   tandem mysql promote mysqlrole::main --accept-data-loss --reason "the disk of alpha is gone"`
 

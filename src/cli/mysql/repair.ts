@@ -33,7 +33,9 @@ export async function promoteCommand(
       `${group.name} runs on ${status.on.join(' and ')}; to move it, type: tandem switchover ${group.name}`,
     )
   await pair.memory.accept({ reason, at: new Date().toISOString() })
-  terminal.out(`data loss accepted for the next 10 minutes, for ${pair.resource} on ${pair.node}: ${reason}\n`)
+  terminal.out(
+    `for the next 10 minutes, ${pair.resource} is allowed to become the primary on ${pair.node} even if transactions are lost; your reason: ${reason}\n`,
+  )
   const options = { runDir: folders.runDir, wait: true, timeoutS: 180, quiet: false }
   if (status.failedOn.includes(pair.node)) {
     const code = await orderCommand({ verb: 'clear', group: group.name }, options, terminal)

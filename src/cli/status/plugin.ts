@@ -41,7 +41,7 @@ export async function pluginCommand(
 function withoutStatus({ code, why }: { readonly code: number; readonly why: string }): [State, string] {
   if (code !== exit.refused) return ['CRITICAL', firstLine('CRITICAL', why)]
   const text =
-    'this user may not read the status: write "status_group GROUP" in ha.cf (GROUP: a Unix group of this user), then type as root: tandem reload'
+    'this user has no permission to read the status: write "status_group GROUP" in ha.cf (GROUP: a Unix group of this user), then type as root: tandem reload'
   return ['UNKNOWN', firstLine('UNKNOWN', text)]
 }
 

@@ -132,7 +132,7 @@ function showPage(read: Read, options: StatusOptions, terminal: Terminal): void 
   const over = lines.length - (rows - 2)
   const shown = terminal.isTty && over > 0 ? [...lines.slice(0, rows - 3), `... ${over + 1} more lines`] : lines
   const at = read.ok ? `as of ${read.status.time}; ` : ''
-  terminal.out(`${terminal.isTty ? homeAndClear : ''}${shown.join('\n')}\n${at}Ctrl-C ends\n`)
+  terminal.out(`${terminal.isTty ? homeAndClear : ''}${shown.join('\n')}\n${at}press Ctrl-C to quit\n`)
 }
 
 export interface RenderOptions extends Layout {

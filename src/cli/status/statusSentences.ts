@@ -39,7 +39,7 @@ const nodeStates: Readonly<Record<NodeState, { rank: number; tone: Tone; means: 
 
 const groupStates: Readonly<Record<GroupState, { rank: number; tone: Tone; means: string }>> = {
   failed: { rank: 0, tone: 'bad', means: 'it runs on no node' },
-  blocked: { rank: 1, tone: 'bad', means: 'a stop failed; the group starts on no other node until this is repaired' },
+  blocked: { rank: 1, tone: 'bad', means: 'a resource could not be stopped, so no other node starts the group' },
   stuck: { rank: 2, tone: 'bad', means: 'a resource keeps failing; only the resources before it in haresources run' },
   unknown: { rank: 3, tone: 'bad', means: 'its state is unknown, so it counts as running' },
   stopped: { rank: 4, tone: 'bad', means: 'it runs on no node' },
@@ -94,7 +94,7 @@ export function fenceWords({ name, fenceTestedS, fence }: NodeStatus): string {
   const { proven } = fence
   const proof = proven
     ? `proven ${dayOf(proven.time)} ${clockOf(proven.time).slice(0, 5)} (off after ${span(proven.tookS)})`
-    : `never proven: tandem fence prove ${name}`
+    : `never proven; type: tandem fence prove ${name}`
   return [...tested, `fencing ${proof}`].join(', ')
 }
 

@@ -100,7 +100,7 @@ describe('agent test', () => {
     for (const word of ['web::a', 'IPaddr2::10.0.0.100/16/eth7']) {
       const { code, err } = await agent('test', word)
       expect(code).toBe(4)
-      expect(err).toContain('is in haresources, and another node may run it now')
+      expect(err).toContain('is in haresources, and another node might run it now')
       expect(err).toContain('--accept-two-holders')
     }
     expect((await agent('test', 'web::a', '--dry-run', '--accept-two-holders')).code).toBe(0)

@@ -80,7 +80,7 @@ describe('differences', () => {
 
   test('clocks, unless the difference is within the error of the measurement', () => {
     expect(found(beta(), { apartMs: 3_200, uncertainMs: 50 })).toEqual([
-      'warning: the clock of beta is 3.2 s ahead of the clock of alpha; check the time service on both: chronyc tracking',
+      'warning: the clock of beta is 3.2 s ahead of the clock of alpha; to check the time service, type on both nodes: chronyc tracking',
     ])
     expect(found(beta(), { apartMs: -3_200, uncertainMs: 50 })[0]).toContain('3.2 s behind')
     expect(found(beta(), { apartMs: 3_200, uncertainMs: 2_500 })).toEqual([])
