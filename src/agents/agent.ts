@@ -29,19 +29,19 @@ export const defaultTimeouts: Timeouts = { startMs: 60_000, stopMs: 60_000, moni
  */
 export const scriptTimeouts: Timeouts = { startMs: 600_000, stopMs: 600_000, monitorMs: 20_000 }
 
-/** The time limits from agents.ini. Where it sets none, the `usual` limits of the agent count. */
+/** Returns the time limits of a resource from agents.ini. A limit that is not set there is taken from `usual`. */
 export const timeoutsFor = (usual: Timeouts, { operations }: Pick<BindContext, 'operations'>): Timeouts => ({
   startMs: operations?.startTimeoutMs ?? usual.startMs,
   stopMs: operations?.stopTimeoutMs ?? usual.stopMs,
   monitorMs: operations?.monitorTimeoutMs ?? usual.monitorMs,
 })
 
-/** A resource without an agent on this node. */
+/** Why this node has no usable agent for a resource, for example because its script was removed. */
 export interface NoAgent {
   readonly why: string
   /** How to make the agent usable again, if `why` does not say so. */
   readonly fix?: string
-  /** The resource may still run: an agent that is now unusable started it here, and no later check found it stopped. */
+  /** True if the resource might still run: it was started here before its agent became unusable, and not seen stopped since. */
   readonly mayRun: boolean
 }
 
@@ -61,28 +61,28 @@ export interface RunRequest {
   readonly graceMs?: number
   /** Refuse to run the program if another user than root can change or replace its file. */
   readonly mustBelongToRoot?: true
-  /** When this is aborted, the program is not started, or is ended like one that exceeds its time limit. */
+  /** When this signal is aborted, a running program is killed, and a program that has not started yet is not started. */
   readonly cancel?: AbortSignal
-  /** The program may start background processes that keep writing to its output after it has ended. */
+  /** True if the program might start background processes that keep writing to its output after it has ended. */
   readonly mayStay?: boolean
 }
 
 interface WebRequest {
   readonly url: URL
   readonly timeoutMs: number
-  /** false: accept any certificate. */
+  /** Whether the https certificate of the server must be valid. */
   readonly certificate: boolean
 }
 
 export type WebAnswer =
   | { readonly status: number; readonly text: string }
-  /** There was no complete answer. */
+  /** Why the web server gave no complete answer. */
   | { readonly failure: string }
 
 /** Sends one HTTP request. Never throws. Does not follow redirections. */
 export type AskWeb = (request: WebRequest) => Promise<WebAnswer>
 
-/** Everything that agents can do on this host. */
+/** The functions through which agents use this host: they run programs, read files, change addresses, and so on. */
 export interface Host {
   readonly clock: Clock
   readonly addresses: AddressKeeper
@@ -95,8 +95,8 @@ export interface Host {
   /** Opens a connection to a MariaDB or MySQL database. */
   openDatabase: OpenDatabase
   /**
-   * The latest time (monotonic clock) at which that node may still have been alive: its last heartbeat plus one keepalive.
-   * Undefined if unknown, for example in a command that runs without the manager.
+   * The latest time (monotonic clock) at which the given node might still have been alive: its last heartbeat plus one heartbeat
+   * interval. Undefined if unknown, for example in a command that runs without the manager.
    */
   livedUntilMs(node: string): number | undefined
   /** Files that survive a reboot. */
@@ -125,18 +125,18 @@ export interface BindContext {
   readonly directives: ReadonlyMap<string, string>
   /** The section of agents.ini for this resource. */
   readonly operations?: Operations | undefined
-  /** True if both nodes could write to the data after a network split, and ha.cf neither prevents that nor accepts the risk. */
+  /** True if both nodes could write to the data after a network split: ha.cf has no setting that prevents this or accepts it. */
   readonly isUnfenced?: boolean
   /** The cluster has a witness or a third node. So after a network split, at most one side has the majority and takes over. */
   readonly hasMajority?: boolean
-  /** The group contains IPsrcaddr, see `lasts` in ServiceAddress. */
+  /** True if the group uses the agent IPsrcaddr. Its addresses must then never expire: `lasts` in ServiceAddress says why. */
   readonly hasSource?: boolean
 }
 
 export interface StartOptions {
   /**
-   * For service addresses only: the end of their lease, in monotonic time. The kernel then removes them unless the manager has
-   * renewed the lease. undefined: no lease.
+   * For service addresses only: the time (monotonic clock) at which the kernel removes the address, unless the manager extends its
+   * lifetime before. undefined: the address never expires.
    */
   readonly holdUntilMs: number | undefined
 }
@@ -150,9 +150,7 @@ export interface Bound {
   readonly timeouts: Timeouts
   /** How the program bin/last-resort stops the resource after the manager has died. */
   readonly lastStop?: (host: Pick<Host, 'exists' | 'addresses'>) => LastStop | undefined
-  /**
-   * Returns why the agent cannot be used at this moment, for example because its script was removed. Missing if that cannot happen.
-   */
+  /** Returns why the agent is unusable now, for example because its script was removed. Not set if it is always usable. */
   noAgent?(): NoAgent | undefined
   /** Set for a service address: consecutive addresses are added and removed in one batch. */
   readonly address?: ServiceAddress
@@ -176,12 +174,9 @@ export interface Bound {
   ready?(host: Host): Promise<readonly Hindrance[]>
   /** Finds mistakes in the configuration of a running or stopped resource, for `tandem check --live`. */
   advice?(host: Host): Promise<readonly Advice[]>
-  /**
-   * Calls `failing` as soon as the host reports that the resource may have failed; `monitor` then checks it. Returns a function that ends
-   * this.
-   */
+  /** Subscribes to events of the host, and calls `failing` when one suggests a failure. Returns a function that unsubscribes. */
   follow?(host: Host, failing: () => void): () => void
-  /** Set for a resource that must be maintained on every node, whether or not its group runs there: a replicated database. */
+  /** Regular checks and repairs that run on every node, even where the group does not run. Used for databases. */
   readonly tending?: Tending
 }
 
@@ -228,14 +223,14 @@ export interface Tending {
   tend(host: Host, stand: () => GroupPresence): Promise<DataReport>
 }
 
-/** Sentences for `tandem status`. */
+/** The state of a database, as sentences that `tandem status` shows. */
 export interface DataReport {
   readonly lines: readonly string[]
   /** What the operator should take care of. */
   readonly problems: readonly string[]
   /** What happens to the data if the node that runs the resource dies now. */
   readonly ifDies?: string
-  /** Why no other node could take over now. If this is set, `ifDies` is not. */
+  /** Why no other node could take over the database now. A report has either this field or `ifDies`, never both. */
   readonly lacking?: string
 }
 
@@ -254,8 +249,8 @@ export interface Agent {
     /** Keys in agents.ini that only this agent has; `bind` finds their values in `operations`. */
     readonly keys?: readonly AgentKey[]
     /**
-     * Set for a replicated database. Every move interrupts it and reverses the direction of replication. So `tandem check`
-     * refuses auto_failback, which moves a group without an order of the operator.
+     * Set for a replicated database, which is interrupted each time its group moves to another node. `tandem check` then refuses
+     * the setting auto_failback, because it moves groups without a command from the operator.
      */
     readonly movesData?: true
   }
@@ -273,9 +268,9 @@ export interface PerlRequest {
 }
 
 /**
- * Runs a small Perl program that makes a system call which may block. A separate program that hangs can be killed without harm to
- * the manager, and every Debian has Perl. If there is no output, the program runs a second time: the file with its output may
- * have been truncated at that moment.
+ * Runs a small Perl program, for system calls that might block: a separate process can hang without blocking the manager.
+ * The output is read from a log file, which is emptied whenever it gets too long. So if the output is empty, it might have been
+ * lost, and the program is run once more.
  */
 export async function runPerl(
   host: Host,

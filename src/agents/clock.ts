@@ -13,8 +13,8 @@ export interface Clocks {
 export const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
 
 /**
- * Reads all clocks. They are saved together with a time that must survive a restart of tandemd. After a reboot of the host, only
- * the wall clock shows how much time has passed.
+ * Reads all clocks. tandemd saves these readings with every timestamp that it needs after a restart. The monotonic clock starts
+ * again at a reboot, so only the wall clock can then tell the age of such a timestamp.
  */
 export const clocks = (): Clocks => ({
   boot: readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim(),

@@ -10,8 +10,9 @@ import { statusForms } from './scriptStatus.ts'
 import { limitOf } from './scripts.ts'
 
 /**
- * The rules that an agent must keep. `in-time` applies to every step, `status-form` to every monitor step, and each other rule to
- * the step of the same name. `stopped-at-first` is never reported as broken, because the resource may run before the test.
+ * The rules that an agent must follow to pass the test. `in-time` applies to every step of the test, `status-form` to every status
+ * check, and each other rule to one entry of `steps`. `stopped-at-first` is never reported as broken, because it is not the agent's
+ * fault if the resource was running before the test.
  */
 export type ContractRule =
   | 'stopped-at-first'
@@ -27,7 +28,7 @@ export type ContractRule =
 export interface ContractStep {
   readonly action: 'start' | 'stop' | 'monitor'
   readonly rule: Exclude<ContractRule, 'in-time' | 'status-form'>
-  /** What the action must do: completes a sentence such as "start must". */
+  /** The expected result, as the end of a sentence: "succeed" gives "start must succeed". */
   readonly must: string
 }
 
@@ -55,7 +56,7 @@ export interface StepResult {
   readonly result: 'done' | 'failed' | Seen['status']
   /** The programs that ran in this step, oldest first; none for an address. */
   readonly ran: readonly Ran[]
-  /** The agent did not call its script with `start`, because the resource already ran. */
+  /** True if Tandem skipped the call of the script with `start`, because the resource was already running. */
   readonly notCalled: boolean
   readonly breach: Breach | undefined
 }
@@ -63,7 +64,7 @@ export interface StepResult {
 export interface ContractResult {
   readonly trials: readonly StepResult[]
   readonly breaches: readonly Breach[]
-  /** Why the test ended early; undefined if it is complete. With the first two values, the test started nothing. */
+  /** Why the test ended early; undefined if it is complete. With `runs-already` and `cannot-tell`, nothing was started. */
   readonly endedBy: 'runs-already' | 'cannot-tell' | 'interrupted' | undefined
   /** The status after the last step. */
   readonly left: Seen['status']
@@ -74,14 +75,17 @@ export interface TryOptions {
   readonly acceptOutage?: boolean
   onBegin?(step: ContractStep): void
   onEnd?(trial: StepResult): void
-  /** If it returns true, the remaining steps only stop the resource. */
+  /** Returns true if the operator has interrupted the test. The test then only stops the resource, if it has started it. */
   interrupted?(): boolean
 }
 
-/** The lease of a service address in the test. If the test is killed, the kernel removes the address after this time. */
+/** The lifetime of a service address that the test adds. If the test is killed, the kernel removes the address after this time. */
 const holdMs = 8_000
 
-/** Stops the resource at the end. If it runs already, changes nothing unless `acceptOutage` is set. Never throws. */
+/**
+ * Runs the steps of the test; the last ones stop the resource. If the resource is running before the test, changes nothing unless
+ * `acceptOutage` is set. Never throws.
+ */
 export async function tryContract(bound: Bound, host: Host, options: TryOptions = {}): Promise<ContractResult> {
   const trials: StepResult[] = []
   const perform = async (step: ContractStep): Promise<StepResult> => {
@@ -163,7 +167,7 @@ async function operate({ action }: ContractStep, bound: Bound, host: Host): Prom
   }
 }
 
-/** A resource that runs before the test breaks no rule. */
+/** Returns the rule that the result of a step breaks, if any. The first status check may report running or stopped. */
 function brokenBy({ action, rule }: ContractStep, result: StepResult['result']): ContractRule | undefined {
   if (action !== 'monitor') return result === 'done' ? undefined : rule
   if (result === 'unknown') return 'status-form'
@@ -171,15 +175,15 @@ function brokenBy({ action, rule }: ContractStep, result: StepResult['result']):
   return result === right || rule === 'stopped-at-first' ? undefined : rule
 }
 
-/** How monitor reports each status, for built-in agents. */
+/** Advice for the operator: what the status check of a built-in agent must report for a running and for a stopped resource. */
 const builtinForm = {
   running: 'monitor must report that it is running',
   stopped: 'monitor must report that it is stopped',
 }
 
 /**
- * How monitor reports each status, for scripts, OCF agents and systemd units. These are short texts for messages: scripts.ts,
- * ocf.ts and systemd.ts have the complete rules.
+ * Advice for the operator: how a script, an OCF agent or a systemd unit must report a running and a stopped resource. The code that
+ * interprets these reports is in scripts.ts, ocf.ts and systemd.ts.
  */
 const forms: Readonly<Partial<Record<Kind, typeof builtinForm>>> = {
   ...statusForms,

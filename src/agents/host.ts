@@ -23,12 +23,12 @@ export interface HostOptions {
   /** The kernel removes a service address that is not renewed within this time; 0: it never does. See src/lease.ts. */
   readonly leaseSeconds: number
   readonly report: (report: AddressReport) => void
-  /** Gets every line of `ip -o monitor address link`; undefined = it has ended, and lines may be missing. */
+  /** Called with each line of `ip -o monitor address link`, and with undefined when that program has ended. */
   readonly onMonitor?: (line: string | undefined) => void
-  /** Until when a silent node may still have been alive: see `Host`. Default: unknown for every node. */
+  /** Returns the latest time at which a node might still have been alive: see `Host`. Default: unknown for every node. */
   readonly livedUntilMs?: (node: string) => number | undefined
   readonly clock?: Clock
-  /** For tests in a network namespace. */
+  /** Replaces the function that starts child processes, so that tests can run them in a network namespace. */
   readonly spawnChild?: SpawnChild
   readonly sysctl?: Sysctl
 }
@@ -94,7 +94,7 @@ function createKeeper(
 ) {
   const ip = longLived({ file: 'ip', args: ['-force', '-j', '-batch', '-'], clock, replaceAfter: 300, spawnChild })
   const sender = longLived({ file: 'perl', args: ['-e', frameSender], clock, spawnChild })
-  // Start both programs now, so that a take-over need not wait for them.
+  // Start `ip` and the Perl program now, so that a take-over does not have to wait for their start.
   ip.wake()
   sender.wake()
   const keeper = addressKeeper({

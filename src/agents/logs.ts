@@ -20,15 +20,15 @@ import type { Clock } from './clock.ts'
 export const longestLog = 256 * 1024
 const longestOutput = 64 * 1024
 
-/** Such as `IPaddr::10.0.0.9%2f24%2feth0.start.log`. */
+/** The name of the log file for one action of a resource, such as `IPaddr::10.0.0.9%2f24%2feth0.start.log`. */
 export function logName(resource: string, action: string): string {
   return `${fileName(resource)}.${action}.log`
 }
 
-/** Linux allows 255 bytes in a file name. The rest is for endings such as `.start.log`. */
+/** The most characters of a file name before its ending, such as `.start.log`. Linux allows 255 bytes for the whole name. */
 const longestName = 180
 
-/** A resource as a file name. A long name is cut and gets a hash, as other resources may begin with the same text. */
+/** Turns a resource name into a file name. A long name is cut, and a hash is appended to keep it unique. */
 export function fileName(resource: string): string {
   const hex = (character: string): string => `%${character.codePointAt(0)!.toString(16)}`
   const name = resource.replace(/[^A-Za-z0-9._:@-]/gu, hex)
@@ -40,17 +40,18 @@ export function fileName(resource: string): string {
 /** The output of one run of a program, at the end of its log file. */
 export interface OutputLog {
   readonly fd: number
-  /** The last 64 KiB; less if the file was truncated meanwhile. */
+  /** Returns the last 64 KiB that the program has printed; less if the log file was emptied while the program ran. */
   read(): string
-  /** Truncates the file whenever it is too long, because /run is in memory. The returned function ends this. */
+  /** Empties the log file whenever it is too long, because files in /run use memory. Returns a function that stops the checks. */
   keepShort(clock: Clock, everyMs: number): () => void
   close(): void
 }
 
-/** Opens the log file for one run of a program. For `mayStay` see `RunRequest`. */
+/** Opens the log file for one run of a program. `mayStay`: the program might leave background processes that write to the file. */
 export function openLog(path: string, mayStay: boolean): OutputLog {
   const fd = openFile(path, mayStay)
-  // Delete old output now. Otherwise the file may soon be too long, and `keepShort` would delete the output of this run too.
+  // Empty a half-full file before the program starts. Otherwise it might reach its size limit while the program runs, and
+  // `keepShort` would delete the new output together with the old.
   if (fstatSync(fd).size > longestLog / 2) ftruncateSync(fd)
   const from = fstatSync(fd).size
   return {
@@ -73,11 +74,11 @@ const flags = constants.O_RDWR | constants.O_APPEND | constants.O_CREAT | consta
 const otherMemory = '/dev/shm'
 
 /**
- * If the log folder is full, the output goes to a file without a name in /dev/shm. Otherwise the output would be lost: many
- * scripts fail if they cannot print, and a resource counts as stopped if its status check prints nothing.
+ * Opens the file for the output of a program. If the log folder is full, opens a temporary file in /dev/shm and unlinks it. The
+ * program must be able to print: many scripts fail otherwise, and a status check without output is read as "stopped".
  *
- * Exception: if the program may start background processes (`mayStay`), its output is discarded. Such a process could fill a file
- * without a name, which nothing can truncate.
+ * Exception: if the program might start background processes (`mayStay`), its output goes to /dev/null. Such a process could write
+ * to the unlinked file for ever, and Tandem could no longer find that file to empty it.
  */
 function openFile(path: string, mayStay: boolean): number {
   if (!isFull(dirname(path))) return openSync(path, flags, 0o600)
@@ -89,18 +90,18 @@ function openFile(path: string, mayStay: boolean): number {
   return fd
 }
 
-/** A tmpfs without a limit reports 0 blocks and 0 files. */
+/** Whether the file system of the folder is out of space or inodes. A total of 0 blocks or 0 files means that it has no limit. */
 function isFull(folder: string): boolean {
   const { blocks, bavail, bsize, files, ffree } = statfsSync(folder)
   return (blocks > 0 && bavail * bsize < longestOutput) || (files > 0 && ffree === 0)
 }
 
-/** How many idle log files one call checks. A hundred resources have several hundred files, too many to check each time. */
+/** Of the log files that are not growing, only this many are checked at a time: there can be several hundred of them. */
 const atOnce = 20
 
 /**
- * Returns a function that truncates long files; call it regularly. It checks new and growing files each time, and the others in
- * turn. Writers continue at the start of a truncated file, because they have opened it for appending.
+ * Returns a function that empties log files that are too long; call it regularly. Each call checks all new and growing files, and a
+ * few of the others. Programs that write to an emptied file continue at its start, because it was opened for appending.
  */
 export function newTruncation(logDir: string): () => void {
   let sizes = new Map<string, number>()
@@ -123,18 +124,18 @@ export function newTruncation(logDir: string): () => void {
   }
 }
 
-/** Returns the size that the file had before. */
+/** Empties the file if it is too long. Returns its size before that. */
 function truncateIfLong(path: string): number {
   try {
     const { size } = statSync(path)
     if (size > longestLog) truncateSync(path)
     return size
   } catch {
-    return 0 // removed meanwhile
+    return 0 // the file no longer exists
   }
 }
 
-/** Keeps all files short, also those of processes in the background, until the returned function is called. */
+/** Empties log files that have grown too long, checking once per second. Returns a function that stops the checks. */
 export const keepLogsShort = (logDir: string, clock: Clock): (() => void) => repeat(clock, 1_000, newTruncation(logDir))
 
 /** Calls `call` at once, and then at each interval until the returned function is called. */

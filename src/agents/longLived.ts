@@ -14,7 +14,7 @@ export interface ChildEvents {
   line(text: string): void
   /** A line of standard error. */
   complaint(text: string): void
-  /** Called once. `missing`: the program is not installed. */
+  /** Called once, when the child has ended or could not be started. `missing`: the program is not installed. */
   ended(why: string, missing: boolean): void
 }
 
@@ -27,12 +27,12 @@ export interface ChildAnswer {
 }
 
 export interface NoAnswer {
-  /** The reason. */
+  /** Why the child process did not answer. */
   readonly noAnswer: string
 }
 
 export interface LongLived {
-  /** Writes the text, and collects lines until `isLast` accepts one. One question at a time: others wait. */
+  /** Sends the text to the child, and collects its output until `isLast` returns true for a line. Concurrent calls are queued. */
   ask(text: string, isLast: (line: string) => boolean): Promise<ChildAnswer | NoAnswer>
   /** Starts the child if it is not running. */
   wake(): void
@@ -47,23 +47,23 @@ export interface LongLivedOptions {
   readonly spawnChild?: SpawnChild
   /** A child that does not answer in time is killed, and the next question starts a new one. */
   readonly answerWithinMs?: number
-  /** Replace the child after this many answers: `ip -batch` needs more memory with every line. */
+  /** Restart the child after this many answers. Needed for `ip -batch`, whose memory use grows with every command. */
   readonly replaceAfter?: number
   /** Called for each line that arrives while no question waits for its answer. */
   readonly onLine?: (line: string) => void
-  /** Every line of standard error, perhaps also after `onEnd`. */
+  /** Called for each line of the child's standard error, possibly even after `onEnd`. */
   readonly onComplaint?: (line: string) => void
-  /** Start the child again as soon as it ends. Otherwise the next question starts it. */
+  /** True: restart the child as soon as it ends. Otherwise the next call of `ask` restarts it. */
   readonly always?: boolean
   readonly onEnd?: (why: string) => void
 }
 
-/** The child may be started this often in a row, and then once per second. */
+/** Limits restarts of the child: this many without delay, and after that one per second. */
 const burst = 5
 const refillMs = 1_000
 /**
- * The time limit for an answer is split over two timers, and this is the second one. If this process was paused, the answer may be
- * waiting unread when the first timer fires. The event loop then reads it before the second one.
+ * The last part of the time limit for a child's answer runs on a second timer of this length. If our own process was paused, the
+ * first timer can fire while the answer is waiting unread. The second timer gives the event loop time to read the answer.
  */
 const lastWaitMs = 20
 
@@ -120,7 +120,9 @@ export function longLived(options: LongLivedOptions): LongLived {
     return mine
   }
 
-  /** Replaces the child if it has given `replaceAfter` answers. This happens between two questions, so that no question waits. */
+  /**
+   * Restarts the child after `replaceAfter` answers. Called right after an answer, so that the next `ask` finds a running child.
+   */
   function replaceOld(): void {
     answers += 1
     if (options.replaceAfter === undefined || answers < options.replaceAfter) return
@@ -199,11 +201,11 @@ export function longLived(options: LongLivedOptions): LongLived {
   }
 }
 
-/** In characters. No answer is that long, so a child that prints a longer line is killed. */
+/** A child is killed if it prints a line with more characters than this. No valid answer is that long. */
 const longestLine = 16 * 1024 * 1024
 
 export const realChild: SpawnChild = (file, args, events) => {
-  // Detached, because Ctrl-C at the terminal of the manager must not end it. It ends when its standard input is closed.
+  // The child is detached, so that Ctrl-C in the manager's terminal does not reach it. It ends when its standard input is closed.
   const child = startProcess(file, args, { stdio: 'pipe', cwd: '/', env: fixedEnvironment(), detached: true })
   let over = false
   const end = (why: string, missing = false): void => {

@@ -16,8 +16,8 @@ import { cannot, done, failed, type Hindrance, isProblem, might, type ResourcePr
 const usage = 'mysqlwait::ADDRESS[:PORT]'
 
 /**
- * The database may be in a fail-over of its own cluster. A start then waits for the deadtime of that cluster, and about as long
- * again until the new primary has applied all changes that it had received.
+ * A start may take five minutes, because the database might be in a fail-over of its own cluster. That cluster must first notice
+ * the failure, and the new primary must then apply all changes that it has received.
  */
 const timeouts: Timeouts = { startMs: 300_000, stopMs: 20_000, monitorMs: 20_000 }
 /** The interval between two requests to the database while a start waits. */
@@ -128,7 +128,7 @@ const up = '"up"\n'
 interface Answer {
   /** Why the database accepts no writes; undefined: it accepts them. */
   readonly notReady: string | undefined
-  /** The database runs, but refuses the account: what to do about it. */
+  /** Advice for the operator; set if the database runs, but refuses the login. */
   readonly fix?: string | undefined
 }
 
@@ -138,7 +138,7 @@ function fixOf({ user, accountPlace }: Database, errno: number): string | undefi
   return errno === 1130 ? `create the account ${user} there for this host` : undefined
 }
 
-/** Returns database errors as an answer, and does not throw them. */
+/** Asks the database whether it accepts writes. A failed connection or query is returned as `notReady`, not thrown. */
 async function ask({ openDatabase }: Pick<Host, 'openDatabase'>, database: Database): Promise<Answer> {
   const { place, host, port, user, password, answerWithinMs } = database
   try {
@@ -157,7 +157,7 @@ async function ask({ openDatabase }: Pick<Host, 'openDatabase'>, database: Datab
   }
 }
 
-/** Waits until the database accepts writes. Returns undefined then, or after the time limit the reason why it does not. */
+/** Waits until the database accepts writes, and returns undefined. If the time limit passes first, returns an error message. */
 async function waitFor(database: Database, resource: string, limitMs: number, host: Host): Promise<string | undefined> {
   const untilMs = host.clock.nowMs() + limitMs
   let last: string | undefined

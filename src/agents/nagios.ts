@@ -79,7 +79,10 @@ function bound(args: Arguments, context: BindContext): Bound {
   }
 }
 
-/** A missing configuration is only a warning: it may be on a shared disk that is mounted on the other node. */
+/**
+ * Checks whether the daemon could start here. A missing configuration file is only a warning, because the file might be on a shared
+ * disk that is now mounted on the other node.
+ */
 async function readiness(unit: Bound, args: Arguments, resource: string, host: Host): Promise<readonly Hindrance[]> {
   const path = await findConfig(args, resource, host)
   const isMissing = isProblem(path) || (await findFile([path], resource, host)).found === undefined
@@ -89,7 +92,7 @@ async function readiness(unit: Bound, args: Arguments, resource: string, host: H
   return [...((await unit.ready?.(host)) ?? []), ...(isMissing ? [might(text)] : [])]
 }
 
-/** Debian has renamed the unit `nagios` to `nagios4`; an old haresources has the old name. */
+/** The systemd unit of the daemon. For `nagios` in haresources, also tries `nagios4`, which is the current name in Debian. */
 function unitOf({ unit, name }: Arguments, host: Pick<Host, 'exists'>): string {
   if (unit !== undefined) return unit
   const candidates = name === 'nagios' ? ['nagios.service', 'nagios4.service'] : [`${name}.service`]
@@ -150,9 +153,10 @@ if (lstat $command and -f _) { unlink $command or die "$command: $!\n"; print "r
 `
 
 /**
- * Checks the configuration, and removes the command file if it is a plain file and not a pipe. A program that writes a command
- * while the daemon is stopped creates such a file, and the daemon would then receive no commands. Returns why the daemon cannot
- * start.
+ * Checks the configuration of the daemon before a start. Returns why the daemon cannot start, or undefined.
+ *
+ * Also removes the daemon's command file if it is a plain file instead of a named pipe. A program that writes a command while the
+ * daemon is stopped creates such a plain file, and the daemon would never receive commands through it.
  */
 async function prepareStart(args: Arguments, resource: string, host: Host): Promise<string | undefined> {
   const path = await findConfig(args, resource, host)
@@ -170,7 +174,7 @@ async function prepareStart(args: Arguments, resource: string, host: Host): Prom
 async function checkConfig(host: Host, resource: string, base: string, path: string): Promise<string | undefined> {
   const programs = [`/usr/sbin/${base}`, `/usr/bin/${base}`, `/usr/local/${base}/bin/${base}`]
   const file = programs.find(host.isExecutable)
-  if (file === undefined) return undefined // Program not found: the start of the unit then reports mistakes.
+  if (file === undefined) return undefined // Skip the check. If the configuration has errors, the start of the unit fails.
   const ran = await host.run({ resource, action: 'start', file, args: ['-v', path], timeoutMs: 60_000 })
   return ran.ok
     ? undefined
@@ -179,7 +183,7 @@ async function checkConfig(host: Host, resource: string, base: string, path: str
 
 const firstError = (ran: Ran): string => /^\s*Error:?\s*(.*)$/m.exec(ran.output)?.[1]?.trim() ?? explain(ran)
 
-/** The settings of nagios.cfg that the check needs. */
+/** The settings of nagios.cfg that are needed to check whether the daemon works. */
 interface MainConfig {
   readonly statusFile: string
   /** How often the daemon writes the status file. */
@@ -256,8 +260,8 @@ export async function checkHealth(host: Host, request: PerlRequest, config: Main
 }
 
 /**
- * A daemon that does not work properly is `unknown` and not `stopped`, because its unit runs. The second such result in a row
- * counts as a failure.
+ * Turns the output of the Perl health check into a status. A daemon that runs but does not work gets `unknown`, not `stopped`. The
+ * manager treats the second `unknown` in a row as a failure of the resource.
  */
 export function judgeHealth(ran: Ran, { statusFile, statusEveryMs, commandFile = '' }: MainConfig): Seen {
   const value = (name: string): string | undefined => new RegExp(`^${name} (.*)$`, 'm').exec(ran.output)?.[1]

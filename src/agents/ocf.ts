@@ -38,7 +38,7 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
     args: action => [action],
     env: action => ocfEnvironment(agent, context, action, limitOf(timeouts, action)),
   }
-  /** The last start was refused, because something that the agent needs is not installed. */
+  /** True if the last start failed with exit code 5: a program that the agent needs is not installed. */
   let refused = false
   return {
     resource: context.resource,
@@ -65,21 +65,21 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
 
 const isRefusal = ({ end }: Ran): boolean => end.by === 'exit' && end.code === 5
 
-/** Variables that some agents need to work with Tandem, by agent type. Parameters in haresources replace them. */
+/** Environment variables that some OCF agents need under Tandem, by agent type. Parameters in haresources override them. */
 const needed: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  // By default, the monitor of Delay waits 30 s, which is longer than the time limit of a monitor.
+  // By default, the agent Delay sleeps for 30 s in each status check, which exceeds Tandem's time limit for that check.
   Delay: { OCF_RESKEY_mondelay: '0' },
-  // The stop of IPsrcaddr expects only one primary address on the interface: that of the host. Service addresses have the mask
-  // /32, which makes them primary too. So the agent gets this wrapper for `ip`, which leaves the service addresses out of the
-  // output. Its Perl code has no blanks, because the agent splits the text at blanks.
+  // When the agent IPsrcaddr stops, it expects `ip` to list only one primary address on the interface: the host's own. But the
+  // kernel also counts Tandem's service addresses as primary, because they have the mask /32. So the agent calls `ip` through this
+  // Perl wrapper, which hides the service addresses. The Perl code has no blanks, because the agent splits the variable at blanks.
   IPsrcaddr: {
     IP2UTIL: 'perl -e print(grep{$ARGV[-1]ne"primary"||!/deprecated|lft\\s\\dsec/}`ip\\x20@ARGV`);exit($?>>8) --',
   },
 }
 
 /**
- * The environment of an OCF agent. Pacemaker's variables for clones and promotable resources stay unset: with them, agents such
- * as IPaddr2 do something else.
+ * The environment variables for an OCF agent. Those that Pacemaker sets for clones and promotable resources are left out: they
+ * would switch agents such as IPaddr2 to a mode in which the resource runs on several nodes at once.
  */
 function ocfEnvironment(
   { provider, type, parameters }: OcfAgent,
@@ -93,12 +93,12 @@ function ocfEnvironment(
     OCF_ROOT: ocfRoot,
     OCF_RA_VERSION_MAJOR: '1',
     OCF_RA_VERSION_MINOR: '1',
-    // Agents use this name in file names.
+    // Agents use OCF_RESOURCE_INSTANCE in file names, so replace characters such as `/`.
     OCF_RESOURCE_INSTANCE: context.resource.replace(/[^A-Za-z0-9_.-]+/g, '_'),
     OCF_RESOURCE_PROVIDER: provider,
     OCF_RESOURCE_TYPE: type,
     OCF_CHECK_LEVEL: '0',
-    // An interval of 0 tells the agent that this is a probe: the resource may well be stopped.
+    // An interval of 0 tells the agent that a status check is a one-time "probe", for which a stopped resource is not an error.
     OCF_RESKEY_CRM_meta_interval: '0',
     OCF_RESKEY_CRM_meta_timeout: String(limitMs),
     OCF_RESKEY_CRM_meta_name: action,
@@ -128,7 +128,7 @@ export function explainOcf(ran: Ran): string {
   return reason ? `${ran.command}: ${code}: ${reason}` : meaning ? `${explain(ran)} (${meaning})` : explain(ran)
 }
 
-/** The last line with `ocf-exit-reason:` is the reason for the operator. */
+/** Returns the error message of an OCF agent: the text after `ocf-exit-reason:` on the last line that has this prefix. */
 export function exitReason(output: string): string | undefined {
   return output
     .split('\n')
@@ -167,11 +167,13 @@ interface HeartbeatScript {
   readonly parameters: readonly string[]
   /** How many arguments must be written. */
   readonly required: number
-  /** For scripts with arguments that do not map one to one to `parameters`. */
+  /**
+   * Converts the arguments of the script to OCF parameters. Only for scripts whose arguments do not match `parameters` one to one.
+   */
   translate?(args: readonly string[]): Parameters | undefined
 }
 
-/** From /etc/ha.d/resource.d of Heartbeat 3.0.6, without IPaddr, IPaddr2, IPv6addr and Filesystem: those are built in. */
+/** The scripts in /etc/ha.d/resource.d of Heartbeat 3.0.6, except IPaddr, IPaddr2, IPv6addr and Filesystem: Tandem has its own. */
 const scripts: Readonly<Record<string, HeartbeatScript>> = {
   AudibleAlarm: {
     usage: 'AudibleAlarm[::NODE...]',

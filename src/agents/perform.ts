@@ -4,10 +4,10 @@ import type { Bound, Host } from './agent.ts'
 import { done, failed, type Seen } from './results.ts'
 
 /**
- * Ends at the first resource that fails to start or stop. Resources that this job has already started keep running: src/cluster/
- * decides what to do with them. Never throws.
+ * Starts, stops or checks the resources that the job names. Gives up at the first resource that fails to start or stop. Resources
+ * that were started before that keep running: the code in src/cluster/ decides what to do with them. Never throws.
  *
- * @param bounds all resources of the group, in the order of haresources; the job names a part of them.
+ * @param bounds all resources of the group, in the order of haresources; `job.first` and `job.last` are indexes into this list.
  */
 export async function performJob(job: Job, bounds: readonly Bound[], host: Host): Promise<Outcome> {
   const chosen = bounds.slice(job.first, job.last + 1)
@@ -61,7 +61,7 @@ function stopBatch(batch: readonly Bound[], host: Host): Promise<Outcome> {
   return host.alone(bound!.resource, () => bound!.stop(host))
 }
 
-/** Returns the status of each resource. From now on, this node renews the leases of the service addresses that were found. */
+/** Returns the status of each resource. Service addresses that are found on this node are kept from expiring from now on. */
 async function probe(bounds: readonly Bound[], host: Host): Promise<Outcome> {
   const wanted = addressesOf(bounds)
   const addresses = wanted.length > 0 ? host.addresses.adopt(wanted) : Promise.resolve([])

@@ -39,7 +39,7 @@ export function startProcess(file: string, args: readonly string[], options: Spa
   } catch (error) {
     // Too little memory, for example.
     const notStarted = new ChildProcess()
-    notStarted.kill = () => false // there is no pid, so a signal could reach other processes
+    notStarted.kill = () => false // the child has no pid, so the real `kill` could signal an unrelated process
     process.nextTick(() => notStarted.emit('error', error))
     return notStarted
   }
@@ -77,7 +77,7 @@ export function beginningOf(path: string): string {
   }
 }
 
-/** The access to files that `resolve` needs to find the agents on this host. */
+/** The file checks with which resolve.ts looks for scripts and systemd units on this host. */
 export const filesHere = { isExecutable, exists: existsSync }
 
 /**
@@ -92,7 +92,7 @@ export function withDefaultLimits(file: string, args: readonly string[]): readon
 
 function* resets(): Generator<string> {
   if (!/^Umask:\s*0022$/m.test(readSelf('status'))) yield 'umask 022'
-  // The limit for core files before bin/tandemd set it to 0: blocks, or `unlimited`.
+  // bin/tandemd turns core dumps off for the manager, and saves the original limit (blocks, or `unlimited`) in this variable.
   const core = process.env['TANDEM_CORE_LIMIT'] ?? '0'
   if (/^(unlimited|[1-9]\d*)$/.test(core)) yield `ulimit -S -c ${core}`
   if (readSelf('oom_score_adj') !== '0') yield 'echo 0 2>/dev/null >/proc/self/oom_score_adj'
@@ -110,9 +110,9 @@ function readSelf(name: string): string {
 
 /** Fields of /proc/PID/stat, see proc(5). */
 export interface ProcessStat {
-  /** Z = a zombie: the process has ended. */
+  /** The state of the process as one letter. Z (zombie) means that it has ended. */
   readonly state: string
-  /** In clock ticks since boot. A process is identified by its number and its start time: numbers are used again. */
+  /** When the process started, in clock ticks since boot. This tells it from a later process that gets the same pid. */
   readonly startTime: string
   /** The scheduling policy; 0 = the default one. */
   readonly policy: string
@@ -194,7 +194,7 @@ const programs: Readonly<Record<string, string>> = {
   umount: 'mount',
 }
 
-/** The package of a systemd unit or of a script for Heartbeat; true: the package has the same name. */
+/** The Debian package that provides a systemd unit or a resource script; true: the package has the same name as the service. */
 const services: Readonly<Record<string, string | true>> = {
   apache2: true,
   drbdupper: 'drbd-utils',
@@ -231,7 +231,7 @@ const elsewhere: Readonly<Record<string, string>> = {
   tgtd: 'tgt',
 }
 
-/** The package of OCF agents, by their provider. */
+/** The Debian package that contains the OCF agents of each provider. */
 const ocfAgents: Readonly<Record<string, string>> = {
   heartbeat: 'resource-agents',
   linbit: 'drbd-utils',
@@ -250,7 +250,7 @@ export function notInstalled(program: string): string {
   return `${program} is not installed${from === undefined ? '' : `; apt-get install ${from}`}`
 }
 
-/** What to do if a service is missing. @param unit with or without `.service`. */
+/** Tells the operator how to install a missing service. The name of the unit may end in `.service`. */
 export function installService(unit: string): string {
   const name = unit.replace(/\.service$/, '')
   const ours = lookUp(elsewhere, name)
@@ -262,7 +262,7 @@ export function installService(unit: string): string {
 
 export const knowsService = (name: string): boolean => lookUp(services, lookUp(elsewhere, name) ?? name) !== undefined
 
-/** What to do if an OCF agent is missing. */
+/** Tells the operator how to install the OCF agents of a provider. */
 export function installOcf(provider: string): string {
   const found = lookUp(ocfAgents, provider)
   return found === undefined ? 'install the package that provides it' : `apt-get install ${found}`

@@ -1,4 +1,4 @@
-/** Which agent a word in haresources means on this host. */
+/** Finds the agent for a resource in haresources: a built-in agent, a script, an OCF agent or a systemd unit. */
 
 import { isUnfenced, type Settings } from '../config/settings.ts'
 import type { Group, GroupName, NodeId, Resource } from '../types.ts'
@@ -33,12 +33,16 @@ export function resolve(resource: Resource, context: BindContext, files: Files):
 }
 
 /**
- * Lists all agents on this host that match a resource in haresources. The first one is used. The order: built-in agents, `ocf::`
- * and `systemd::`; a script in resource.d; built-in agents that such a script can override; the OCF agent for a name of Heartbeat;
- * a systemd unit; an init script. Yields a problem if the arguments are wrong.
+ * Lists all agents on this host that match a resource in haresources; yields a problem if the arguments are wrong. The first agent
+ * is the one that Tandem uses. The order is:
+ * 1. most built-in agents, and names that begin with `ocf::` or `systemd::`
+ * 2. a script in resource.d
+ * 3. the built-in agents that give way to such a script (`yieldsToScript`)
+ * 4. the OCF agent that replaces a script of Heartbeat
+ * 5. a systemd unit, but not one that systemd has generated from an init script
+ * 6. an init script
  *
- * A systemd unit goes before an init script of the same name, because systemctl shows it and its package maintains it. Units that
- * systemd generates from init scripts do not count: they are in none of the searched folders.
+ * A unit comes before an init script of the same name, because the unit is what systemctl shows and what the package maintains.
  */
 export function* agentsFor(resource: Resource, context: BindContext, files: Files): Generator<Bound | ResourceProblem> {
   const { agent, args } = resource
@@ -64,15 +68,17 @@ export function* agentsFor(resource: Resource, context: BindContext, files: File
   if (hasUnit && !unitFirst) yield resolveUnit([agent, ...args], context, files)
 }
 
-/** The init script of this name, if there is one. It is not used if the name also means a systemd unit. */
+/** Returns the path of the init script with this name, if there is one, so that a message can say that a unit is used instead. */
 export function unusedScript(agent: string, files: Files): string | undefined {
   const init = `/etc/init.d/${agent}`
   return files.isExecutable(init) ? init : undefined
 }
 
 /**
- * Returns a hint for the operator if the resource uses an init script, or a systemd unit although an init script has the same
- * name, or a script that does not know `status`. undefined: no hint is needed.
+ * Returns a hint for the operator about the agent that was chosen for a resource. There are three cases; otherwise undefined:
+ * - a systemd unit is used, and an init script of the same name is ignored
+ * - a script in resource.d does not know the argument `status`
+ * - an init script is used on a host that runs systemd
  */
 export function meaningOf(resource: Resource, context: BindContext, files: Files): string | undefined {
   const found = resolve(resource, context, files)
@@ -144,7 +150,7 @@ export const bindContext = (
   ),
 })
 
-/** The context of a resource while haresources is being read: its group, ha.cf and agents.ini are not known yet. */
+/** A `BindContext` for use while haresources is being read. The group, ha.cf and agents.ini are not known yet and left empty. */
 export const earlyContext = ({ name }: Resource, node: NodeId, configDir: string): BindContext => ({
   resource: name,
   group: '' as GroupName,

@@ -9,12 +9,9 @@ export const failed = (why: string): Outcome => ({ ok: false, why })
 export interface Seen {
   readonly status: Status
   readonly why?: string
-  /**
-   * The resource could not be checked: it has no agent, or its script does not know the argument `status`. So the status is an
-   * assumption, not the result of a check.
-   */
+  /** Set if the status is only assumed, because the resource has no agent or its script does not know the argument `status`. */
   readonly blind?: true
-  /** The script has explicitly reported that the resource does not run. This proves that its `status` works. */
+  /** Set if the script said explicitly that the resource is stopped, which proves that it supports the argument `status`. */
   readonly plain?: true
 }
 
@@ -26,13 +23,15 @@ export interface ResourceProblem {
 export const isProblem = (value: unknown): value is ResourceProblem =>
   typeof value === 'object' && value !== null && 'problem' in value
 
-/** A reason why a stopped resource could not start on this node, or why another program may start it as well. */
+/** Why a stopped resource could not start on this node, or a warning that a program other than Tandem might start it. */
 export interface Hindrance {
-  /** error: a start would fail now. warning: a start may fail, or another program may start the resource. */
+  /** error: a start would fail now. warning: a start might fail, or a program other than Tandem might start the resource. */
   readonly level: 'error' | 'warning'
   /** What is wrong, and what to do about it. */
   readonly text: string
-  /** The host itself starts the resource at boot. That matters also while the resource runs. */
+  /**
+   * Set if the problem is that the host starts the resource at boot, without Tandem. This is reported for running resources too.
+   */
   readonly atBoot?: true
 }
 

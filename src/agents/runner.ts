@@ -13,21 +13,21 @@ import type { End, Ran } from './results.ts'
 const defaultGraceMs = 5_000
 /** Wait this long for a killed process: one in an uninterruptible sleep may never end. */
 const killedMs = 2_000
-/** Wait this long until init has reaped the killed children of a program. */
+/** After SIGKILL, wait at most this long until all child processes of the program are gone. */
 const orphansMs = 500
 const pollMs = 50
 
 export type RunProgram = (request: RunRequest) => Promise<Ran>
 
 /**
- * Output goes to a file in `logDir`, not through a pipe: a child that stays in the background would keep the pipe open, and die
- * of SIGPIPE when the manager ends.
+ * Returns a function that runs programs. Their output goes to a file in `logDir`, not to a pipe. A service that a script starts in
+ * the background would inherit the pipe, and would die of SIGPIPE when the manager ends.
  */
 export function runner(logDir: string, clock: Clock): RunProgram {
   mkdirSync(logDir, { recursive: true, mode: 0o700 })
   /**
-   * Each running start or stop has a record file. These are the files of this process. Any other such file belongs to an operation
-   * of the previous manager, and a new request must wait for that operation.
+   * While a start or stop runs, a file `RESOURCE.running` holds its pid. This set has the files that this process has written. Any
+   * other such file was left by the previous manager, and a new request must wait until that start or stop has ended.
    */
   const running = new Set<string>()
   return async request => {
@@ -45,7 +45,7 @@ export function runner(logDir: string, clock: Clock): RunProgram {
     if (request.cancel?.aborted) return refused(cancelled)
     const log = tryToOpen(join(logDir, logName(request.resource, request.action)), request.mayStay === true)
     if (log instanceof Error) return refused(log.message)
-    // A monitor may run at the same time as a start or stop, and must not overwrite the record of that operation.
+    // Only a start or stop writes the `.running` file. A status check can run at the same time, and must not overwrite that file.
     const changes = !onlyLook.has(request.action)
     const record = (pid: number) => (changes ? recordRunning(runningFile, pid, request.action) : () => {})
     if (changes) running.add(runningFile)
@@ -107,7 +107,7 @@ async function untilEnd(
   }
 }
 
-/** Waits for the exit of the program only. Children in the background keep running, and get a signal only after a timeout. */
+/** Waits until the program exits, but not for its background processes. After a timeout or cancellation, kills them all. */
 async function withLimit(pid: number, exited: Promise<End>, request: RunRequest, clock: Clock): Promise<End> {
   const limits = [late(request.timeoutMs, clock, exited), aborted(request.cancel, exited)]
   const end = await Promise.race([exited, ...limits])
@@ -139,7 +139,8 @@ async function endGroup(
 
 function late(delayMs: number, clock: Clock, unless: Promise<unknown>): Promise<'late'> {
   return new Promise(resolve => {
-    // If this process itself was delayed, the exit of the program may be waiting in the event loop. Handle it first.
+    // If our own process was paused, the program might have exited in time without our noticing. So wait 1 ms more, in which the
+    // event loop can deliver the exit event.
     const cancel = clock.after(delayMs, () => clock.after(1, () => resolve('late')))
     void unless.then(cancel)
   })
@@ -152,7 +153,7 @@ async function groupGone(pid: number, withinMs: number, clock: Clock): Promise<v
   }
 }
 
-/** False if the group has no process left. */
+/** Sends the signal to the process group `pid`. Returns false if no process is left in that process group. */
 function signalGroup(pid: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(-pid, signal)
@@ -168,7 +169,7 @@ const earlierPollMs = 100
 /** The actions that change nothing. Commands such as `tandem check --live` use them while the manager works. */
 const onlyLook: ReadonlySet<string> = new Set(['monitor', 'ready', 'log'])
 
-/** Ends the programs that an earlier manager has left running with this folder. */
+/** Kills the starts and stops that an earlier manager has left running. The `.running` files in `logDir` name their processes. */
 export async function endEarlier(logDir: string, clock: Clock): Promise<void> {
   const names = await readdir(logDir).catch(() => [])
   const left = names.filter(name => name.endsWith('.running')).map(name => readRunning(join(logDir, name)))
@@ -182,14 +183,14 @@ function recordRunning(path: string, pid: number, action: string): () => void {
   try {
     writeFileSync(path, `${pid} ${startTime(pid)} ${action}\n`, { mode: 0o600 })
   } catch {
-    // The run folder is full. Continue without the file: it is needed only if the manager restarts during this operation.
+    // The folder is probably full. Continue without the file: it is needed only if the manager restarts during this operation.
   }
   return () => rmSync(path, { force: true })
 }
 
 /**
- * Waits for an operation that an earlier manager has left running, up to the time limit of this request. If it still runs then, a
- * `start` or `stop` kills it, and a status check is refused with the returned reason.
+ * Waits for a start or stop that an earlier manager has left running, up to the time limit of the new request. If the old operation
+ * is still running then, a new start or stop kills it. A new status check gives up instead, and this function returns the reason.
  */
 async function waitForEarlier(
   path: string,
@@ -208,7 +209,7 @@ async function waitForEarlier(
     }
     await new Promise<void>(resolve => void clock.after(earlierPollMs, resolve))
   }
-  // Do not delete the record file: by now it may belong to the next operation.
+  // Do not delete the `.running` file: a newer start or stop might have rewritten it while we waited.
   return undefined
 }
 

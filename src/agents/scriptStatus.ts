@@ -9,7 +9,7 @@ import type { Bound, Host, Kind, ResourceTrouble } from './agent.ts'
 import { fileName } from './logs.ts'
 import type { Seen } from './results.ts'
 
-/** What `status` must do, for messages; `judgeByText` and `judgeByCode` have the whole rules. */
+/** Advice for the operator: how a script must answer `status`. `judgeByText` and `judgeByCode` in scripts.ts read the answers. */
 export const statusForms = {
   'resource.d': {
     running: 'status must print "running" or "OK"; its exit code does not count',
@@ -22,14 +22,14 @@ export const statusForms = {
 } as const satisfies Partial<Record<Kind, { readonly running: string; readonly stopped: string }>>
 
 /**
- * After this many answers without `running`, `status` is not called again until the next start: some scripts start another copy
- * of the service at each call.
+ * If a script has started its service, but answers `status` this many times without ever saying "running", Tandem stops asking
+ * until the next start. Such a script might ignore its argument, and start another copy of the service at each call.
  */
 const answersMax = 5
 
 const causes = 'the script is wrong, or the service ended right after its start'
 
-/** What this node knows without asking the script. unsure: a start or a stop has begun and not succeeded. */
+/** The state of a resource according to its last start or stop on this node. `unsure`: that operation has not succeeded (yet). */
 export type Recorded = 'stopped' | 'started' | 'unsure'
 
 type ScriptBound = Bound & { readonly kind: keyof typeof statusForms }
@@ -37,7 +37,7 @@ type ScriptBound = Bound & { readonly kind: keyof typeof statusForms }
 export interface ScriptStatus {
   /** Asks the script, and returns the status of the resource. */
   ask(script: ScriptBound): Promise<Seen>
-  /** Call it after a successful start. */
+  /** Call this after a successful start of the resource, to find out whether the script's answers to `status` can be trusted. */
   started(script: Bound): Promise<void>
   /** Whether the script has ever given a clear answer to `status` on this node. */
   isProven(): boolean

@@ -52,7 +52,7 @@ async function startUnlessRunning(
   return before.status === 'running' ? done : outcomeOf(await runScript(host, script, 'start'), why)
 }
 
-/** Does not call a script that has no `status`: such a script may start the service whatever its argument is. */
+/** Calls the script with `status`. Skips the call if its text shows that it does not know `status`: it might start the service. */
 async function askStatus(host: Host, script: Script, judge: (ran: Ran) => Seen): Promise<Seen> {
   const noStatus: Seen = { status: 'unknown', why: `${script.file} does not know the argument "status"`, blind: true }
   if (lacksStatus(beginningOf(script.file))) return noStatus
@@ -68,7 +68,7 @@ export function lacksStatus(text: string): boolean {
   const [shebang = '', ...lines] = text.split('\n')
   if (!/^#!.*\b(ba|da|k)?sh\b/.test(shebang)) return false
   const code = lines.filter(line => !/^\s*#/.test(line)).join('\n')
-  // Remove code that uses an argument but does not pass it on: `case "$1" in`, `[ "$1" = start ]`, `echo "unknown: $1"`.
+  // To see whether the script passes arguments on, ignore code that only tests or prints them, such as `case "$1" in` or `echo $1`.
   const rest = code.replace(/\bcase\s+\S+\s+in\b|\[\s[^\]\n]*\]|\b(echo|printf|logger)\b[^;&|\n]*/g, '')
   const includesFiles = /^\s*(\.|source)\s/m.test(code)
   return !/status/i.test(code) && !/\$\{?[@*1-9]/.test(rest) && !(includesFiles && !/\bcase\b|\[\s/.test(code))
@@ -133,7 +133,7 @@ function heartbeatEnvironment({ node, configDir, directives }: BindContext): Rec
 
 /** An init script (LSB core specification, "Init Script Actions"). Arguments, if any, come first, as with Heartbeat. */
 export function lsb(file: string, args: readonly string[], context: BindContext): Bound {
-  // Without this variable, a hook in the init scripts of Debian lets systemd start the service. Systemd may then kill it.
+  // Without this variable, Debian's init scripts hand the start over to systemd, which might later kill the service on its own.
   const script = heartbeatScript(file, args, context, { SYSTEMCTL_SKIP_REDIRECT: '1' })
   return {
     resource: context.resource,
@@ -144,7 +144,7 @@ export function lsb(file: string, args: readonly string[], context: BindContext)
     start: host => startUnlessRunning(host, script, judgeByCode, explainLsb),
     async stop(host) {
       const ran = await runScript(host, script, 'stop')
-      // 7 = not running. Some scripts report this when a stopped service is stopped again.
+      // Exit code 7 means "not running". Some scripts return it from `stop` if the service was already stopped, which is a success.
       if (ran.end.by === 'exit' && ran.end.code === 7) return { ok: true }
       return outcomeOf(ran, explainLsb)
     },
@@ -163,7 +163,7 @@ async function notAtBoot(host: Host, resource: string, name: string): Promise<re
     : [startsAtBoot(`${link} starts ${name} at boot, but only Tandem may start it; type: update-rc.d ${name} disable`)]
 }
 
-/** Exit codes of `status`; any other code means that the status is unknown. */
+/** The meaning of an init script's exit codes for `status`. Any other code means that the status is unknown. */
 const statusCodes: Readonly<Record<number, Seen>> = {
   0: { status: 'running' },
   1: { status: 'stopped', why: 'not running, but its pid file still exists' },
@@ -176,7 +176,7 @@ export function judgeByCode(ran: Ran): Seen {
   return known ?? { status: 'unknown', why: explainLsb(ran) }
 }
 
-/** Exit codes of the other actions. */
+/** The meaning of an init script's exit codes for `start` and `stop`. */
 const actionCodes: Readonly<Record<number, string>> = {
   2: 'invalid arguments',
   3: 'not implemented',

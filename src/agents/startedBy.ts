@@ -29,7 +29,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
   const record = recordOf(resource.name, host)
   const ofScript = scriptStatus(resource.name, host, record.state)
 
-  /** One object per agent, because agents keep state between operations. */
+  /** The agents that were found for this resource so far. Their objects are reused, because they keep state between operations. */
   const known = new Map<string, Bound>(isProblem(first) ? [] : [[nameOf(first), first]])
   function same(agent: Bound): Bound {
     const before = known.get(nameOf(agent))
@@ -58,8 +58,8 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
   }
 
   /**
-   * Earlier versions of Tandem wrote no record, and preferred an init script to a systemd unit of the same name. Returns the init
-   * script if such a version has started the resource.
+   * Returns the path of the init script if an older version of Tandem has started the resource with it; otherwise ''. Those
+   * versions did not record which agent they used, and preferred an init script to a systemd unit of the same name.
    */
   function earlierStarter([counts, ...others]: readonly Bound[]): string {
     const script = counts?.kind === 'systemd' ? others.find(({ kind }) => kind === 'lsb') : undefined
@@ -87,7 +87,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     if (isMissing(agent)) return { status: agent.mayRun ? 'unknown' : 'stopped', why: sentence(agent), blind: true }
     const [wasWorking, before] = [working, changes]
     const seen = isScript(agent) ? await ofScript.ask(agent) : await agent.monitor(host)
-    // If the script was removed while it ran, its answer means nothing.
+    // If the script was removed or another agent took its place during the check, the answer is not reliable: check again.
     if (seen.status !== 'running' && find() !== agent) return monitor()
     if (!wasWorking && changes === before && seen.status !== 'unknown') {
       await record.write(seen.status === 'running' ? nameOf(agent) : '')
@@ -107,10 +107,11 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
       return agent.mayRun ? neverStops(agent.why) : undefined
     },
     async start(_, options) {
-      // The resource may still run because another agent started it earlier. `monitor` checks that and updates the record.
+      // If an earlier start is on record, the resource might still run under the agent that started it. `monitor` checks that, and
+      // clears the record if the resource has stopped.
       if (always === undefined && (record.read() ?? '') !== '') await monitor()
       const agent = find()
-      // If the agent is gone and the resource may still run, the resource counts as running. So there is nothing to start.
+      // Without an agent nothing can be started. Report success only if the resource might still be running from an earlier start.
       if (isMissing(agent)) return agent.mayRun ? done : failed(sentence(agent))
       await record.write(nameOf(agent), 'unsure')
       return change(async () => {
@@ -141,14 +142,14 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
   }
 }
 
-/** The name of an agent in the record: the path of its script, the name of its unit, or the kind of a built-in agent. */
+/** The name under which an agent is recorded: the path of its script, the name of its unit, or `built-in KIND`. */
 const nameOf = ({ from, kind }: Bound): string => from ?? `${builtInPrefix}${kind}`
 const builtInPrefix = 'built-in '
 
 /** The record of the agent that started a resource on this node, or last reported it as running. */
 function recordOf(resource: string, host: Host) {
   const recordFile = `${fileName(resource)}.started-by`
-  /** The name of the agent, and `unsure` on a second line while the last start or stop has not succeeded. */
+  /** The text of the file: the name of the agent, and a second line `unsure` if the last start or stop has not succeeded. */
   const text = (): string | undefined => host.sinceBoot.read(recordFile)
   /** The name of the agent. undefined: no record since the last boot. Empty: the resource was stopped. */
   const read = (): string | undefined => text()?.split('\n')[0]
@@ -157,12 +158,13 @@ function recordOf(resource: string, host: Host) {
     read,
     state: (): Recorded => (read() ? (text()?.includes('\nunsure') ? 'unsure' : 'started') : 'stopped'),
     /**
-     * Writes the record. If the run folder is full, the next status check tries again. If the manager ends before that, the record
-     * is lost, and a running resource counts as stopped if its script was removed or has no working `status`.
+     * Records which agent has started the resource; '' means that it is stopped. If the folder is full, the record stays in memory
+     * and the next status check tries to write it again. If the manager ends before that, the next manager considers the resource
+     * stopped, unless the script still exists and reports it as running.
      */
     write: (agent: string, unsure?: 'unsure'): Promise<void> =>
       host.sinceBoot.write(recordFile, [agent, ...(unsure ? [unsure] : []), ''].join('\n')),
-    /** Whether a version of Tandem without these records has started the resource since the last boot: a log file shows it. */
+    /** Whether a log file shows a start since the last boot. Older versions of Tandem left only that file, and no record. */
     startedEarlier: (): boolean => host.exists(host.sinceBoot.path(logName(resource, 'start'))),
   }
 }

@@ -30,7 +30,7 @@ const stateProperties = 'LoadState,ActiveState,SubState,Result'
 const dependents = 'RequiredBy,RequisiteOf,BoundBy,ConsistsOf'
 
 const lookAgainMs = 250
-/** Longer than the limit of systemd itself, 90 s: units may wait for each other. */
+/** Time limits for units. They exceed systemd's own limit of 90 s, because a unit might first have to wait for other units. */
 export const unitTimeouts = { ...defaultTimeouts, startMs: 100_000, stopMs: 100_000 }
 
 /** `nginx` means `nginx.service`. */
@@ -49,7 +49,7 @@ const unitOn = (host: Host, ran: Ran): Unit | { readonly unknown: string } =>
   ran.ok || ran.end.by === 'timeout' || runsSystemd(host) ? readUnit(ran) : noUnit
 const noUnit: Unit = { load: 'not-found', active: 'inactive', sub: 'dead', result: 'success' }
 
-/** The same test as sd_booted(3). */
+/** Whether systemd is the init system of this host. Uses the same test as sd_booted(3). */
 export const runsSystemd = ({ exists }: { exists(path: string): boolean }): boolean => exists('/run/systemd/system')
 
 export function systemd(unit: string, context: BindContext): Bound {
@@ -98,11 +98,11 @@ export function systemd(unit: string, context: BindContext): Bound {
 }
 
 /**
- * The arguments of the `systemctl stop` commands for a unit, in order.
+ * Returns the arguments of the `systemctl stop` commands that stop a unit, in order.
  *
- * During a shutdown, systemd stops a unit only after tandemd has ended (`src/daemon/host/service.ts`), while tandemd waits for
- * the unit to stop. So `systemctl` is told to ignore the order. It then ignores dependent units as well: they are stopped by name
- * first.
+ * During a shutdown of the host, a plain `systemctl stop` would deadlock: systemd stops the unit only after tandemd has ended (see
+ * `src/daemon/host/service.ts`), and tandemd ends only after the unit has stopped. `--job-mode=ignore-dependencies` avoids this.
+ * With that option systemd no longer stops the units that depend on this one, so a first command stops them by name.
  *
  * @param shown the output of `systemctl show` for the unit and for tandemd
  */

@@ -81,16 +81,18 @@ const problem = (text: string): ResourceProblem => ({ problem: text })
 export const isStatusList = (text: string): boolean => text.split(',').every(one => /^\s*[1-5](\d\d|xx)\s*$/i.test(one))
 
 export interface Expected {
-  /** As written, for messages. */
+  /** The URL as written in haresources, for messages. */
   readonly url: string
-  /** `200`, `2xx` or `200,301`. undefined: any status below 500, because a page that asks for a password works as well. */
+  /**
+   * The expected HTTP status: `200`, `2xx` or `200,301`. undefined: any below 500, because even 401 shows that the server works.
+   */
   readonly status: string | undefined
   readonly text: string | undefined
 }
 
 /**
- * A web server that gives a wrong answer is `unknown` and not `stopped`, because its unit runs. The second such result in a row
- * counts as a failure.
+ * Turns the answer of the web server into a status. A wrong answer gives `unknown`, not `stopped`, because the server still runs.
+ * The manager treats the second `unknown` in a row as a failure of the resource.
  */
 export function judgeAnswer(answer: WebAnswer, { url, status, text }: Expected): Seen {
   const bad = (why: string): Seen => ({ status: 'unknown', why: `${url}: ${why}` })
@@ -124,7 +126,7 @@ function findListener(output: string): string | undefined {
   return user === null ? `an unknown program at ${line[1]}` : `${user[1]} (process ${user[2]})`
 }
 
-/** The rest of a longer page is not read. */
+/** Only this many bytes of a page are read. */
 const mostBytes = 512 * 1024
 
 /** Sends one request, with one time limit for the whole answer. */

@@ -1,4 +1,4 @@
-/** Adds and removes service addresses. A change counts as done when `ip` then shows it. */
+/** Adds and removes service addresses. A change counts as done only when the output of `ip addr show` confirms it. */
 import type { Outcome } from '../../types.ts'
 import type { NoAnswer } from '../longLived.ts'
 import { done, failed, isProblem } from '../results.ts'
@@ -6,10 +6,13 @@ import { changeAndShow, deleteLine, replaceLine, type ShownInterfaces, showWithR
 import { askTwice, type KeeperState, keepSecondaries, reasonOf } from './keeperState.ts'
 import { find, findAnywhere, ownAddressText, type PlacedAddress, place, type ServiceAddress } from './serviceAddress.ts'
 
-/** A batch with at least this many new addresses takes noticeable time. So each address is announced as soon as it is added. */
+/** Adding this many addresses takes noticeable time. So each is announced to the network at once, not after the last one. */
 const many = 50
 
-/** Adds all addresses in one batch and announces the new ones. From then on, this node holds them and renews their leases. */
+/**
+ * Adds the addresses with one batch of `ip` commands, and announces the new ones to the network. Records them in `state.held`, so
+ * that their leases (lifetimes in the kernel) are renewed from now on.
+ */
 export async function addNow(state: KeeperState, wanted: readonly ServiceAddress[], leased: boolean): Promise<Outcome> {
   const before = await askTwice(state, () => showWithRoutes(state.ip, wanted))
   if ('noAnswer' in before) return failed(before.noAnswer)
@@ -53,8 +56,8 @@ function placeAll(
   const isService = (address: string): boolean => names.has(address) || held.has(address)
   const placed: PlacedAddress[] = []
   for (const one of wanted) {
-    // Add a lost address to the interface that had it before. While that interface is being reconfigured, the routing table may
-    // point to a different one, so do not use it here.
+    // If an address has disappeared, add it again to the interface that had it. Do not choose by the routing table: while that
+    // interface is being reconfigured, the route might lead through a different one.
     const device = held.get(one.address)?.placed.device
     const returns = find(one, interfaces).length === 0 && interfaces.some(shown => shown.device === device)
     const routes = routesTo.get(one.address) ?? []
@@ -66,8 +69,8 @@ function placeAll(
 }
 
 /**
- * Adds the addresses or renews their leases. The lease is computed at each call, because less time is left for it at a second
- * attempt.
+ * Adds the addresses, or extends their lifetime if they exist. The lifetime must end at a fixed deadline, so a retry of this
+ * function computes a shorter one. Returns `tooLate` if less than a second is left.
  */
 async function write(
   state: KeeperState,
@@ -87,8 +90,8 @@ interface Request {
 }
 
 /**
- * Executes all waiting requests in one batch. A node that takes over a hundred groups makes a hundred requests. A batch for each
- * request would be slow, because every batch asks `ip` twice.
+ * Returns a function that adds addresses, and combines all calls that are waiting into one batch. A take-over of a hundred groups
+ * makes a hundred calls. One batch per call would be slow, because each batch needs two round trips to the `ip` process.
  */
 export function addTogether(
   state: KeeperState,
@@ -126,7 +129,7 @@ async function addAll(state: KeeperState, requests: readonly Request[]): Promise
   }
 }
 
-/** `ip monitor` reports our own removals within this time. */
+/** If `ip monitor` reports a removed address within this time after Tandem removed it, the report is about Tandem's own action. */
 const ownEventMs = 2_000
 
 /**

@@ -1,4 +1,7 @@
-/** Announces on the Ethernet that this host has an address. Repeats that, because a frame may be lost. */
+/**
+ * Tells the other hosts on the Ethernet that this host now has an IP address, by gratuitous ARP or IPv6 neighbour advertisement.
+ * Repeats these announcements, because a frame can get lost.
+ */
 
 import { ipv4Number, ipv6Words } from '../../config/addresses.ts'
 import type { Clock } from '../clock.ts'
@@ -33,9 +36,9 @@ export interface AnnouncedAddress {
 export interface Announcer {
   /** Announces these addresses now, after 1, 2 and 5 s, and then each minute. */
   announce(addresses: readonly string[]): void
-  /** Announces these addresses once, with one frame each. For a large batch: `announce` follows when all of them are configured. */
+  /** Sends one early frame for each address, while a large batch is still being added. Call `announce` when the batch is done. */
   announceOnce(addresses: readonly string[]): void
-  /** Announces addresses that were on this host before: once per minute, beginning in a minute. */
+  /** Schedules an announcement once per minute, the first in a minute. Skips addresses that already have a schedule. */
   repeat(addresses: readonly string[]): void
   forget(addresses: readonly string[]): void
   close(): void
@@ -44,7 +47,7 @@ export interface Announcer {
 export interface AnnouncerOptions {
   readonly clock: Clock
   readonly sender: LongLived
-  /** Where the address is now; undefined = not on this host, or not on an Ethernet. */
+  /** Returns the interface that has the address now; undefined if no Ethernet interface of this host has it. */
   locate(address: string): AnnouncedAddress | undefined
   /** Sends one gratuitous ARP, for a host without perl. */
   arping(address: string, device: string): void
@@ -75,7 +78,7 @@ export function announcer(options: AnnouncerOptions): Announcer {
   let saidMissing = false
   let closed = false
 
-  /** Addresses that are added while frames are being sent are announced with the next frames. */
+  /** Sends one frame for each address in `waiting`, and repeats until no more addresses have arrived there. */
   async function sendOnce(): Promise<void> {
     isSending = true
     while (waiting.size > 0 && !closed && !options.sender.missing) {
@@ -83,7 +86,7 @@ export function announcer(options: AnnouncerOptions): Announcer {
       const places = [...waiting].map(options.locate).filter(place => place !== undefined)
       waiting.clear()
       if (places.length === 0) continue
-      const announcedSoFar = announced // `announce` may replace the set meanwhile
+      const announcedSoFar = announced // `announce` might replace the set during the `await` below
       const frames = places.map(place => lineOf(place, framesOf(place)[0]!))
       const answer = await options.sender.ask(`${frames.join('')}.\n`, isFullStop)
       if (!('noAnswer' in answer)) for (const { address } of places) announcedSoFar.add(address)
@@ -97,7 +100,7 @@ export function announcer(options: AnnouncerOptions): Announcer {
     const places = addresses.map(options.locate).filter(place => place !== undefined)
     if (places.length === 0) return
     if (options.sender.missing) return withoutPerl(places)
-    // The first frame of every address goes before any second frame.
+    // An IPv4 address is announced with two frames. Send the first frames of all addresses first, so that each is reachable early.
     const first = places
       .filter(({ address }) => !announcedBefore.has(address))
       .map(place => lineOf(place, framesOf(place)[0]!))

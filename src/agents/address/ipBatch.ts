@@ -8,11 +8,11 @@ import { type Interface, type Route, readInterfaces, readRoutes, type ShownAddre
 import { type PlacedAddress, type ServiceAddress, subnetContains } from './serviceAddress.ts'
 
 /**
- * Adds the address or renews its lease; `leaseSeconds` undefined = no lease.
+ * Returns the `ip` command that adds the address or renews its lifetime. If `leaseSeconds` is undefined, it never expires.
  *
  * An IPv6 address gets `preferred_lft 0`, or it would become the source address of every unbound socket. It also gets `nodad`,
- * because the check for duplicates takes more than a second. An IPv4 address without a lease is marked as deprecated, only so that
- * `isOwn` (ipOutput.ts) can tell it from the host's own addresses.
+ * because the check for duplicates takes more than a second. An IPv4 address that never expires also gets `preferred_lft 0`. The
+ * kernel then shows it as deprecated, and `isOwn` (ipOutput.ts) can tell it from the host's own addresses.
  */
 export function replaceLine(placed: PlacedAddress, leaseSeconds: number | undefined): string {
   const { family, address, prefix, device, writtenPrefix, lasts } = placed
@@ -32,9 +32,9 @@ export function replaceLine(placed: PlacedAddress, leaseSeconds: number | undefi
 }
 
 /**
- * True if the host's own address in the subnet already has the right broadcast address, so that the service address needs none.
- * With a thousand addresses this saves a third of the time: for each broadcast address, the kernel adds a route and compares it
- * with all others. An alias always gets a broadcast address, because `ifconfig` shows it.
+ * True if the service address can be added without a broadcast address, because the host's own address already provides it. This
+ * makes adding a thousand addresses a third faster, as the kernel need not add a broadcast route for each. An address with a label
+ * such as `eth0:1` always gets a broadcast address, because operators see it in `ifconfig`.
  */
 const isBroadcastKnown = ({ beside, label }: PlacedAddress): boolean => beside === true && label === undefined
 
@@ -45,12 +45,12 @@ export function deleteLine({ address, prefix, device }: Pick<ShownAddress, 'addr
 /** The query for the route to an IPv6 address. `ip` prints nothing if there is no route. */
 const routeLine6 = (address: string): string => `route get ${address}\n`
 
-/** match: routes that cover the network. root: routes to parts of it. `ip` always answers, perhaps with an empty list. */
+/** The `ip` query for routes that cover a network (`match`) or lie within it (`root`). The answer is one line, even if empty. */
 const routesLine = (relation: 'match' | 'root', network: string): string => `route show to ${relation} ${network}\n`
 
 /**
- * Each answer is one line of JSON; an interface that no longer exists gets none. The loopback interface always exists: its line marks
- * the end.
+ * The `ip` queries for the addresses of these interfaces. `ip` prints nothing for an interface that no longer exists, so we cannot
+ * count the answers. Instead the last query is for `lo`, which always exists: its answer marks the end of the output.
  */
 function showLines(devices: Iterable<string>): string {
   const others = [...new Set(devices)].filter(device => device !== 'lo').sort()
@@ -71,8 +71,8 @@ interface RouteQuestions {
 }
 
 /**
- * Finds the routes to many IPv4 addresses with two questions per /24, not one per address: a route to an address either covers
- * its /24 or lies within it.
+ * Builds the `ip` queries for the routes to many IPv4 addresses. Two queries per /24 network are enough, however many addresses are
+ * in it: every route to such an address either covers the whole /24 or lies within it.
  */
 export function routesTo4(addresses: readonly string[]): RouteQuestions {
   const blocks = new Map<string, string[]>()
@@ -115,14 +115,14 @@ export interface ShownInterfaces {
   readonly complaints: readonly string[]
 }
 
-/** Executes the lines, then shows all interfaces. */
+/** Sends the commands in `lines` to `ip`, and returns all interfaces with their addresses after that. */
 export async function changeAndShow(ip: LongLived, lines: string): Promise<ShownInterfaces | NoAnswer> {
   const answer = await ip.ask(lines + showAllLine, isInterfaces)
   if ('noAnswer' in answer) return answer
   return { interfaces: readInterfaces(answer.lines.at(-1) ?? ''), complaints: answer.complaints }
 }
 
-/** Executes the lines, then shows only these interfaces: a host may have thousands. */
+/** Sends the commands in `lines` to `ip`, and returns only the given interfaces: listing all is slow if a host has thousands. */
 export async function changeAndShowOnly(
   ip: LongLived,
   lines: string,
@@ -133,7 +133,7 @@ export async function changeAndShowOnly(
   return { interfaces: answer.lines.flatMap(readInterfaces), complaints: answer.complaints }
 }
 
-/** Shows all interfaces, and for each address the routes to it, the narrowest first. */
+/** Asks `ip` for all interfaces and for the routes to each wanted address. The most specific route comes first. */
 export async function showWithRoutes(
   ip: LongLived,
   wanted: readonly ServiceAddress[],

@@ -150,25 +150,25 @@ interface AddressTraits {
  */
 function isOwn(one: AddressTraits, all: readonly AddressTraits[]): boolean {
   const { family, validSeconds, label, secondary, deprecated } = one
-  // An address from Tandem has a lease of a few seconds, or is marked as deprecated. One from DHCP is valid for minutes at least.
+  // Tandem's addresses are marked as deprecated or expire within seconds. The host's own, even from DHCP, last minutes at least.
   if (deprecated) return false
   if (validSeconds !== undefined) return validSeconds > longestLeaseSeconds
-  // An address from Heartbeat has an alias, or is a second address of its subnet.
+  // Heartbeat added its service addresses with a label such as `eth0:0`, or as secondary addresses of a subnet.
   if (secondary || label?.includes(':')) return false
-  // An address with the mask /32 comes from keepalived, if the host also has an address of its own with a subnet. Otherwise it is
-  // the host's own: some providers give a host only one address, with the mask /32.
+  // keepalived adds service addresses with the mask /32. But some providers give a host its only address with that mask. So a /32
+  // address counts as a service address only if the interface also has an address of the host with a real subnet.
   return !isSingle(one) || !all.some(other => other.family === family && hasSubnet(other) && isOwn(other, all))
 }
 
 const hasSubnet = (one: AddressTraits): boolean => !isSingle(one) && one.scope !== 'link'
 const isSingle = ({ family, prefix }: AddressTraits): boolean => prefix === (family === 4 ? 32 : 128)
 
-/** What `ip -o monitor address link` reports, as far as it is used. */
+/** The events of `ip -o monitor address link` that Tandem needs: an address was deleted, or an interface has changed. */
 export type AddressEvent =
   | { readonly type: 'deleted'; readonly device: string; readonly address: string }
   | { readonly type: 'link'; readonly index: number; readonly device: string; readonly carrier: boolean }
 
-/** Reads a line of `ip monitor`. undefined: the line is not needed. Most lines only report that Tandem has renewed a lease. */
+/** Parses a line of `ip monitor`. Returns undefined for other events, such as the frequent renewals of address lifetimes. */
 export function readEvent(line: string): AddressEvent | undefined {
   if (!line.startsWith('Deleted') && !line.includes('<')) return undefined
   const deleted = /^Deleted \d+: (\S+)\s+inet6? ([0-9a-fA-F.:]+)/.exec(line)
@@ -179,7 +179,7 @@ export function readEvent(line: string): AddressEvent | undefined {
   return undefined
 }
 
-/** The address that was added or renewed; undefined for any other line. */
+/** Parses a line of `ip monitor` that reports an added or renewed address. Returns undefined for any other line. */
 export function readAdded(line: string): { readonly device: string; readonly address: string } | undefined {
   const added = /^\d+: (\S+)\s+inet6? ([0-9a-fA-F.:]+)/.exec(line)
   return added ? { device: added[1]!, address: added[2]! } : undefined

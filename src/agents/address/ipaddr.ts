@@ -2,7 +2,7 @@ import { type Agent, defaultTimeouts, type Host, neverStops } from '../agent.ts'
 import { cannot, type Hindrance, isProblem, might, type Ran } from '../results.ts'
 import { parseServiceAddress, type ServiceAddress } from './serviceAddress.ts'
 
-/** One agent for the three names of Heartbeat: IPaddr, IPaddr2 and IPv6addr. */
+/** The agent for service addresses. It replaces three scripts of Heartbeat: IPaddr, IPaddr2 and IPv6addr. */
 export const ipaddr: Agent = {
   meta: {
     name: 'IPaddr2',
@@ -58,7 +58,7 @@ export async function addressReadiness(
   return deviceReadiness(host, resource, found)
 }
 
-/** Asks `ip` and does not read /sys/class/net, which may show the interfaces of another network namespace. */
+/** Checks that the interface exists, is up and has a carrier. Uses `ip`, as /sys/class/net might show another network namespace. */
 async function deviceReadiness(host: Host, resource: string, device: string): Promise<readonly Hindrance[]> {
   const { ok, output } = await showLink(host, resource, device)
   if (/does not exist/.test(output)) return [cannot(`there is no interface ${device} on this node`)]

@@ -1,4 +1,7 @@
-/** Holds the service addresses of this node. Each has a lease: the kernel removes the address when renewals stop. */
+/**
+ * Manages the service addresses of this node. An address is "held" from its start to its stop. It has a "lease": a short lifetime
+ * in the kernel, which the manager keeps renewing. If the manager dies or hangs, the kernel removes the address.
+ */
 import type { Outcome } from '../../types.ts'
 import { isProblem, type Seen } from '../results.ts'
 import { addTogether, removeNow } from './addRemove.ts'
@@ -23,34 +26,34 @@ export interface HeldAddress {
   readonly prefix: number
   /** The mask from haresources or, if none is written, that of the subnet. */
   readonly writtenPrefix: number
-  /** The remaining lease in seconds, rounded to a tenth; undefined = no lease. */
+  /** Seconds until the kernel removes the address unless it is renewed, rounded to a tenth; undefined if it never expires. */
   readonly remainingSeconds: number | undefined
 }
 
 export interface AddressKeeper {
-  /** Adds the addresses in one batch with other waiting requests, and announces the new ones. Succeeds if `ip` then shows them. */
+  /** Adds the addresses and announces the new ones to the network. Succeeds only if `ip` then lists all of them. */
   add(wanted: readonly ServiceAddress[], holdUntilMs: number | undefined): Promise<Outcome>
-  /** After a restart of the manager: holds again those addresses that are still on this node, and returns the status of all. */
+  /** Called after a restart of the manager. Resumes renewing the addresses that are still on this node; returns each status. */
   adopt(wanted: readonly ServiceAddress[]): Promise<readonly Seen[]>
   /**
-   * Renews the leases of all held addresses, but not beyond this time (monotonic clock). A missing address is added again if its
-   * lease can last at least a second and `mayRestore` allows it.
+   * Extends the lifetime of this node's service addresses, but not beyond `holdUntilMs` (monotonic clock). An address that has
+   * disappeared is added again if `mayRestore` allows it and that deadline is at least a second away.
    */
   renew(holdUntilMs: number, mayRestore?: (address: string) => boolean, longer?: LongerHold): Promise<void>
   remove(wanted: readonly ServiceAddress[]): Promise<Outcome>
   look(wanted: readonly ServiceAddress[]): Promise<readonly Seen[]>
-  /** Announces these held addresses again, now and several times later; default: all. */
+  /** Announces these service addresses to the network again, now and several times later. Default: all that this node has. */
   announce(addresses?: readonly string[]): void
-  /** The remaining lease in seconds, rounded to a tenth; undefined = no lease, or not held. */
+  /** Seconds until the address expires, rounded to a tenth; undefined if it never expires or is not started on this node. */
   remaining(address: string): number | undefined
   held(): readonly HeldAddress[]
   /** True if this node should have the address, but the address is not on its interface. */
   isMissing(address: string): boolean
-  /** One sentence for each held address that is not on its interface. */
+  /** One message for each service address that this node should have, but that is missing from its interface. */
   troubles(): readonly string[]
   /** Whether the last output of `ip` shows the address as the host's own, and not as a service address. */
   isOwn(address: string): boolean
-  /** Everything `ip addr` shows. */
+  /** Returns all addresses of this host, including its own, as `ip addr` lists them. */
   show(): Promise<readonly ShownAddress[] | { readonly problem: string }>
   /** Ends the child processes. Removes no address. */
   close(): void
@@ -161,9 +164,9 @@ function adoptOne(state: KeeperState, wanted: ServiceAddress, interfaces: readon
 }
 
 /**
- * An address is `running` if its interface is up and has a carrier. If that interface is down, has no carrier, or is not the one in
- * haresources, the status is `unknown`. `stopped` would be wrong: another node would then add the address while it still exists
- * here.
+ * Returns the status of an address. It is `running` if it is on the interface that haresources names, and that interface is up and
+ * has a carrier. If the address exists on this host in any other way, the status is `unknown`. `stopped` would be wrong: another
+ * node would then add the address while it still exists here.
  */
 function judge(wanted: ServiceAddress, interfaces: readonly Interface[]): Seen {
   const shown = find(wanted, interfaces)[0]

@@ -1,4 +1,4 @@
-/** The service addresses that this node holds, as `ip` last showed them, and until when it may hold them. */
+/** The state that the files in this folder share: which service addresses this node has, and until when it may keep them. */
 import type { Clock } from '../clock.ts'
 import type { LongLived, NoAnswer } from '../longLived.ts'
 import type { Announcer } from './announcer.ts'
@@ -13,11 +13,11 @@ export type AddressChange = 'expired' | 'taken-away' | 'restored' | 'lost'
 
 export interface KeeperOptions {
   readonly clock: Clock
-  /** The longest lease, in whole seconds; 0 = no leases. */
+  /** The longest lifetime that an address gets in the kernel, in whole seconds; 0: addresses never expire. */
   readonly leaseSeconds: number
   /** The child process that executes commands: `ip -force -j -batch -`. */
   readonly ip: LongLived
-  /** `ip -o monitor address link`; its lines go to `monitorLine`. */
+  /** The child process that reports changes: `ip -o monitor address link`. Its output goes to `monitorLine` in keeper.ts. */
   readonly monitor: LongLived
   announcer(locate: (address: string) => ShownAddress | undefined): Announcer
   readonly sysctl: Sysctl
@@ -48,7 +48,9 @@ export const isHere = (one: Held | undefined): boolean => one !== undefined && o
 
 export const spanText = (ms: number): string => (ms < 1_000 ? `${Math.round(ms)} ms` : `${(ms / 1_000).toFixed(1)} s`)
 
-/** The addresses of groups in maintenance may be held longer than the others, because no other node may take them. */
+/**
+ * A later deadline for the addresses of groups in maintenance. This node may keep them longer, as no other node takes them over.
+ */
 export interface LongerHold {
   readonly untilMs: number
   readonly covers: (address: string) => boolean
@@ -57,25 +59,27 @@ export interface LongerHold {
 export interface KeeperState extends Pick<KeeperOptions, 'clock' | 'ip' | 'leaseSeconds' | 'sysctl' | 'report'> {
   readonly held: Map<string, Held>
   readonly interfaces: Map<string, Interface>
-  /** For each address that this node has removed: until when `ip monitor` may still report this removal. */
+  /** Addresses that Tandem has just removed, each with the time until which `ip monitor` events about that removal are ignored. */
   readonly ownRemovals: Map<string, number>
   readonly announcer: Announcer
-  /** New addresses of a large batch: each is announced as soon as `ip monitor` reports it. */
+  /** New addresses, while many are being added at once. Each is announced to the network as soon as `ip monitor` reports it. */
   readonly beingAdded: Map<string, PlacedAddress>
-  /** `ip` did not answer a batch: check which addresses exist before the next renewal. */
+  /** True if `ip` failed to answer, so that `held` might be wrong. The next renewal then first checks which addresses exist. */
   unconfirmed: boolean
   note(text: string): void
   /** Stores what `ip` has shown of these interfaces, and returns its argument. */
   remember(interfaces: readonly Interface[]): readonly Interface[]
-  /** This node holds the address from now on. */
+  /**
+   * Records in `held` that the address is on its interface, and when it expires. If it had been missing, reports that it is back.
+   */
   hold(wanted: ServiceAddress, placed: PlacedAddress, shown: ShownAddress): void
   /** Sets the time until which this node may keep its addresses. It may be earlier than the previous limit. */
   allowUntil(holdUntilMs: number, longer?: LongerHold): void
   /** Whether a missing address may be added again: not while its group is being stopped, or may run on another node. */
   mayRestore: (address: string) => boolean
   /**
-   * The longest lease allowed at this moment, in whole seconds; less than 1 if no address may be held. Undefined before the first
-   * call of `allowUntil`.
+   * The longest lifetime, in whole seconds, that an address may be given now. Less than 1 means that the deadline from `allowUntil`
+   * is too close or has passed. Undefined before the first call of `allowUntil`.
    */
   leaseSecondsNow(address?: string): number | undefined
 }
@@ -146,7 +150,7 @@ export function whereItIs({ placed }: Pick<Held, 'placed'>, interfaces: Iterable
   return find(placed, interfaces)[0]
 }
 
-/** If `ip` does not answer, asks once more. The second question goes to a new `ip` process. */
+/** Runs a query to `ip`, and repeats it once if there is no answer. The second attempt goes to a newly started `ip` process. */
 export async function askTwice<T extends object>(
   state: KeeperState,
   ask: () => Promise<T | NoAnswer>,
@@ -181,11 +185,11 @@ export function keepSecondaries(
   }
 }
 
-/** How long to wait for standard error, which may arrive later than the answer on standard output. */
+/** How long to wait for error messages of `ip`: its standard error can arrive later than its standard output. */
 const complaintMs = 20
 
 export async function reasonOf({ clock }: KeeperState, complaints: readonly string[]): Promise<string> {
   await new Promise<void>(resolve => void clock.after(complaintMs, resolve))
-  // `ip` adds a line with the number of the failed command.
+  // Leave out the line "Command failed", in which `ip` only gives the number of the command.
   return complaints.filter(line => !line.startsWith('Command failed')).join(' ') || 'no reason given'
 }

@@ -4,13 +4,13 @@ import { type Interface, readAdded, readEvent } from './ipOutput.ts'
 import { type Held, isHere, type KeeperState, spanText, whereItIs } from './keeperState.ts'
 import { findAnywhere, otherInterfaceText } from './serviceAddress.ts'
 
-/** Renews the leases of all held addresses, as far as that is allowed now. */
+/** Extends the lifetime of this node's service addresses in the kernel, but not beyond the deadline set with `allowUntil`. */
 export async function renewNow(state: KeeperState): Promise<void> {
   const { clock, held, ip, leaseSeconds } = state
   if (held.size === 0 || leaseSeconds === 0) return
   const nowMs = clock.nowMs()
   const perhapsGone = [...held.values()].some(one => !isHere(one) || (one.validUntilMs ?? nowMs) < nowMs)
-  // Check first: a renewal would silently add an expired address again, and its loss would not be reported.
+  // Look for expired addresses first. The renewal command would silently add them again, and their outage would not be reported.
   if (state.unconfirmed || perhapsGone) await checkNow(state, held.keys())
   const secondsOf = ({ placed }: Held): number => state.leaseSecondsNow(placed.address) ?? 0
   const here = [...held.values()].filter(one => isHere(one) && secondsOf(one) >= 1)
@@ -36,7 +36,7 @@ export async function renewNow(state: KeeperState): Promise<void> {
   )
 }
 
-/** Checks that these held addresses are on their interfaces, and adds the missing ones again if that is allowed. */
+/** Checks that these service addresses are still on their interfaces, and adds missing ones again if this node may have them. */
 export async function checkNow(state: KeeperState, addresses: Iterable<string>): Promise<void> {
   const suspected = [...addresses].flatMap(address => state.held.get(address) ?? [])
   if (suspected.length === 0) return
@@ -63,13 +63,13 @@ export async function checkNow(state: KeeperState, addresses: Iterable<string>):
   )
 }
 
-/** The answer of `ip` may arrive this long after the command. */
+/** The longest expected delay between a command to `ip` and its answer. */
 const answerMs = 250
 
 function reportGone({ held, clock, report }: KeeperState, one: Held, interfaces: readonly Interface[]): void {
   const { address, device } = one.placed
-  // The kernel starts the lease when it gets the command, but we start counting when `ip` answers. So it may end a little earlier
-  // than we expect.
+  // The kernel counts the lifetime of an address from the `ip` command, but `validUntilMs` counts it from the answer of `ip`. So
+  // the address can expire up to `answerMs` before `validUntilMs`.
   const expired = one.validUntilMs !== undefined && clock.nowMs() >= one.validUntilMs - answerMs
   const elsewhere = findAnywhere(one.placed, interfaces)[0]
   const text = elsewhere
@@ -78,7 +78,7 @@ function reportGone({ held, clock, report }: KeeperState, one: Held, interfaces:
       ? `the kernel removed ${address} from ${device}, because Tandem did not renew its lease in time`
       : `${address} was removed from ${device} by another program`
   const nowMs = clock.nowMs()
-  // If the manager hung, the lease may have expired some time ago.
+  // An expired address has been missing since it expired. That can be long before now if the manager was hanging.
   const goneSinceMs = one.goneSinceMs ?? (expired ? Math.min(one.validUntilMs, nowMs) : nowMs)
   held.set(address, { ...one, gone: text, goneSinceMs })
   if (!isHere(one)) return
@@ -103,19 +103,19 @@ async function restore(state: KeeperState, lost: readonly Held[], leased: boolea
   }
 }
 
-/** Events within this time are checked together. */
+/** After an event from `ip monitor`, wait this long for more events, so that one check of the addresses covers them all. */
 const settleMs = 10
 /** Time from a failed attempt to add addresses again to the next attempt. */
 const againMs = 1_000
 
 interface AddressWatch {
-  /** A line of `ip -o monitor address link`. */
+  /** Handles one line of `ip -o monitor address link`. */
   line(text: string): void
-  /** Checks all held addresses, because events may have been missed. */
+  /** Call this when `ip monitor` has ended. Checks all service addresses of this node, because events might have been missed. */
   interrupted(): void
 }
 
-/** Notices when another program removes a held address, when an interface is renamed, and when a carrier is back. */
+/** Reacts to `ip monitor`: when another program removes a service address, an interface is renamed, or a link comes back. */
 export function watchAddresses(state: KeeperState, inTurn: (work: () => Promise<void>) => Promise<void>): AddressWatch {
   const { clock, held, interfaces, ownRemovals } = state
   const suspects = new Set<string>()
@@ -134,7 +134,8 @@ export function watchAddresses(state: KeeperState, inTurn: (work: () => Promise<
     suspects.clear()
     await checkNow(state, addresses)
     state.announcer.announce(addresses.filter(address => isHere(held.get(address))))
-    // Each renewal of the leases tries to add missing addresses again. Without leases there are no renewals, so try again here.
+    // Normally the next renewal of the address lifetimes tries again to add missing addresses. If addresses never expire
+    // (`leaseSeconds` is 0), there are no renewals, so schedule the next attempt here.
     const left = addresses.filter(address => held.has(address) && (state.unconfirmed || !isHere(held.get(address))))
     if (state.leaseSeconds === 0 && left.length > 0) clock.after(againMs, () => suspect(left))
   }
@@ -146,7 +147,7 @@ export function watchAddresses(state: KeeperState, inTurn: (work: () => Promise<
     if (held.get(address)?.placed.device === device) suspect([address])
   }
 
-  /** Announces a new address of a large batch. */
+  /** Announces an address to the network as soon as `ip monitor` reports it, while the rest of its batch is still being added. */
   function added(text: string): void {
     const here = readAdded(text)
     if (here && state.beingAdded.get(here.address)?.device === here.device) state.announcer.announceOnce([here.address])
@@ -159,11 +160,11 @@ export function watchAddresses(state: KeeperState, inTurn: (work: () => Promise<
     const before = interfaces.get(device)
     if (before?.index !== index) return renamed(index, device)
     interfaces.set(device, { ...before, carrier })
-    // Announce again when a carrier is back: the cable may now lead to another switch.
+    // When the link is back, check its addresses and announce them again: the cable might now lead to another switch.
     if (!before.carrier && carrier) suspect(heldOn(device))
   }
 
-  /** The interface was renamed or is new; the check that follows reads its properties. */
+  /** Handles a renamed or new interface: forgets its old name, and checks the service addresses under the old and the new name. */
   function renamed(index: number, device: string): void {
     const former = [...interfaces.values()].find(one => one.index === index)?.device
     if (former !== undefined) interfaces.delete(former)

@@ -14,15 +14,15 @@ export interface ServiceAddress {
   readonly label?: string
   readonly broadcast?: string
   /**
-   * True if the address must not get a lease. The agent IPsrcaddr may have made it the source address of routes, even of the
-   * default route. If the lease expired, the kernel would delete these routes for good.
+   * True if the address must never expire, because the agent IPsrcaddr might have made it the source address of routes, even of the
+   * default route. When an address expires, the kernel deletes such routes, and they do not come back with the address.
    */
   readonly lasts?: boolean
 }
 
 /**
- * `10.0.0.9`, `10.0.0.9/24`, `10.0.0.9/24/eth0`, `10.0.0.9/24/eth0:1/10.0.0.255`, `10.0.0.9/24/10.0.0.255`,
- * `[2001:db8::10]/64/eth0`; as for Heartbeat, a netmask such as 255.255.255.0 may replace the 24.
+ * Parses an address from haresources, such as `10.0.0.9`, `10.0.0.9/24/eth0`, `10.0.0.9/24/eth0:1/10.0.0.255`,
+ * `10.0.0.9/24/10.0.0.255` or `[2001:db8::10]/64/eth0`. As in Heartbeat, a netmask such as 255.255.255.0 may replace the 24.
  */
 export function parseServiceAddress(text: string): ServiceAddress | ResourceProblem {
   const bracket = /^\[([^\]]*)\](?:\/(.*))?$/.exec(text)
@@ -43,7 +43,7 @@ export function parseServiceAddress(text: string): ServiceAddress | ResourceProb
 
 type Place = Pick<ServiceAddress, 'device' | 'label' | 'broadcast'>
 
-/** What follows the mask: `eth0`, `eth0:1`, a broadcast address, or both. */
+/** Parses the parts after the mask: an interface (`eth0` or `eth0:1`), a broadcast address, or both. */
 function readPlace(
   text: string,
   family: 4 | 6,
@@ -74,7 +74,7 @@ export interface HostNetwork {
   readonly interfaces: readonly Interface[]
   /** The routes to the service address, the narrowest subnet first. */
   readonly routes: readonly Route[]
-  /** True for service addresses. They can leave the host at any time, so no other address may depend on them. */
+  /** True for a service address. It can leave the host at any time, so its subnet is ignored when another address is placed. */
   isService(address: string): boolean
 }
 
@@ -89,16 +89,16 @@ export interface PlacedAddress {
   readonly broadcast?: string
   /** The mask from haresources or, if none is written, that of the subnet. Determines the broadcast address; shown to operators. */
   readonly writtenPrefix: number
-  /** The host's own address in this subnet has the same mask, and so the same broadcast address. */
+  /** Set if the host has an address of its own in this subnet with the same mask, and thus with the same broadcast address. */
   readonly beside?: true
-  /** True if the address must not get a lease; `ServiceAddress` says why. */
+  /** True if the address must never expire, because routes might use it as their source address. See `ServiceAddress`. */
   readonly lasts?: boolean
 }
 
 /**
- * Chooses the interface and the mask. If the host has its own address in the subnet, the service address gets the mask /32 (/128).
- * Otherwise it could become the primary address of the subnet, and the kernel would remove the other addresses together with it. If
- * the service address is the only one in the subnet, it needs the mask from haresources.
+ * Chooses the interface and the mask for a service address. If the host has its own address in the subnet, the service address gets
+ * the mask /32 (/128). With the subnet's mask it could become the primary address of the subnet, and removing it would then remove
+ * the other addresses too. If the host has no address in the subnet, the mask from haresources is used.
  */
 export function place(wanted: ServiceAddress, around: HostNetwork): PlacedAddress | ResourceProblem {
   const present = find(wanted, around.interfaces)[0]
@@ -132,14 +132,14 @@ export function place(wanted: ServiceAddress, around: HostNetwork): PlacedAddres
 }
 
 /**
- * Finds the address on the interface that haresources names, or on any interface if it names none. The loopback interface counts
- * only if haresources names it: servers behind a load balancer have the address of the balancer there.
+ * Finds the address on the interface that haresources names, or on any interface if it names none. The loopback interface is
+ * searched only if haresources names it: a server behind a load balancer has the service address there even if it is not active.
  */
 export function find(
   { address, device }: Pick<ServiceAddress, 'address' | 'device'>,
   interfaces: Iterable<Interface>,
 ): readonly ShownAddress[] {
-  const found: ShownAddress[] = [] // no chain of array methods: a takeover may call this thousands of times
+  const found: ShownAddress[] = [] // a plain loop, for speed: a take-over can call this function thousands of times
   for (const one of interfaces) {
     if (device === undefined ? one.device === 'lo' : one.device !== device) continue
     const here = byAddress(one).get(address)
@@ -191,7 +191,10 @@ function directSubnet(wanted: ServiceAddress, around: HostNetwork): { device: st
     .sort((a, b) => b.prefix - a.prefix)[0]
 }
 
-/** If no subnet fits: the interface of the best route, even the default route, as in Heartbeat. Needs a mask in haresources. */
+/**
+ * The fallback for an address that is in no subnet of this host: the interface of the best route to it, even the default route, as
+ * in Heartbeat. Undefined if haresources gives no mask.
+ */
 function interfaceOfRoute(wanted: ServiceAddress, { routes }: HostNetwork): string | undefined {
   return wanted.prefix === undefined ? undefined : routes[0]?.device
 }

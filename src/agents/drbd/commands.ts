@@ -61,7 +61,7 @@ export function explainFailure(ran: Ran, name: string): string {
   return hint ? `${ran.command}: ${line!.trim()}; ${hint.fix(name)}` : explain(ran)
 }
 
-/** The names of the resources to work on; `all` stands for those of the configuration. */
+/** Returns the names of the wanted DRBD resources. For `all`, asks drbdadm which resources are configured. */
 export async function resourceNames(
   operation: DrbdOperation,
   wanted: DrbdNames,
@@ -104,11 +104,12 @@ export async function setRole(
   return direct.ok || isAnswer(direct) ? direct : ran
 }
 
-/** Whether the kernel has refused the change of role. Otherwise drbdadm itself has failed, and drbdsetup may succeed. */
+/** Whether the output shows that the command reached the kernel, and the kernel refused to change the role. */
 const isAnswer = ({ output }: Ran): boolean => /State change failed|Failure: \(/.test(output)
 
 /**
- * Asks the kernel for the state of a resource. Does not use the events that events.ts collects, because their source may hang.
+ * Asks the kernel for the current state of a DRBD resource. Does not use the state that events.ts collects: that state is outdated
+ * if `drbdsetup events2` hangs.
  * @returns `state` undefined: the resource is down, or the module is not loaded.
  */
 export async function readState(
@@ -129,7 +130,7 @@ async function readStates(
 ): Promise<DrbdStates | { readonly unknown: string }> {
   const ask = () => runCommand(operation, 'drbdsetup', ['events2', '--now', ...names])
   const first = await ask()
-  // If the output is empty, ask again: it is read from a log file, which is truncated now and then.
+  // Output is read from a log file, which is emptied when it gets too long. So empty output might have been lost: ask again.
   const ran = first.ok && first.output === '' ? await ask() : first
   const lines = ran.output.split('\n')
   if (!ran.ok || !lines.some(isSnapshotEnd)) return { unknown: explain(ran) }

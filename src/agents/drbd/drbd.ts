@@ -13,8 +13,8 @@ import { stopOne } from './stop.ts'
 const usage = 'drbddisk[::RESOURCE[::RESOURCE...]]'
 
 /**
- * During a start, DRBD calls the fence-peer handler. This program finds out whether the peer is dead, which may take as long as
- * the deadtime in ha.cf.
+ * A start gets more time, because DRBD might call its fence-peer handler to learn whether the other node is dead. That can take as
+ * long as `deadtime` in ha.cf, the time after which a silent node counts as dead.
  */
 const timeouts: Timeouts = { startMs: 90_000, stopMs: 60_000, monitorMs: 20_000 }
 
@@ -157,8 +157,10 @@ function parseNames(args: readonly string[]): DrbdNames | ResourceProblem {
 }
 
 /**
- * If a primary has lost its disk, it counts as failed only if a peer has all data. Only then can the group move there without
- * losing data. The status is then `unknown` and not `stopped`, because the resource is still primary on this node.
+ * Turns the DRBD state into the status of the resource: `running` if it is primary on this node.
+ *
+ * If the primary has lost its disk and a peer has all data, the status is `unknown`, so that the group moves to that peer. (Not
+ * `stopped`: the resource is still primary here.) Without such a peer it stays `running`, because a move would lose data.
  */
 export function judgeState(name: string, state: DrbdState | undefined): Seen {
   if (state === undefined) return { status: 'stopped', why: `${name} is down` }
@@ -179,7 +181,7 @@ export function worstOf(seen: readonly Seen[]): Seen {
   return some ? { ...worst, status: 'unknown' } : worst
 }
 
-/** Whether resources run here: `running` means primary with a usable disk. */
+/** Checks the status of DRBD resources on this node, and remembers those whose state could not be read. */
 export interface DrbdMonitor {
   look(operation: DrbdOperation, name: string): Promise<Seen>
   /** A problem for each resource whose state the last check could not read. */
@@ -195,8 +197,9 @@ export interface DrbdMonitor {
 const retryAfterMs = 30_000
 
 /**
- * While drbdsetup hangs, the last state that DRBD has reported by an event counts. A tool that hangs does not mean that the disk
- * has failed. So `tandem status` shows the problem, and the running group is not stopped.
+ * Creates the status check for DRBD resources. If `drbdsetup` hangs or fails, the check uses the last state that DRBD reported as
+ * an event. A hanging tool does not mean that the disk has failed, so the group keeps running and `tandem status` shows the
+ * problem.
  */
 export function newMonitor(): DrbdMonitor {
   const unreadable = new Map<string, { readonly why: string; readonly retryAtMs: number }>()
@@ -223,8 +226,8 @@ export function newMonitor(): DrbdMonitor {
 }
 
 /**
- * Returns the status according to the most recent events; undefined if there are no current events, or if they show that the
- * resource does not run.
+ * Returns the status of a resource according to the last events from `drbdsetup events2`. Undefined if that program is not running,
+ * or if the resource is not primary on this node.
  */
 function lastHeard({ host: { drbd } }: DrbdOperation, name: string): Seen | undefined {
   const state = drbd.following ? drbd.states().get(name) : undefined

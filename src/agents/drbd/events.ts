@@ -115,7 +115,7 @@ export function drbdFollower({ clock, spawnChild, isLoaded, readLog }: FollowerO
   }
 }
 
-/** The initial output of `drbdsetup events2` does not mention split brains, so copy them from the previous state. */
+/** A restarted `drbdsetup events2` does not report earlier split brains. So keep that flag for resources that are not connected. */
 function keepSplits(before: DrbdStates, now: DrbdStates): DrbdStates {
   return new Map(
     [...now].map(([name, state]) => [
@@ -126,9 +126,9 @@ function keepSplits(before: DrbdStates, now: DrbdStates): DrbdStates {
 }
 
 /**
- * Whether the kernel log ends with an unresolved split brain of that resource. Modules 8.4 and 9 write
- * `block drbd0: Split-Brain detected but unresolved, dropping connection!` and `drbd r0/0 drbd0 beta: ..`. The split brain is over
- * if a later line says that the nodes have connected or resolved it.
+ * Whether the kernel log shows a split brain of the DRBD resource `name`, and no later line says that it was resolved or that the
+ * nodes have connected. DRBD 8.4 logs `block drbd0: Split-Brain detected but unresolved, dropping connection!`. DRBD 9 logs the
+ * same text after a prefix such as `drbd r0/0 drbd0 beta:`.
  */
 export function logSaysSplit(log: string, name: string, { volumes }: Pick<DrbdState, 'volumes'>): boolean {
   const minors = [...volumes.values()].flatMap(({ minor }) => minor ?? [])

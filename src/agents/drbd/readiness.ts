@@ -36,7 +36,8 @@ export function mayPromote(name: string, state: DrbdState, split: boolean, progr
   switch (disk) {
     case 'UpToDate':
       return allow(name, state)
-    // DRBD asks its fence-peer handler whether the peer has newer data, and refuses if the handler cannot tell.
+    // `Consistent`: the data are complete, but the peer might have newer data. A start may try, because DRBD itself then asks its
+    // fence-peer handler, and refuses to become primary unless the handler rules that out.
     case 'Consistent':
       return primaryPeer(state) ? allow(name, state) : { is: 'yes' }
     case 'Attaching':
@@ -76,7 +77,7 @@ function staleFix(name: string, disk: string): string {
 const splitBrainFix = (name: string): string =>
   `Choose the node that loses its changes and type there: drbdadm secondary ${name}; drbdadm disconnect ${name}; drbdadm connect --discard-my-data ${name}; then on the other node: drbdadm connect ${name}`
 
-/** Uses the state that DRBD has reported by events, and runs commands only if there is none. */
+/** Finds reasons why the DRBD resources could not start on this node. Takes their state from DRBD's events, if available. */
 export async function drbdReadiness(operation: DrbdOperation, wanted: DrbdNames): Promise<readonly Hindrance[]> {
   const found = [...(await moduleReadiness(operation))]
   if (found.some(({ level }) => level === 'error')) return found
@@ -120,7 +121,7 @@ function readinessIn({ host }: DrbdOperation, name: string, state: DrbdState): r
   ]
 }
 
-/** From a key such as `net.protocol` to its value without quotes. The key `hosts` has the number of hosts of the resource. */
+/** The options of a DRBD resource, such as `net.protocol`, with unquoted values. The extra key `hosts` has its number of hosts. */
 type Options = ReadonlyMap<string, string>
 
 /**
@@ -155,7 +156,7 @@ export function readConfig(dump: string): ReadonlyMap<string, Options> {
 export interface Circumstances {
   /** The deadtime in ha.cf; undefined if it is not valid. */
   readonly deadtimeMs: number | undefined
-  /** The module is version 9. */
+  /** True if the kernel module of DRBD is version 9. */
   readonly isNine: boolean
   /** True if nothing in ha.cf prevents two writers after a network split; see `BindContext`. */
   readonly isUnfenced: boolean
@@ -222,8 +223,8 @@ const ours = 'handlers { fence-peer "/usr/bin/tandem-drbd-fence"; }'
 const policyOf = (options: Options): string => options.get('disk.fencing') ?? net(options, 'fencing') ?? 'dont-care'
 
 /**
- * Checks whether DRBD itself prevents two nodes from writing. The fence-peer handler alone is not enough: it only asks Tandem, and
- * without a witness each of two nodes may consider the other one dead.
+ * Checks whether DRBD itself keeps two nodes from writing after a network split. Its fence-peer handler alone is not enough: the
+ * handler only asks Tandem, and without a third vote (a witness or a third node) Tandem on each node might declare the other dead.
  */
 function protection(name: string, options: Options, around: Circumstances): Advice | undefined {
   const quorum = options.get('options.quorum') ?? 'off'

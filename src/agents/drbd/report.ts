@@ -1,4 +1,4 @@
-/** What status shows of DRBD: the state of each resource, what is wrong with it, and what to type. Pure. */
+/** What `tandem status` shows about DRBD: the state of each resource, its problems, and commands to fix them. Does no I/O. */
 import {
   connectionsOf,
   type DrbdState,
@@ -53,7 +53,7 @@ export interface DrbdProblem {
   readonly fix?: string
 }
 
-/** The worst problem only, as the others usually follow from it. */
+/** Returns the worst problem of a DRBD resource, if any. Its other problems usually follow from that one. */
 export function problemOf(name: string, state: DrbdState, procDrbd: string | undefined): DrbdProblem | undefined {
   const isPrimary = state.role === 'Primary'
   const disk = diskOf(state)
@@ -128,7 +128,7 @@ export function whyNoTakeOver(name: string, state: DrbdState): string | undefine
   if (state.role !== 'Primary')
     return diskOf(state) === 'UpToDate' ? undefined : `${name} is ${diskOf(state)} on this node`
   if (hasGoodPeer(state)) return undefined
-  // The copy on the other node gets no new data. So tandemd there marks it as outdated, and DRBD does not make it primary.
+  // While disconnected, the other node's copy falls behind. tandemd on that node marks it as outdated, so it cannot become primary.
   if (!isConnected(state)) return `the other node gets no copy of new data of ${name}`
   return `${name} is ${connectionsOf(state).map(peerDiskOf).join(', ')} on the other node`
 }
@@ -156,7 +156,10 @@ export function progressOf(state: DrbdState, procDrbd: string | undefined): Resy
   return [...fromProc, ...fromEvents].sort((a, b) => a.percent - b.percent)[0]
 }
 
-/** The lines below ` 0: cs:SyncTarget ..`: `sync'ed: 33.4% (17848/20504)K` and `finish: 0:00:26 speed: ..`. */
+/**
+ * Reads the resync progress of one device from /proc/drbd. It is below the line ` 0: cs:SyncTarget ..`, in the form `sync'ed: 33.4%
+ * (17848/20504)K` and `finish: 0:00:26 speed: ..`.
+ */
 function readProgress(text: string, minor: number | undefined): ResyncProgress | undefined {
   const lines = text.split('\n')
   const from = lines.findIndex(line => new RegExp(`^\\s*${minor}: cs:(Paused)?Sync`).test(line))
@@ -169,6 +172,6 @@ function readProgress(text: string, minor: number | undefined): ResyncProgress |
   return percent === undefined ? undefined : { percent: Number(percent), ...(left && { left }) }
 }
 
-/** " (33.4 % done, 0:00:26 left)", or nothing. */
+/** Formats the progress of a resync for a message, as in " (33.4 % done, 0:00:26 left)". Empty if there is no progress to show. */
 export const sayProgress = (progress: ResyncProgress | undefined): string =>
   progress === undefined ? '' : ` (${progress.percent} % done${progress.left ? `, ${progress.left} left` : ''})`

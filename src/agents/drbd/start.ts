@@ -36,7 +36,10 @@ export async function startOne(operation: DrbdOperation, name: string, waits: St
   return promote(operation, name, ready.state)
 }
 
-/** Waits for the peer of a resource that was down, and for a running resync. Returns the state after that. */
+/**
+ * Waits until a resource that was just brought up (`fresh`) has connected to its peer, and until a running resync has ended; both
+ * with a time limit. Returns the state, or why the resource must not be made primary.
+ */
 async function waitUntilPromotable(
   operation: DrbdOperation,
   name: string,
@@ -65,7 +68,7 @@ async function waitUntilPromotable(
   }
 }
 
-/** Whether there is an unresolved split brain. DRBD records that only in the kernel log. */
+/** Whether there is an unresolved split brain. Also searches the kernel log, as DRBD's events do not show older split brains. */
 async function isSplit(operation: DrbdOperation, name: string, state: DrbdState): Promise<boolean> {
   if (isConnected(state)) return false
   if (state.splitBrain || operation.host.drbd.states().get(name)?.splitBrain === true) return true
@@ -74,8 +77,9 @@ async function isSplit(operation: DrbdOperation, name: string, state: DrbdState)
 }
 
 /**
- * Makes the resource primary. DRBD reports a dead peer as primary until it notices the failure, so this function waits as long as
- * that may take. It does not rely on DRBD to refuse a second primary, because the configuration may allow two.
+ * Makes the resource primary as soon as the peer is no longer primary. DRBD shows a dead peer as primary until it notices the
+ * failure, so this function waits that long. It checks the role of the peer itself, because DRBD can be configured to allow two
+ * primaries.
  */
 async function promote(operation: DrbdOperation, name: string, first: DrbdState): Promise<Outcome> {
   const { clock } = operation.host
@@ -84,7 +88,7 @@ async function promote(operation: DrbdOperation, name: string, first: DrbdState)
   for (let state = first; ; ) {
     let said = ''
     if (primaryPeer(state) === undefined) {
-      // The command waits for the fence-peer handler, so it may take as long as the whole start.
+      // No time limit except that of the whole start: `drbdadm primary` waits for DRBD's fence-peer handler, which can be slow.
       const ran = await setRole(operation, 'primary', name, state, Number.POSITIVE_INFINITY)
       if (ran.ok) return done
       const why = await whyRefused(operation, name, ran)
@@ -102,7 +106,7 @@ async function promote(operation: DrbdOperation, name: string, first: DrbdState)
   }
 }
 
-/** Why DRBD has refused to make the resource primary. undefined: because the peer is still primary. */
+/** Explains why DRBD refused to make the resource primary. Returns undefined if the peer is still primary: a retry can succeed. */
 async function whyRefused(operation: DrbdOperation, name: string, ran: Ran): Promise<string | undefined> {
   const why = explainFailure(ran, name)
   const code = exitCodeOf(ran)
@@ -113,7 +117,7 @@ async function whyRefused(operation: DrbdOperation, name: string, ran: Ran): Pro
     : undefined
 }
 
-/** The meaning of exit code 17, "Need access to UpToDate data": the state of the resource shows why it has no such data. */
+/** Explains exit code 17 of drbdadm ("Need access to UpToDate data") by the current state of the resource's disk. */
 async function whyNoData(operation: DrbdOperation, name: string, otherwise: string): Promise<string> {
   const seen = await readState(operation, name)
   const promotable = 'state' in seen && seen.state !== undefined ? mayPromote(name, seen.state, false) : undefined

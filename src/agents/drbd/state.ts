@@ -1,6 +1,6 @@
 /**
- * The state of DRBD resources, read from the lines of `drbdsetup events2`. DRBD 8.4 and 9 print the same format. DRBD 9 can have
- * several peers, prints their names, and shows the progress of a resync. Pure.
+ * The state of DRBD resources, parsed from the lines of `drbdsetup events2`; does no I/O. DRBD 8.4 and 9 print the same format.
+ * DRBD 9 can have several peers, prints their names, and shows the progress of a resync.
  */
 
 /** Disk states, the worst first; an unknown one counts as the worst. */
@@ -26,7 +26,7 @@ export interface Volume {
 export interface PeerVolume {
   readonly replication: string
   readonly disk: string
-  /** Percent of the device that is in sync; module 8.4 does not print it here. */
+  /** Percent of the device that is in sync. Missing with DRBD 8.4, which shows it only in /proc/drbd. */
   readonly done?: number
 }
 
@@ -44,15 +44,15 @@ export interface DrbdState {
   readonly role: string
   /** Why I/O is frozen: `fencing`, `user`, ...; undefined: I/O is not frozen. */
   readonly suspended: string | undefined
-  /** By volume number. */
+  /** The volumes of the resource on this node, by volume number. */
   readonly volumes: ReadonlyMap<string, Volume>
-  /** By the peer's node id. */
+  /** The connections to the peers, by DRBD's node id of the peer. */
   readonly connections: ReadonlyMap<string, Connection>
   /** DRBD has reported a split brain that it could not resolve automatically, and has not connected since. */
   readonly splitBrain: boolean
 }
 
-/** By resource name; a resource that is missing is down. */
+/** The state of each DRBD resource, by its name. A resource without an entry is down. */
 export type DrbdStates = ReadonlyMap<string, DrbdState>
 
 const blank: DrbdState = {
@@ -66,10 +66,10 @@ const blank: DrbdState = {
 /** The names of resources as in drbd.conf; `all`: every one that is configured. */
 export type DrbdNames = readonly string[] | 'all'
 
-/** The last line of the snapshot that `events2` begins with. */
+/** `drbdsetup events2` first prints the current state, and then changes. True for the line that ends the first part. */
 export const isSnapshotEnd = (line: string): boolean => /^exists -\s*$/.test(line)
 
-/** Applies a line of events2. Returns the new states and the name of the changed resource; if none changed, only `states`. */
+/** Applies one line of `drbdsetup events2` to the states. Returns the new states and, if a resource has changed, its name. */
 export function absorbLine(states: DrbdStates, line: string): readonly [DrbdStates, name?: string] {
   const [event, object, ...words] = line.trim().split(/\s+/)
   const fields = new Map(
@@ -225,7 +225,7 @@ export const primaryPeer = (state: DrbdState): Connection | undefined =>
 export const isStandAlone = (state: DrbdState): boolean =>
   connectionsOf(state).some(one => one.state === 'StandAlone') || state.connections.size === 0
 
-/** "Primary, UpToDate; peer Secondary, UpToDate" */
+/** Describes the state of a resource in one line, such as "Primary, UpToDate; peer Secondary, UpToDate". */
 export function describe(state: DrbdState): string {
   const peers = connectionsOf(state).map(one =>
     one.state === 'Connected' ? `${one.peer} ${one.role}, ${peerDiskOf(one)}` : `${one.peer} ${one.state}`,

@@ -6,7 +6,7 @@ import { unescapeOctal } from '../filesystem/mountinfo.ts'
 import { done, failed } from '../results.ts'
 import { type DrbdOperation, exitCodeOf, explainFailure, readState, runCommand, setRole } from './commands.ts'
 
-/** After an unmount, udev may hold the device open for a moment. */
+/** How long to retry `drbdadm secondary`. It fails while the device is open, and udev can open it briefly after an unmount. */
 const retryForMs = 10_000
 const retryEveryMs = 500
 
@@ -41,8 +41,8 @@ async function stopUnseen(operation: DrbdOperation, name: string, why: string): 
 }
 
 /**
- * Lists what holds devices open. Arguments: minor numbers of DRBD. Links in /proc are read and not followed, as a file
- * on a device that hangs would block this program too.
+ * Perl program that lists what holds DRBD devices open. Its arguments are their minor numbers. It reads the links in /proc/PID/fd
+ * but does not follow them: access to a file on a hanging device would block the program.
  */
 const searchProgram = String.raw`
 use strict; $| = 1;
