@@ -149,7 +149,7 @@ export function longLived(options: LongLivedOptions): LongLived {
     const writer = start()
     if (!writer) {
       const why = closed
-        ? 'was stopped, because Tandem ends'
+        ? 'was stopped, because Tandem is exiting'
         : `ended ${burst} times in a row, and is started again in a second`
       return Promise.resolve({ noAnswer: missing && !closed ? notInstalled(file) : `${file} ${why}` })
     }
@@ -196,7 +196,7 @@ export function longLived(options: LongLivedOptions): LongLived {
       const last = child
       child = undefined
       last?.kill()
-      question?.settle({ noAnswer: `${file} was stopped, because Tandem ends` })
+      question?.settle({ noAnswer: `${file} was stopped, because Tandem is exiting` })
     },
   }
 }

@@ -135,7 +135,9 @@ interface Answer {
 /** Advice for a refused login, by the error number of the server. 1698 means that the account does not use a password. */
 function fixOf({ user, accountPlace }: Database, errno: number): string | undefined {
   if (errno === 1045 || errno === 1698) return `correct the password of the account ${user} in ${accountPlace}`
-  return errno === 1130 ? `create the account ${user} there for this host` : undefined
+  return errno === 1130
+    ? `on that database server, create the account ${user} and let it log in from this host`
+    : undefined
 }
 
 /** Asks the database whether it accepts writes. A failed connection or query is returned as `notReady`, not thrown. */

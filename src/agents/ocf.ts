@@ -17,7 +17,10 @@ export const ocfPath = ({ provider, type }: Pick<OcfAgent, 'provider' | 'type'>)
 /** Reads `ocf::PROVIDER:TYPE::NAME=VALUE...`; the provider is `heartbeat` if left out. */
 export function parseOcf([name = '', ...pairs]: readonly string[]): OcfAgent | ResourceProblem {
   const match = /^(?:([A-Za-z0-9_.-]+):)?([A-Za-z0-9_-][A-Za-z0-9_.-]*)$/.exec(name)
-  if (!match) return { problem: `"${name}" is not PROVIDER:TYPE, as in ocf::heartbeat:Filesystem::device=/dev/sdb1` }
+  if (!match)
+    return {
+      problem: `"${name}" is not the name of an OCF agent; write PROVIDER:TYPE, as in ocf::heartbeat:Filesystem::device=/dev/sdb1`,
+    }
   const parameters: Record<string, string> = {}
   for (const pair of pairs) {
     const at = pair.indexOf('=')

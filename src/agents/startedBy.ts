@@ -130,7 +130,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
       if (outcome.ok) await record.write('')
       if (outcome.ok || !isScript(agent) || ofScript.isProven()) return outcome
       await record.write(nameOf(agent), 'unsure')
-      const remedy = `the script cannot tell whether the service still runs: if it is stopped, remove the record of its start; type: rm ${record.path}`
+      const remedy = `the script cannot tell whether the service still runs: check that by hand. To tell Tandem that it is stopped, type: rm ${record.path}`
       return failed(`${outcome.why}; ${remedy}`)
     },
     monitor,

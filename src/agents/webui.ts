@@ -60,7 +60,7 @@ function readSettings(args: readonly string[], { resource, operations }: BindCon
   if (isProblem(unit)) return unit
   const url = URL.canParse(text) ? new URL(text) : undefined
   if (url === undefined || !/^https?:$/.test(url.protocol))
-    return problem(`${resource}: "${text}" is not a URL; write one as in http://127.0.0.1/nagios/`)
+    return problem(`${resource}: "${text}" is not a URL; write a complete one, such as http://127.0.0.1/nagios/`)
   const own = (key: string) => operations?.own.get(key)
   const textOf = (key: string): string | undefined => (own(key) === undefined ? undefined : String(own(key)))
   const status = textOf('status')
@@ -158,7 +158,7 @@ export const askWeb: AskWeb = ({ url, timeoutMs, certificate }) =>
     request.end()
   })
 
-const orAccept = 'install a valid one, or write certificate = off in agents.ini to accept any certificate'
+const orAccept = 'install a valid one, or write "certificate = off" in agents.ini to accept any certificate'
 const explanations: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'no program listens there',
   ECONNRESET: 'the connection was closed before the answer was complete',

@@ -146,7 +146,7 @@ describe('readiness', () => {
       [
         {
           level: 'error',
-          text: "the database at 10.0.0.50:3306: Host 'alpha' is not allowed to connect: create the account tandem there for this host",
+          text: "the database at 10.0.0.50:3306: Host 'alpha' is not allowed to connect: on that database server, create the account tandem and let it log in from this host",
         },
       ],
     ],

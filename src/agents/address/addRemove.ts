@@ -32,7 +32,7 @@ export async function addNow(state: KeeperState, wanted: readonly ServiceAddress
   if ('noAnswer' in after) return failed(after.noAnswer)
   if ('tooLate' in after)
     return failed(
-      'the address was not added, because another node may soon take over; check the heartbeat links with tandem status',
+      'the address was not added, because another node might soon take over its group; check the heartbeat links with tandem status',
     )
   state.remember(after.interfaces)
   const added = wanted.filter((one, i) => {

@@ -131,7 +131,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
     },
     monitorLine: watching.line,
     monitorEnded(why) {
-      state.note(`ip monitor ${why}, started again`)
+      state.note(`ip monitor ${why}; Tandem starts it again`)
       watching.interrupted()
     },
   }

@@ -181,7 +181,7 @@ export function keepSecondaries(
   } catch (error) {
     const why = (error as Error).message
     const setting = `net.ipv4.conf.${device}.promote_secondaries=1`
-    note(`cannot set ${setting} (${why}): removing a service address may remove other addresses of ${device}`)
+    note(`cannot set ${setting} (${why}): removing a service address might remove other addresses of ${device}`)
   }
 }
 

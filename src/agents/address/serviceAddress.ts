@@ -59,7 +59,7 @@ function readPlace(
   }
   if (interfaceName.length > 15)
     return {
-      problem: `${interfaceName} in ${text} is longer than the 15 characters that an interface with its label may have`,
+      problem: `${interfaceName} in ${text} is too long; an interface name, including its label, can have at most 15 characters`,
     }
   const device = interfaceName.split(':')[0]
   return {

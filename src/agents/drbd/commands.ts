@@ -38,7 +38,7 @@ const hints: readonly { readonly says: RegExp; readonly fix: (name: string) => s
   },
   {
     says: /Parse error|parse error/,
-    fix: () => 'correct that line of the DRBD configuration; drbdadm dump shows what DRBD reads',
+    fix: () => 'correct that line of the DRBD configuration; "drbdadm dump" shows what DRBD reads',
   },
   {
     says: /No valid meta ?data found|no valid meta/i,
@@ -50,7 +50,7 @@ const hints: readonly { readonly says: RegExp; readonly fix: (name: string) => s
   },
   {
     says: /can only open|in use|mounted/i,
-    fix: name => `the backing disk of ${name} is in use; lsblk shows the mounts and devices that use it`,
+    fix: name => `the backing disk of ${name} is in use; "lsblk" shows the mounts and devices that use it`,
   },
 ]
 

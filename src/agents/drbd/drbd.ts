@@ -239,5 +239,5 @@ const problem = (why: string): DrbdProblem => ({
   level: 'error',
   code: 'DRBD',
   text: `${why}; the group keeps running, and its last known DRBD state is shown`,
-  fix: 'find what hangs: ps -eo pid,stat,wchan:30,args | grep drbd; dmesg | grep drbd',
+  fix: 'to find what hangs, type: ps -eo pid,stat,wchan:30,args | grep drbd; dmesg | grep drbd',
 })

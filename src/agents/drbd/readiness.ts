@@ -48,7 +48,7 @@ export function mayPromote(name: string, state: DrbdState, split: boolean, progr
       return isSyncTarget(state)
         ? {
             is: 'wait',
-            why: `${name} is ${disk} on this node, and a resync from its peer is running${progress}: wait until drbdadm status ${name} says UpToDate`,
+            why: `${name} is ${disk} on this node, and a resync from its peer is running${progress}: wait until "drbdadm status ${name}" says UpToDate`,
           }
         : { is: 'no', why: `${name} is ${disk} on this node: ${staleFix(name, disk)}` }
     default:
@@ -70,7 +70,7 @@ function allow(name: string, state: DrbdState): Promotable {
 function staleFix(name: string, disk: string): string {
   const connect = `connect the nodes (type on both: drbdadm connect ${name})`
   if (disk === 'Outdated')
-    return `the peer has newer data; ${connect}. Only if the peer is lost for good, and its newest data may be lost too, type on this node: drbdadm primary --force ${name}`
+    return `the peer has newer data; ${connect}. Only if the peer is lost for good, and you accept the loss of its newest data, type on this node: drbdadm primary --force ${name}`
   return `its data are incomplete, or were never in sync with the peer; ${connect}. Only if both disks are new and empty, type on one of the nodes: drbdadm primary --force ${name}`
 }
 
@@ -116,7 +116,7 @@ function readinessIn({ host }: DrbdOperation, name: string, state: DrbdState): r
   const words = connectionsOf(state).map(one => one.state)
   return [
     might(
-      `${name} is not connected (${words.join(', ') || 'StandAlone'}), so this node gets no copy of new data; see drbdadm status ${name} on both nodes`,
+      `${name} is not connected (${words.join(', ') || 'StandAlone'}), so this node gets no copy of new data; for details, type on both nodes: drbdadm status ${name}`,
     ),
   ]
 }
@@ -197,7 +197,7 @@ const rules: readonly Rule[] = [
   (name, options, { isNine }) =>
     isNine && options.get('options.auto-promote') !== 'no'
       ? might(
-          `${name} has auto-promote: any program that opens its device makes it primary; write in its section options: auto-promote no;`,
+          `${name} has auto-promote: any program that opens its device makes it primary; write "auto-promote no;" in the options section of ${name}`,
         )
       : undefined,
   detection,
@@ -212,7 +212,7 @@ function discards(name: string, options: Options, key: string, safe: readonly st
   return value === undefined || safe.includes(value)
     ? undefined
     : might(
-        `${name} has ${key} ${value}: after a split brain DRBD discards the changes of one node without asking; write in its section net: ${key} ${safe.at(-1)};`,
+        `${name} has ${key} ${value}: after a split brain DRBD discards the changes of one node without asking; write "${key} ${safe.at(-1)};" in the net section of ${name}`,
       )
 }
 
@@ -232,7 +232,7 @@ function protection(name: string, options: Options, around: Circumstances): Advi
   const hasQuorum = around.isNine && (quorum === 'majority' || quorum === 'all' || Number(quorum) > hosts / 2)
   if (hasQuorum && (hosts < 3 || quorum === 'all' || Number(quorum) >= hosts))
     return might(
-      `${name} has quorum ${quorum} with ${hosts} nodes, so it stops writing when one node dies; give it at least three nodes, and write in its section options: quorum majority;`,
+      `${name} has quorum ${quorum} with ${hosts} nodes, so it stops writing when one node dies; give it at least three nodes, and write "quorum majority;" in the options section of ${name}`,
     )
   const handler = options.get('handlers.fence-peer') ?? ''
   const asksTandem =
@@ -247,7 +247,7 @@ function protection(name: string, options: Options, around: Circumstances): Advi
     ...(asksTandem ? [] : [`"fencing resource-and-stonith" with the handler tandem-drbd-fence to ${name}`]),
   ]
   return might(
-    `nothing protects ${name} if both nodes run, but do not hear each other: both may write to it, and later the changes of one node are lost. Write fence lines or unfenced_takeover no in ha.cf. Or add ${missing.join(', and ')}. Or, if DRBD 9 has a third node, write in the section options of ${name}: quorum majority;`,
+    `nothing protects ${name} if both nodes run, but do not hear each other: both might write to it, and later the changes of one node are lost. Write "fence" lines or "unfenced_takeover no" in ha.cf. Or add ${missing.join(', and ')}. Or, if DRBD 9 has a third node, write "quorum majority;" in the options section of ${name}`,
   )
 }
 
@@ -270,7 +270,7 @@ function detection(name: string, options: Options, { deadtimeMs }: Circumstances
   const timeoutMs = peerTimeoutMs(key => net(options, key))
   if (deadtimeMs === undefined || !(timeoutMs > deadtimeMs)) return undefined
   return might(
-    `${name} may take ${timeoutMs / 1_000} s to notice a dead peer, longer than deadtime (${deadtimeMs / 1_000} s). This delays a take-over; write in its section net: ping-int 2; timeout 20;`,
+    `${name} can take ${timeoutMs / 1_000} s to notice a dead peer, longer than deadtime (${deadtimeMs / 1_000} s). This delays a take-over; write "ping-int 2; timeout 20;" in the net section of ${name}`,
   )
 }
 

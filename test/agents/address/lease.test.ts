@@ -21,7 +21,7 @@ describe('the lease', () => {
   test('nothing is added for less than a second', async () => {
     expect(await fake.soon(fake.keeper.add([nine], fake.inMs(999)))).toMatchObject({
       ok: false,
-      why: expect.stringContaining('another node may soon take over'),
+      why: expect.stringContaining('another node might soon take over'),
     })
     expect(fake.writes(/replace/)).toEqual([])
   })

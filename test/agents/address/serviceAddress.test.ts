@@ -44,7 +44,7 @@ describe('parseServiceAddress', () => {
     ['10.0.0.9/24/eth 0', 'not an interface'],
     ['10.0.0.9/24/eth0;reboot/x/y', 'too many parts'],
     ['10.0.0.9/24/averyveryverylongname', 'not an interface'],
-    ['10.0.0.9/24/enp130s0f0:service', 'longer than the 15 characters'],
+    ['10.0.0.9/24/enp130s0f0:service', 'can have at most 15 characters'],
     ['[2001:db8::10]/129', 'not a mask'],
     ['[2001:db8::1::2]', 'not an IPv6 address'],
     ['[]', 'not an IPv6 address'],

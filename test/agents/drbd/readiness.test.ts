@@ -105,12 +105,15 @@ describe('advice', () => {
     [{ 'net.protocol': 'A' }, 'warning: r0 has protocol A: a take-over may lose data'],
     [{ protocol: 'B' }, 'warning: r0 has protocol B'],
     [{ 'net.allow-two-primaries': '' }, 'error: r0 has allow-two-primaries'],
-    [{ 'net.after-sb-0pri': 'discard-least-changes' }, 'write in its section net: after-sb-0pri discard-zero-changes;'],
+    [
+      { 'net.after-sb-0pri': 'discard-least-changes' },
+      'write "after-sb-0pri discard-zero-changes;" in the net section of r0',
+    ],
     [
       { 'net.after-sb-1pri': 'discard-secondary' },
       'warning: r0 has after-sb-1pri discard-secondary: after a split brain',
     ],
-    [{ 'net.after-sb-2pri': 'violently-as0p' }, 'write in its section net: after-sb-2pri disconnect;'],
+    [{ 'net.after-sb-2pri': 'violently-as0p' }, 'write "after-sb-2pri disconnect;" in the net section of r0'],
     [
       { 'disk.fencing': 'resource-and-stonith' },
       'error: r0 has fencing resource-and-stonith and no fence-peer handler',
@@ -127,7 +130,7 @@ describe('advice', () => {
     [{ 'startup.become-primary-on': 'both' }, 'warning: r0 has become-primary-on'],
     [
       { 'net.ping-int': '10', 'net.timeout': '60' },
-      'warning: r0 may take 16.5 s to notice a dead peer, longer than deadtime (10 s)',
+      'warning: r0 can take 16.5 s to notice a dead peer, longer than deadtime (10 s)',
     ],
   ])('%j', (options, expected) => expect(advice(options)).toEqual([expect.stringContaining(expected)]))
 

@@ -181,7 +181,7 @@ describe('start, when the resource is down', () => {
   test.each([
     [1, "'r0' not defined in your config (for this host).", '/etc/drbd.d has no resource r0 for this host'],
     [1, 'no resources defined!', 'has no resource r0'],
-    [10, 'drbd.d/r0.res:1: Parse error: ..', 'drbdadm dump shows what DRBD reads'],
+    [10, 'drbd.d/r0.res:1: Parse error: ..', '"drbdadm dump" shows what DRBD reads'],
     [1, 'No valid meta data found', 'drbdadm create-md r0'],
   ])('explains exit code %i: %s', async (code, output, expected) => {
     const { host, drbd, finish } = fakeHost({ isUp: false })

@@ -91,7 +91,7 @@ describe('a request', () => {
     const port = await listening(createSecure({ key: key!, cert: cert! }, (_, response) => void response.end('safe')))
     expect(await ask(port, 5_000, 'https')).toEqual({
       failure: expect.stringContaining(
-        'its certificate is self-signed; install a valid one, or write certificate = off',
+        'its certificate is self-signed; install a valid one, or write "certificate = off"',
       ),
     })
     expect(await ask(port, 5_000, 'https', false)).toEqual({ status: 200, text: 'safe' })
@@ -172,11 +172,15 @@ describe('the resource', () => {
   test.each([
     [[], {}, 'webui::apache2 needs a unit and a URL; write webui::UNIT::URL'],
     [['apache2'], {}, 'webui::apache2 needs a unit and a URL; write webui::UNIT::URL'],
-    [['apache2', 'nagios'], {}, 'webui::apache2: "nagios" is not a URL; write one as in http://127.0.0.1/nagios/'],
+    [
+      ['apache2', 'nagios'],
+      {},
+      'webui::apache2: "nagios" is not a URL; write a complete one, such as http://127.0.0.1/nagios/',
+    ],
     [
       ['apache2', 'ftp://127.0.0.1/'],
       {},
-      'webui::apache2: "ftp://127.0.0.1/" is not a URL; write one as in http://127.0.0.1/nagios/',
+      'webui::apache2: "ftp://127.0.0.1/" is not a URL; write a complete one, such as http://127.0.0.1/nagios/',
     ],
     [['-x', 'http://127.0.0.1/'], {}, '"-x" is not a systemd unit'],
     [
