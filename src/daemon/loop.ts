@@ -30,7 +30,10 @@ export interface Loop {
   stop(): void
 }
 
-/** Passes every event to the core, in order, and performs the effects. `settled` is called when the queue is empty. */
+/**
+ * Passes each event, in order, to the core (`cluster.ts`, which makes all decisions), and calls `perform` for each action that the
+ * core returns. Calls `settled` when no more events wait.
+ */
 export function startLoop(
   first: Cluster,
   clock: LoopClock,
@@ -55,8 +58,8 @@ export function startLoop(
   }
 
   /**
-   * Sets the timer for the next step of the core. A timer that would fire too early is left alone, and `wake` sets the next one.
-   * That avoids restarting the timer at each heartbeat.
+   * Sets the timer for the time at which the core next has work to do. If the timer is already set to an earlier time, it stays,
+   * and `wake` sets it again when it fires. That avoids restarting the timer at each heartbeat.
    */
   function plan(): void {
     const atMs = nextStepMs(state)
@@ -74,7 +77,7 @@ export function startLoop(
 
   function post(event: Event): void {
     if (stopped) return
-    if (queue.push(event) === 1) drain() // otherwise `drain` is running and will reach it
+    if (queue.push(event) === 1) drain() // with a longer queue, `drain` is already running and will process this event
   }
 
   return {
@@ -92,8 +95,9 @@ export function startLoop(
 }
 
 /**
- * Delivers `turn` events last. The heartbeat process sends one when it has read all its sockets, and the core may then declare
- * peers dead. So all other pending input must be read first, for example the reply of a ping node that is still in a pipe.
+ * Delays each `turn` event until all other pending input has been read. With this event the heartbeat process says that it has read
+ * all its sockets, and the core may then declare silent peers dead. That decision needs the newest facts, for example a ping reply
+ * that is still waiting in a pipe.
  */
 export const turnsLast =
   (post: (event: Event) => void): ((event: Event) => void) =>

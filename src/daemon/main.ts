@@ -40,7 +40,7 @@ import { newGroupHistory } from './status/groupHistory.ts'
 import { keepMetricsFile } from './status/metrics.ts'
 
 async function main(): Promise<void> {
-  // The program that reads the output may end first. Without these handlers, the next write would then end tandemd.
+  // Ignore write errors. Otherwise tandemd would crash if the program that reads its stdout or stderr has ended.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined)
   const options = readOptions()
   if (process.getuid?.() !== 0) return fail('must be run as root: it configures addresses and starts services', 1)
@@ -102,7 +102,7 @@ async function main(): Promise<void> {
     stopTimes.add(record)
     alerts.add(record)
   })
-  // This handler must run before the one that flushes the journal, because it may log a line.
+  // This exit handler may log a line, so it must run before the exit handler that flushes the log.
   process.prependListener('exit', () => {
     once.flush()
     const why = records.flushNow()
@@ -179,7 +179,7 @@ async function main(): Promise<void> {
       version,
       onRound: service.alive,
       onHeldGroups: heldFile.tell,
-      // `program` is undefined if tandemd runs as a systemd unit. Only then can it tell systemd to stop other units after it.
+      // Only as a systemd unit (`program` is undefined) can tandemd tell systemd to stop it before the units of its resources.
       ...(program === undefined && { onSystemdUnits: units => void orderAtShutdown(units, shutdownOrder) }),
       onExit: exit,
     })
@@ -199,8 +199,8 @@ async function main(): Promise<void> {
 
   let reloading = false
   /**
-   * Applies changed configuration files. If a check fails, the old settings stay. Otherwise a new node object replaces the old
-   * one, and first checks which resources are running, so that it does not start them again.
+   * Applies changed configuration files, or refuses them and keeps the old settings. On success a new `Node` object replaces `old`.
+   * The new object first checks which resources are running, so that it does not start them again.
    */
   async function reload(old: Node, tell: (text: string) => void): Promise<Reloaded> {
     const { settings: next, problems, files } = read()
@@ -238,8 +238,8 @@ async function main(): Promise<void> {
   }
 
   /**
-   * Applies configuration files that were changed while tandemd was not running. It uses a reload, so that a restart cannot
-   * bypass the checks of a reload.
+   * Applies configuration files that were changed while tandemd was not running. tandemd has started with its copy of the old
+   * files, and now reloads. So an operator cannot bypass the safety checks of a reload by restarting tandemd.
    */
   async function applyChanged(started: Node): Promise<void> {
     await untilSettled(started)
@@ -257,7 +257,7 @@ async function main(): Promise<void> {
       service.stopping()
       node?.leave()
     })
-  // Sent by `systemctl restart`, also during an upgrade: the resources keep running, and the next tandemd manages them.
+  // `systemctl restart` sends SIGUSR2, also during an upgrade. The resources keep running, and the next tandemd manages them.
   process.on('SIGUSR2', async () => {
     if (node !== undefined) await untilSaved(node)
     journal.say('info', 'tandemd ends for a restart; all resources keep running')
@@ -270,7 +270,7 @@ async function main(): Promise<void> {
   service.ready()
 }
 
-/** The records that tandemd reads when it starts: moves, which nodes were up, and how long starts and stops took. */
+/** The history records that tandemd reads at its start: moves of groups, which nodes were up, durations of starts and stops. */
 const pastQuery = { codes: ['assigned', 'adopted', 'job-done', ...nodeCodes], debug: true, limit: 5_000 }
 
 interface Reloaded {
@@ -279,7 +279,7 @@ interface Reloaded {
   readonly problems: readonly ConfigProblem[]
 }
 
-/** Identifies this boot: monotonic times of different boots cannot be compared. */
+/** Identifies the present boot of this host. History records carry it, because the monotonic clock restarts at each boot. */
 const bootId = (): string => attempt(() => clocks().boot).slice(0, 8)
 
 /** Runs an operation without which tandemd cannot start. If it fails, the process ends with an error message of one line. */

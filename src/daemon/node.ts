@@ -72,7 +72,8 @@ export function startNode(options: NodeOptions): Node {
     },
     holdLimit: () => (settings.watchdog === undefined ? {} : holdLimit(loop.state())),
     onWatchdog(isOpen) {
-      // Only with systemd: if tandemd itself starts the heartbeat process, there is no service tandem-watchdog.
+      // Start or stop the systemd service tandem-watchdog as ha.cf demands. Without systemd (`heartbeatProgram` is set), that
+      // service does not exist.
       const isWanted = settings.watchdog !== undefined
       if (options.heartbeatProgram === undefined && isOpen !== isWanted) switchWatchdog(isWanted)
     },
@@ -131,7 +132,7 @@ export function startNode(options: NodeOptions): Node {
       case 'note':
         return noted(effect.note)
       case 'exit':
-        leaving = true // `settled` exits later, after the last report has been sent
+        leaving = true // `settled` calls `exit` later, after the remaining effects (such as the last report to the peers)
         return
     }
   }
@@ -191,7 +192,7 @@ export function startNode(options: NodeOptions): Node {
     say: text => journal.say('WARN', text),
   })
 
-  /** Why the state of DRBD forbids a move of the group; undefined: it does not, or its present state is unknown. */
+  /** Why the state of DRBD forbids a move of the group; undefined: DRBD allows the move, or the state of DRBD is unknown. */
   const lackingNow = (group: GroupName): string | undefined =>
     resources.copies.of(group).length > 0 ? resources.copies.lacking(group) : undefined
   const refusal = (order: Order): string | undefined => whyNoData(loop.state(), order, lackingNow, nowMs())

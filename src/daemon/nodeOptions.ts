@@ -18,9 +18,9 @@ export interface NodeOptions {
   readonly fileWarnings: readonly ConfigProblem[]
   /** True: the present configuration files have errors, so `settings` comes from an older copy of them. */
   readonly oldFiles: boolean
-  /** The keys in the present authkeys file. A heartbeat process that has just started gets them if `settings` has none. */
+  /** The keys in the present authkeys file. If `settings` contains no keys, a newly started heartbeat process gets these. */
   readonly presentKeys: Keys
-  /** Why the present configuration files are not in force; undefined: they are in force. */
+  /** Why tandemd does not use the present configuration files; undefined: it uses them. */
   readonly notInForce: () => StatusProblem | undefined
   /** Problems that other parts of the daemon report, for example alert messages that could not be delivered. */
   readonly otherProblems: () => readonly StatusProblem[]
@@ -42,20 +42,20 @@ export interface NodeOptions {
   readonly version: string
   /** Called each time the core has processed all waiting events. */
   readonly onRound?: () => void
-  /** Called when the groups that this node holds may have changed. */
+  /** Called when the set of groups that run (or might still run) on this node may have changed. */
   readonly onHeldGroups: (held: HeldGroups) => void
   /** Called once with the systemd units that are resources of this node. */
   readonly onSystemdUnits?: (units: readonly string[]) => void
-  /** Called when everything is stopped and the peers know it: the process may end. */
+  /** Called at the end of a shutdown, when this node has stopped its groups and told its peers. tandemd can then exit. */
   readonly onExit: () => void
 }
 
 export interface Node extends ReloadableNode {
   status(): Promise<Status>
-  /** The status, without a test whether the state folder can be written. */
+  /** Like `status`, but at once: it does not test the state folder, and does not ask the heartbeat process for new figures. */
   quickStatus(): Status
   order(order: Order, wait: boolean, timeoutMs: number, tell: (line: object) => void): Promise<Result>
-  /** What the order would do now, for `--dry-run`. */
+  /** Describes what an operator's order would do now, without carrying it out (`--dry-run`). */
   plan(order: Order): Result
   /** Carries out `tandem fence test`, `off` and `prove`. */
   fence: OperatorFencing['answer']

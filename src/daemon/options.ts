@@ -52,7 +52,7 @@ const written = ({ name, value }: DaemonOption): string => `--${name}${value ===
 
 const width = Math.max(...daemonOptions.map(option => written(option).length)) + 3
 
-/** Wrapped to lines of 80 characters. */
+/** Wraps the description of an option, so that the lines of `--help` have at most 80 characters. */
 function wrapped(text: string): string {
   const lines: string[] = ['']
   for (const word of text.split(' ')) {
@@ -100,5 +100,4 @@ export function readOptions() {
   }
 }
 
-/** From package.json. */
 export const version: string = packageJson.version

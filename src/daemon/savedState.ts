@@ -1,9 +1,9 @@
 /**
  * Converts the saved state of the core to the form in state.json, and back.
  *
- * A suspension (`tandem disarm`, `tandem maintenance`) ends at a time of the monotonic clock, which starts anew at each boot.
- * So all clocks of the host are stored with it. After a reboot the wall clock shows how much time has passed. If the wall clock
- * was set back, the suspension does not get longer.
+ * `tandem disarm` and `tandem maintenance` suspend fail-over until a time of the monotonic clock, which restarts at each boot. So
+ * the file also contains the boot ID and the wall-clock time of the write. After a reboot, the wall clock shows how much of the
+ * suspension is left. If the wall clock is now earlier than at the write, no time counts as passed.
  */
 import * as v from 'valibot'
 import type { Clocks } from '../agents/clock.ts'
@@ -34,7 +34,7 @@ export const StoredSuspension = v.object({
 export type StoredSuspension = v.InferOutput<typeof StoredSuspension>
 
 export const savedSchema = {
-  /** The settings of this node that the other nodes know from its heartbeats; see `Known`. */
+  /** The ha.cf settings of this node as the other nodes last received them. After a change of ha.cf, these are the old values. */
   known: v.optional(
     v.object({
       warntimeMs: v.number(),
@@ -45,7 +45,7 @@ export const savedSchema = {
       partner: v.optional(Name),
     }),
   ),
-  /** The highest epoch counter that this node may have used. Epochs number the moves of groups. */
+  /** An upper limit for the epochs (the serial numbers of group moves) that this node has used so far. */
   epochCeiling: Count,
   standby: v.boolean(),
   /** Groups for which this node has the newest data. */
@@ -54,7 +54,7 @@ export const savedSchema = {
    * Groups that operators have stopped or started again. `count`: the number of these orders; if it is odd, the group is stopped.
    */
   halts: v.optional(v.array(v.object({ group: Name, count: Count, why: v.optional(v.string()) })), []),
-  /** What has failed on this node since the boot with this ID. After a reboot it does not count. */
+  /** The groups and resources that have failed on this node. They are ignored after a reboot, when `boot` no longer matches. */
   failures: v.optional(
     v.object({
       boot: v.string(),
@@ -69,7 +69,7 @@ export const savedSchema = {
       ),
     }),
   ),
-  /** The last move of each group that this node owns; see `Saved`. They are ignored after a reboot. */
+  /** The last move of each group that is assigned to this node. These moves are ignored after a reboot. */
   moves: v.optional(
     v.object({
       boot: v.string(),
@@ -85,7 +85,7 @@ export const savedSchema = {
       ),
     }),
   ),
-  /** Nodes that this node has promised not to call dead. */
+  /** Only in a cluster with a witness: the nodes that this node has promised not to declare dead; see `updateExempt`. */
   exempt: v.optional(v.array(Name)),
   suspension: v.optional(StoredSuspension),
 }
@@ -120,8 +120,8 @@ const failuresToKeep = ({ failed, blocked, givenUp, failures }: GroupFailures) =
 })
 
 /**
- * Converts the stored state back to that of the core. Drops failures and moves from before the last boot: everything was started
- * anew.
+ * Converts the content of state.json to the saved state of the core. Drops the failures and moves of groups from before the last
+ * reboot, because the reboot has stopped all groups on this node.
  */
 export function savedOf(
   { known, epochCeiling, standby, newestData, halts, failures, moves, exempt, suspension }: StoredSaved,

@@ -13,8 +13,8 @@ import { savedSchema } from './savedState.ts'
 const format = { version: 1, readableBy: 1 }
 
 /**
- * These fields are read first in every version of the file, so their meaning must never change. They are optional, because the
- * first builds did not write them.
+ * The version fields of state.json. Every version of Tandem reads them first, so their meaning must never change. They are
+ * optional, because early versions of Tandem did not write them.
  */
 const Format = v.object({
   version: v.optional(v.pipe(v.number(), v.safeInteger()), 1),
@@ -38,26 +38,26 @@ export interface StateFile {
    */
   readonly refused: string | undefined
   /**
-   * There was no readable file. So the generation (the number of starts of the heartbeat process) is a guess, and a peer may
-   * correct it.
+   * True if state.json was missing or unreadable. Then this node does not know how often its heartbeat process has started (the
+   * generation), and a peer that remembers the number may correct it.
    */
   readonly guessed: boolean
   /**
-   * Rejects with the reason if the change is not on disk after `withinMs`, because a disk that hangs returns no error. The
-   * change may still be written later. Writes happen one after the other, each completely or not at all.
+   * Writes the change to state.json. Rejects if the write fails, or is not done after `withinMs` (a disk that hangs returns no
+   * error). The change may still be written later. Writes happen one after the other, each completely or not at all.
    */
   save(change: Partial<StoredState>, withinMs?: number): Promise<void>
   /** Calls `tell` for each write that fails or takes too long. A later call of `watch` replaces `tell`. */
   watch(tell: (why: string) => void): void
-  /** Writes the file again, unless that has just been done. Returns why it cannot be written, in words; undefined: it can. */
+  /** Tests the disk by rewriting state.json, unless a write has just succeeded. Returns the error text; undefined: success. */
   test(): Promise<string | undefined>
 }
 
-/** A write may take seconds on a busy disk. */
+/** The time limit for a write of state.json. It is long, because a write can take seconds on a busy disk. */
 const writeLimitMs = 5_000
-/** The limit of `test` is shorter, because an operator waits for the result. */
+/** The time limit for the test write of `tandem status`. It is short, because an operator waits for the result. */
 const testLimitMs = 2_000
-/** A successful write proves for this long that the folder is writable. */
+/** For this long after a successful write, `test` assumes that the state folder is writable, and does not write again. */
 const testedForMs = 5_000
 const silent = 'the disk does not answer'
 

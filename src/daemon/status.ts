@@ -1,7 +1,4 @@
-/**
- * Builds the answer of `tandem status` from the state of the core (`cluster.ts`) and from other facts that the daemon knows.
- * Pure.
- */
+/** Builds the answer of `tandem status` from the state of the core (`cluster.ts`) and other facts of the daemon. Pure. */
 import type { DataReport } from '../agents/agent.ts'
 import { otherLines } from '../cluster/changedFiles.ts'
 import { shortagesOf } from '../cluster/hosting.ts'
@@ -23,7 +20,7 @@ import { hearingOf, type Listening, noPeerHeard } from './status/hearing.ts'
 import { downText, isDown, isWell, pingStatus, standingProblems } from './status/standing.ts'
 import { suspendedStatus, suspensionProblems } from './status/suspended.ts'
 
-/** What the daemon knows beside the state of the core. */
+/** The facts for `tandem status` that are not part of the state of the core (`cluster.ts`). */
 export interface Surroundings extends GroupSurroundings {
   readonly version: string
   readonly clusterName: string
@@ -34,20 +31,20 @@ export interface Surroundings extends GroupSurroundings {
   readonly hearing: Hearing | undefined
   readonly closedLinks: readonly ClosedLink[]
   readonly ears: Listening
-  /** Heartbeats that do not count because of a mistake in a configuration file, as sentences. */
+  /** Reports of heartbeats that arrive, but that this node refuses because of a mistake in a configuration file. */
   readonly troubles: readonly StatusProblem[]
-  /** Problems of the service network: ping nodes that cannot be asked, interfaces without carrier. */
+  /** Problems of the network that clients use, for example a `ping` program that fails, or an interface without carrier. */
   readonly outside: readonly string[]
   readonly lowestLeaseS: number | undefined
   readonly drbd?: Status['drbd']
   readonly drbdProblems?: readonly StatusProblem[]
-  /** Problems that were found outside the core, in the files and by readiness checks. They are listed last. */
+  /** Other problems, for example in the configuration files, or reasons why a group could not start here. Listed last. */
   readonly standing: readonly StatusProblem[]
   /** Why the last write to the state folder failed. */
   readonly diskWhy: string | undefined
-  /** Why the state folder cannot be written at this moment. The core learns that with its next write. */
+  /** The error of a test write to the state folder just now. The core itself notices the fault only when it next saves. */
   readonly unwritable?: string | undefined
-  /** Why the present configuration files are not in force. */
+  /** Why tandemd does not use the present configuration files; undefined: it uses them. */
   readonly notInForce?: StatusProblem | undefined
   /** The last reports of resources with data of their own, such as a replicated database. The key is the name of the resource. */
   readonly told?: ReadonlyMap<string, DataReport & { readonly group: GroupName }>
@@ -230,8 +227,8 @@ function whyOf(c: Cluster, peer: Peer, silentS: number): string | undefined {
 const round = (value: number): number => Math.round(value * 10) / 10
 
 /**
- * Warns if deadtime is shorter than five times the longest delay of the heartbeat process, plus a keepalive. Then a longer delay
- * could make this node seem dead.
+ * Warns if the heartbeat process was recently delayed so much that a somewhat longer delay would make the peers declare this node
+ * dead. To be safe, deadtime must be at least five times the longest delay, plus one keepalive.
  */
 function delayProblem(c: Cluster, { lateMaxMs, realtime }: Status['beat']): StatusProblem | undefined {
   const { keepaliveMs, deadtimeMs } = c.config.timing
@@ -282,7 +279,7 @@ function liveProblems(c: Cluster, around: Surroundings): StatusProblem[] {
     found.push({ level: 'error', code: 'LINK', text: `no heartbeats over ${name}: ${why}` })
   for (const peer of c.members.peers.values()) {
     if (peer.health !== 'up') continue
-    // Missing links of the witness are normal: one link is usually a direct cable between the two other nodes.
+    // The witness (a third node that only votes) need not be on every link: often one is a cable between the two other nodes.
     const hasAllLinks = peer.node !== c.config.witness && c.config.self !== c.config.witness
     const settled = hasAllLinks && around.nowMs - peer.upSinceMs > c.config.timing.deadtimeMs
     for (const { name, state } of around.links(peer.node)) {

@@ -26,7 +26,7 @@ export interface Alerts {
   add(record: HistoryRecord): void
   /** For `tandem status`: messages that could not be delivered by any `alert` line. */
   problems(): readonly StatusProblem[]
-  /** Sends a test message with each `alert` line. The text has one result per line; code 1: all have failed. */
+  /** Sends a test message by each `alert` line of ha.cf. `text` lists the results; `code` is 1 if none has succeeded. */
   test(): Promise<{ readonly code: number; readonly text: string }>
   close(): void
 }
@@ -70,7 +70,7 @@ export function openAlerts({ stateDir, runDir, say }: AlertsOptions): Alerts {
     return { id: `${atMs}.${process.pid}.${messages}`, type, subject, body, about, atMs }
   }
 
-  /** An unexpected error here is logged: it must not end the manager of the cluster. */
+  /** Checks regularly for incidents to report. An exception is only logged, because a bug in the alerts must not end tandemd. */
   function lookAgain(): void {
     cancel = clock.after(lookEveryMs, lookAgain)
     try {
@@ -150,7 +150,7 @@ export function openAlerts({ stateDir, runDir, say }: AlertsOptions): Alerts {
 
 const waysOf = (settings: Settings | undefined): readonly AlertWay[] => settings?.alerts ?? []
 
-/** With the time zone, because the person who gets the message may be in another one. */
+/** The local time for an alert message. It includes the time zone, because the recipient might be in another one. */
 const localTime = (): string => new Date().toString().replace(/ \(.*\)$/, '')
 
 function isDead({ members }: Cluster, node: string): boolean {
@@ -239,8 +239,8 @@ function mailText(to: readonly string[], message: Message, { node }: Sender): st
 }
 
 /**
- * curl ends with 0 when the relay has accepted the mail for at least one of the addresses. The sender address of the envelope is
- * empty: each relay has to accept that, but may refuse an address with the short name of this host.
+ * The arguments with which curl sends a mail to an SMTP relay. curl exits with 0 if the relay accepts at least one recipient. The
+ * envelope sender is empty, because every relay must accept that. A relay might refuse a sender such as root@alpha.
  */
 function curlArguments(to: readonly string[], relay: string, { node }: Sender): readonly string[] {
   const recipients = to.flatMap(address => ['--mail-rcpt', address])

@@ -9,7 +9,7 @@ import type { HistoryRecord } from '../records/record.ts'
 import { begunText, type Condition, conditionOf, conditionsOf, endedText, keyOf, type Message } from './message.ts'
 
 export interface Incident {
-  /** The condition as described in the message that was sent; before that, its present form. */
+  /** The problem. Once an alert about it has been sent, this value is no longer updated, so it matches that alert. */
   readonly condition: Condition
   readonly sinceMs: number
   /** The last time at which the condition was present. */
@@ -30,7 +30,7 @@ export interface IncidentChange {
   readonly endedBy: NodeId
 }
 
-/** While groups start or stop, messages wait for up to this time, because they should say where the groups run afterwards. */
+/** While groups start or stop, an alert is delayed by up to this time, so that it can say where the groups run afterwards. */
 const settleMs = 60_000
 /** An incident is over when its condition has not been there for this time. */
 export const calmMs = 5 * 60_000
@@ -58,7 +58,7 @@ export function follow(
 
   const absent = [...before].filter(([key, { by }]) => !present.has(key) && by !== undefined)
   const isAbsentFor = (ms: number) => (entry: (typeof absent)[number]) => nowMs - entry[1].seenMs >= ms
-  // Conditions that ended shortly after the first one are reported in the same message.
+  // When one problem has been gone for `calmMs`, the same message also reports the end of those gone for half that time.
   const over = absent.some(isAbsentFor(calmMs)) ? absent.filter(isAbsentFor(calmMs / 2)) : []
   const ended = over.map(([, incident]) => incident)
   const incidents = new Map([
@@ -70,7 +70,7 @@ export function follow(
     begun: begun.map(({ condition }) => condition),
     begunBy,
     ended: ended.map(({ condition }) => condition),
-    // The node that reported the start of an incident also reports its end. Another node may have been down, and not know of it.
+    // The node that reported the start of an incident also reports its end: other nodes might have been down and missed it.
     endedBy: senderOf(c, ended[0]?.by),
   }
 }
@@ -79,7 +79,7 @@ export function follow(
 const senderOf = (c: Cluster, node: NodeId | undefined): NodeId =>
   node !== undefined && canSend(c, node) ? node : (firstSender(c) ?? c.config.self)
 
-/** The first node that can send messages. The witness comes last, because it does not know the groups. */
+/** The first node that can send alerts. The witness (a node that only votes) comes last, because it does not know the groups. */
 export function firstSender(c: Cluster): NodeId | undefined {
   const { nodes, witness } = c.config
   return nodes.find(node => node !== witness && canSend(c, node)) ?? nodes.find(node => canSend(c, node))
@@ -99,7 +99,7 @@ type News = Pick<Message, 'type' | 'subject' | 'body' | 'about'> & {
 /** Writes a message when an incident begins or ends. Keeps the incidents in memory and does no I/O. */
 interface Watch {
   add(record: HistoryRecord): void
-  /** Call it every few seconds. `when`: the local time. */
+  /** Returns the alert messages that are due now. Call it every few seconds. `when`: the local time, for the message text. */
   look(c: Cluster, status: Status, nowMs: number, when: string): readonly News[]
   /** Incidents that were reported and are not over: their end has to be reported too. */
   told(): readonly Incident[]

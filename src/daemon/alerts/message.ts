@@ -1,6 +1,6 @@
 /**
- * What is wrong with the cluster now and must be reported to people, and the messages about it. Their text says first what matters,
- * then the present state, then what to do. Pure.
+ * Finds the problems of the cluster that people must be told of ("conditions"), and writes the alert messages about them. A message
+ * says first what happened, then the present state, then what to do. Pure.
  */
 import type { Cluster } from '../../cluster.ts'
 import { longSpan } from '../../note.ts'
@@ -15,7 +15,7 @@ const kinds = ['twice', 'down', 'moved', 'dead', 'unfit', 'alone', 'fence', 'lin
 
 export interface Condition {
   readonly kind: (typeof kinds)[number]
-  /** A group, a node or a link. With `kind` it identifies the condition. */
+  /** The group, node or link that has the problem. `kind` and `about` together identify the condition. */
   readonly about: string
   /** What follows `about` in a sentence, for example "runs on beta (alpha died)". */
   readonly text: string
@@ -41,12 +41,16 @@ export function conditionOf({ code, group, peer, move, node }: HistoryRecord): C
     const fix = `check the data of ${group}`
     return { kind: 'twice', about: group, text, fix, forMs: 0, by: [node, peer].sort()[0] as NodeId }
   }
-  // Skip a move that happened before this node learnt of it (`earlier`): the nodes that were up then have reported it.
+  // Report only moves that a failure caused. Skip an old move that this node has only now learnt of (`earlier`): the nodes that
+  // were up at that time have reported it.
   if (code !== 'assigned' || group === undefined || move === undefined || move.earlier || !isFailure(move.rule)) return
   return { kind: 'moved', about: group, text: `runs on ${move.to} (${move.because})`, forMs: 0, by: move.epoch.minter }
 }
 
-/** Returns all present conditions. @param recorded those from `conditionOf` that were not reported yet. */
+/**
+ * Returns all problems that exist now and may need an alert, the most important first.
+ * @param recorded brief events from the history (see `conditionOf`) that were not reported yet.
+ */
 export function conditionsOf(c: Cluster, status: Status, recorded: readonly Condition[], nowMs: number): Condition[] {
   const runs = (about: string): boolean => status.groups.some(group => group.name === about && isServing(group))
   const found = [
@@ -65,7 +69,8 @@ function groupCondition(c: Cluster, { nodes }: Status, group: GroupStatus): read
   if (state === 'stuck') return [{ kind: 'down', ...details, text: `runs only in part on ${on.join(', ')}`, forMs: 0 }]
   if (state === 'blocked' || state === 'failed') return [{ kind: 'down', ...details, text: 'is DOWN', forMs: 0 }]
   if (isDown(group)) return [{ kind: 'down', ...details, text: 'is DOWN', forMs: minuteMs }]
-  // Send no message if the cause is known: a dead or sick node has its own message; standby, shutdown and disarm were ordered.
+  // Report that the group cannot fail over only if the cause is not obvious. A dead or sick node gets its own alert, and standby,
+  // shutdown and disarm are orders of an operator.
   const isExplained = c.standing.disarmed || nodes.some(node => node.state !== 'up' || node.standby || node.leaving)
   if (state !== 'alone' || isExplained) return []
   return [{ kind: 'alone', ...details, text: 'cannot fail over to another node', forMs: minuteMs }]
@@ -80,7 +85,7 @@ function nodeConditions({ config, standing }: Cluster, node: NodeStatus): readon
     const known = death === 'doubted' || death === 'barred' ? 'is not heard and may be alive' : 'died'
     const text = generation === undefined ? 'is missing' : known
     const fix = `repair ${about}, or the network to it; ${about} then joins the cluster by itself`
-    // While fail-over is suspended, operators work on nodes and links, or test fencing.
+    // After `tandem disarm`, wait 20 minutes before the alert: operators are probably working on the node or its links.
     return [{ kind: 'dead', ...details, text, fix, forMs: standing.disarmed ? 20 * minuteMs : 0 }]
   }
   if (state === 'sick') return [{ kind: 'unfit', ...details, text: 'is unhealthy', forMs: minuteMs }]
@@ -100,8 +105,9 @@ function nodeConditions({ config, standing }: Cluster, node: NodeStatus): readon
 }
 
 /**
- * Reported only after 5 minutes: a power switch that has failed a test is tested again after 30 s, and some boards say "off" for
- * 3 minutes after the start of their server. Only this node can report it: other nodes do not know its tests.
+ * The alert about a faulty power switch. It is sent only after 5 minutes, because the fault may pass: a failed test is repeated
+ * after 30 s, and some management boards wrongly answer "off" for 3 minutes after their server starts. The node that ran the test
+ * (`by`) sends the alert, because the other nodes do not know the result.
  */
 const fenceCondition = (by: NodeId, node: string, { text: why, fix }: StatusProblem): Condition => ({
   kind: 'fence',
@@ -121,8 +127,8 @@ const linkBetween = (link: string, ...nodes: readonly [string, string]): string 
 const remindMs = 30 * minuteMs
 
 /**
- * Reminds of a suspension that ends soon. The condition begins half an hour before the end, and is reported after 20 minutes.
- * So a suspension of less than 20 minutes leads to no reminder.
+ * Reminds operators that a `tandem disarm` or `tandem maintenance` ends soon. The condition begins 30 minutes before the end and
+ * must last 20 minutes. So the reminder comes 10 minutes before the end, and a suspension of under 20 minutes gets none.
  */
 function endingSuspension({ standing, suspension }: Cluster, nowMs: number): readonly Condition[] {
   if (suspension === undefined) return []
@@ -185,7 +191,7 @@ export interface Message {
   readonly id: string
   /** failure: something has happened. up: the trouble is over. test: `tandem alert test`. */
   readonly type: 'failure' | 'up' | 'test'
-  /** Without the prefix `tandem:`. */
+  /** The subject line. The prefix `tandem:` is added when the message is sent. */
   readonly subject: string
   readonly body: string
   /** In milliseconds since 1970. */
@@ -199,14 +205,14 @@ interface Text {
   readonly body: string
 }
 
-/** The longest list in a message. The rest is counted: `and 5 more`. */
+/** A list in an alert message has at most this many lines. The rest is only counted: `and 5 more`. */
 const linesMax = 20
 
 /** The message about new problems. @param conditions at least one; the most important first. `when`: the local time. */
 export function begunText(conditions: readonly Condition[], status: Status, when: string): Text {
   const [first] = conditions as [Condition, ...Condition[]]
   const dead = conditions.find(({ kind }) => kind === 'dead')
-  // The subject of a move, "web runs on beta (alpha died)", already has the cause.
+  // If a group is down or ran on two nodes, add the dead node to the subject as the cause. The text of a move names it already.
   const cause = dead !== undefined && (first.kind === 'down' || first.kind === 'twice') ? ` (${sentence([dead])})` : ''
   const alike = conditions.filter(({ kind, text }) => kind === first.kind && text === first.text)
   const fixes = conditions.flatMap(({ fix }) => fix ?? [])
@@ -228,7 +234,7 @@ export function endedText(conditions: readonly Condition[], status: Status, when
   return { subject: sentence(alike), body: bodyOf(happened, status, when, fixes) }
 }
 
-/** `web runs on beta`, `web and db run on beta`, `web, db and 8 more run on beta`. */
+/** Joins conditions with the same text into one sentence: `web and db run on beta`, `web, db and 8 more run on beta`. */
 function sentence(alike: readonly Condition[]): string {
   const names = alike.map(({ about }) => about)
   const [first, second] = names as [string, string?]
@@ -257,7 +263,7 @@ function bodyOf(happened: readonly string[], status: Status, when: string, fixes
   ].join('\n')
 }
 
-/** Lists equal lines only once. */
+/** Formats a list for an alert message: indents the lines, drops duplicates, and shortens long lines and long lists. */
 function listed(lines: readonly string[]): readonly string[] {
   const different = [...new Set(lines)].map(line => `  ${line.replace(/\s+/g, ' ').slice(0, 500)}`)
   const more = different.length - linesMax

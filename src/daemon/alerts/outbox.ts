@@ -1,6 +1,6 @@
 /**
- * Messages that are not delivered yet. Each is sent again after growing pauses, and no message waits for another one. They are
- * also saved in a file, so a restart of tandemd does not lose them.
+ * The queue of alert messages that are not delivered yet. Each is sent again after growing pauses, and no message waits for another
+ * one. The queue is also saved in a file, so a restart of tandemd does not lose it.
  */
 
 import { readFile } from 'node:fs/promises'
@@ -23,7 +23,7 @@ export interface Waiting {
 }
 
 export interface Outbox {
-  /** The oldest message is dropped if there are too many. */
+  /** Queues a message. If the queue is full, its oldest message is dropped. */
   add(queued: Queued): void
   /** Sends the messages that dead nodes should have sent. */
   takeOver(isDead: (node: string) => boolean): void
@@ -37,7 +37,7 @@ export interface OutboxOptions {
   readonly clock: Clock
   /** Resolves with the reason if the message was not accepted; undefined: it was. Never rejects. */
   readonly send: (message: Message) => Promise<string | undefined>
-  /** Called when `all` has changed. */
+  /** Called when the list of queued messages (`Outbox.all`) has changed. */
   readonly onChange: () => void
   readonly say: (text: string) => void
   /** The pause before the second attempt. Each further pause is twice as long, up to `longestPauseMs`. */
@@ -48,14 +48,14 @@ const longestPauseMs = 10 * 60_000
 const messagesMax = 100
 /** A message that cannot be delivered within this time is dropped, because it is no longer news. */
 const oldestMs = 24 * 60 * 60_000
-/** How long to keep a message that another node has to send. If that node is still alive then, it has sent the message. */
+/** How long to keep the copy of a message that another node has to send. If that node lives so long, we assume that it sent it. */
 const takeOverMs = 10 * 60_000
 /** The minimum time between the starts of two alert programs. Starting a hundred at once would block the manager for a moment. */
 const paceMs = 50
 
 interface Item extends Queued {
   readonly addedAtMs: number
-  /** The time of the next attempt. A copy of a message that another node has to send is deleted then. */
+  /** When to try to send the message. If another node has to send it (`by` is set): when to delete this copy. */
   readonly dueAtMs: number
   readonly pauseMs: number
   readonly why?: string
@@ -147,14 +147,14 @@ interface Content {
   readonly told: readonly Incident[]
 }
 
-/** Only the outer form is checked: the file belongs to root, and a later version may have other fields. */
+/** The schema of alerts.json. It checks only a few fields: only root can write the file, and a later version may add fields. */
 const Stored = v.object({
   version: v.literal(1),
   queued: v.array(v.looseObject({ message: v.looseObject({ id: v.string(), subject: v.string(), body: v.string() }) })),
   told: v.array(v.looseObject({ condition: v.looseObject({ kind: v.string(), about: v.string(), text: v.string() }) })),
 })
 
-/** If the file cannot be written, messages are still sent, but a restart of the manager loses the undelivered ones. */
+/** Saves and loads alerts.json. If it cannot be written, alerts are still sent, but a restart loses the undelivered ones. */
 export function openAlertFile(path: string, say: (text: string) => void) {
   let next: Content | undefined
   let writing = false

@@ -55,7 +55,10 @@ export class Orders {
     this.now = now
   }
 
-  /** Registers an order. Post it to the core under the returned id; `answered` and `look` then bring the result. */
+  /**
+   * Registers an order of an operator. The caller must post it to the core with the returned `id`. `result` resolves when the order
+   * is refused, has failed, is done (without `wait`: is accepted), or has timed out.
+   */
   open(
     order: Order,
     wait: boolean,
@@ -116,8 +119,8 @@ export class Orders {
   }
 
   /**
-   * Ends all orders without a result, because the configuration was replaced or this process ends. An order that the core has not
-   * answered was not carried out, so its result is a refusal.
+   * Stops waiting for all open orders, because tandemd reloads or exits. An order that the core has accepted ends with `text`. Any
+   * other order was not carried out, and ends as refused.
    */
   abandon(text: string): void {
     for (const { groups, end } of this.waiting.values())
@@ -128,7 +131,7 @@ export class Orders {
     if (isSuspensionOrder(waiting.order)) {
       const open = unconfirmedReachable(c)
       const full = open.filter(node => isUnwritable(c, node))
-      // Other nodes receive the order only after this node has saved it.
+      // This node passes the order on only after it has saved it. So the order fails if this node cannot write its state folder.
       if (full.includes(c.config.self)) return waiting.end({ code: 1, text: unsavedHere, moved: [] })
       if (full.length > 0 && full.length === open.length)
         return waiting.end({ code: 1, text: unsavedThere(full), moved: [] })
@@ -218,7 +221,7 @@ const unsavedHere =
 const unsavedThere = (nodes: readonly NodeId[]): string =>
   `the order is not confirmed by ${nodes.join(', ')}: the state folder cannot be written there; to see the reason, type there: tandem status; after the repair the order is confirmed by itself`
 
-/** The node that the order names, if any. */
+/** The node to which the order moves groups; undefined: the order names no such node. */
 function targetOf(c: Cluster, order: Order): NodeId | undefined {
   if (order.verb === 'move') return order.to
   return order.verb === 'takeover' ? c.config.self : undefined
@@ -249,7 +252,10 @@ function troubleOf(c: Cluster, name: GroupName, order: Order): string | undefine
 const haltedSummary = (c: Cluster, group: GroupName): string =>
   `${group} is stopped everywhere${unheard(c)}; to start it on ${ownerOf(c, group)}, type: tandem start ${group}`
 
-/** Returns " except perhaps on beta" for the message "web is stopped everywhere": an unreachable node may not know of the stop. */
+/**
+ * Returns an addition such as " except perhaps on beta" for the message "web is stopped everywhere". An unreachable node might not
+ * have received the order to stop the group.
+ */
 function unheard({ members }: Cluster): string {
   const silent = [...members.peers.values()].filter(({ health, left }) => health === 'dead' && !left)
   const names = silent.map(({ node }) => node).join(', ')

@@ -23,9 +23,9 @@ export type ControlRequest =
   | { readonly verb: 'records'; readonly query: RecordQuery }
 
 export type FenceRequest =
-  /** Asks the power switches of one node or of all nodes, without switching anything. */
+  /** Asks the power switches of one node, or of all nodes, for their state. Switches nothing. */
   | { readonly verb: 'fence-test'; readonly node?: string }
-  /** Switches another node off. `accept`: also if it is in good health. */
+  /** Switches another node off. With `accept`, it does so even if that node is healthy. */
   | { readonly verb: 'fence-off'; readonly node: string; readonly reason: string; readonly accept?: 'outage' }
   /** Switches another node off and on again, as a test. */
   | { readonly verb: 'fence-prove'; readonly node: string }
@@ -113,7 +113,10 @@ export interface NodeStatus {
   readonly witness?: true
   /** Why the node is in this state, as text; absent if the node is fine. */
   readonly why?: string
-  /** left: shut down. believed: its groups may be taken. doubted: it may be alive. barred: may be alive, but cannot take over. */
+  /**
+   * How sure it is that a dead node is down. left: it was shut down. fenced: it was switched off. believed: its groups may be taken
+   * over. doubted: it might be alive. barred: it might be alive, but cannot take over the groups of this node.
+   */
   readonly death?: 'left' | 'fenced' | 'believed' | 'doubted' | 'barred'
   readonly standby: boolean
   readonly leaving: boolean
@@ -121,7 +124,7 @@ export interface NodeStatus {
   readonly silentS?: number
   readonly managerAgeS?: number
   readonly realtime?: boolean
-  /** How long ago all power switches of the node (`fence` lines) last answered this node as they should. */
+  /** Seconds since this node last tested all power switches (`fence` lines) of the node with success. */
   readonly fenceTestedS?: number
   /** The power switches of the node; missing if ha.cf has no `fence` lines. */
   readonly fence?: FenceStatus
@@ -130,11 +133,11 @@ export interface NodeStatus {
 
 /** What this node knows about the power switches of a node. */
 export interface FenceStatus {
-  /** The `fence` lines of the node, without passwords, and what each said in the last test. */
+  /** The `fence` lines of the node, without passwords, and the power state that each switch reported in the last test. */
   readonly switches: readonly { readonly line: string; readonly says?: 'on' | 'off' | 'unknown' }[]
   /** How long ago this node last asked these power switches. */
   readonly askedS?: number
-  /** When this node last switched that node off, and how long that took. Absent: never with the present `fence` lines. */
+  /** When this node last switched that node off, and how long it took. Absent if it never did with the present `fence` lines. */
   readonly proven?: { readonly time: string; readonly tookS: number }
   readonly problems: readonly StatusProblem[]
 }
@@ -169,10 +172,7 @@ export interface GroupStatus {
   readonly line: readonly string[]
   /** The states of the resources, if the group runs on this node. */
   readonly resources: readonly ResourceStatus[]
-  /**
-   * Take-overs of the group by this node after a fault, since the daemon started: their number, and the total time that the group
-   * was down. Absent: there was none.
-   */
+  /** How often this tandemd took over the group after a fault, and the total downtime of those take-overs. Absent: never. */
   readonly takeovers?: { readonly count: number; readonly totalS: number }
   /** What happens if the node that runs the group dies: "if alpha dies now: web starts on beta about 10 s later". */
   readonly ifDies: string
@@ -181,8 +181,8 @@ export interface GroupStatus {
 }
 
 /**
- * How a listener hears another node. late: it has received no heartbeat for longer than warntime. deaf: for longer than deadtime,
- * although the other node is alive. silent: no node hears the other node.
+ * Whether one node (the listener) receives the heartbeats of another. late: it has received none for longer than warntime. deaf: it
+ * has received none for longer than deadtime, although the other node is alive. silent: no node receives any.
  */
 export type HearState = 'hears' | 'late' | 'deaf' | 'silent'
 
@@ -194,7 +194,7 @@ export interface HearingRow {
   readonly hears: readonly {
     readonly node: string
     readonly state: HearState
-    /** Age of the newest heartbeat; absent: none since the start. */
+    /** Seconds since the listener last received a heartbeat from `node`; absent: it has received none since it started. */
     readonly lastS?: number
   }[]
 }
@@ -217,10 +217,7 @@ export interface HearingStatus {
   readonly cuts: readonly CutStatus[]
 }
 
-/**
- * When a suspension by `tandem disarm` or `tandem maintenance` ends by itself, and on which node an operator ordered it. Only
- * that node knows the reason.
- */
+/** When a `tandem disarm` or `tandem maintenance` expires, and the node where it was typed (`by`). Only `by` knows `reason`. */
 export interface SuspensionStatus {
   readonly until: string
   readonly remainingS: number
@@ -228,18 +225,18 @@ export interface SuspensionStatus {
   readonly reason?: string
 }
 
-/** What operators have suspended in the whole cluster. */
+/** The orders `tandem disarm` and `tandem maintenance` that are in effect in the cluster. */
 export interface SuspendedStatus {
   readonly disarmed?: SuspensionStatus
   readonly maintenance?: SuspensionStatus & { readonly groups: readonly string[] }
-  /** Nodes that have not confirmed that they saved the suspension. They may forget it at a restart, so no node relies on them. */
+  /** Nodes that have not confirmed that they saved the last of these orders to disk. They might still take over groups. */
   readonly unconfirmed: readonly string[]
 }
 
 export interface PingStatus {
   readonly name: string
   readonly state: 'up' | 'dead' | 'unseen'
-  /** Age of the newest probe that was answered. */
+  /** Seconds since this node sent the last ping that was answered. */
   readonly lastS?: number
 }
 
@@ -270,7 +267,7 @@ export interface Status {
   readonly autoFailback: boolean
   readonly nodes: readonly NodeStatus[]
   readonly groups: readonly GroupStatus[]
-  /** `tandem disarm`, `tandem maintenance`; absent: nothing is suspended. */
+  /** Present while `tandem disarm` or `tandem maintenance` is in effect. */
   readonly suspended?: SuspendedStatus
   /** Ping nodes and ping groups, as seen by this node. */
   readonly pings?: readonly PingStatus[]
@@ -289,8 +286,8 @@ export interface Status {
     readonly watchdog?: boolean
   }
   /**
-   * `seconds`: the kernel removes a service address this long after its last renewal; 0: deadtime is too short for that.
-   * `remainingS`: the shortest time left of all addresses here.
+   * `seconds`: the kernel removes a service address unless tandemd renews it within this time; 0: addresses do not expire, because
+   * deadtime is too short. `remainingS`: the time until the first service address on this node would expire.
    */
   readonly lease: { readonly seconds: number; readonly remainingS?: number }
 }

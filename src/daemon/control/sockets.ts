@@ -82,7 +82,7 @@ const RequestSchema = v.variant('verb', [
 export type Responder = (request: ControlRequest, tell: (line: object) => void) => Promise<object>
 
 const reading: readonly ControlRequest['verb'][] = ['status', 'parameter', 'records']
-/** The most connections to each socket. When one more client connects, the oldest connection is closed. */
+/** The maximum number of connections to each socket. When one more client connects, the oldest connection is closed. */
 const clientsMax = 32
 const chgrpLimitMs = 5_000
 const requestBytesMax = 64 * 1024
@@ -115,7 +115,7 @@ export async function openControl(
   ]
   return {
     async letRead(group = 'root') {
-      // The program chgrp also finds the groups of a directory service such as LDAP. That may be slow, so there is a time limit.
+      // Run chgrp, because it also knows Unix groups from directory services such as LDAP. Those can be slow, hence the timeout.
       const options = {
         timeout: chgrpLimitMs,
         killSignal: 'SIGKILL',
@@ -174,7 +174,7 @@ async function listen(path: string, mode: number, serveClient: (socket: Socket) 
     process.umask(umask)
   }
   chmodSync(path, mode)
-  server.on('error', () => undefined) // a connection that could not be accepted: the client sees the error
+  server.on('error', () => undefined) // ignore a connection that cannot be accepted: the client gets its own error
   return server
 }
 

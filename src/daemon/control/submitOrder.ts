@@ -31,8 +31,8 @@ export function whyNoData(
   const [after] = step(c, { type: 'order', id: 0, order }, nowMs)
   for (const { group, was, now } of movesBetween(c, after)) {
     const on = holders(c, groupOf(c, group))
-    // Check only running groups: if a stopped group fails to start on the new node, no service is lost. For a move between two
-    // other nodes, this node cannot check the data.
+    // This node can judge the data only if the group moves from it or to it (`known`). Stopped groups are not checked: if such a
+    // group fails to start on the new node, no service is lost.
     const known = on.includes(self) ? now.owner !== self : now.owner === self
     const why = on.length > 0 && was.owner !== now.owner && known ? lacking(group) : undefined
     if (why !== undefined)
@@ -41,7 +41,7 @@ export function whyNoData(
   return undefined
 }
 
-/** Groups that the order moves to this node. Their readiness is checked before the order is passed on. */
+/** The groups that the order moves to this node. Before the order is carried out, tandemd checks whether they could start here. */
 export function groupsArriving({ config, groups }: Cluster, order: Order): readonly Group[] {
   const comes = ({ name }: Group): boolean =>
     groups.get(name)!.assignment.owner !== config.self &&
@@ -49,7 +49,7 @@ export function groupsArriving({ config, groups }: Cluster, order: Order): reado
   return config.groups.filter(comes)
 }
 
-/** The order as typed, for the log. */
+/** The order of an operator in the words of the command line, for the log. */
 export const orderWords = (order: Order): string =>
   order.verb === 'move'
     ? `move ${order.group} --to ${order.to}`
@@ -58,14 +58,14 @@ export const orderWords = (order: Order): string =>
       : order.verb
 
 /**
- * The longest wait of `whenEpochReserved`. After that the core gets the order anyway. If the order moves a group, the core then
- * refuses it, because the epoch (the number of that move) is not reserved on disk.
+ * How long an order waits at most until the serial number (epoch) for the next move of each group is reserved on disk. After that,
+ * the core gets the order anyway, and refuses it if it would move a group.
  */
 const limitMs = 3_000
 
 /**
- * Waits until the next epoch of each group is reserved on disk, then calls `call`. Each move of a group needs a new epoch (a
- * number that only grows), and the core refuses an order that comes before the reservation.
+ * Calls `call` when the next epoch of each group is reserved on disk. An epoch is the serial number of a move of a group. Without
+ * this wait, the core would refuse an order to move a group only because the reservation is still being written.
  */
 export function whenEpochReserved(state: () => Cluster, call: () => void): void {
   const untilMs = nowMs() + limitMs

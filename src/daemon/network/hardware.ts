@@ -1,10 +1,10 @@
 /**
- * Learns the hardware (MAC) addresses of each peer, by ARP on each interface of this host. This is done while the peer is up. If
- * the peer is silent later, and another host answers for a service address, this node can tell the two apart. Otherwise it would
- * conclude that the peer is alive, and would not take over, although the peer is dead.
+ * Learns the hardware (MAC) addresses of each peer by ARP, while the peer is up. If the peer later falls silent and a service
+ * address answers ARP, this node can then tell whether the answer is from the peer or from another host. Otherwise another host
+ * with that address would make a dead peer look alive, and this node would not take over.
  *
- * An answer counts as an answer of the peer unless it is certainly from another host. So as long as the peer has not answered on
- * an interface since its last start, every answer on that interface counts.
+ * In doubt, an answer counts as an answer of the peer. So if no MAC address of the peer has been learnt on an interface since the
+ * peer last started, every answer on that interface counts.
  */
 
 import type { Clock } from '../../agents/clock.ts'
@@ -17,13 +17,16 @@ import { hardwareIn } from './questions.ts'
 
 export interface PeerHardwareAddresses {
   /**
-   * Called each time the core has processed all waiting events. A peer that has come up is asked at once, because it may be cut
-   * off at any moment.
+   * Called each time the core has processed all waiting events. Sends ARP requests at once to a peer that has just come up, so that
+   * its hardware addresses are known even if it falls silent soon afterwards.
    */
   look(peers: Peers): void
   /** The hardware addresses of that peer on that interface; undefined: not known. */
   of(node: NodeId, device: string): readonly string[] | undefined
-  /** Called when an unknown hardware address answers for a service address. Learns it if it also answers for the peer itself. */
+  /**
+   * Called when an unknown hardware address has answered for a service address. If it also answers for the peer's own IP address,
+   * it is stored as a hardware address of the peer.
+   */
   check(node: NodeId, device: string, hardware: string): void
   close(): void
 }
@@ -49,9 +52,9 @@ interface Known {
 
 type Peers = ReadonlyMap<NodeId, Peer>
 
-/** How often to ask again: the hardware address of a running peer may change, for example that of a bond. */
+/** How often the ARP requests are repeated. The hardware address of a running peer can change, for example that of a bond. */
 const everyMs = 30_000
-/** How often to ask while a peer has not answered at all. */
+/** How often the ARP requests are repeated while no hardware address of a peer is known. */
 const againMs = 1_000
 
 export function learnHardwareAddresses({ groups, addressesOf, notes, tools }: HardwareOptions): PeerHardwareAddresses {
@@ -59,13 +62,13 @@ export function learnHardwareAddresses({ groups, addressesOf, notes, tools }: Ha
   const known = new Map<NodeId, Known>()
   const probes = new Set<Probe>()
   let peers: Peers = new Map()
-  /** The boot IDs of the peers that were up when this node last asked. */
+  /** The boot IDs of the peers that were up during the last round of ARP requests. */
   let asked: ReadonlySet<string> = new Set()
   let closed = false
 
   function knownOf({ node, boot }: Pick<Peer, 'node' | 'boot'>): Known {
     const before = known.get(node) ?? readKnown(notes.read(pageOf(node)))
-    // A peer that has not been heard since tandemd started has no boot ID here yet. Until then the addresses in its file count.
+    // Forget the hardware addresses if the peer has a new boot ID. Keep them while that ID is unknown (no heartbeat yet).
     const now = before !== undefined && (boot === '' || boot === before.boot) ? before : { boot, devices: {} }
     known.set(node, now)
     return now
@@ -78,7 +81,7 @@ export function learnHardwareAddresses({ groups, addressesOf, notes, tools }: Ha
     if (closed || fresh.length === 0) return
     const next = { boot, devices: { ...devices, [device]: [...before, ...fresh] } }
     known.set(peer.node, next)
-    notes.write(pageOf(peer.node), `${JSON.stringify(next)}\n`).catch(() => undefined) // after a restart it is learnt again
+    notes.write(pageOf(peer.node), `${JSON.stringify(next)}\n`).catch(() => undefined) // lost addresses are learnt again
   }
 
   function ask(
@@ -127,7 +130,7 @@ export function learnHardwareAddresses({ groups, addressesOf, notes, tools }: Ha
       const before = knownOf(peer).devices[device] ?? []
       if (answers.length === 0 || answers.some(one => before.includes(one))) return
       if (own === undefined) return learn(peer, device, answers)
-      // Another host may have answered for the address of a peer that is dead. So learn the answer only if the peer is alive.
+      // The peer might have just died, and another host answered. So store the MAC address only if the peer's own address answers.
       askOwn(again => again.length > 0 && learn(peer, device, answers))
     }
   }

@@ -110,7 +110,7 @@ export interface CarrierWatch {
   close(): void
 }
 
-/** The kernel drops events when too many come at once, so the interfaces are also listed from time to time. */
+/** How often all interfaces are listed. `ip monitor` is not enough, because the kernel drops events if too many come at once. */
 const listEveryMs = 30_000
 /** After a restart, `ip monitor` needs this long before it reports events. The interfaces are listed again then. */
 const listAgainMs = 2_000
@@ -119,8 +119,8 @@ export function watchCarrier(options: CarrierOptions): CarrierWatch {
   const { groups, post, clock = monotonicClock, startProbe = realProbe } = options
   const services = groups.flatMap(group => serviceAddresses(group).map(service => ({ ...service, group: group.name })))
   /**
-   * The groups that have an address on each interface. If haresources names no interface for an address, each interface that has
-   * been in the subnet of the address.
+   * For each interface, the groups that have an address on it. If haresources names no interface for an address, the address counts
+   * for every interface that has ever been chosen for it by its subnet.
    */
   const devices = new Map<string, Set<GroupName>>()
   for (const { device, group } of services) if (device !== undefined) place(device, group)

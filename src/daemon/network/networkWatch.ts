@@ -39,8 +39,8 @@ export interface NetworkWatchOptions {
 
 export function openNetworkWatch({ settings, runDir, post, say }: NetworkWatchOptions): NetworkWatch {
   const pings = openPings({ pings: settings.pings, keepaliveMs: settings.timing.keepaliveMs, post, trouble: say })
-  // With `split_policy ask` and two nodes, this node asks a silent peer over the network whether it is alive. With other settings
-  // it does so only while the configuration files of the nodes differ: then the more careful split_policy of the two counts.
+  // With `split_policy ask` and two nodes, this node probes a silent peer to see whether it is alive. With another policy it probes
+  // only if the configuration files of the nodes differ, because then the more careful policy of the two applies.
   const asks = settings.splitPolicy === 'ask' && settings.nodes.length === 2
   const peer = settings.nodes.find(node => node !== settings.self)
   const foreignHosts = newForeignHosts(monotonicClock, say)
@@ -107,8 +107,8 @@ export interface ForeignHosts {
 }
 
 /**
- * How long a foreign host is shown after it was last seen. This node does not check all the time, so the host may be gone by
- * then.
+ * How long `tandem status` warns of a host outside the cluster that has answered for a service address. The warning expires,
+ * because this node does not probe regularly, and so would not notice that the host is gone.
  */
 const forgetMs = 60_000
 
@@ -143,8 +143,8 @@ export interface DuplicateWatchOptions {
 
 export interface DuplicateWatch {
   /**
-   * Starts one check per group, which ends within a second; a running check is not repeated. Nothing is posted if the check is impossible,
-   * for example because the addresses of the group are no longer here.
+   * Checks for each group whether another host also uses its address, and posts the result within a second. Skips a group whose
+   * check is still running. Posts nothing if the check is impossible, for example because the address is no longer here.
    */
   watch(groups: readonly GroupName[]): void
   close(): void
@@ -153,7 +153,7 @@ export interface DuplicateWatch {
 export function watchDuplicates(options: DuplicateWatchOptions): DuplicateWatch {
   const { groups, post, hardwareOn = () => undefined, onForeignHost, tools = real } = options
   const addresses = new Map(groups.map(group => [group.name, serviceAddresses(group)]))
-  /** The running checks; each function ends one. */
+  /** For each group that is being checked, a function that cancels the check. */
   const underWay = new Map<GroupName, () => void>()
 
   function check(group: GroupName): void {

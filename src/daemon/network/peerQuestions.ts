@@ -23,17 +23,17 @@ export interface QuestionTools {
   readonly activeInterfaces: () => readonly LocalInterface[]
 }
 
-/** The last part of the time limit, in which the programs print their results and end. */
+/** ping and arping are interrupted this long before the time limit of a check, so that they can print their results and exit. */
 const endingMs = (limitMs: number): number => limitMs / 4
-/** If this process was delayed, it has not read all answers that have arrived. It reads them in this time before the limit. */
+/** A check ends this long before its time limit. The short timer also lets a delayed tandemd read answers that have arrived. */
 const secondLookMs = 2
 
 /**
- * Calls back once: as soon as an address of a group answers, otherwise at the end of the limit. Returns a function that cancels
- * all.
+ * Runs all probes of a silent node, and calls `then` once with the combined result: as soon as a service address answers, otherwise
+ * after `limitMs`. Returns a function that cancels the probes.
  *
- * The finding is "silent" only if nothing answered, and every question about an address of a group was sent over an interface
- * that had carrier until the end. If there are no addresses of groups to ask about, one question about the node itself is enough.
+ * The result is "silent" only if nothing answered, and every probe of a service address was sent over an interface that had carrier
+ * until the end. If there are no service addresses to probe, one unanswered probe of the node itself is enough.
  */
 export function askAll(
   questions: readonly PeerQuestion[],
@@ -47,7 +47,7 @@ export function askAll(
   const cleaners: (() => void)[] = []
   const interrupts: (() => void)[] = []
   const devices = [...new Set(counted.flatMap(one => ('device' in one ? (one.device ?? []) : [])))]
-  /** The interfaces at the end of the limit; undefined: not read yet. */
+  /** The network interfaces as they were when the probes ended, to see whether they still had carrier; undefined: not read yet. */
   let atEnd: readonly LocalInterface[] | undefined
   let over = false
 
@@ -63,8 +63,8 @@ export function askAll(
     how !== 'arp' && questions.some(one => one.how === 'arp' && one.peer !== undefined && one.address === address)
 
   /**
-   * If an address of a group answers, the group is in use: that ends the check. If only the host answers, the groups may be stopped there,
-   * so the other answers are needed too.
+   * Takes the result of one probe. If a service address answers, its group is in use, and the check ends at once. If only the
+   * node's own address answers, its groups might be stopped, so the check waits for the other probes.
    */
   function found(question: PeerQuestion, finding: ProbeResult): void {
     if (over) return
@@ -76,8 +76,8 @@ export function askAll(
   }
 
   /**
-   * Reports the result at the end of the time limit, and not earlier even if no probe could be sent. After the result "unable" the
-   * core starts the next check at once, so an early result would cause a busy loop.
+   * Reports the result when the time limit is almost over and all probes have ended. It waits for that time even if no probe could
+   * be sent: the core repeats such a check at once, so an early result would cause a busy loop.
    */
   function conclude(): void {
     if (atEnd !== undefined && questions.every(one => one.how === 'connect' || findings.has(one))) finish(verdict())
@@ -133,8 +133,8 @@ export function askAll(
 }
 
 /**
- * Ignores answers to ping and TCP that come from a foreign host with the service address. Exception: if the same MAC address also
- * answers for the peer's own address, it is the peer with a new network card.
+ * If ARP shows that a host outside the cluster uses a service address, discards the answers to ping and TCP from that address.
+ * Exception: if the same MAC address also answers for the peer's own address, that host is the peer with a new network card.
  */
 function withoutForeignHosts(findings: ReadonlyMap<PeerQuestion, ProbeResult>): ReadonlyMap<PeerQuestion, ProbeResult> {
   const ofNode = [...findings.values()].flatMap(one => (one.is === 'answered' && one.hardware ? one.hardware : []))
@@ -154,7 +154,7 @@ function withoutForeignHosts(findings: ReadonlyMap<PeerQuestion, ProbeResult>): 
   )
 }
 
-/** ping and arping run until this process interrupts them. If this process has ended by then, the option -w ends them. */
+/** The ping or arping command for a probe. tandemd interrupts the program; `-w` ends it in case tandemd has died meanwhile. */
 function commandFor(
   question: Extract<PeerQuestion, { readonly how: 'arp' | 'ping' }>,
   limitMs: number,
@@ -167,7 +167,7 @@ function commandFor(
   return ['ping', ['-n', '-c', '5', '-w', '2', '-i', seconds, ...through, '--', address]]
 }
 
-/** The finding at the end of the limit. */
+/** Combines the results of all probes of a silent node into one, when the time for the check is over. */
 function judge(
   questions: readonly PeerQuestion[],
   findings: ReadonlyMap<PeerQuestion, ProbeResult>,
@@ -187,15 +187,17 @@ function judge(
   }
   const failed = results.find(one => one.is === 'unable')
   if (counted.length === 0) return unable('no address of the node is known: add it to /etc/hosts')
-  // It is enough that one address of the node was probed without an answer. Others, such as its IPv6 address, may have no route.
+  // Each chosen service address must have been probed. If there are none, one probed address of the node itself is enough, because
+  // others, such as its IPv6 address, might have no route.
   const needed = counted.some(({ of }) => of === 'service') ? results.length : 1
   if (failed !== undefined && results.filter(({ is }) => is === 'silent').length < needed) return failed
   if (cut !== undefined) return unable(`${cut} may have lost its carrier meanwhile`)
-  // If the daemons of a host have ended, its addresses are gone, but its other resources may still run. So the host itself is asked too.
+  // Silent service addresses do not prove that the node is dead. If Tandem has crashed there, the addresses expire, but other
+  // resources might still run. So a probe of the node's own address must be unanswered too.
   const ofHost = questions.filter(({ of, how }) => of === 'node' && how !== 'connect')
   const hostAsked = ofHost.some(one => findings.get(one)?.is === 'silent')
   if (!hostAsked && counted.some(({ of }) => of === 'service')) {
-    // If a program did not end in time, nothing is known.
+    // If a probe of the node's own address did not end in time, this node cannot tell whether that node is alive.
     const late = ofHost.find(one => !findings.has(one))
     if (late !== undefined) return unfinished(late)
     return {

@@ -1,4 +1,4 @@
-/** Runs one `ping` program per address of the ping nodes. Each reply shows the core that this node is not cut off. */
+/** Runs one `ping` program for each address of the ping nodes in ha.cf. A reply shows that this node can reach the network. */
 
 import { type Clock, monotonicClock } from '../../agents/clock.ts'
 import { longLived, realChild, type SpawnChild } from '../../agents/longLived.ts'
@@ -35,7 +35,9 @@ export interface PingFigures {
 }
 
 export interface Pings {
-  /** Why ping nodes cannot be asked, as sentences. A ping node that does not answer is not among them. */
+  /**
+   * Faults of the setup that prevent useful pings, such as a missing `ping` program. A ping node that is just silent is not listed.
+   */
   troubles(): readonly string[]
   figures(): readonly PingFigures[]
   /** Ends all programs. */
@@ -50,7 +52,7 @@ const linesMax = 50
 const loggedMax = 20
 /** The error output of ping may arrive this long after its exit. */
 const errorDelayMs = 50
-/** How often the addresses of this host are read. An answer from one of them says nothing about the network. */
+/** How often tandemd checks whether a ping reply came from this host itself. Such a reply says nothing about the network. */
 const ownEveryMs = 60_000
 
 export function openPings(options: PingsOptions): Pings {
@@ -94,8 +96,8 @@ function openPing(name: string, address: string, options: PingsOptions): Ping {
   }
 
   /**
-   * Whether this host itself has answered, which says nothing about the network. Any address that this host has ever had counts as
-   * its own. An interface without carrier is no longer listed, but the host still answers its own pings to that address.
+   * Whether a ping reply came from this host itself, and so says nothing about the network. An address that was once found on this
+   * host counts as its own for ever: without carrier the address is no longer listed, but the host still answers pings to it.
    */
   function isOwn(from: string): boolean {
     if (clock.nowMs() - ownReadAtMs >= ownEveryMs) {
@@ -136,7 +138,7 @@ function openPing(name: string, address: string, options: PingsOptions): Ping {
 
   function ended(why: string): void {
     if (child.missing) return tell('ping is not installed; apt-get install iputils-ping')
-    // The error output of ping explains more, and may arrive after ping has ended.
+    // Wait a moment before reporting the exit: the error output of ping gives a better reason, and can arrive after the exit.
     clock.after(errorDelayMs, () => {
       if (!closed && trouble === undefined) tell(`ping ${address} ${why}`)
     })
@@ -144,8 +146,8 @@ function openPing(name: string, address: string, options: PingsOptions): Ping {
 
   const child = longLived({
     file: 'ping',
-    // `-O`: ping writes a line for each request. So when tandemd has ended, ping fails to write its next line, and ends too. For
-    // `-U` and `-D` see `PingLine`.
+    // With `-O`, ping prints a line even for an unanswered request. So if tandemd has died, the next write fails and ping exits.
+    // `-D` adds a timestamp to each line. With `-U`, the round-trip time includes delays on this host.
     args: ['-n', '-D', '-O', '-U', '-i', String(intervalMs / 1_000), '--', address],
     clock,
     spawnChild,
@@ -193,7 +195,7 @@ export type PingLine =
   /** Not a line that the ping of iputils prints, or a damaged reply. */
   | { readonly type: 'invalid' }
 
-/** A duplicate counts as a reply. Other words after `ms` mean a bad checksum, a truncated reply, or a wrong sender. */
+/** Matches a valid reply, also a duplicate (`DUP!`). Other words after `ms` mark a damaged reply or a wrong sender. */
 const reply =
   /^\[(\d{1,12}\.\d{1,6})\] \d+ bytes from (\S+): icmp_seq=\d+ (?:ident=\d+ )?ttl=\d+ time=(\d{1,9}(?:\.\d+)?) ms(?: \(DUP!\))?$/
 const other =
@@ -223,15 +225,15 @@ export interface SendTimes {
   sentAtMs(reply: { readonly printedAtMs: number; readonly tookMs: number }): number
 }
 
-/** Creates the converter. `dateMs` is the wall clock, which may jump. */
+/** Creates a converter from the wall-clock times that ping prints to the monotonic clock. `dateMs` reads the wall clock. */
 export function sendTimes(nowMs: () => number, dateMs: () => number): SendTimes {
   const offset = (): number => dateMs() + dateStepMs - nowMs()
   let offsetBeforeMs = offset()
   return {
     sentAtMs({ printedAtMs, tookMs }) {
       const offsetMs = offset()
-      // The wall clock may have been adjusted before or after ping printed the line. The larger offset gives the earlier time,
-      // which is the safe one.
+      // If the wall clock has jumped, it is unknown whether ping printed the line before or after the jump. Use the offset that
+      // gives the earlier time, so that an old reply never looks fresh.
       const readMs = printedAtMs - Math.max(offsetMs, offsetBeforeMs)
       offsetBeforeMs = offsetMs
       return Math.min(readMs, nowMs()) - tookMs

@@ -17,7 +17,7 @@ export type PeerQuestion =
   | { readonly how: 'ping'; readonly of: AddressOwner; readonly address: string; readonly device: string | undefined }
   /** A TCP connection to the port of ssh. A host that refuses it is alive as well. */
   | { readonly how: 'connect'; readonly of: AddressOwner; readonly address: string }
-  /** This address should be asked, but cannot be. `why` is the reason. */
+  /** No probe can be sent to this address, for the reason in `why`. */
   | { readonly how: 'not'; readonly of: AddressOwner; readonly address: string; readonly why: string }
 
 /** Whether an address belongs to the silent node itself, or to a group. */
@@ -26,13 +26,13 @@ export type AddressOwner = 'node' | 'service'
 export interface PeerHardware {
   /** The hardware addresses with which the peer answers ARP on that interface. */
   readonly hardware: readonly string[]
-  /** The source address of the request. Without one, arping shows only the first answer. */
+  /** The source IP address for the ARP request. Without one, arping must run with `-D`, and then stops at the first answer. */
   readonly from: string
 }
 
 /**
- * Selects the probes for which no answer suggests that the node is dead. It takes the first of these sets that is not empty: probes
- * of service addresses, ARP requests for the node's own addresses, pings to the node (a firewall may drop those).
+ * Selects the probes that must stay unanswered before the node counts as dead. These are the probes of service addresses; if there
+ * are none, the ARP requests for the node's own addresses. Pings to the node come last, because a firewall might drop them.
  */
 export function decisive(questions: readonly PeerQuestion[]): readonly PeerQuestion[] {
   const asked = questions.filter(({ how }) => how !== 'connect')
@@ -42,8 +42,8 @@ export function decisive(questions: readonly PeerQuestion[]): readonly PeerQuest
 }
 
 /**
- * Limits for the number of addresses to ask: addresses of groups, and addresses of the node itself. Each question needs a
- * process, and one answer is enough.
+ * At most this many service addresses, and addresses of the silent node itself, are probed. Each probe needs a process, and one
+ * answer is enough.
  */
 const mostService = 4
 const mostNode = 2
@@ -73,8 +73,8 @@ export function questionsFor(
 const connect = (of: AddressOwner, address: string): PeerQuestion => ({ how: 'connect', of, address })
 
 /**
- * For an address in a local subnet ARP is best: every host answers it, whatever its firewall does. IPv6 has no ARP, so ping is
- * used.
+ * Chooses the probe for a service address. ARP is best, because every host answers it, whatever its firewall does. IPv6 has no ARP,
+ * so ping is used.
  */
 function aboutService(
   { address, family, device }: ServiceAddress,
@@ -90,7 +90,7 @@ function aboutService(
   return { how: 'ping', of: 'service', address, device: at.device }
 }
 
-/** An address outside the subnets of this host is behind a router, so only ping works. */
+/** Chooses the probes for the node's own address: ARP and ping, or only ping where ARP cannot work (IPv6, behind a router). */
 function aboutNode(address: string, interfaces: readonly LocalInterface[]): readonly PeerQuestion[] {
   const at = interfaceFor(address, interfaces)
   const not = `${address}: ${at?.device} is down or has no carrier`
@@ -101,7 +101,7 @@ function aboutNode(address: string, interfaces: readonly LocalInterface[]): read
 }
 
 /**
- * Moves the first question for each interface to the front. Only the first few questions are asked, and perhaps only one of the
+ * Reorders the probes so that the first ones cover all interfaces. Only the first few probes are sent, and perhaps only one of the
  * interfaces connects the two nodes.
  */
 function spread(questions: readonly PeerQuestion[]): readonly PeerQuestion[] {
@@ -124,16 +124,16 @@ export type ProbeResult =
       /** With ARP: the hardware address that has answered. */
       readonly hardware?: string
     }
-  /** The result of several questions: no service address answered, but the silent node itself is alive, or could not be asked. */
+  /** A combined result: no service address answered, but the node's own address did, or could not be probed. */
   | { readonly is: 'alive'; readonly by: string }
-  /** The question was sent, and there was no answer. */
+  /** The probe was sent, and the silent node did not answer. */
   | {
       readonly is: 'silent'
       readonly by: string
       /** The hardware address of another host that has answered instead. */
       readonly foreignHost?: string
     }
-  /** The question could not be sent. */
+  /** The probe could not be sent. */
   | { readonly is: 'unable'; readonly why: string }
 
 type Asked = Exclude<PeerQuestion, { readonly how: 'not' | 'connect' }>
@@ -144,7 +144,7 @@ export const hardwareIn = (output: string): readonly string[] => {
   return [...new Set([...answers].map(([, hardware = '']) => hardware.toLowerCase()))]
 }
 
-/** Reads the output while the program runs; undefined: no answer yet. */
+/** Looks for an answer in the output that ping or arping has printed so far; undefined: no answer yet. */
 export function answerIn(question: Asked, output: string): ProbeResult | undefined {
   if (question.how === 'arp') {
     const { address, device, peer } = question
@@ -158,8 +158,8 @@ export function answerIn(question: Asked, output: string): ProbeResult | undefin
 }
 
 /**
- * Reads the output after the end of the program. The exit code is useless: arping exits with 1 both for an address in use and for a wrong
- * argument, and with 0 on an interface without ARP.
+ * Finds the result of a probe in the complete output of ping or arping. The exit code is useless: arping exits with 1 both for an
+ * address in use and for a wrong argument, and with 0 on an interface without ARP.
  */
 export function findingIn(question: Asked, output: string, missing: boolean): ProbeResult {
   const program = question.how === 'arp' ? 'arping' : 'ping'
@@ -180,7 +180,7 @@ export function findingIn(question: Asked, output: string, missing: boolean): Pr
 const silence = (question: Asked): string =>
   question.how === 'arp' ? `ARP for ${question.address} on ${question.device}` : `ping ${question.address}`
 
-/** `-D` ends arping at the first answer, even if it comes from another host. So it is used only if every answer counts. */
+/** With `-D`, arping stops at the first answer, from any host. So `-D` is not used if only an answer of the peer counts. */
 export const arpOptions = ({ peer }: { readonly peer?: PeerHardware | undefined }): readonly string[] =>
   peer === undefined ? ['-D'] : ['-b', '-s', peer.from]
 

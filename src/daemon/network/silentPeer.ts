@@ -23,9 +23,9 @@ export interface AskedEvent {
   readonly type: 'asked'
   readonly node: NodeId
   readonly atMs: number
-  /** unable: the questions could not be sent, so nothing is known. That is different from silent. */
+  /** `unable`: the probes could not be sent, so nothing is known. `silent`: they were sent, and not answered. */
   readonly outcome: AskOutcome
-  /** A short sentence: which answer came, what was asked without an answer, or why nothing could be asked. */
+  /** A short sentence: which answer came, which probes got no answer, or why no probe could be sent. */
   readonly by: string
 }
 
@@ -43,8 +43,8 @@ export interface PeerCheckOptions {
 
 export interface PeerCheck {
   /**
-   * Starts a check. It takes one keepalive, but at least 0.5 s and at most 1 s. Ignored while a check of the same node is
-   * running.
+   * Starts to check whether the silent node is alive or the addresses of these groups are in use. The time limit is one keepalive,
+   * but between 0.5 s and 1 s. Does nothing while a check of the same node is running.
    */
   ask(node: NodeId, groups: readonly GroupName[]): void
   /** The known addresses of the node itself, without service addresses. */
@@ -57,9 +57,9 @@ export interface PeerCheck {
 }
 
 const longestMs = 1_000
-/** A check may take one keepalive, but at least this long: on a busy host, ping and arping need that time to start and end. */
+/** The lowest time limit for the check of a silent node. On a busy host, ping and arping need this long to start and end. */
 const leastMs = 500
-/** If less time than this is left, no question is sent, because no answer would arrive in time. */
+/** If less than this is left of the time limit of a check, no probe is sent, because no answer would arrive in time. */
 const shortestMs = 20
 
 export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
@@ -72,7 +72,10 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
   const underWay = new Map<NodeId, () => void>()
   let closed = false
 
-  /** A ucast line contains an address, but not the name of its node. With only one peer, the address must belong to that peer. */
+  /**
+   * The addresses of a node: those that its name resolves to, and those in the `ucast` lines of ha.cf. A `ucast` line does not name
+   * its node, so these lines are used only if there is just one peer.
+   */
   function addressesOf(node: NodeId): readonly string[] {
     const written = settings.links.flatMap(link => (link.kind === 'ucast' ? link.peer : []))
     return [...new Set([...names.of(node), ...(peers.length === 1 ? written : [])])]
@@ -84,7 +87,7 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
     const services = inTurn(groups.map(name => addresses.get(name) ?? []))
     const questions = (interfaces: readonly LocalInterface[]): readonly PeerQuestion[] =>
       questionsFor(services, addressesOf(node), interfaces).map(one => {
-        // For an address of the node itself, every answer counts as an answer of that node.
+        // Only ARP answers for service addresses are compared with the MAC addresses of the peer. All other answers always count.
         if (one.how !== 'arp' || one.of === 'node') return one
         const hardware = hardwareOf(node, one.device)
         const from = sourceAddress(one.device, interfaces, settings.groups)
@@ -120,8 +123,8 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
   }
 
   /**
-   * Groups that contain more than addresses. They may still use their disks when no address answers, so the host itself must be
-   * probed too.
+   * Groups with resources other than addresses. Such a group might still use its disks on a silent node when its addresses no
+   * longer answer. So this node must also be able to probe the own address of that node.
    */
   const more = settings.groups.filter(({ resources }) => resources.some(({ address }) => !address))
   const unknown = (): readonly NodeId[] => names.unknown().filter(node => addressesOf(node).length === 0)
@@ -172,8 +175,8 @@ const apartText = (node: NodeId, device: string | undefined, group: GroupName): 
   `this node knows ${node} only by its address on ${device} (an interface without service addresses). If this is a direct cable, it has no carrier when ${node} loses power. Then this node cannot check whether ${node} is alive, and does not take over ${group}. To prevent this, add to /etc/hosts the address of ${node} on the network of the clients`
 
 /**
- * Whether the interface for the question is known. If not, `ip` must list the interfaces, because only `ip` shows those without
- * an address or without carrier.
+ * Whether the interface for a probe is known. If not, the caller lists the interfaces with `ip`, because Node.js does not show
+ * interfaces without an address or without carrier.
  */
 const hasInterface = (question: PeerQuestion): boolean => 'device' in question && question.device !== undefined
 
@@ -185,8 +188,8 @@ const realTools: QuestionTools = {
 }
 
 /**
- * Returns the first item of each list, then the second of each, and so on. Only the first few addresses will be asked, and they
- * should belong to different groups.
+ * Returns the first item of each list, then the second of each, and so on. It is used for the addresses of groups: only the first
+ * few are probed, and they should belong to different groups.
  */
 function inTurn<Item>(lists: readonly (readonly Item[])[]): readonly Item[] {
   const longest = Math.max(0, ...lists.map(({ length }) => length))
@@ -209,7 +212,7 @@ const limitMs = 10_000
 /** Unknown names are looked up again after this time, because the operator may have added them to /etc/hosts. */
 const againMs = 60_000
 
-/** Looks up one name after the other. */
+/** Looks up the IP addresses of these nodes in the background, one node after the other. */
 export function nodeAddresses(nodes: readonly NodeId[], clock: Clock, startProbe: StartProbe): NodeAddresses {
   const known = new Map<NodeId, readonly string[]>()
   const lookedUp = new Set<NodeId>()

@@ -14,7 +14,7 @@ export interface MoveRecord {
   readonly to: string
   readonly epoch: Epoch
   readonly by: 'policy' | 'operator'
-  /** The code of the rule, and its text. */
+  /** The code of the rule that caused the move. `ruleText` is that rule in words. */
   readonly rule: Reason
   readonly ruleText: string
   /** For example "alpha is dead". */
@@ -25,14 +25,14 @@ export interface MoveRecord {
    */
   readonly decidedHere: boolean
   readonly toldBy?: string
-  /** True: the move was decided before the time of the record. This node learnt of it only at that time. */
+  /** True: the move is older than this record. The time of the record is when this node learnt of the move. */
   readonly earlier?: boolean
   readonly settings: DecisionSettings
   readonly inputs: readonly NodeView[]
   readonly rejected: readonly Rejected[]
 }
 
-/** A start or a stop that ended at `atMs` of the record. */
+/** A start or stop of resources. The `atMs` of the history record that contains it is the time at which it ended. */
 export interface JobRecord {
   readonly op: Exclude<Job['op'], 'probe'>
   /** In the order of haresources: the first is started first and stopped last. */
@@ -40,7 +40,7 @@ export interface JobRecord {
   readonly beganAtMs: number
   readonly ok: boolean
   readonly why?: string
-  /** Whether `resources` contains service addresses. They are announced before the job ends. */
+  /** Set if `resources` contains service addresses. The duration of a start then includes announcing them on the network. */
   readonly addresses?: true
 }
 
@@ -67,9 +67,9 @@ export interface HistoryRecord {
   readonly peer?: string
   readonly move?: MoveRecord
   readonly job?: JobRecord
-  /** When a node was heard: its generation, which counts the starts of its heartbeat process. */
+  /** In a record that a peer is up: how often the heartbeat process of that peer has been started. */
   readonly generation?: number
-  /** When a node has died: the time of its last heartbeat, and how long it was allowed to be silent. */
+  /** In a record that a peer is dead: the time of its last heartbeat, and (`limitMs`) how long it was allowed to be silent. */
   readonly lastHeardAtMs?: number
   readonly limitMs?: number
   /** The state of the group as the peer reports it. */
@@ -84,7 +84,7 @@ export interface HistoryRecord {
 /** A record without its time and node. */
 export type RecordDraft = Line & Omit<HistoryRecord, 'v' | 'time' | 'atMs' | 'boot' | 'node' | 'level' | 'text'>
 
-/** The fields that the commands need. The others are not checked. */
+/** The fields that every history record must have. Other fields are accepted without a check. */
 const Kept = v.looseObject({
   v: v.literal(1),
   time: v.pipe(v.string(), v.isoTimestamp()),
@@ -111,10 +111,10 @@ export const recordsMax = 100_000
 
 /** Selects records. All given conditions must hold. */
 export interface RecordQuery {
-  /** Records about this group, and those about no group: nodes, orders, the manager. */
+  /** Selects the records about this group, and also those that concern no particular group, such as the death of a node. */
   readonly group?: string
   readonly codes?: readonly string[]
-  /** ISO 8601. */
+  /** Selects the records from this time on (ISO 8601). */
   readonly since?: string
   /** Includes records of level debug. */
   readonly debug?: boolean

@@ -37,7 +37,7 @@ export interface RecordsOptions {
 const waitingMax = 2_000
 const retryMs = 5_000
 const readLimitMs = 5_000
-/** If a write takes longer, the disk hangs, and another write at the end of the process would hang too. */
+/** If the running write has taken longer than this, the disk counts as hanging. `flushNow` then gives up, so tandemd can exit. */
 const hangsAfterMs = 1_000
 const hangs = 'the disk does not answer'
 
@@ -94,7 +94,7 @@ export async function openRecords(stateDir: string, options: RecordsOptions = {}
       schedule(delayMs)
     },
     list(query) {
-      const found = work.then(write).then(() => readRecords(stateDir, query, waiting)) // never while the files are being replaced
+      const found = work.then(write).then(() => readRecords(stateDir, query, waiting)) // queued, so no file is renamed meanwhile
       work = found.then(nothing, nothing)
       return withTimeLimit(found, readLimitMs, hangs)
     },
@@ -121,7 +121,10 @@ const nothing = (): void => undefined
 const linesOf = (records: readonly HistoryRecord[]): string =>
   records.map(record => `${JSON.stringify(record)}\n`).join('')
 
-/** Completes a replacement of the files that a crash has interrupted. `why`: the folder cannot be used. */
+/**
+ * Creates the state folder, and completes a rotation of the history files that a crash has interrupted. In the result, `torn` means
+ * that the last line of the history is incomplete, and `why` is the error if the folder cannot be used.
+ */
 async function prepare(stateDir: string): Promise<{ torn: boolean; why: string | undefined }> {
   const { before, current, fresh } = recordPaths(stateDir)
   let why: string | undefined
@@ -137,7 +140,7 @@ async function prepare(stateDir: string): Promise<{ torn: boolean; why: string |
   return { torn: await isTorn(current), why }
 }
 
-/** Starts a new current file. It is complete and synced before the old ones are touched. */
+/** Rotates the history files. The new file, with `text` in it, is synced to disk before the old files are renamed. */
 async function rotate(stateDir: string, text: string): Promise<void> {
   const { before, current, fresh } = recordPaths(stateDir)
   try {
@@ -198,7 +201,7 @@ interface FoundRecords {
   readonly skipped: number
 }
 
-/** Of a larger file only the end is read. The daemon itself keeps its files smaller. */
+/** At most this many bytes are read from the end of a history file. The files that tandemd writes are smaller. */
 const readMax = 4 * 1024 * 1024
 /** After this many lines, reading pauses, so that other events are processed. */
 const atOnce = 200
@@ -206,12 +209,13 @@ const atOnce = 200
 export const recordPaths = (stateDir: string) => ({
   before: join(stateDir, 'records.1.jsonl'),
   current: join(stateDir, 'records.jsonl'),
-  /** The new file during a replacement. It replaces `current` only when it is on disk, so a full disk loses no old records. */
+  /** The new file during a rotation. It replaces `current` only after it has been written, so a full disk loses no old records. */
   fresh: join(stateDir, 'records.jsonl.new'),
 })
 
 /**
- * Reads the files, and adds the `waiting` records, which are not in them yet. A missing file counts as empty; other errors throw.
+ * Finds the records that match the query, in the history files and among the records that are not written yet (`waiting`). A
+ * missing file counts as empty; other read errors throw.
  */
 export async function readRecords(
   stateDir: string,
@@ -224,7 +228,7 @@ export async function readRecords(
   const take = (record: HistoryRecord): boolean => {
     const { boot, atMs, code, text } = record
     const key = `${boot} ${atMs} ${code} ${text}`
-    if (seen.has(key)) return true // a process that is about to end may write records twice
+    if (seen.has(key)) return true // skip a duplicate: tandemd can write a record twice while it exits
     seen.add(key)
     if (newest.length < query.limit && matches(record, query)) newest.push(record)
     return newest.length < query.limit

@@ -30,7 +30,7 @@ export const newStamp =
   })
 
 export interface Recorder {
-  /** Records a note. `c` is the state of the core after the event that led to it. */
+  /** Adds a note (a report of the core that something has happened) to the history. `c`: the state of the core afterwards. */
   noted(note: Note, c: Cluster, nowMs: number): void
   /** Called each time the core has processed all waiting events. Records changes for which the core reports no note. */
   look(c: Cluster, nowMs: number): void
@@ -41,7 +41,10 @@ export interface Recorder {
 export function newRecorder(stamp: Stamp, add: (record: HistoryRecord) => void): Recorder {
   const limit = newRecordLimit()
   const stateRecords = newStateRecords()
-  /** A job belongs to the move that it was started for, even if it ends after the next move. */
+  /**
+   * For each running job (such as a start or a stop), by its ID: when it began, and the move of its group at that time (`event`).
+   * The history lists the job under that move, even if the group has moved again when the job ends.
+   */
   const begun = new Map<number, { readonly event: string; readonly atMs: number }>()
   const lastEvent = new Map<GroupName, string>()
 
@@ -56,7 +59,7 @@ export function newRecorder(stamp: Stamp, add: (record: HistoryRecord) => void):
       switch (note.code) {
         case 'link-up':
         case 'link-dead':
-          return // not recorded: `tandem status --json` has their counters
+          return // changes of links are not recorded: `tandem status --json` shows statistics for each link
         case 'job-started':
           begun.set(note.job.id, { event: eventNow(c, note.job.group), atMs: nowMs })
           return
@@ -93,7 +96,10 @@ export function newRecorder(stamp: Stamp, add: (record: HistoryRecord) => void):
 
 const eventNow = (c: Cluster, group: GroupName): string => eventId(group, c.groups.get(group)!.assignment.epoch)
 
-/** Whether the move may be old. The first report of a peer contains the last move of every group, however long ago that was. */
+/**
+ * Whether a move that the peer `toldBy` reports might be old. That is so if the peer has only just come up: its first report
+ * contains the last move of every group, however long ago that was.
+ */
 function isEarlier(c: Cluster, toldBy: NodeId | undefined, nowMs: number): boolean {
   const peer = toldBy === undefined ? undefined : c.members.peers.get(toldBy)
   return peer !== undefined && nowMs - peer.upSinceMs < c.config.timing.keepaliveMs / 2
@@ -102,7 +108,7 @@ function isEarlier(c: Cluster, toldBy: NodeId | undefined, nowMs: number): boole
 function moveDraft({ group, was, now, decision }: Move, decidedHere: boolean, earlier: boolean): RecordDraft {
   const { event, rule, toldBy, settings, inputs, rejected } = decision
   const because = becauseOf(now.because, now.owner, was.owner)
-  const isAdoption = now.because === 'adopted' // found running after a restart, not moved
+  const isAdoption = now.because === 'adopted' // the group did not move: a restarted tandemd found it running
   const move: MoveRecord = {
     from: was.owner,
     to: now.owner,
@@ -147,7 +153,7 @@ function jobDraft(
   }
 }
 
-/** For all other notes, including those that will be added later: copies the node and the group that the note is about. */
+/** Makes the record for a note that needs no special handling. Copies the common fields that the note has, such as its group. */
 function draftOf(note: Note, c: Cluster, eventOf: (group: GroupName) => string): RecordDraft {
   return {
     code: note.code,
@@ -172,11 +178,11 @@ function deathOf(note: Note & { code: 'node-dead' }, c: Cluster): Pick<HistoryRe
 
 interface Wait {
   readonly sinceMs: number
-  /** The reason in the last record. */
+  /** Why the group waits, as last written to the history; undefined: this wait has no record yet. */
   readonly told: string | undefined
 }
 
-/** A group on a peer is recorded when it changes to one of these states. */
+/** The history gets a record when a peer reports that a group has changed to one of these states. */
 const recordedStates: Readonly<Record<string, string>> = {
   running: 'is running',
   stopped: 'is stopped',
@@ -200,8 +206,8 @@ function newStateRecords(): (c: Cluster, nowMs: number) => readonly RecordDraft[
         if (before !== undefined) drafts.push(...claimDrafts(c, node, before, report))
       }
     }
-    // Do not check after every event: a fail-over of a hundred groups has hundreds of events, and this check must not slow it
-    // down.
+    // Look for groups that wait for their start at most twice per keepalive. A fail-over of a hundred groups has hundreds of
+    // events, and looking after each one would slow it down.
     if (nowMs < lookAgainMs) return drafts
     lookAgainMs = nowMs + c.config.timing.keepaliveMs / 2
     if (waits.size === 0 && looked !== undefined && holdersChanged(looked, c) === undefined) return drafts

@@ -41,9 +41,9 @@ export function newRecordLimit(): (
 export const nodeCodes: readonly string[] = ['node-up', 'node-restarted', 'node-late', 'node-dead', 'node-left']
 
 /**
- * After each restart and reload the other nodes report the last move of each group again, and this node finds again which nodes
- * are up or dead. What is already recorded is dropped.
- * New records wait in memory until the old ones have been read from disk, so that no start waits for the disk.
+ * Drops records that the history already contains. They arise after each restart or reload of tandemd: the peers report the last
+ * move of each group again, and this node finds out again which nodes are up. For the comparison the old records are read from disk
+ * in the background. New records wait in memory until then, so that the start of tandemd does not wait for the disk.
  */
 export interface RecordOnce {
   add(record: HistoryRecord): void
@@ -57,7 +57,7 @@ export function recordOnce(past: Promise<readonly HistoryRecord[]>, add: (record
   const nodes = new Map<string, HistoryRecord>()
   let waiting: HistoryRecord[] | undefined = []
 
-  /** Returns false if the record says nothing new. */
+  /** Remembers what the record says about a move or a node. Returns false if that was known already. */
   function learn(record: HistoryRecord): boolean {
     const { code, move, peer } = record
     if (move !== undefined) {

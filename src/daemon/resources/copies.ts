@@ -1,4 +1,4 @@
-/** The DRBD copies under the resources of this node: their state, their problems, and what Tandem does about them. */
+/** This node's copies of the DRBD devices that the groups use: their state, their problems, and what Tandem does about them. */
 import type { Bound, Host } from '../../agents/agent.ts'
 import type { Clock } from '../../agents/clock.ts'
 import { explainFailure } from '../../agents/drbd/commands.ts'
@@ -11,7 +11,7 @@ import type { Event } from '../../events.ts'
 import type { Group, GroupName, NodeId, Outcome } from '../../types.ts'
 
 export interface DrbdCopies {
-  /** For `status`. */
+  /** The state of each DRBD resource that is up on this node, for `tandem status`. */
   reports(): readonly (DrbdReport & { readonly group: GroupName })[]
   problems(): readonly DrbdProblem[]
   /** Whether `problems` contains a problem of this resource. */
@@ -20,7 +20,7 @@ export interface DrbdCopies {
   isReplicated(group: Group): boolean
   /** The DRBD resources of a group with their last known state; undefined: not up here. Empty while the state of DRBD is unknown. */
   of(group: GroupName): readonly (readonly [string, DrbdState | undefined])[]
-  /** Marks a copy as outdated. Never rejects. */
+  /** Marks this node's copy of the DRBD resource `name` as outdated, so that DRBD refuses to make it primary. Never rejects. */
   outdate(group: GroupName, name: string): Promise<Outcome>
   /** Lets programs write again to a copy that DRBD has frozen. */
   resume(name: string): Promise<Outcome>
@@ -116,9 +116,9 @@ export interface CopyCareOptions {
   outdate: DrbdCopies['outdate']
   resume: DrbdCopies['resume']
   say(text: string): void
-  /** Called when the state of the data of a group differs from what the core knows. */
+  /** Tells the core that this node's copy of the data of a group has become outdated, or is no longer outdated. */
   post(event: Extract<Event, { type: 'outdated' }>): void
-  /** Called at each check: does this node have a writable copy that is not connected? */
+  /** Called at each check. `is`: a DRBD resource is primary on this node, but not connected, so its writes are not replicated. */
   unreplicated(is: boolean): void
 }
 
@@ -129,16 +129,20 @@ const lookEveryMs = 500
 const afterMs = 1_000
 /** If a copy could not be marked as outdated, this node tries again after this time. */
 const retryMs = 10_000
-/** After fencing, wait this long for the fence-peer handler to unfreeze DRBD. After that, tandemd does it. */
+/**
+ * DRBD freezes writes until its lost peer is fenced. After the fencing, tandemd gives DRBD's fence-peer handler this long to
+ * unfreeze them, and then does it itself.
+ */
 const handlerMs = 5_000
 
 /**
- * Checks the copies on this node regularly, and corrects two states. Returns a function that ends this.
+ * Checks the DRBD copies on this node regularly, and handles two cases. Returns a function that ends the checks.
  *
- * - Another live node writes the data without replicating them here: the copy is marked as outdated. If that node then died and this
- *   one took the group over, all data written in the meantime would be lost unnoticed.
- * - DRBD has frozen the copy until its peer is fenced, but its handler gave up before the peer was fenced: this node then lets
- *   programs write again.
+ * 1. Another live node writes data without replicating them to this node. This node marks its own copy as outdated. Otherwise a
+ * later take-over by this node would silently lose those data.
+ *
+ * 2. DRBD has frozen writes until its peer is fenced, but DRBD's fence-peer handler gave up before the fencing succeeded. This node
+ * then unfreezes the writes.
  */
 export function watchCopies(options: CopyCareOptions): () => void {
   const { clock } = options
@@ -146,7 +150,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
   const since = new Map<string, number>()
   /** The last attempt to mark each copy as outdated. */
   const tried = new Map<string, { readonly ok: boolean; readonly atMs: number }>()
-  /** Copies that are not up, and that this node has marked as outdated in their metadata. */
+  /** DRBD resources that are down on this node, and that tandemd has marked as outdated in their metadata on disk. */
   const down = new Set<string>()
   /** For frozen copies with a fenced peer: when to resume them, and why the last attempt failed. */
   const frozen = new Map<string, { readonly atMs: number; readonly why: string }>()
@@ -212,20 +216,23 @@ export function watchCopies(options: CopyCareOptions): () => void {
   }
 }
 
-/** The copy is intact, but receives no new data. After a split-brain only an operator decides which data are outdated. */
+/**
+ * True if this node's DRBD copy is intact, but receives no new data. False after a split-brain, because then only an operator can
+ * decide which copy is outdated.
+ */
 const getsNoUpdates = (state: DrbdState): boolean =>
   !isConnected(state) && !state.splitBrain && state.role !== 'Primary' && /^(UpToDate|Consistent)$/.test(diskOf(state))
 
 /**
- * Another node that runs the group, according to a report that its manager made after `afterMs`. Or the dead owner of the group, if
- * the witness lets it go on alone.
+ * Finds another node that might have written data of the group after `afterMs`. That is a node that has reported since then that it
+ * runs the group. It can also be the group's owner that seems dead from here, if the witness allows it to continue alone.
  */
 function holderAfter({ config, members, groups }: Cluster, group: GroupName, afterMs: number): string | undefined {
   const { run, assignment } = groups.get(group)!
   if (run.live > 0) return undefined
   const witness = config.witness && members.peers.get(config.witness)
   const owner = members.peers.get(assignment.owner)
-  // An owner that this node has never heard may have replicated until its death.
+  // Skip an owner that this node has never heard (`gen` is 0): it might have replicated all its data before it died.
   if (witness && owner?.health === 'dead' && owner.gen > 0 && witness.report?.exempt?.includes(owner.node))
     return owner.node
   for (const { node, health, sick, report } of members.peers.values()) {
@@ -236,7 +243,7 @@ function holderAfter({ config, members, groups }: Cluster, group: GroupName, aft
   return undefined
 }
 
-/** Are all peers that DRBD has lost confirmed to be off? Module 8.4 does not name its only peer. */
+/** True if all peers that DRBD has lost are fenced. DRBD 8.4 gives no host name for its only peer, which appears as `peer`. */
 function isPeerFenced({ config, members }: Cluster, { homes }: Group, state: DrbdState): boolean {
   const short = (name: string): string => name.toLowerCase().split('.')[0]!
   const lost = connectionsOf(state).filter(one => one.state !== 'Connected')

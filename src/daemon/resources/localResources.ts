@@ -1,4 +1,4 @@
-/** The resources of this node. Each is connected once to its agent (the code that starts, stops and checks it). */
+/** Starts, stops and checks the resources of this node, each through its agent (the code that handles that kind of resource). */
 import type { AddressReport } from '../../agents/address/keeperState.ts'
 import type { Bound, DataReport, GroupPresence, Host, LastStop, NoAgent, ResourceTrouble } from '../../agents/agent.ts'
 import { createHost, type HostOptions } from '../../agents/host.ts'
@@ -25,15 +25,18 @@ export interface LocalResources {
    * Returns a function that ends this.
    */
   follow(group: Group, at: number, mayHaveFailed: () => void): () => void
-  /** Resources that report about their data on every node, such as a replicated database. */
+  /** The resources that report the state of their data even on nodes where they do not run, such as a replicated database. */
   reporting(): readonly ReportingResource[]
-  /** Renews all address leases. Addresses that have disappeared are added again only for the groups in `restore`. */
+  /**
+   * Extends the lifetime (lease) of all service addresses on this node, after which the kernel would remove them. Addresses that
+   * have disappeared are added again only for the groups in `restore`.
+   */
   renew(effect: Extract<Effect, { type: 'hold' }>): void
   announce(group: GroupName): void
-  /** Remaining lease of an address resource in whole seconds; undefined: the address is not held, or has no lease. */
+  /** Seconds until the kernel removes this service address unless it is renewed; undefined: it is not here, or does not expire. */
   leaseS(resource: string): number | undefined
   lowestLeaseS(): number | undefined
-  /** The DRBD copies under the resources. */
+  /** This node's copies of the DRBD devices that the resources use. */
   readonly copies: DrbdCopies
   /** How to stop the resources of a group without tandemd, the last one first. Resources without an agent are left out. */
   lastStops(group: GroupName): readonly LastStop[]
@@ -41,9 +44,9 @@ export interface LocalResources {
   shortages(): Promise<readonly Shortage[]>
   /** Problems found by the monitors that are not failures of a resource. */
   troubles(): readonly ResourceTrouble[]
-  /** Resources without an agent at this moment, for `tandem status`. */
+  /** For `tandem status`: the resources whose agent (such as a script) is missing or unusable at this moment. */
   missingAgents(): readonly StatusProblem[]
-  /** Resources without an agent that may run here, as sentences. They cannot be stopped without their scripts. */
+  /** One sentence for each resource that might still run here, but cannot be stopped, because its script is missing or unusable. */
   missingScripts(): readonly string[]
   /** The systemd units among the resources. */
   systemdUnits(): readonly string[]
@@ -51,7 +54,7 @@ export interface LocalResources {
 }
 
 export interface ReportingResource {
-  /** A resource that reports about its data on every node, a database for instance. */
+  /** The name of a resource that reports the state of its data on every node, such as a replicated database. */
   readonly resource: string
   readonly group: GroupName
   /** Its index in the group. */
@@ -100,7 +103,7 @@ export function openLocalResources(
 
   async function perform(job: Job): Promise<Outcome> {
     const outcome = await performJob(job, bounds.get(job.group) ?? [], host)
-    tellLapsed(job.group) // a job that adds a missing address again causes no call of `passOn`
+    tellLapsed(job.group) // the job might have restored a missing address, and `passOn` is not called for that
     return outcome
   }
 

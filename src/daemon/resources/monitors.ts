@@ -23,10 +23,10 @@ export interface MonitorOptions {
   say(text: string): void
 }
 
-/** This many unknown results in a row count as a failure. A single one does not, because the check itself may have failed. */
+/** A resource counts as failed if this many checks in a row cannot tell its state. One such check might itself be at fault. */
 const doubtsMax = 2
 
-/** After a hint that a resource may have stopped, an unclear check is repeated after this time, not after a whole interval. */
+/** If an agent signals that its resource might have stopped, and the check is unclear, the next check follows after this time. */
 const secondLookMs = 500
 
 /**
@@ -89,7 +89,7 @@ function watch(options: MonitorOptions, group: Group, at: number, everyMs: numbe
   }
 
   function judge(before: Run, { status, why, blind }: Seen): void {
-    if (ended || running() !== before) return // the result is outdated
+    if (ended || running() !== before) return // discard the result: monitoring has ended, or the group changed during the check
     if (blind) {
       // Do not report a failure. The core would try to stop the resource, but whatever prevents the check also prevents a stop.
       if (why !== blindWhy) options.say(`${name} of ${group.name} cannot be checked: ${why}`)

@@ -38,7 +38,10 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
   const { groups, operations } = settings
   const { copies, monitor, follow, ready } = resources
   const shared = { clock: monotonicClock, state, say }
-  /** Each `flags` event replaces all earlier flags. So it must combine those of the DRBD check and of the disk and memory check. */
+  /**
+   * The latest warnings (flags) of the disk and memory check, and of the DRBD check. Both are kept here, because each `flags` event
+   * must contain all warnings: it replaces the earlier ones.
+   */
   let short: readonly NodeFlag[] = []
   let isUnreplicated = false
   const postFlags = (): void => post({ type: 'flags', flags: isUnreplicated ? [...short, 'unreplicated'] : short })
@@ -128,7 +131,7 @@ export interface DataReports {
   end(): void
 }
 
-/** After a move of the group much changes, so for this long the reports are collected more often. */
+/** For this long after a group has started or stopped here, its resources are asked more often for the state of their data. */
 const movedMs = 10_000
 const movedEveryMs = 500
 /** How often to check whether the group has started or stopped here. */
@@ -140,8 +143,8 @@ interface Look {
 }
 
 /**
- * Asks each resource for a report, then again one interval after its answer, or as soon as the group has started or stopped here.
- * A report from before a move is no longer shown.
+ * Asks each resource regularly for the state of its data, and at once when its group has started or stopped here. Until that new
+ * report arrives, the old one is marked as outdated.
  */
 export function startDataReports({ reporting, clock, state, say }: DataReportsOptions): DataReports {
   const looks = new Map<string, Look>()
@@ -163,7 +166,7 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
     wait(one, stand, nowMs + (fresh ? Math.min(one.everyMs, movedEveryMs) : one.everyMs))
   }
 
-  /** Waits for the next report. While the group moves, its resources are left alone. */
+  /** Asks the resource again at `untilMs`, or earlier if it has finished starting or stopping on this node. */
   function wait(one: ReportingResource, stand: GroupPresence, untilMs: number): void {
     const leftMs = untilMs - clock.nowMs()
     const now = presenceOf(state(), one)
@@ -200,8 +203,8 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
 }
 
 /**
- * Whether the resource runs on this node. leave-alone: leave the resource alone, because this node does not know yet what runs here,
- * is starting or stopping the group, or the group is in maintenance.
+ * Whether the resource runs on this node (`held`) or not (`not-held`). `leave-alone`: its agent must not change it now, because its
+ * state is unknown, its group is starting or stopping, or its group is in maintenance.
  */
 export function presenceOf(c: Cluster, { group, at }: Pick<ReportingResource, 'group' | 'at'>): GroupPresence {
   const { run } = c.groups.get(group)!

@@ -1,7 +1,7 @@
 /**
  * Checks from time to time whether this node could take over groups: whether the groups that do not run here could start here, and
- * whether there is enough disk space and memory. The result goes to `status`, the log and the core, which then does not stop a group
- * elsewhere to start it on a node that cannot run it.
+ * whether there is enough disk space and memory. `tandem status` and the log show the results. The core (`cluster.ts`) uses them to
+ * avoid moving a running group to a node that cannot start it.
  */
 
 import { statfs } from 'node:fs/promises'
@@ -17,19 +17,19 @@ export interface ReadinessOptions {
   readonly groups: readonly Group[]
   readonly clock: Clock
   state(): Cluster
-  /** Checks one resource, within a time limit. */
+  /** Returns what would prevent the resource at index `at` of the group from starting here. Has a time limit. */
   ready(group: Group, at: number): Promise<readonly Hindrance[]>
   /** Calls back when something has changed that may affect the result of `ready`. Returns a function that ends this. */
   follow?(group: Group, at: number, changed: () => void): () => void
   say(text: string): void
-  /** Called when the readiness of a group differs from what the core knows. */
+  /** Tells the core that a group can no longer start on this node, or that it can again. */
   post(event: Extract<Event, { type: 'unready' }>): void
 }
 
 export interface ReadinessChecks {
   /**
-   * The last findings about the groups that do not run here.
-   * @param isTold whether `status` already shows the present problems of a resource by other means.
+   * The problems that the last checks found for groups that do not run here.
+   * @param isTold returns true for a resource whose problems `tandem status` shows already. They are left out here.
    */
   problems(isTold?: (resource: string) => boolean): readonly StatusProblem[]
   /** Checks these groups now. Resolves within a time limit even if a check hangs. */
@@ -37,19 +37,21 @@ export interface ReadinessChecks {
   end(): void
 }
 
-/** The first checks begin this long after the start, when the node has less to do. */
+/** The first checks begin this long after tandemd starts or reloads, when the node is less busy. */
 const firstMs = 30_000
 const everyMs = 300_000
 /** Time limit of `checkNow`: an order of an operator waits for its result. */
 const nowLimitMs = 3_000
-/** After a change the check waits this long, because more changes usually follow. */
+/**
+ * When an agent reports a change of a resource, the new check of its group waits this long, because more changes usually follow.
+ */
 const soonMs = 5_000
 
 interface Found extends StatusProblem {
   readonly resource: string
 }
 
-/** Checks one group after the other, one resource after the other. */
+/** Starts the regular checks whether each group could start on this node. They check one resource at a time. */
 export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks {
   const { groups, clock, state, ready, follow, say } = options
   const found = new Map<GroupName, readonly Found[]>()
@@ -78,7 +80,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
         })),
       )
     }
-    if (ended || !isIdle(group)) return // the findings are outdated
+    if (ended || !isIdle(group)) return // discard the results: meanwhile the checks were ended, or the group is no longer idle here
     const known = new Set(found.get(group.name)?.map(({ text }) => text))
     for (const { text } of problems) if (!known.has(text)) say(text)
     found.set(group.name, problems)
@@ -105,7 +107,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
     if (!ended) cancel = clock.after(everyMs, round)
   }
 
-  /** The old findings may be wrong now: checks the group again soon. */
+  /** Called when a resource of the group has changed. The last result might be wrong now, so the group is checked again soon. */
   function changed(group: Group): void {
     if (ended || soon.has(group.name) || !found.has(group.name)) return
     const again = async (): Promise<void> => {
@@ -149,7 +151,7 @@ export interface Shortage {
   readonly flag?: NodeFlag
 }
 
-/** With less than this, the manager may fail when it takes over more groups. */
+/** With less free disk space or available memory than these limits, this node might fail to take over a group. */
 const leastFreeBytes = 50 * 2 ** 20
 const leastAvailableShare = 0.05
 
@@ -169,7 +171,7 @@ async function diskShortage(stateDir: string): Promise<readonly Shortage[]> {
     const text = `${stateDir} has only ${Math.floor(freeBytes / 2 ** 20)} MiB left: free some space, because with a full disk this node takes over no groups`
     return [{ level: 'error', text, flag: 'lowDisk' }]
   } catch {
-    return [] // the folder is made at the first start
+    return [] // for example, the state folder does not exist before the first start of tandemd
   }
 }
 
@@ -194,7 +196,7 @@ export interface ShortageChecks {
   end(): void
 }
 
-/** Checks from time to time, logs each new shortage once, and reports the flags when they change. */
+/** Checks disk space and memory regularly. Logs each new shortage once, and tells the core when a shortage begins or ends. */
 export function startShortageChecks(
   clock: Clock,
   look: () => Promise<readonly Shortage[]>,

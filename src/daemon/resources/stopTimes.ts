@@ -1,6 +1,6 @@
 /**
- * How long the resources took to stop here, according to the records. A node that is cut off begins to stop its groups at
- * warntime, and another node starts them at deadtime. If a stop takes longer than the time between, the group runs on two nodes.
+ * Warns of groups that stop too slowly, judged by their past stops on this node. A node that is cut off begins to stop its groups
+ * after warntime, and another node starts them after deadtime. If the stop is not finished by then, the group runs on two nodes.
  */
 import type { Settings } from '../../config/settings.ts'
 import { lateStop, mustStopWhenIsolated } from '../../config/timing.ts'
@@ -16,7 +16,7 @@ export interface StopTimes {
 /** Selects the records of stops in the history. */
 export const stopQuery: RecordQuery = { codes: ['job-done'], debug: true, limit: 1_000 }
 
-/** The slowest of this many most recent stops counts, so a slow stop is forgotten after some quick ones. */
+/** The stop time of a resource is the slowest of its last stops, this many. So quick stops make Tandem forget a slow one. */
 const countedStops = 3
 
 export function newStopTimes(): StopTimes {
@@ -24,8 +24,8 @@ export function newStopTimes(): StopTimes {
   return {
     add({ job, atMs }) {
       if (job?.op !== 'stop' || !job.ok) return
-      // If a job has several resources, they are addresses, which stop together. So the first one gets the whole time, and the
-      // others 0.
+      // Only addresses are stopped several at a time. Count the duration for the first one only, so that the sum for the group is
+      // right.
       const [first, ...others] = job.resources
       const note = (resource: string, tookMs: number): void => {
         lately.set(resource, [tookMs, ...(lately.get(resource) ?? [])].slice(0, countedStops))

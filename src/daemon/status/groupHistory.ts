@@ -25,7 +25,8 @@ interface Seen {
   readonly where: string
   readonly sinceMs: number | undefined
   /**
-   * True if the state of the group was known on every node. Otherwise a difference may be new information and not a real change.
+   * True if this node knew the state of the group on every node when it made this entry. If not, a later change of `where` might
+   * only mean that this node has learnt more, so `sinceMs` is not set to the time of that change.
    */
   readonly sure: boolean
 }
@@ -46,7 +47,7 @@ export function newGroupHistory(): GroupHistory {
         const { assignment, run } = c.groups.get(group.name)!
         const before = groups.get(group.name)
         const sure = run.known && [...c.members.peers.values()].every(peer => peer.health !== 'unseen')
-        // After a reload this node checks again what is running. Until that is done, the entry from before the reload stays.
+        // After a reload, the state of the group is unknown until this node has checked it again. Keep the old entry until then.
         if (before?.sure && !sure) continue
         const where = holders(c, group)
           .map(node => `${node} ${claimOf(c, group, node)?.state}`)
@@ -67,7 +68,7 @@ export function newGroupHistory(): GroupHistory {
   }
 }
 
-/** With two nodes the former owner can only be the other one. */
+/** The node to which the group is not assigned. In a cluster of two nodes, a group that has moved must have come from there. */
 function otherThan(c: Cluster, name: string): NodeId | undefined {
   const owner = [...c.groups].find(([group]) => group === name)?.[1].assignment.owner
   return c.config.nodes.find(node => node !== owner)
@@ -77,7 +78,7 @@ function otherThan(c: Cluster, name: string): NodeId | undefined {
 interface Takeovers {
   /** Called each time the core has processed all waiting events. */
   look(c: Cluster, nowMs: number): void
-  /** The take-overs since the start of this process; undefined: there were none. */
+  /** The number of take-overs of this group since tandemd started, and their total downtime; undefined: there were none. */
   of(group: string): GroupStatus['takeovers']
 }
 

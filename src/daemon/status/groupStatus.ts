@@ -14,17 +14,17 @@ import { disarmedMeaning, maintenanceMeaning } from './suspended.ts'
 
 export interface GroupSurroundings {
   readonly nowMs: number
-  /** Remaining lease of an address resource in seconds; undefined: it has none. */
+  /** Seconds until the kernel removes this service address unless tandemd renews it; undefined: the address has no such limit. */
   readonly leaseS: (resource: string) => number | undefined
   /** Why no other node could start the group with current data, for example because of DRBD; undefined: not known. */
   readonly lacking?: (group: GroupName) => string | undefined
   /** Why this node would not take over the group if the node that runs it fell silent; undefined: it would. */
   readonly notTaken?: (group: GroupName) => string | undefined
-  /** The condition of a resource, in a few words. */
+  /** A few words about the state of a running resource, for example about its DRBD device. */
   readonly noteOf?: (resource: string) => string | undefined
-  /** Since when the group is in its state, monotonic; undefined: since before this process started. */
+  /** When the group entered its present state, by the monotonic clock; undefined: before this process started. */
   readonly sinceMs: (group: string) => number | undefined
-  /** The owner before the present one; undefined: not known. */
+  /** The node to which the group was assigned before its last move; undefined: not known. */
   readonly formerOwner: (group: string) => NodeId | undefined
   readonly takeovers?: (group: string) => GroupStatus['takeovers']
 }
@@ -73,7 +73,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
 const nextNode = (c: Cluster, group: Group, active: NodeId): NodeId | undefined =>
   active === c.config.self ? successors(c, group)[0] : candidates(c, group, active)[0]
 
-/** Why `node` could not start the group, by its own most recent check. If no other node is left, `node` tries it all the same. */
+/** Why `node` could not start the group, for example because its data are outdated; undefined: no obstacle is known. */
 function whyNot(c: Cluster, group: Group, node: NodeId): string | undefined {
   const claim = claimOf(c, group, node)
   const { witness } = c.config
@@ -110,7 +110,7 @@ function mayRunUnheard(c: Cluster, group: Group): boolean {
   return peer?.health === 'dead' && !peer.left && peer.gen > 0 && !isFree(c, group, peer)
 }
 
-/** The explanation if `tandem disarm` or `tandem maintenance` prevents a take-over of the group. */
+/** If `tandem disarm` or `tandem maintenance` prevents a take-over of the group, returns a sentence that says so. */
 function suspendedText(c: Cluster, { name }: Group): string | undefined {
   if (c.standing.maintained.has(name)) return maintenanceMeaning(c, [name])
   return c.standing.disarmed ? disarmedMeaning(c) : undefined
@@ -189,7 +189,7 @@ function unableOnes(c: Cluster, group: Group, except: readonly NodeId[], withCau
 const blockedNode = (c: Cluster, group: Group, on: readonly NodeId[]): NodeId | undefined =>
   on.find(node => claimOf(c, group, node)?.state === 'blocked')
 
-/** What the operator should type, and on which node. */
+/** Advice for a group that is failed, blocked, stopped by an operator or in maintenance: what to type, and on which node. */
 function fixOf(c: Cluster, group: Group, on: readonly NodeId[], failedOn: readonly NodeId[]): string | undefined {
   if (c.standing.maintained.has(group.name)) return `to end the maintenance, type: tandem maintenance off ${group.name}`
   const blockedOn = blockedNode(c, group, on)

@@ -1,9 +1,9 @@
 /**
- * Which node hears which, for `tandem status`: one row per listening node, and the nodes that do not hear each other although they are
- * alive. Pure.
+ * For `tandem status`: which node receives the heartbeats of which ("hears" it), and which connections between live nodes are
+ * broken. Pure.
  *
- * A silent node may be dead, and a death must not be shown as a fault of the network. So a fault is shown only if some node has
- * heard the silent node recently, while another node reports that it has not heard the silent node for a deadtime.
+ * A node that is not heard might be dead, and a death must not be shown as a network fault. So a fault is shown only if one node
+ * has not heard it for a deadtime, while another node has heard it recently.
  */
 
 import type { Cluster } from '../../cluster.ts'
@@ -16,29 +16,29 @@ export interface HearingFacts {
   readonly self: NodeId
   readonly nodes: readonly NodeId[]
   readonly timing: Timing
-  /** How long this manager has listened. */
+  /** How long this tandemd has been listening for heartbeats. */
   readonly forMs: number
   readonly hearing: Hearing
   readonly ears: Pick<Listening, 'device' | 'port'>
 }
 
-/** Where this node listens for heartbeats, and what it has refused. */
+/** Where this node listens for heartbeats, and how many datagrams it has refused. */
 export interface Listening {
   /** Open links and their addresses, in words. */
   readonly listening: readonly string[]
-  /** Refused datagrams by reason. */
+  /** The number of refused datagrams for each reason. */
   readonly refused: Readonly<Record<string, number>>
   /** Device and port of the first link, for the tcpdump command that a message recommends to the operator. */
   readonly device: string
   readonly port: number
 }
 
-/** What one node reports about the others. */
+/** The report of one node (`listener`) on when it last received a heartbeat from each other node. */
 interface Row {
   readonly listener: NodeId
   /** Age of the report. */
   readonly toldMs: number
-  /** How long that node had listened when it sent the report. */
+  /** How long `listener` had been listening for heartbeats when it sent the report. */
   readonly forMs: number
   /** Age of the newest heartbeat of each node, at the time of the report. */
   readonly ages: ReadonlyMap<NodeId, number>
@@ -66,7 +66,7 @@ export function hearingOf(about: HearingFacts): HearingStatus {
   }
 }
 
-/** One row for this node, and one for each peer whose heartbeats arrive. Nothing current is known about the other peers. */
+/** Collects which nodes each node hears. Peers whose heartbeats do not arrive here are left out: their reports are outdated. */
 function rowsOf({ self, timing, forMs, hearing }: HearingFacts): Rows {
   const { words, awakeMs } = hearing
   const ages = new Map(words.map(({ node, ageMs }) => [node, ageMs]))
@@ -91,8 +91,8 @@ function stateOf({ timing }: HearingFacts, rows: Rows, listener: NodeId, node: N
 }
 
 /**
- * A node counts as alive here if its last heartbeat is younger than this, usually warntime. The limit is lower if warntime is close
- * to deadtime, so that a node that has just died is not mistaken for a network fault.
+ * In this file, a node counts as alive if its last heartbeat is younger than this limit. The limit is warntime, or less if warntime
+ * is close to deadtime. Otherwise a node that has just died could count as alive, and its silence as a network fault.
  */
 const freshMs = ({ keepaliveMs, warntimeMs, deadtimeMs }: Timing): number =>
   Math.min(warntimeMs, Math.max(2 * keepaliveMs, deadtimeMs - 2 * keepaliveMs))
@@ -105,7 +105,7 @@ interface Pair {
   readonly unheard: NodeId
 }
 
-/** Several pairs that one message describes. Usually one of the two sides is a single node. */
+/** Broken connections that one message describes: no `deaf` node hears an `unheard` node. Usually one list has a single node. */
 interface Cut {
   readonly deaf: readonly NodeId[]
   readonly unheard: readonly NodeId[]
@@ -148,7 +148,7 @@ function oneWayCut({ deaf, unheard }: Cut, commands: string): CutStatus {
   const text = `${to} ${verb(deaf, 'does', 'do')} not hear ${from}, but ${they} ${verb(unheard, 'hears', 'hear')} ${them}: heartbeats pass in one direction only`
   const incoming = `what arrives at ${to} (tandem status there counts the refused datagrams; type there also: ${commands})`
   const outgoing = `what leaves ${from} (type there: ${commands})`
-  // The fault is probably at the single node: it does not receive from many, or many do not receive from it.
+  // If one node hears none of several others, suspect its input. If several nodes do not hear one node, suspect its output.
   const fix =
     deaf.length > unheard.length
       ? `check ${outgoing}`
@@ -179,7 +179,7 @@ function untoldCut({ deaf, unheard }: Cut, node: NodeId, witnesses: readonly Nod
 }
 
 /**
- * Combines pairs into few messages: one unplugged cable leads to many pairs, and the node that is in most of them is named once.
+ * Combines broken connections that have a node in common. So one unplugged cable leads to one message, not to one for each peer.
  */
 function combined(pairs: readonly Pair[]): readonly Cut[] {
   const cuts: Cut[] = []
@@ -204,8 +204,8 @@ const cutOf = (pairs: readonly Pair[]): Cut => ({
 const verb = (nodes: readonly NodeId[], one: string, many: string): string => (nodes.length === 1 ? one : many)
 
 /**
- * A message for the operator if this node has heard no peer since its start. undefined: it has heard one, so its links work, or
- * three keepalives have not passed yet.
+ * A message for the operator if this node has received no heartbeat from any peer since tandemd started. Returns undefined during
+ * the first three keepalive intervals, when that is still normal.
  */
 export function noPeerHeard(
   c: Cluster,

@@ -1,6 +1,7 @@
 /**
- * The figures of `tandem status` in the text format of Prometheus. Names and units follow its rules: https://prometheus.io/docs/practices/naming
- * Each node reports its own view, so most figures exist once for each node, with different `instance` labels.
+ * The figures of `tandem status` in the text format of Prometheus. Each node reports its own view, so most figures exist once for
+ * each node, with different `instance` labels.
+ * Names and units follow https://prometheus.io/docs/practices/naming
  */
 
 import { rename, rm, writeFile } from 'node:fs/promises'
@@ -136,7 +137,10 @@ export function metricsText(status: Status): string {
   return blocks.join('')
 }
 
-/** Most clusters have the default name `linux-ha`. Their node names are used instead, so that alerts do not mix two clusters. */
+/**
+ * The value of the label `cluster`. A cluster with the default name `linux-ha` gets the list of its nodes instead. Otherwise
+ * Prometheus could not tell two such clusters apart.
+ */
 const clusterLabel = ({ cluster, nodes }: Status): string =>
   cluster === 'linux-ha' ? nodes.map(({ name }) => name).join(',') : cluster
 
@@ -145,7 +149,7 @@ const labelsText = (labels: Labels): string =>
     .map(([name, value]) => `${name}="${value.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n')}"`)
     .join(',')}}`
 
-/** The file of the directive `metrics`, which the textfile collector of node_exporter reads. */
+/** The file that the `metrics` line in ha.cf names. The textfile collector of node_exporter reads it. */
 export interface MetricsFile {
   /** From now on, the figures are written to this file; undefined: to no file. */
   use(path: string | undefined): void
@@ -153,7 +157,7 @@ export interface MetricsFile {
   problems(): readonly StatusProblem[]
 }
 
-/** Prometheus usually asks every 15 to 60 s. */
+/** How often the metrics file is written. Prometheus usually collects metrics every 15 to 60 s. */
 const intervalMs = 15_000
 const writeLimitMs = 5_000
 
@@ -164,7 +168,7 @@ export function keepMetricsFile(
 ): MetricsFile {
   let path: string | undefined
   let why: string | undefined
-  /** On a disk that hangs, no second write begins before the first has ended. */
+  /** True during a write. No second write begins meanwhile, so that writes do not pile up while the disk hangs. */
   let writing = false
 
   async function write(): Promise<void> {
@@ -187,10 +191,10 @@ export function keepMetricsFile(
     if (to === path) tell(failure)
   }
 
-  /** Without this, node_exporter would report the figures of a former file for ever. */
+  /** Removes a metrics file that is no longer written. Otherwise node_exporter would report its old figures for ever. */
   const remove = (former: string): void => void rm(former, { force: true }).catch(() => undefined)
 
-  /** Logs only changes. */
+  /** Logs when writes of the metrics file begin to fail, and when they work again. `now`: the error of the latest write. */
   function tell(now: string | undefined): void {
     if (now !== undefined && why === undefined) say('WARN', `the metrics cannot be written: ${now}`)
     if (now === undefined && why !== undefined) say('info', 'the metrics can be written again')
@@ -218,7 +222,7 @@ async function replace(path: string, text: string): Promise<void> {
   const next = `${path}.new`
   try {
     await rm(next, { force: true })
-    // `wx` follows no symbolic link that another user has made in the folder.
+    // With `wx` the write fails if the name exists. So another user cannot redirect the write with a symbolic link.
     await writeFile(next, text, { flag: 'wx', mode: 0o644 })
     await rename(next, path)
   } catch (error) {

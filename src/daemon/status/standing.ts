@@ -1,4 +1,4 @@
-/** Problems of the connections of this node for `tandem status`: ping nodes, isolation, silent peers that may be alive. Pure. */
+/** For `tandem status`: network problems of this node (such as silent ping nodes), and whether each group is up or down. Pure. */
 
 import { lacksCarrier, pingsReachedBy } from '../../cluster/connectivity.ts'
 import { mustAsk, silenceText } from '../../cluster/silence.ts'
@@ -27,7 +27,8 @@ export function standingProblems(c: Cluster, nowMs: number): readonly StatusProb
   const problem = (code: string, text: string): StatusProblem => ({ level: 'error', code, text })
   const isolated = c.standing.isolated ? [problem('ISOLATED', isolatedText(c.standing.isolated))] : []
   const silences = [...c.standing.silences].flatMap(([node, silence]) => {
-    // The core checks whether a silent peer is alive only if a group depends on the result.
+    // Show no problem if the groups of the silent peer may be taken over (`free`), or if no group waits for the check whether that
+    // peer is alive. In the second case the state is `asking`, but no check runs.
     const idle = silence === 'free' || (silence === 'asking' && !mustAsk(c, c.members.peers.get(node)!))
     const text = idle ? undefined : silenceText(c, node, silence)
     return text === undefined ? [] : [problem('SILENT', text)]
@@ -45,7 +46,7 @@ export function standingProblems(c: Cluster, nowMs: number): readonly StatusProb
   return [...isolated, ...silences, ...duplicates, ...pings, ...differences(c)]
 }
 
-/** Nodes that reach fewer ping nodes than others, or have no carrier: their groups may be moved away from them. */
+/** Warns of nodes that reach fewer ping nodes than others, or have no carrier. Tandem might move groups away from such nodes. */
 function differences(c: Cluster): readonly StatusProblem[] {
   const problem = (code: string, text: string): StatusProblem => ({ level: 'warning', code, text })
   const { self, pings, nodes, witness, configDigest } = c.config
@@ -81,7 +82,7 @@ export const isHeard = ({ state }: NodeStatus): boolean => state !== 'dead' && s
 
 export const isFailed = ({ state }: GroupStatus): boolean => ['failed', 'blocked', 'stuck'].includes(state)
 
-/** A node runs the whole group. */
+/** True if all resources of the group run on some node. */
 export const isServing = ({ state }: GroupStatus): boolean => state === 'running' || state === 'alone'
 
 /**
@@ -92,7 +93,7 @@ export const isServing = ({ state }: GroupStatus): boolean => state === 'running
 export const isDown = (group: GroupStatus): boolean =>
   !isServing(group) && group.state !== 'halted' && !(group.state === 'unknown' && group.on.length > 0)
 
-/** What the headline says about the group that is down, the worst one if there are several. */
+/** Describes the group that is down, for the first line of `tandem status`. If several are down, a failed one is preferred. */
 export function downText(groups: readonly GroupStatus[]): string | undefined {
   const down = groups.filter(isDown)
   const worst = down.find(isFailed) ?? down.find(({ on }) => on.length === 0) ?? down[0]
@@ -100,7 +101,7 @@ export function downText(groups: readonly GroupStatus[]): string | undefined {
   const { name, state, on, why } = worst
   if (state === 'unknown') return `${name} runs on no node that this node hears`
   if (state === 'failed') return `${name} has failed`
-  // `why` says what the start waits for.
+  // A starting group has a `why` only if its start is held up, so some of its resources are still stopped.
   if (state === 'starting' && why !== undefined) return `${name} runs only in part on ${on.join(' and ')}`
   return `${name} is ${state}${isFailed(worst) || on.length === 0 ? '' : ` on ${on.join(' and ')}`}`
 }

@@ -1,4 +1,4 @@
-/** What operators have suspended (`tandem disarm`, `tandem maintenance`): for the status, and for the results of the orders. Pure. */
+/** Describes suspensions of fail-over (`tandem disarm`, `tandem maintenance`) in the status and in command output. Pure. */
 import { unconfirmed } from '../../cluster/suspension.ts'
 import { disarmText, maintenanceText } from '../../cluster/suspensionOrders.ts'
 import type { Cluster } from '../../cluster.ts'
@@ -53,7 +53,7 @@ export const disarmedMeaning = (c: Cluster): string =>
 export const maintenanceMeaning = (c: Cluster, groups: Iterable<string> = c.standing.maintained): string =>
   `${[...groups].join(', ')} ${maintenanceText(c)}: Tandem does not start, stop or move it`
 
-/** Which nodes have not confirmed the suspension, and what follows from that. */
+/** A message that names the nodes that have not confirmed saving the last `tandem disarm` or `tandem maintenance`. */
 function unconfirmedText(c: Cluster): string {
   const open = unconfirmed(c).map(node => `${node} (${conditionOf(c, node)})`)
   return `the last order "tandem disarm" or "tandem maintenance" is not confirmed by ${open.join(', ')}. Such a node may still take over groups. So if a node is cut off from the others, it stops its groups, as without this order`
@@ -69,7 +69,10 @@ function conditionOf(c: Cluster, node: NodeId): string {
   return peer.report.unwritable ? 'cannot write its state folder' : 'has not answered yet'
 }
 
-/** Nodes that could confirm the suspension now and have not: the order waits for them. */
+/**
+ * The reachable nodes that have not yet confirmed saving the last suspension of fail-over, or its end. Commands such as `tandem
+ * disarm` wait for these nodes.
+ */
 export const unconfirmedReachable = (c: Cluster): readonly NodeId[] =>
   unconfirmed(c).filter(node => {
     const health = c.members.peers.get(node)?.health
@@ -92,8 +95,8 @@ function presentLines(c: Cluster, { verb }: SuspensionOrder): readonly string[] 
 }
 
 /**
- * The message after a suspension was ended early: which nodes do not know that yet. Such a node may keep its groups until the
- * planned end.
+ * The message after `tandem arm` or `tandem maintenance off` if some nodes have not received that order. Such a node believes that
+ * fail-over is still suspended, so it might keep its groups running until the planned end of the suspension.
  */
 function uninformedText(c: Cluster): string {
   const leftMs = (c.suspension?.boundEndMs ?? 0) - c.members.turnAtMs
@@ -103,7 +106,7 @@ function uninformedText(c: Cluster): string {
     : `${nodes} has not received this change yet, and may keep running its groups until the planned end of disarm or maintenance: no node takes them over before. If you have made sure that ${nodes} is off, type: tandem arm --accept-two-holders --reason WHY`
 }
 
-/** What an order would suspend, or which suspension it would end, as sentences for `--dry-run`. */
+/** For `--dry-run`: sentences that say how an order would begin or end a `tandem disarm` or a `tandem maintenance`. */
 export function suspensionChanges(before: Cluster, after: Cluster): readonly string[] {
   if (before.suspension === after.suspension) return []
   const [was, now] = [before.standing, after.standing]
