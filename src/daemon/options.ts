@@ -32,12 +32,12 @@ export const daemonOptions: readonly DaemonOption[] = [
   {
     name: 'beat-dir',
     value: 'DIR',
-    text: 'the folder with the socket of tandem-beat, the heartbeat process. Use this option only if systemd starts tandem-beat: without it, tandemd starts tandem-beat itself',
+    text: 'connect to a heartbeat process (tandem-beat) that systemd has started and that has its socket in DIR; without this option, tandemd starts tandem-beat itself',
   },
   {
     name: 'node',
     value: 'NAME',
-    text: 'the name of this node (default: the first line of the file nodeinfo in the folder of --config-dir or, without that file, the output of uname -n)',
+    text: 'the name of this node (default: the first line of the file nodeinfo in the configuration folder; if that file does not exist, the output of "uname -n")',
   },
   { name: 'foreground', text: 'has no effect: tandemd always stays in the foreground' },
   { name: 'help', text: 'print this help and exit' },

@@ -149,7 +149,7 @@ function headlineOf(
   const group = groups.find(one => !isWell(one))
   if (group?.state === 'alone') return `DEGRADED: ${group.name} runs, but no other node could take it`
   if (group?.state === 'halted') return `DEGRADED: ${stoppedText(c, group.name as GroupName)}`
-  if (group?.state === 'running') return `DEGRADED: ${group.name} may run on both ${group.on.join(' and ')}`
+  if (group?.state === 'running') return `DEGRADED: ${group.name} might run on both ${group.on.join(' and ')}`
   if (group !== undefined) return `DEGRADED: ${group.name} is ${group.state}`
   return `DEGRADED: ${problems.find(problem => problem.level === 'error')?.text ?? 'see below'}`
 }
@@ -234,8 +234,8 @@ function delayProblem(c: Cluster, { lateMaxMs, realtime }: Status['beat']): Stat
   const { keepaliveMs, deadtimeMs } = c.config.timing
   const needMs = 5 * lateMaxMs + keepaliveMs
   if (needMs <= deadtimeMs) return undefined
-  const text = `in the last hour, the heartbeat process of this node was delayed by up to ${lateMaxMs} ms: with a deadtime of ${deadtimeMs / 1000} s the other nodes may consider this node dead although it runs`
-  const fix = `write deadtime ${Math.ceil(needMs / 1000)} or more in ha.cf${realtime ? '' : ', or allow the heartbeat process real-time priority'}`
+  const text = `in the last hour, the heartbeat process of this node was delayed by up to ${lateMaxMs} ms: with a deadtime of ${deadtimeMs / 1000} s the other nodes might consider this node dead although it runs`
+  const fix = `write deadtime ${Math.ceil(needMs / 1000)} or more in ha.cf${realtime ? '' : ', or allow the heartbeat process to use real-time priority'}`
   return { level: 'warning', code: 'LATE', text, fix }
 }
 

@@ -152,7 +152,7 @@ describe('results', () => {
     })
     await pass(39_000)
     expect(answers).toEqual([])
-    expect(said).toEqual(Array(2).fill('disk of web may have failed: no answer; Tandem checks it again'))
+    expect(said).toEqual(Array(2).fill('disk of web might have failed: no answer; Tandem checks it again'))
     expect(posted).toEqual([])
   })
 

@@ -170,7 +170,9 @@ describe('a copy that DRBD has frozen until its peer is fenced', () => {
     expect(resumed).toEqual([])
     await pass(60_000, undefined)
     expect(resumed).toEqual(['r0'])
-    expect(said).toEqual(['DRBD had frozen r0 until its peer was off: programs can write to it again'])
+    expect(said).toEqual([
+      'DRBD had frozen r0 until its peer was fenced; the peer is off now, so programs can write again',
+    ])
   })
 
   test.each([

@@ -157,7 +157,7 @@ test('little free memory is reported; a missing state folder is not', async () =
   expect(await shortagesHere(read, '/no/such/folder')).toEqual([
     {
       level: 'warning',
-      text: 'only 3 % of the memory of this node is available: a group that moves here may not start; stop programs that are not needed',
+      text: 'only 3 % of the memory of this node is available: a group that moves here might fail to start; stop programs that are not needed',
       flag: 'lowMemory',
     },
   ])

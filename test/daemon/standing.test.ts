@@ -125,7 +125,7 @@ test('a group that may still run on a silent peer is unknown, not stopped; a che
   })
   expect(groupStatus(back(seen('answers')), owned, around)).toMatchObject({
     state: 'unknown',
-    ifDies: 'db may run on beta, which is not heard',
+    ifDies: 'db might still run on beta, from which no heartbeats arrive',
   })
   expect(groupStatus(back(seen('free')), owned, around).state).toBe('stopped')
   const idle = { ...seen('asking'), disk: { ...c.disk, saved: { ...c.disk.saved, newestData: [web, db] } } }

@@ -57,8 +57,10 @@ test('a deadtime below five times the longest delay is a problem', () => {
   const beat = { pid: 7, state: 'up', realtime: false, lateMaxMs: 1_801, pauses: 0, refused: {} } as const
   const [problem] = statusFrom(wellCore(), { beat }).problems
   expect(problem).toMatchObject({ level: 'warning', code: 'LATE' })
-  expect(problem!.text).toContain('with a deadtime of 10 s the other nodes may consider this node dead')
-  expect(problem!.fix).toBe('write deadtime 11 or more in ha.cf, or allow the heartbeat process real-time priority')
+  expect(problem!.text).toContain('with a deadtime of 10 s the other nodes might consider this node dead')
+  expect(problem!.fix).toBe(
+    'write deadtime 11 or more in ha.cf, or allow the heartbeat process to use real-time priority',
+  )
   expect(statusFrom(wellCore(), { beat: { ...beat, lateMaxMs: 1_800 } }).problems).toEqual([])
 })
 
@@ -117,7 +119,7 @@ describe('what a group waits for', () => {
       'waits for the first heartbeat of beta; if none arrives, this node starts the group after initdead (20 s)',
     )
     expect(group(status, db).why).toBe(
-      'it should run on beta, which has not been heard yet; other nodes may take it over after initdead (20 s)',
+      'it should run on beta, which has not been heard yet; other nodes are allowed to take it over after initdead (20 s)',
     )
   })
 
@@ -175,7 +177,7 @@ describe('what a group waits for', () => {
     const core = wellCore()
     core.hear({ web: { state: 'running' } })
     const status = statusFrom(core)
-    expect(status).toMatchObject({ state: 'degraded', headline: 'DEGRADED: web may run on both alpha and beta' })
+    expect(status).toMatchObject({ state: 'degraded', headline: 'DEGRADED: web might run on both alpha and beta' })
     expect(group(status, web)).toMatchObject({ state: 'running', on: [alpha, beta] })
   })
 

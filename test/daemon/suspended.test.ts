@@ -38,7 +38,7 @@ describe('status', () => {
     })
     expect(suspensionProblems(core.cluster()).map(({ code, text }) => `${code}: ${text}`)).toEqual([
       'DISARMED: fail-over is disarmed for another 30 min (ordered on alpha: switch): no node takes over from a silent one',
-      'UNCONFIRMED: the last order "tandem disarm" or "tandem maintenance" is not confirmed by beta (has not answered yet). Such a node may still take over groups. So if a node is cut off from the others, it stops its groups, as without this order',
+      'UNCONFIRMED: the last order "tandem disarm" or "tandem maintenance" is not confirmed by beta (has not answered yet). Such a node might still take over groups. So despite the order, a node that is cut off from the others still stops its groups',
     ])
     confirm(core)
     expect(suspensionProblems(core.cluster()).map(({ code }) => code)).toEqual(['DISARMED'])
@@ -112,7 +112,7 @@ describe('an order', () => {
     const armed = give(core, { verb: 'arm' })
     await armed.look()
     expect(armed.result()?.text).toContain(
-      'fail-over is armed\nbeta has not received this change yet, and may keep running its groups until the planned end',
+      'fail-over is armed\nbeta has not received this change yet, and might keep running its groups until the planned end',
     )
   })
 

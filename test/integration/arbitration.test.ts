@@ -240,7 +240,7 @@ describe('the check of a silent node', () => {
     await lab.cut('there')
     expect(await ask({ missing: ['arping'] })).toMatchObject({
       outcome: 'unable',
-      by: 'arping is not installed; apt-get install iputils-arping',
+      by: 'arping is not installed; type: apt-get install iputils-arping',
     })
   })
 
@@ -248,7 +248,7 @@ describe('the check of a silent node', () => {
     await lab.cut('there')
     expect(await ask({ node: 'fd79::2', addresses: [], missing: ['ping'] })).toMatchObject({
       outcome: 'unable',
-      by: 'ping is not installed; apt-get install iputils-ping',
+      by: 'ping is not installed; type: apt-get install iputils-ping',
     })
   })
 
@@ -266,7 +266,10 @@ describe('the check of a silent node', () => {
     await sleep(100)
     await lab.port('here', 'down')
     await until('the result of the check', 5_000, () => eventsOf('asked').length > 0)
-    expect(eventsOf('asked')[0]).toMatchObject({ outcome: 'unable', by: 'eth0 may have lost its carrier meanwhile' })
+    expect(eventsOf('asked')[0]).toMatchObject({
+      outcome: 'unable',
+      by: 'eth0 might have lost its carrier during the check',
+    })
   })
 
   test('works through an interface without an own address', async () => {

@@ -82,7 +82,7 @@ function nodeConditions({ config, standing }: Cluster, node: NodeStatus): readon
   const lie = fence?.problems.find(({ code }) => code === 'NOT_OFF')
   if (lie !== undefined) return [{ ...fenceCondition(config.self, about, lie), forMs: 0 }]
   if (state === 'dead' && death !== 'left') {
-    const known = death === 'doubted' || death === 'barred' ? 'is not heard and may be alive' : 'died'
+    const known = death === 'doubted' || death === 'barred' ? 'is unreachable, but might be alive' : 'died'
     const text = generation === undefined ? 'is missing' : known
     const fix = `repair ${about}, or the network to it; ${about} then joins the cluster by itself`
     // After `tandem disarm`, wait 20 minutes before the alert: operators are probably working on the node or its links.

@@ -44,7 +44,7 @@ const shown: readonly Note['code'][] = [
 ]
 
 const neverBegun =
-  'the order was not carried out, because tandemd was reloaded or stopped too early; type the command again'
+  'the order was not carried out, because tandemd was reloaded or stopped before it could begin; type the command again'
 
 export class Orders {
   private readonly waiting = new Map<number, Waiting>()
@@ -103,7 +103,12 @@ export class Orders {
     if (!answer.ok) return waiting.end({ code: 4, text: answer.why, moved: [] })
     waiting.groups = answer.groups
     waiting.text = answer.text
-    if (!waiting.wait) waiting.end({ code: 0, text: answer.text ?? 'order accepted; see tandem status', moved: [] })
+    if (!waiting.wait)
+      waiting.end({
+        code: 0,
+        text: answer.text ?? 'order accepted; to see its progress, type: tandem status',
+        moved: [],
+      })
   }
 
   noted(note: Note): void {
@@ -243,7 +248,7 @@ function troubleOf(c: Cluster, name: GroupName, order: Order): string | undefine
   const node = to ?? assignment.owner
   const theirs = c.members.peers.get(node)?.report?.claims.get(name)
   if (theirs?.failed === true && order.verb !== 'clear' && order.verb !== 'stop')
-    return `${name} failed to start on ${node}; to see why, type there: tandem history; after the repair: tandem clear ${name}`
+    return `${name} failed to start on ${node}; to see why, type there: tandem history; after the repair, type there: tandem clear ${name}`
   return to !== undefined && assignment.owner !== to
     ? `${name} was moved to ${assignment.owner} meanwhile; to see why, type: tandem explain ${name}`
     : undefined

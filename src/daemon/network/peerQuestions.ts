@@ -191,7 +191,7 @@ function judge(
   // others, such as its IPv6 address, might have no route.
   const needed = counted.some(({ of }) => of === 'service') ? results.length : 1
   if (failed !== undefined && results.filter(({ is }) => is === 'silent').length < needed) return failed
-  if (cut !== undefined) return unable(`${cut} may have lost its carrier meanwhile`)
+  if (cut !== undefined) return unable(`${cut} might have lost its carrier during the check`)
   // Silent service addresses do not prove that the node is dead. If Tandem has crashed there, the addresses expire, but other
   // resources might still run. So a probe of the node's own address must be unanswered too.
   const ofHost = questions.filter(({ of, how }) => of === 'node' && how !== 'connect')

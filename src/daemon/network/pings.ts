@@ -137,7 +137,7 @@ function openPing(name: string, address: string, options: PingsOptions): Ping {
   }
 
   function ended(why: string): void {
-    if (child.missing) return tell('ping is not installed; apt-get install iputils-ping')
+    if (child.missing) return tell('ping is not installed; type: apt-get install iputils-ping')
     // Wait a moment before reporting the exit: the error output of ping gives a better reason, and can arrive after the exit.
     clock.after(errorDelayMs, () => {
       if (!closed && trouble === undefined) tell(`ping ${address} ${why}`)

@@ -163,7 +163,7 @@ export function answerIn(question: Asked, output: string): ProbeResult | undefin
  */
 export function findingIn(question: Asked, output: string, missing: boolean): ProbeResult {
   const program = question.how === 'arp' ? 'arping' : 'ping'
-  if (missing) return { is: 'unable', why: `${program} is not installed; apt-get install iputils-${program}` }
+  if (missing) return { is: 'unable', why: `${program} is not installed; type: apt-get install iputils-${program}` }
   const answer = answerIn(question, output)
   if (answer !== undefined) return answer
   const sent = question.how === 'arp' ? /^Sent (\d+) probes/m : /^(\d+) packets transmitted/m

@@ -204,7 +204,8 @@ export function watchCopies(options: CopyCareOptions): () => void {
     const outcome = await options.resume(name)
     const why = outcome.ok ? '' : outcome.why
     frozen.set(name, { atMs: clock.nowMs() + retryMs, why })
-    if (outcome.ok) options.say(`DRBD had frozen ${name} until its peer was off: programs can write to it again`)
+    if (outcome.ok)
+      options.say(`DRBD had frozen ${name} until its peer was fenced; the peer is off now, so programs can write again`)
     else if (why !== before.why) options.say(`DRBD keeps ${name} frozen, although its peer is off: ${why}`)
   }
 

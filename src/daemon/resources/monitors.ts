@@ -100,7 +100,7 @@ function watch(options: MonitorOptions, group: Group, at: number, everyMs: numbe
     const reason = why ?? (status === 'stopped' ? 'it does not run' : 'its status is unknown')
     doubts = status === 'unknown' ? doubts + 1 : 0
     if (status === 'unknown' && doubts < doubtsMax)
-      options.say(`${name} of ${group.name} may have failed: ${reason}; Tandem checks it again`)
+      options.say(`${name} of ${group.name} might have failed: ${reason}; Tandem checks it again`)
     else if (status !== 'running') options.post({ type: 'resource-failed', group: group.name, at, why: reason })
   }
 

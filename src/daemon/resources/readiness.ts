@@ -183,7 +183,7 @@ export function memoryShortage(meminfo: string): readonly Shortage[] {
   return [
     {
       level: 'warning',
-      text: `only ${Math.round(100 * share)} % of the memory of this node is available: a group that moves here may not start; stop programs that are not needed`,
+      text: `only ${Math.round(100 * share)} % of the memory of this node is available: a group that moves here might fail to start; stop programs that are not needed`,
       flag: 'lowMemory',
     },
   ]

@@ -78,7 +78,7 @@ function whyNot(c: Cluster, group: Group, node: NodeId): string | undefined {
   const claim = claimOf(c, group, node)
   const { witness } = c.config
   if (witness !== undefined && c.members.peers.get(witness)?.health === 'dead')
-    return `the witness ${witness} is away, and ${node} needs its vote`
+    return `the witness ${witness} is not reachable, and ${node} needs its vote to take over`
   if (claim?.outdated === true) return `${node} has an outdated copy of the data`
   return claim?.unready === true
     ? `${node} could not start it; to see what is missing, type there: tandem status`
@@ -152,7 +152,7 @@ function whyStopped(c: Cluster, group: Group, successor: NodeId | undefined): st
   if (owner !== self) {
     const peer = c.members.peers.get(owner)
     if (peer?.health === 'unseen')
-      return `it should run on ${owner}, which has not been heard yet; other nodes may take it over ${afterInitdead}`
+      return `it should run on ${owner}, which has not been heard yet; other nodes are allowed to take it over ${afterInitdead}`
     if (c.standing.isolated) return isolatedText(c.standing.isolated)
     const doubt = peer?.health === 'dead' ? whyNotTaken(c, group, undefined) : undefined
     if (doubt !== undefined) return doubt
@@ -227,7 +227,7 @@ function ifDies(
   const [active] = on
   if (active === undefined)
     return mayRunUnheard(c, group)
-      ? `${group.name} may run on ${c.groups.get(group.name)!.assignment.owner}, which is not heard`
+      ? `${group.name} might still run on ${c.groups.get(group.name)!.assignment.owner}, from which no heartbeats arrive`
       : `${group.name} runs nowhere`
   if (claimOf(c, group, active)?.state === 'blocked')
     return `if ${active} dies now: ${group.name} would NOT start elsewhere (a stop failed on ${active})`

@@ -146,7 +146,7 @@ function oneWayCut({ deaf, unheard }: Cut, commands: string): CutStatus {
   const [from, to] = [listed(unheard), listed(deaf)]
   const [they, them] = [unheard.length > 1 ? 'they' : from, deaf.length > 1 ? 'them' : to]
   const text = `${to} ${verb(deaf, 'does', 'do')} not hear ${from}, but ${they} ${verb(unheard, 'hears', 'hear')} ${them}: heartbeats pass in one direction only`
-  const incoming = `what arrives at ${to} (tandem status there counts the refused datagrams; type there also: ${commands})`
+  const incoming = `what arrives at ${to} (there, "tandem status" counts the refused datagrams; also type there: ${commands})`
   const outgoing = `what leaves ${from} (type there: ${commands})`
   // If one node hears none of several others, suspect its input. If several nodes do not hear one node, suspect its output.
   const fix =
@@ -222,6 +222,6 @@ export function noPeerHeard(
   const received = reasons.length > 0 ? `refused datagrams: ${reasons.join(', ')}` : 'no datagram has arrived'
   return {
     text: `no heartbeat from ${peers.map(({ node }) => node).join(', ')} has arrived since tandemd started; ${where}; ${received}`,
-    fix: `type on both nodes: tcpdump -ni ${device} udp port ${port}; nft list ruleset; then compare authkeys`,
+    fix: `check that authkeys is the same on all nodes; to see whether heartbeats pass, type on both nodes: nft list ruleset; tcpdump -ni ${device} udp port ${port}`,
   }
 }

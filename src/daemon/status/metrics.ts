@@ -30,7 +30,7 @@ export const metrics: readonly Metric[] = [
   {
     name: 'tandem_build_info',
     type: 'gauge',
-    help: 'Always 1. The label has the version of Tandem.',
+    help: 'Always 1. The label "version" contains the version of Tandem.',
     samples: ({ node, version }) => [{ labels: { node, version }, value: 1 }],
   },
   {
@@ -111,7 +111,7 @@ export const metrics: readonly Metric[] = [
   {
     name: 'tandem_maintenance',
     type: 'gauge',
-    help: 'Whether an operator has suspended take-overs of the group with tandem maintenance or tandem disarm.',
+    help: 'Whether an operator has suspended take-overs of the group with "tandem maintenance" or "tandem disarm".',
     samples: ({ groups, suspended }) =>
       groups.map(({ name }) => ({
         labels: { group: name },

@@ -41,7 +41,7 @@ export function suspensionProblems(c: Cluster): readonly StatusProblem[] {
           problem(
             'UNCONFIRMED',
             unconfirmedText(c),
-            'check those nodes; or, to cancel the order, type: tandem arm, or tandem maintenance off',
+            'check those nodes; or, to cancel the order, type "tandem arm" or "tandem maintenance off"',
           ),
         ]),
   ]
@@ -56,7 +56,7 @@ export const maintenanceMeaning = (c: Cluster, groups: Iterable<string> = c.stan
 /** A message that names the nodes that have not confirmed saving the last `tandem disarm` or `tandem maintenance`. */
 function unconfirmedText(c: Cluster): string {
   const open = unconfirmed(c).map(node => `${node} (${conditionOf(c, node)})`)
-  return `the last order "tandem disarm" or "tandem maintenance" is not confirmed by ${open.join(', ')}. Such a node may still take over groups. So if a node is cut off from the others, it stops its groups, as without this order`
+  return `the last order "tandem disarm" or "tandem maintenance" is not confirmed by ${open.join(', ')}. Such a node might still take over groups. So despite the order, a node that is cut off from the others still stops its groups`
 }
 
 function conditionOf(c: Cluster, node: NodeId): string {
@@ -103,7 +103,7 @@ function uninformedText(c: Cluster): string {
   const nodes = unconfirmed(c).join(', ')
   return leftMs <= 0
     ? `${nodes} has not received this change yet; the next heartbeat brings it`
-    : `${nodes} has not received this change yet, and may keep running its groups until the planned end of disarm or maintenance: no node takes them over before. If you have made sure that ${nodes} is off, type: tandem arm --accept-two-holders --reason WHY`
+    : `${nodes} has not received this change yet, and might keep running its groups until the planned end of disarm or maintenance: until then, no node takes them over. If you have made sure that ${nodes} is off, type: tandem arm --accept-two-holders --reason WHY`
 }
 
 /** For `--dry-run`: sentences that say how an order would begin or end a `tandem disarm` or a `tandem maintenance`. */

@@ -178,7 +178,7 @@ describe('problems', () => {
     children[0]!.events.ended('spawn ping ENOENT', true)
     await clock.advance(60_000)
     expect(children).toHaveLength(1)
-    expect(pings.troubles()).toEqual(['ping node gw: ping is not installed; apt-get install iputils-ping'])
+    expect(pings.troubles()).toEqual(['ping node gw: ping is not installed; type: apt-get install iputils-ping'])
   })
 
   test('a wall clock that was set is no problem', () => {

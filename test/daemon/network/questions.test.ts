@@ -133,10 +133,10 @@ test('ping could not ask if it cannot send or is not installed', () => {
   expect(findingIn(ping, nothingByPing.replace('4 packets', '0 packets'), false).is).toBe('unable')
   expect(findingIn(ping, 'ping: spawn ping ENOENT\n', true)).toEqual({
     is: 'unable',
-    why: 'ping is not installed; apt-get install iputils-ping',
+    why: 'ping is not installed; type: apt-get install iputils-ping',
   })
   expect(findingIn(arp, '', true)).toEqual({
     is: 'unable',
-    why: 'arping is not installed; apt-get install iputils-arping',
+    why: 'arping is not installed; type: apt-get install iputils-arping',
   })
 })

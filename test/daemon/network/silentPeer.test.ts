@@ -234,7 +234,7 @@ describe('an answer of another host', () => {
 
 describe('unable', () => {
   test.each([
-    ['arping is missing', 'arping', '', true, 'arping is not installed; apt-get install iputils-arping'],
+    ['arping is missing', 'arping', '', true, 'arping is not installed; type: apt-get install iputils-arping'],
     [
       'arping fails',
       'arping',
@@ -277,7 +277,7 @@ describe('unable', () => {
     probes.of('ip -j')[0]?.end(shownByIp('LOWER_UP'))
     probes.of(`${program} -`)[0]!.events.ended('', true)
     await clock.advance(1_000)
-    const by = `${program} is not installed; apt-get install iputils-${program}`
+    const by = `${program} is not installed; type: apt-get install iputils-${program}`
     expect(posted).toMatchObject([{ outcome: 'unable', by }])
   })
 
@@ -312,7 +312,7 @@ describe('unable', () => {
     await clock.advance(450)
     probes.of('ip -j')[1]!.end(shownByIp('NO-CARRIER'))
     await clock.advance(50)
-    expect(posted[1]).toMatchObject({ outcome: 'unable', by: 'eth0 may have lost its carrier meanwhile' })
+    expect(posted[1]).toMatchObject({ outcome: 'unable', by: 'eth0 might have lost its carrier during the check' })
   })
 
   test('when ip does not list the interfaces', async () => {
