@@ -29,7 +29,7 @@ export interface AgentsIniContext {
   /** False if haresources is missing or has errors, so that `resources` may be incomplete. */
   readonly complete: boolean
   readonly agentKeys: NonNullable<HostFacts['agentKeys']>
-  /** If the agent cannot work with these settings, returns the problem, then a semicolon and what the operator should do. */
+  /** If the agent cannot work with these settings, returns a message of the form "PROBLEM; WHAT TO DO". */
   settingsProblem?(resource: Resource, operations: Operations): string | undefined
 }
 
@@ -70,13 +70,13 @@ export function readAgentsIni(
   return settled
 }
 
-/** The most specific section that covers the resource: the place for a message about its settings. */
+/** The name of the most specific section that applies to the resource. Errors about the settings of the resource point to it. */
 const sectionFor = ({ name }: Resource, sections: readonly Section[]): Word | undefined =>
   sections
     .filter(({ pieces }) => pieces.length > 0 && sectionCovers(pieces, piecesOf(name)))
     .toSorted((a, b) => b.pieces.length - a.pieces.length)[0]?.name
 
-/** The section with the longer name takes precedence, whatever the order in the file. */
+/** Merges all sections that apply to the resource. The more specific section wins, whatever the order in the file. */
 function settle({ name }: Resource, sections: readonly Section[], { agentKeys }: AgentsIniContext): Operations {
   const pieces = piecesOf(name)
   const covering = sections.filter(section => sectionCovers(section.pieces, pieces))
@@ -87,7 +87,9 @@ function settle({ name }: Resource, sections: readonly Section[], { agentKeys }:
 const keysFor = (pieces: Pieces, { agentKeys }: AgentsIniContext): readonly AgentKey[] =>
   pieces[0] === undefined ? operationKeys : [...operationKeys, ...agentKeys(pieces[0])]
 
-/** Whether the value of this key is a password. For an unknown key the name decides: it may be a misspelt password key. */
+/**
+ * Whether the value of this key is a password. An unknown key counts if it looks like a misspelt password key, such as `passwrd`.
+ */
 function isSecret(key: string, pieces: Pieces, context: AgentsIniContext): boolean {
   const known = keysFor(pieces, context).find(({ name }) => name === key)
   return known ? known.kind === 'secret' : /pass|secret|token/i.test(key)

@@ -1,11 +1,11 @@
 /**
- * Parses agents.ini into sections and keys, and decides which resources a section covers.
+ * Parses agents.ini into sections and keys, and decides to which resources a section applies ("covers" them).
  *
  * `#` and `;` start a comment at the start of a line and after a blank, but not inside quotes. The messages here never contain a
  * value, because it may be a password.
  *
- * A section is named after a resource as written in haresources, or after the beginning of one: [Filesystem] covers all file
- * systems, [Filesystem::/dev/drbd0] only those on that disk. The beginning ends before a `::`, or in an address before a `/`.
+ * The name of a section is a resource as written in haresources, or its first part: [Filesystem] covers all file systems,
+ * [Filesystem::/dev/drbd0] only those on that disk. A name can be cut off only before a `::`, or in an address before a `/`.
  * [default] covers all resources.
  */
 
@@ -67,7 +67,7 @@ const withoutComment = (text: string): string => text.replace(/\s[#;].*$/, '').t
 /** Returns a section even if the line has errors, so that the keys below do not become part of the section above. */
 function readHeader(text: string, line: number, column: number, diagnostics: Diagnostics): Line {
   const header = withoutComment(text)
-  // A password may follow the name by mistake. It must not become part of the name, because messages contain the name.
+  // If the bracket is not closed, take only the first word as the name: the rest might be a password, and messages print the name.
   const word = /^\[\s*\S*\s*\]/.exec(header)?.[0]
   const closing = word === undefined ? header.indexOf(']') : word.length - 1
   const inner = closing < 0 ? /^\s*\S*/.exec(header.slice(1))![0] : header.slice(1, closing)
@@ -102,7 +102,7 @@ function readKey(text: string, line: number, column: number, diagnostics: Diagno
 function readValue(text: string, line: number, column: number): Word {
   const quoted = /^(["'])(.*)\1\s*(?:[#;].*)?$/.exec(text)?.[2]
   if (quoted !== undefined) return wordAt(quoted, line, column + 1)
-  // In `key = # comment` the value is empty. `withoutComment` misses this comment, because the blank before the `#` is gone.
+  // In `key = # comment` the value is empty. `withoutComment` needs a blank before the `#`, but the caller has trimmed that blank.
   return wordAt(/^[#;]/.test(text) ? '' : withoutComment(text), line, column)
 }
 

@@ -21,7 +21,9 @@ const usages = {
 type Kind = AlertWay['kind']
 const kinds = Object.keys(usages) as Kind[]
 
-/** `ops@example.com`, or a user of this host. It must not look like an option of `sendmail`. */
+/**
+ * Matches a mail address such as `ops@example.com`, or a local user name. A leading `-` is refused: `sendmail` would see an option.
+ */
 const address = /^(\w[\w-]*|[\w.!#$%&*+/=?^~{}][\w.!#$%&*+/=?^~{}-]*@[\w[][\w.:[\]-]*)$/
 const relay = /^(\[[0-9a-fA-F:]+\]|[A-Za-z0-9][A-Za-z0-9.-]*)(:[1-9]\d{0,4})?$/
 
@@ -94,7 +96,10 @@ function readMail(words: readonly Word[], diagnostics: Diagnostics): AlertWay | 
   return { kind: 'mail', to: to.map(({ text }) => text), ...(through === undefined ? {} : { relay: through.text }) }
 }
 
-/** Only warns, because the cluster must start even if it cannot send messages. */
+/**
+ * Warns if the program for an `alert` line is missing or unsafe to run. This is not an error: the cluster must start without it
+ * too.
+ */
 function checkProgram(way: AlertWay, { values }: Entry, { programAt }: HostFacts, diagnostics: Diagnostics): void {
   const program = programOf(way)
   const owned = programAt?.(program)

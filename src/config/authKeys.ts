@@ -1,7 +1,7 @@
 /**
  * Reads authkeys. `NUMBER METHOD KEY` defines a key, and `auth NUMBER` selects the one that signs heartbeats. Heartbeats signed
- * with any of the keys are accepted. All methods mean HMAC-SHA256: after `sha256` the key is 32 bytes in hexadecimal digits,
- * after Heartbeat's `md5` and `sha1` it is the text itself. Messages never contain a key.
+ * with any of the keys are accepted. Tandem always signs with HMAC-SHA256, and METHOD only says how KEY is written: as 64
+ * hexadecimal digits for `sha256`, as plain text for Heartbeat's `md5` and `sha1`. Messages never contain a key.
  */
 
 import type { SourceFile } from './inputs.ts'
@@ -61,8 +61,8 @@ export function readAuthKeys(file: SourceFile, allowInsecure: boolean, diagnosti
 }
 
 /**
- * Whether a key is `crc` or shorter than 16 bytes. Old files often still have such keys from the examples of Heartbeat. Those
- * that do not sign heartbeats are skipped with a warning.
+ * Whether a key line has the method `crc`, or a key shorter than 16 bytes. Old files often still have such lines from the examples
+ * of Heartbeat. Unless the `auth` line selects such a key, it is skipped with a warning.
  */
 const isWeak = ([method, key]: readonly Word[]): boolean =>
   method?.text === 'crc' || (/^(md5|sha1)$/.test(method?.text ?? '') && key !== undefined && !isLong(key.text))

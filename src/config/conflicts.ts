@@ -1,4 +1,4 @@
-/** Checks the groups of haresources together: two must not have the same name, address or service. */
+/** Checks the groups of haresources against each other: no two are allowed to have the same name, address or service. */
 
 import { mostGroups, type NodeId, type Resource } from '../types.ts'
 import { fnv1a } from './digest.ts'
@@ -48,7 +48,7 @@ export function checkConflicts(rows: readonly GroupLine[], taken: TakenAddresses
   checkCount(rows, diagnostics)
 }
 
-/** Group names must be unique, and so must their checksums, which heartbeats contain in place of the names. */
+/** Checks that no two groups have the same name, or names with the same checksum: heartbeats identify a group by that checksum. */
 function checkNames(rows: readonly GroupLine[], diagnostics: Diagnostics): void {
   const seen = new Map<string, TextRange>()
   const hashes = new Map<number, string>()
@@ -105,8 +105,8 @@ function checkAddresses(
 }
 
 /**
- * Warns if a service is written twice. In two groups: when one of them moves, the other loses the service too. In one group: the
- * service stops too early, before resources that need it.
+ * Warns if haresources has the same resource twice. If it is in two groups, moving one group stops it for the other too. If it is
+ * twice in one group, its later entry stops it while the resources between the two entries still need it.
  */
 function checkSharedResources(rows: readonly GroupLine[], diagnostics: Diagnostics): void {
   const seen = new Map<string, { readonly row: GroupLine; readonly line: number }>()

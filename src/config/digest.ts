@@ -10,7 +10,9 @@ export function fnv1a(text: string): number {
   return hash >>> 0
 }
 
-/** A text that identifies the resource. For an address it does not depend on agent, mask, interface or label. */
+/**
+ * A text that identifies the resource. For a service address it contains only the IP address, not agent, mask, interface or label.
+ */
 export const identityOf = ({ name, address, args: [first = name] }: Resource): string =>
   address ? `address ${first.replace(/^\[([^\]]*)\].*$/, '$1').split('/')[0]}` : name
 

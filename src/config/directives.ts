@@ -1,6 +1,6 @@
 /**
- * All directives of ha.cf: those of Heartbeat 3.0.6 and those of Tandem, with their values. Each one takes effect, or there is a
- * message that says why not. Any other word is an error, so no line of the file is ignored without a message.
+ * All directives of ha.cf, those of Heartbeat 3.0.6 and those of Tandem, with their syntax. A directive either takes effect, or
+ * causes a message that says why it does not. An unknown directive is an error, so no line is ignored silently.
  */
 
 import { splitPolicies } from '../types.ts'
@@ -26,7 +26,9 @@ export type DirectiveSupport =
       readonly fixFor?: (values: readonly string[]) => string
     }
 
-/** one: a single value; the last line takes effect. each: a list of values. line: the words of a line form one value. */
+/**
+ * The values of a directive. `one`: a single value, and the last one in the file wins. `each`: a list. `line`: one value per line.
+ */
 export type Takes = 'one' | 'each' | 'line'
 
 export interface DirectiveRule {

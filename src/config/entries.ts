@@ -22,7 +22,8 @@ export function readEntries(text: string, diagnostics: Diagnostics): Entry[] {
     if (!name) return []
     const directive = directiveOf(name, values, diagnostics)
     if (!directive) return []
-    // A comma separates names and interfaces, but is part of the argument of a program.
+    // In lists such as `node a,b` a comma separates values. In lines such as `respawn` it is part of a word, so split only at
+    // blanks.
     const own = directives[directive].takes === 'line' ? byBlank[index]!.slice(1) : values
     return [{ directive, word: name, values: own, isValid: true }]
   })
@@ -147,7 +148,7 @@ function checkValue(value: Word, before: Word | undefined, { directive }: Entry,
   const joined = parsed.code === 'HA103' && before ? `${before.text}${value.text}` : undefined
   const joinable = joined !== undefined && 'value' in rule.read(joined)
   const message = joinable ? { ...parsed.bad, fix: `write ${directive} ${joined}` } : parsed.bad
-  // Only a warning, because the cluster also works without this log file or metrics file.
+  // A bad path (HA113) is only a warning, because the cluster also works without the file, such as a log file.
   if (parsed.code === 'HA113') diagnostics.warning('HA113', value, message)
   else diagnostics.error(parsed.code, value, message)
   return false

@@ -1,4 +1,4 @@
-/** Reads the `fence` lines of ha.cf. Each line has the programs that switch off a node when it is dead. */
+/** Reads the `fence` lines of ha.cf. Each line names a node, and the programs that switch off its power when it counts as dead. */
 
 import type { NodeId } from '../types.ts'
 import { type Entry, lastOf } from './entries.ts'
@@ -25,13 +25,13 @@ import { isPasswordName, withoutKeys } from './untrustedText.ts'
 const usage = 'fence NODE PROGRAM PARAMETER=VALUE ...'
 const example = `fence_redfish ip=10.1.0.11 username=ha password=@${usualKeyFile}`
 
-/** One program of a line, with the places of its words. */
+/** One program of a `fence` line. Its words have their positions in ha.cf, for error messages. */
 interface Placed {
   readonly node: NodeId | undefined
   readonly program: Word
   readonly parameters: readonly Word[]
   readonly device: FenceDevice
-  /** The words `@FILE` in place of values. */
+  /** The parameter values of the form `@FILE`, which name a file with a password. */
   readonly files: readonly Word[]
 }
 
@@ -92,7 +92,7 @@ function reportUnknown(name: Word, nodes: readonly NodeId[], diagnostics: Diagno
   diagnostics.error('HA172', name, { text: `"${name.text}" is not a node`, why: 'no node line lists it', fix })
 }
 
-/** The parameters of a program. Messages never repeat a value that may be a password. */
+/** Reads the words PARAMETER=VALUE after a fence program. Messages never print a value that might be a password. */
 function readDevice(program: Word, words: readonly Word[], diagnostics: Diagnostics): Pick<Placed, 'device' | 'files'> {
   const parameters = new Map<string, string>()
   const files: Word[] = []
@@ -151,7 +151,10 @@ function checkPrograms(placed: readonly Placed[], host: HostFacts, diagnostics: 
 
 const pathOf = ({ text }: Word): string => (text.startsWith('/') ? text : `/usr/sbin/${text}`)
 
-/** Asks the program once, and checks all lines that use it. A program that other users can change is not run. */
+/**
+ * Runs the fence program once to get its metadata, and checks all lines with this program against them. A program that users other
+ * than root can change is not run.
+ */
 function checkMetaData(program: Word, placed: readonly Placed[], host: HostFacts, diagnostics: Diagnostics): void {
   const { text } = program
   const owned = host.programAt?.(pathOf(program)) ?? []
@@ -183,7 +186,7 @@ function reportUnclear(program: Word, diagnostics: Diagnostics): void {
   diagnostics.warning('HA175', program, { text, why, fix })
 }
 
-/** Only warns, because the cluster must start even if this node cannot switch off another one. */
+/** Warns if a fence program is missing or unsafe to run. This is not an error, because the cluster must start without it too. */
 function checkInstalled(program: Word, { programAt }: HostFacts, diagnostics: Diagnostics): void {
   const owned = programAt?.(pathOf(program))
   if (owned === undefined) return
@@ -201,7 +204,7 @@ function checkInstalled(program: Word, { programAt }: HostFacts, diagnostics: Di
   diagnostics.warning('HA173', program, { text, why, fix })
 }
 
-/** Checks the files with passwords like authkeys: only root may read or change them. */
+/** Checks the password files that `@FILE` values name: they must exist, and only root is allowed to read or change them. */
 function checkFiles(placed: readonly Placed[], { fileAt }: HostFacts, diagnostics: Diagnostics): void {
   const words = placed.flatMap(({ files }) => files)
   for (const word of firstOf(words, ({ text }) => text)) {
@@ -224,7 +227,9 @@ function checkFiles(placed: readonly Placed[], { fileAt }: HostFacts, diagnostic
   }
 }
 
-/** Each node needs a line with a power switch of its own. If two nodes have the same one, a line was copied and not adapted. */
+/**
+ * Checks that each node has a fence line, and that no two nodes have the same device and parameters, as in a line copied unchanged.
+ */
 function checkNodes(placed: readonly Placed[], nodes: readonly NodeId[], diagnostics: Diagnostics): void {
   const seen = new Map<string, Placed>()
   for (const one of placed) {

@@ -7,13 +7,13 @@ import type { MetaData, Parameter } from './inputs.ts'
 import type { Word } from './lines.ts'
 import { closestWord, type Diagnostics } from './problem.ts'
 
-/** The file in which the messages and the documentation put the password of the power switches. */
+/** The file that messages and documentation suggest for the password of the power switches. */
 export const usualKeyFile = '/etc/ha.d/fence.key'
 
 const cutsOff = 'it only cuts the node off from a disk or network, and Tandem does not undo this later'
 const provesNothing = 'its answer does not prove that the node is off'
 
-/** Programs that are refused, with the reason. */
+/** Fence programs that Tandem refuses because they cannot prove that a node is off, each with the reason for the error message. */
 export const notForPower: ReadonlyMap<string, string> = new Map([
   ...['scsi', 'mpath', 'brocade', 'sanbox2', 'cisco_mds', 'ifmib', 'vmware_network'].map(of(cutsOff)),
   ...['sbd', 'kdump', 'crosslink', 'heuristics_ping', 'ack_manual', 'compute', 'evacuate'].map(of(provesNothing)),
@@ -24,7 +24,7 @@ function of(why: string): (name: string) => readonly [string, string] {
   return name => [`fence_${name}`, why]
 }
 
-/** Programs that report "off" also for machines that are suspended, or that do not know all states of a machine. */
+/** Fence programs whose "off" is unreliable: they also report it for a suspended machine, or for a state that they do not know. */
 export const unclearAboutOff: ReadonlySet<string> = new Set(
   [
     'virsh',
@@ -41,7 +41,7 @@ export const unclearAboutOff: ReadonlySet<string> = new Set(
   ].map(name => `fence_${name}`),
 )
 
-/** The package of the program, and other packages that the program needs but the package does not install. */
+/** The Debian packages to install for this fence program, including tools that its own package does not pull in. */
 export function packagesOf(program: string): readonly string[] {
   if (/^fence_(virt|xvm)$/.test(program)) return ['fence-virt']
   return needsIpmitool(program) ? ['fence-agents', 'ipmitool'] : ['fence-agents']
@@ -50,8 +50,9 @@ export function packagesOf(program: string): readonly string[] {
 export const needsIpmitool = (program: string): boolean => /^fence_(ipmilan(plus)?|ilo[345]|idrac|imm)$/.test(program)
 
 /**
- * Is this a program for management boards (IPMI, Redfish)? Tandem asks a board as soon as heartbeats are late, and believes its
- * "off". It does not ask a hypervisor so early: during a live migration heartbeats are late too, and the old host may say "off".
+ * Whether the program talks to the management board of a server (IPMI, Redfish). When the heartbeats of a node are late, Tandem
+ * asks its board at once whether the node is off. It does not ask a hypervisor so early: a live migration also delays heartbeats,
+ * and the former host of the virtual machine might then report "off" although the machine runs.
  */
 export const isForBoard = (program: string): boolean => {
   const name = program.slice(program.lastIndexOf('/') + 1)
@@ -68,20 +69,24 @@ export const refusedParameters: ReadonlyMap<string, string> = new Map([
   ['missing_as_off', 'a node that the power switch does not know would count as off'],
 ])
 
-/** A plugin of Debian's package cluster-glue. An old line has its name and its parameters; one of them is the password. */
+/**
+ * A fencing plugin of Heartbeat (Debian's package cluster-glue), as named in a `stonith` or `stonith_host` line of an old ha.cf.
+ */
 interface Plugin {
   /** The parameters in the order of a `stonith_host` line. */
   readonly takes: readonly string[]
   /**
-   * The advice what to write instead.
-   * @param v returns the value in the old line, or the name of the parameter in capital letters.
+   * Returns the advice on what to write in place of the old line.
+   * @param v returns the value of a parameter in the old line, or a placeholder such as IPADDR if the value is not known.
    */
   readonly instead: (v: (name: string) => string) => string
 }
 
 const password = `password=@${usualKeyFile}`
 const notFencing = 'remove the line: this plugin does not prove that a node is off, so it gave no protection'
-/** A list of nodes such as `alpha:vm1,beta:vm2`, or `alpha=vm1;beta=vm2`, with the machine of each node. */
+/**
+ * Returns a fence line for each pair of node and virtual machine in a list such as `alpha:vm1,beta:vm2` or `alpha=vm1;beta=vm2`.
+ */
 const forEach = (nodes: string, rest: string): string =>
   nodes
     .split(/[,;]+/)
@@ -141,7 +146,7 @@ const plugins: Readonly<Record<string, Plugin>> = {
   suicide: { takes: [], instead: () => notFencing },
 }
 
-/** For plugins that are not in the table. */
+/** The general advice for a `stonith` line whose plugin is not in `plugins`. */
 export const fenceInstead = `write fence NODE PROGRAM ip=ADDRESS username=USER ${password}, with the program of the package fence-agents for this device`
 
 /**
@@ -151,29 +156,31 @@ export const fenceInstead = `write fence NODE PROGRAM ip=ADDRESS username=USER $
  */
 export const insteadOfStonith = ([type = '']: readonly string[]): string => adviceFor(type, [])
 
-/** What to write in place of `stonith_host FROM TYPE PARAMETER ...`. FROM is not the node that is switched off. */
+/**
+ * What to write in place of `stonith_host FROM TYPE PARAMETER ...`. FROM, the node that operates the power switch, is not needed.
+ */
 export const insteadOfStonithHost = ([, type = '', ...values]: readonly string[]): string => adviceFor(type, values)
 
 function adviceFor(type: string, values: readonly string[]): string {
   const plugin = Object.hasOwn(plugins, type) ? plugins[type] : undefined
   if (plugin === undefined) return fenceInstead
-  // If a value is missing, we cannot tell which of the others is the password. So do not show any of them.
+  // Only its position tells which value is the password. If the old line lacks a value, any might be the password, so show none.
   const isComplete = values.length >= plugin.takes.length
   const advice = plugin.instead(name => (isComplete ? values[plugin.takes.indexOf(name)]! : name.toUpperCase()))
   return isComplete ? advice : `${advice}, with your values for the words in capital letters`
 }
 
-/** The programs treat "-" and "_" in the name of a parameter alike. */
+/** Normalizes the name of a parameter: fence programs treat "-" and "_" alike. */
 export const parameterName = (written: string): string => written.replaceAll('-', '_')
 
-/** Why Tandem cannot use the program; undefined: it can. */
+/** Returns the reason if the metadata of a fence program show that Tandem cannot use it. */
 export function whyUnfit({ actions, needsUnfencing }: MetaData): string | undefined {
   if (needsUnfencing) return 'its metadata say that it only cuts the node off from a disk or network'
   const missing = ['off', 'status'].find(action => !actions.includes(action))
   return missing && `its metadata do not list the action "${missing}"`
 }
 
-/** The tool to which the program passes the password as an argument; undefined: none is known. */
+/** The tool, if any, that the fence program calls with the password on the command line, where other users can see it. */
 export const toolWithPassword = ({ parameters }: MetaData): string | undefined =>
   ['ipmitool', 'snmpget'].find(tool => parameters.some(({ name }) => name === `${tool}_path`))
 
@@ -192,7 +199,7 @@ export function checkParameters(program: Word, words: readonly Word[], meta: Met
   for (const word of words) {
     const [, written = '', value = ''] = /^([\w-]+)=(.+)/.exec(word.text) ?? []
     const name = parameterName(written)
-    if (name === '' || refusedParameters.has(name)) continue // an error already
+    if (name === '' || refusedParameters.has(name)) continue // `readDevice` has reported it
     const parameter = known.get(name)
     if (parameter === undefined) {
       const meant = closestWord(name, [...known.keys()])
@@ -210,7 +217,7 @@ export function checkParameters(program: Word, words: readonly Word[], meta: Met
     const wanted = value.startsWith('@') ? undefined : wantedInstead(value.replace(/^"(.*)"$/, '$1'), parameter)
     if (wanted) warn(word, `wrong value for ${written}`, `${program.text} does not accept it`, `write ${wanted}`)
   }
-  // The metadata of these programs list `ip` as optional, but it is required unless one of these two parameters is given.
+  // Programs with the parameter `port_as_ip` list `ip` as optional, but need it unless the line has `port_as_ip` or `target`.
   const needsIp = known.has('port_as_ip') && !['port_as_ip', 'target'].some(name => given.has(known.get(name)!))
   for (const parameter of new Set(known.values())) {
     const { name, required, summary } = parameter
@@ -228,7 +235,7 @@ const byName = (parameters: readonly Parameter[]): ReadonlyMap<string, Parameter
     parameters.map(one => [parameterName(one.name), parameters.find(({ obsoletes }) => obsoletes === one.name) ?? one]),
   )
 
-/** What to write in place of that value; undefined: it is valid. The rules are those of fencing.py in fence-agents. */
+/** If the value is invalid for the parameter, returns what is allowed. The rules are those of fencing.py in fence-agents. */
 function wantedInstead(value: string, { type, choices }: Parameter): string | undefined {
   if (choices?.every(choice => choice.toLowerCase() !== value.toLowerCase())) return `one of ${choices.join(', ')}`
   if (type === 'boolean' && !/^(1|yes|on|true|0|no|off|false)$/i.test(value)) return '1 or 0'

@@ -1,8 +1,10 @@
-/** How people name a group: by its name, or by any word of its line in haresources that no other line has. */
+/**
+ * Finds the group that an operator means. Commands accept its name, or any word of its line in haresources that no other line has.
+ */
 import { part, type Word } from './lines.ts'
 import type { Diagnostics } from './problem.ts'
 
-/** A group of the settings, or of `tandem status --json`. */
+/** A group, either from `Settings` or from the output of `tandem status --json`. */
 type Named = { readonly name: string } & (
   | { readonly line: readonly string[] }
   | { readonly resources: readonly { readonly name: string }[] }
@@ -30,7 +32,9 @@ const wordsOf = (resource: string): readonly string[] => {
   ]
 }
 
-/** The shortest form that means only this group: `10.0.0.9` for `IPaddr2::10.0.0.9/24/eth0`. */
+/**
+ * A short word for the group that fits no other group, such as `10.0.0.9` for `IPaddr2::10.0.0.9/24/eth0`; otherwise its full name.
+ */
 export const briefName = ({ name }: Named, groups: readonly Named[]): string =>
   wordsOf(name).find(word => !/[:/]/.test(word) && groupsMeant(word, groups).length === 1) ?? name
 
@@ -45,8 +49,8 @@ export function groupCalled<G extends Named>(word: string, groups: readonly G[])
 }
 
 /**
- * Replaces the word that the operator typed for a group by the name of the group, in an order or a query. A word that means no
- * group is not changed: the answer to the order or query then reports it. Throws an error if the word means several groups.
+ * Returns the request with the full name of the group in place of the word that the operator typed. If the word fits no group, it
+ * stays, and the code that handles the request reports the error. Throws if the word fits several groups.
  */
 export function withGroupName<T extends object>(about: T, groups: readonly Named[]): T {
   if (!('group' in about) || typeof about.group !== 'string') return about

@@ -112,8 +112,8 @@ function readFacility(entries: readonly Entry[]): string | undefined {
 }
 
 /**
- * Maps each directive to its last value, or to its last line if the words of a line form one value. Without fence lines, because
- * resource scripts and users of `cl_status` must not get their passwords.
+ * Maps each directive to its last value; for a directive such as `ucast`, to all words of its last line. Fence lines are left out,
+ * because resource scripts and users of `cl_status` get this map and must not see the passwords.
  */
 function asWritten(entries: readonly Entry[]): Map<string, string> {
   const written = entries
@@ -228,15 +228,15 @@ function readRespawn({ word, values }: Entry, { isExecutable }: HostFacts, diagn
 }
 
 /**
- * The time after which the device resets the host if it is not fed. It is half of deadtime, because some devices reset the host
- * only after twice the time that was set. Whole seconds, because the devices accept no fractions.
+ * The watchdog timeout: the device resets the host if it gets no sign of life for this long. It is half of deadtime, because some
+ * devices wait twice the timeout, and the reset must come before other nodes take over. The devices accept only whole seconds.
  */
 export const watchdogSeconds = ({ deadtimeMs }: Pick<Timing, 'deadtimeMs'>): number => Math.floor(deadtimeMs / 2_000)
 
 /** The shortest watchdog timeout. With a shorter one, a busy but healthy host could be reset. */
 const leastSeconds = ({ keepaliveMs }: Timing): number => Math.ceil((2 * keepaliveMs) / 1_000) + 1
 
-/** Returns the path of the device; undefined: there is no valid line. */
+/** Returns the path of the watchdog device, or undefined if ha.cf has no valid `watchdog` line. */
 function readWatchdog(
   entries: readonly Entry[],
   timing: Timing,
@@ -260,7 +260,9 @@ function readWatchdog(
   return device
 }
 
-/** Does the watchdog device reset this host even if its kernel hangs? Together with a witness, such a device counts as fencing. */
+/**
+ * Whether the watchdog resets this host even if its kernel hangs. With such a watchdog and a witness, no fence lines are needed.
+ */
 function isReliable(device: string | undefined, host: HostFacts): boolean {
   const facts = device === undefined ? undefined : host.watchdog?.(device)
   return facts?.isHardware === true && !facts.isVirtual && !facts.isForSystemd && !facts.cannotStop

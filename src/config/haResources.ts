@@ -13,7 +13,7 @@ import { closestWord } from './problem.ts'
 import { addressAgents, bareAddress, type ResourceWord, readResourceWord } from './resourceWord.ts'
 import { readServiceAddress } from './serviceAddress.ts'
 
-/** Scripts that came with Heartbeat, to suggest one for a misspelt name. */
+/** The resource scripts that came with Heartbeat. Used for the suggestion "did you mean ...?" if a name is misspelt. */
 const heartbeatScripts = [
   ...addressAgents,
   'apache',

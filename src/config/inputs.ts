@@ -32,13 +32,15 @@ export interface ConfigFiles {
   readonly haCf: SourceFile
   readonly haResources: SourceFile
   readonly authKeys: SourceFile
-  /** The only file that may be missing. */
+  /** The only optional file. */
   readonly agentsIni?: SourceFile
 }
 
 /** What is known about a watchdog device of this host. */
 export interface WatchdogFacts {
-  /** The kernel names the driver, and it is not softdog. So the device works also if the kernel hangs. */
+  /**
+   * True if the driver is known and is not softdog, the software watchdog. Such a device resets the host even if the kernel hangs.
+   */
   readonly isHardware: boolean
   /** systemd uses the same device (`RuntimeWatchdogSec`). */
   readonly isForSystemd: boolean
@@ -53,7 +55,7 @@ export interface MetaData {
   readonly summary: string
   readonly parameters: readonly Parameter[]
   readonly actions: readonly string[]
-  /** A fence program that cuts a node off from a disk or network. The cluster would have to undo that when the node returns. */
+  /** True for a fence program that only cuts a node off from a disk or network, which must be undone when the node returns. */
   readonly needsUnfencing: boolean
 }
 
@@ -64,7 +66,7 @@ export interface Parameter {
   readonly summary: string
   /** Such as `string`, `boolean`, `integer` or `second`. */
   readonly type?: string | undefined
-  /** The allowed values; undefined: all of that type. */
+  /** The allowed values. Undefined: any value of `type` is allowed. */
   readonly choices?: readonly string[] | undefined
   /** An older name of the same parameter. */
   readonly obsoletes?: string | undefined
@@ -75,13 +77,16 @@ export interface HostFacts {
   readonly nodeName: string
   /** Whether a script, unit or agent of this name is installed. */
   hasScript(name: string): boolean | undefined
-  /** If the resource cannot run on this host, returns a sentence that says why. If defined, used in place of `hasScript`. */
+  /** If the resource cannot run on this host, returns a sentence that says why. Callers prefer this method to `hasScript`. */
   hindrance?(resource: Resource): string | undefined
   /** The folder resource.d, followed by all its parent folders. */
   readonly scriptFolder?: readonly Owned[]
   /** The script of the resource, followed by all its parent folders. Undefined if the resource has no script. */
   scriptOf?(resource: Resource): readonly Owned[] | undefined
-  /** Returns a sentence if the name is ambiguous, for example if a unit and an init script have the same name. */
+  /**
+   * Returns a note for the operator if the name of the resource is ambiguous, for example if a unit and an init script both have
+   * it.
+   */
   meaning?(resource: Resource): string | undefined
   /** A program, followed by all its parent folders. Empty if it does not exist or cannot be executed. */
   programAt?(path: string): readonly Owned[]
@@ -101,8 +106,8 @@ export interface HostFacts {
   isGateway?(address: string): boolean
   /** The keys in agents.ini that only this agent has. */
   agentKeys?(agent: string): readonly AgentKey[]
-  /** If the agent cannot work with these settings on that node, returns the problem, then a semicolon and what to do. */
+  /** If the agent cannot work with these settings on `node`, returns a message of the form "PROBLEM; WHAT TO DO". */
   settingsProblem?(resource: Resource, operations: Operations, node: NodeId): string | undefined
-  /** Whether the agent runs a database that each move of its group interrupts. Then auto_failback must be off. */
+  /** Whether the agent runs a database, which is interrupted each time its group moves. Then auto_failback must be off. */
   movesData?(agent: string): boolean
 }

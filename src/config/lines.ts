@@ -5,12 +5,14 @@ export interface Word extends TextRange {
   readonly text: string
 }
 
-/** Words between white space, which includes carriage returns, non-breaking blanks and the byte order mark. */
+/** Matches words. White space, which separates them, includes carriage returns, non-breaking spaces and the byte order mark. */
 const blankWords = /\S+/g
 /** In ha.cf a comma separates words too. */
 const commaWords = /[^\s,]+/g
 
-/** `secret` separates words like `blank`, but a `#` inside a word does not start a comment, because it may be part of a key. */
+/**
+ * What separates words. `secret` (for authkeys) is like `blank`, but a `#` inside a word starts no comment: a key can contain it.
+ */
 type Separator = 'blank' | 'comma' | 'secret'
 
 /** Returns a list of words for each line, which is empty for an empty line or a comment. */

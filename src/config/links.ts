@@ -17,8 +17,8 @@ const firstUnprivilegedPort = 1024
 const portNumber = wholeNumber(1, 65_535)
 
 /**
- * The UDP port of a link. As in Heartbeat, `udpport` has no effect on `bcast` (or `ucast`) if it comes after the first such line.
- * So a cluster that is migrated from Heartbeat keeps the port that its firewall allows.
+ * The UDP port for all links of this kind, such as `bcast`. As in Heartbeat, a `udpport` line counts only if it comes before the
+ * first link of the kind. So a cluster that is migrated from Heartbeat keeps the port that its firewall allows.
  */
 function portOf(kind: Directive, entries: readonly Entry[]): number {
   const first = entries.findIndex(({ directive }) => directive === kind)
@@ -121,8 +121,8 @@ function readUcast(
 }
 
 /**
- * Returns the address of the other node, an IPv6 address as the kernel writes it. Returns undefined after an error, and if
- * /etc/hosts maps the name to 127.x: then it is the name of this host.
+ * Returns the address in a `ucast` line; an IPv6 address in the notation of the kernel. Returns undefined after an error, and for a
+ * host name that /etc/hosts maps to 127.x, because that is the name of this host.
  */
 function readPeer(
   at: Word,

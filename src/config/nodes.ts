@@ -9,9 +9,9 @@ export interface Nodes {
   /** Sorted by code point. */
   readonly nodes: readonly NodeId[]
   readonly self: NodeId
-  /** It is also in `nodes`. Undefined: there is no witness. */
+  /** The node that only votes and runs no groups; `nodes` includes it. Undefined: there is no witness. */
   readonly witness: NodeId | undefined
-  /** There are two nodes and fence lines, and ha.cf names the nodes in the opposite order of `nodes`. */
+  /** True if the cluster has two nodes and fence lines, and ha.cf lists the nodes against the alphabetical order. */
   readonly reversed: boolean
 }
 
@@ -163,9 +163,9 @@ function reportUnknown(word: Word, nodes: readonly NodeId[], diagnostics: Diagno
 }
 
 /**
- * The nodes that can take over groups, in the order of preference: first the spares, then the homes of other groups. With three
- * or more nodes, a node that is neither a spare nor a home runs no groups, and only votes on which nodes are dead. With two
- * nodes, each can run all groups, as in Heartbeat.
+ * The nodes that can take over groups, in the order of preference: first the spares, then the home nodes (those that begin a line
+ * of haresources). With three or more nodes, any other node runs no groups, and only votes on which nodes are dead. With two nodes,
+ * each can run all groups, as in Heartbeat.
  */
 export function takeoverNodes(
   nodes: readonly NodeId[],

@@ -3,16 +3,16 @@
 import type { ProblemText } from './problem.ts'
 import { parseDuration, sayDuration, truth, wholeNumber } from './values.ts'
 
-/** time: milliseconds. secret: text that is never shown. switch: on or off. */
+/** The type of a value in agents.ini. A `secret` is a text that no output shows. A `switch` is on or off. */
 export type KeyKind = 'time' | 'time or off' | 'count' | 'switch' | 'text' | 'secret'
 
-/** A time is a number of milliseconds, or `off`. */
+/** A parsed value of agents.ini. A time is a number of milliseconds, or `off`. */
 export type KeyValue = number | boolean | string
 
 export interface AgentKey {
   readonly name: string
   readonly kind: KeyKind
-  /** As written in agents.ini. Undefined: there is no default, or it depends on the agent. */
+  /** The default value, in the notation of agents.ini. Undefined: there is no default, or it depends on the agent. */
   readonly default: string | undefined
   /** A short description for agents.ini(5) and `tandem agent describe`. */
   readonly summary: string
@@ -100,7 +100,7 @@ export interface Operations {
   readonly stopTimeoutMs: number | undefined
   /** How often a failed resource is restarted on the same node before its group moves. */
   readonly retries: number
-  /** How often failures may move the group. After that it stays where it is until an operator types `tandem clear`. */
+  /** How many times the group may move because this resource fails. Then the group stays until an operator types `tandem clear`. */
   readonly failoverLimit: number
   readonly forgetAfterMs: number
   /** The settings that only this agent has, by their key in agents.ini. A key that is not in the file has its default. */
@@ -137,7 +137,7 @@ export function operationsWith(values: ReadonlyMap<string, KeyValue>, declared: 
     if (key.kind === 'secret') secrets.set(key.name, String(value))
     else own.set(key.name, value)
   }
-  // The cast is safe: the kind in operationKeys determines the type of each value.
+  // The cast is safe: each value was parsed according to the `kind` of its key, so it has the type of its field.
   return { ...(common as unknown as Pick<Operations, Field>), own, secrets }
 }
 

@@ -3,8 +3,8 @@ import type { Owned, SourceFile } from './inputs.ts'
 import { type Diagnostics, type ProblemText, wholeFile } from './problem.ts'
 
 /**
- * The groups root and staff may have write permission. On Debian, members of staff can change programs in /usr/local, and so can
- * become root anyway.
+ * Write permission for the Unix groups root (0) and staff (50) is harmless. On Debian, members of staff can change programs in
+ * /usr/local, and so can become root anyway.
  */
 const trustedGroups: readonly number[] = [0, 50]
 const sticky = 0o1000
@@ -47,7 +47,7 @@ export function checkWriters(owned: readonly Owned[] = [], reported: Set<string>
   }
 }
 
-/** Checks authkeys. Only root may read or change it, because any host that has a key can send heartbeats. */
+/** Checks that only root can read or change authkeys. With one of its keys, an attacker could forge heartbeats. */
 export function checkKeyFile({ name, mode, uid, isSymlink }: SourceFile, diagnostics: Diagnostics): void {
   const refuse = (code: 'HA311' | 'HA312' | 'HA313', text: string, why: string, command: string): void =>
     diagnostics.error(code, wholeFile, { text, why, fix: `run: ${command}` })

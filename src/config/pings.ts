@@ -78,7 +78,9 @@ function reportDuplicate(at: Word, first: Word, diagnostics: Diagnostics): void 
   diagnostics.warning('HA182', at, message)
 }
 
-/** The time after which a ping node without an answer is dead. The default is the deadtime, as in Heartbeat. */
+/**
+ * Reads `deadping`: a ping node that has not answered for this long counts as dead. The default is the deadtime, as in Heartbeat.
+ */
 export function readDeadping(
   entries: readonly Entry[],
   { keepaliveMs, deadtimeMs }: { readonly keepaliveMs: number; readonly deadtimeMs: number },
@@ -96,7 +98,7 @@ export function readDeadping(
   return deadtimeMs
 }
 
-/** Hosts of the cluster, which must not be ping nodes. */
+/** The facts that show whether an address or name belongs to a node of the cluster. Such a host must not be a ping node. */
 export interface ClusterHosts {
   readonly nodes: readonly NodeId[]
   /** The addresses of nodes in ucast lines, normalized by `comparable`. */
@@ -162,7 +164,9 @@ function badAddress(text: string): { why: string; fix: string } | undefined {
 
 const unspecified = '0:0:0:0:0:0:0:0'
 
-/** False for misspelt addresses, which begin with three numbers or have no letter after the last dot. */
+/**
+ * Whether the text is a host name. One that begins with three numbers, or has no letter after its last dot, is a mistyped address.
+ */
 const isHostName = (text: string): boolean =>
   text.length <= 253 &&
   /^(\w([\w-]*\w)?\.)*[a-z0-9]([a-z0-9-]*[a-z0-9])?$/.test(text) &&

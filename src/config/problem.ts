@@ -11,7 +11,7 @@ export interface TextRange {
 export interface ProblemText {
   /** What is wrong. The headline. */
   readonly text: string
-  /** The reason. It is printed below the wrong words. */
+  /** Why it is wrong. Printed below the quoted line of the file, next to the carets that mark the place. */
   readonly why: string
   /** What to write or to do instead. */
   readonly fix: string
@@ -23,7 +23,7 @@ export interface ConfigProblem extends TextRange, ProblemText {
   readonly code: Code
 }
 
-/** Information that needs no change, such as a directive without an effect. */
+/** A remark that requires no action from the operator, for example that a directive has no effect. */
 export interface ConfigNote extends TextRange {
   readonly file: string
   readonly code: Code
@@ -205,7 +205,9 @@ export const codes = {
 
 export type Code = keyof typeof codes
 
-/** Finds what a misspelt word was meant to be: the known word with the fewest edits, at most 2 for each 5 letters and 3 in all. */
+/**
+ * Returns the known word that is closest to a misspelt one. Undefined if it needs more than 3 edits, or more than 2 per 5 letters.
+ */
 export function closestWord(word: string, known: Iterable<string>): string | undefined {
   const wanted = word.toLowerCase().slice(0, 40)
   let best: string | undefined
@@ -218,7 +220,10 @@ export function closestWord(word: string, known: Iterable<string>): string | und
   return best
 }
 
-/** The number of letters to insert, delete, replace or swap with the next one (optimal string alignment distance). */
+/**
+ * How many edits turn `a` into `b`. An edit inserts, deletes or replaces a letter, or swaps two (optimal string alignment
+ * distance).
+ */
 function edits(a: string, b: string): number {
   let before: number[] = []
   let above = Array.from({ length: b.length + 1 }, (_, j) => j)

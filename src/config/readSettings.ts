@@ -26,7 +26,7 @@ export interface Reading {
 }
 
 /**
- * Parses all files, and returns the settings with all problems. It does not access the host: `host` has the facts about it.
+ * Parses all files, and returns the settings and all problems. It does no I/O itself: all facts about this host come from `host`.
  *
  * @param given keys to use in place of authkeys, which is not read then.
  */
@@ -40,7 +40,7 @@ export function readSettings(files: ConfigFiles, host: HostFacts, given?: Keys):
   const haCf = isThere(files.haCf, newHaCf, diagnostics.haCf)
     ? readHaCf(files.haCf.text, host, diagnostics.haCf)
     : undefined
-  const isWitness = haCf !== undefined && haCf.self === haCf.witness // it runs no groups, and needs neither haresources nor agents.ini
+  const isWitness = haCf !== undefined && haCf.self === haCf.witness // a witness needs neither haresources nor agents.ini
   const groups =
     !isWitness && isThere(files.haResources, newHaResources, diagnostics.haResources)
       ? readHaResources(
@@ -69,7 +69,8 @@ export function readSettings(files: ConfigFiles, host: HostFacts, given?: Keys):
       settingsProblem(resource, own) {
         const { homes } = groups.find(({ resources }) => resources.includes(resource))!
         if (!haCf || !homes.includes(haCf.self)) return undefined
-        // Report a mistake on every node that may run the resource, even if it affects only one of them.
+        // Check the settings for all nodes that can run the resource, so that this node also reports a mistake that affects
+        // another.
         const problems = [haCf.self, ...homes].map(node => host.settingsProblem?.(resource, own, node))
         return problems.find(text => text !== undefined)
       },
@@ -80,7 +81,7 @@ export function readSettings(files: ConfigFiles, host: HostFacts, given?: Keys):
   checkWriters(files.haCf.owned, reported, diagnostics.haCf)
   checkWriters(files.haResources.owned, reported, diagnostics.haResources)
   checkWriters(host.scriptFolder, reported, diagnostics.haResources)
-  // Skip authkeys, which has had a stricter check, and agents.ini if its permissions were reported already (HA411, HA412).
+  // `checkKeyFile` has checked authkeys. Skip agents.ini too if its permissions or owner were reported already (HA411, HA412).
   if (diagnostics.agentsIni.problems.every(({ code }) => code !== 'HA411' && code !== 'HA412'))
     checkWriters(agentsIni?.owned, reported, diagnostics.agentsIni)
   const all = [diagnostics.haCf, diagnostics.haResources, diagnostics.authKeys, diagnostics.agentsIni]
@@ -138,7 +139,7 @@ const withLimits = (group: Group, operations: OperationsByResource): Group => ({
   }),
 })
 
-/** The addresses in ha.cf, which cannot be service addresses. */
+/** Collects the addresses of nodes and ping nodes from ha.cf. They must not be used as service addresses. */
 const takenBy = (haCf: HaCf | undefined, { addressFacts }: HostFacts): TakenAddresses => ({
   peers: peersOf(haCf?.links ?? []),
   pings: new Set(haCf?.pings.flatMap(({ addresses }) => addresses.map(comparable)) ?? []),
@@ -157,10 +158,10 @@ function configDigest(haCf: HaCf, operations: OperationsByResource): number {
     ...['deadping', haCf.deadpingMs, 'ping', ...haCf.pings.map(({ name }) => comparable(name)).sort()],
     ...['spare', ...haCf.spares, haCf.ipfail ? 'ipfail' : ''],
   ]
-  // Empty if all limits have their defaults. Then the hash is the same as in older versions, which did not have these limits.
-  // With a witness, the hash of the groups covers the limits instead, because the witness has no agents.ini.
+  // The failure limits of agents.ini add nothing if they have their defaults, so the hash matches that of versions without them. A
+  // witness has no agents.ini, so in a cluster with a witness these limits go into `groupsDigest` instead.
   const limits = haCf.witness ? ['witness', haCf.witness] : limitsToCompare(operations)
-  // Fence lines also add nothing if there are none. Their passwords are left out, because the hash could help to guess them.
+  // The passwords in fence lines are left out, because the hash could help an attacker to guess them.
   const fences = [...haCf.fences].flatMap(([node, ways]) => ways.map(way => `fence ${sayFence(node, way)}`))
   if (haCf.fencesFailedStop) fences.push('failed_stop fence')
   const data = haCf.unfencedTakeover === undefined ? [] : [`unfenced_takeover ${haCf.unfencedTakeover}`]

@@ -1,4 +1,7 @@
-/** Prints problems as text with the wrong line, as JSON, or in the format of gcc for editors. It never prints keys or passwords. */
+/**
+ * Formats configuration problems as text that quotes the faulty line, as JSON, or like gcc for editors. Keys and passwords are
+ * hidden.
+ */
 import { methods } from './authKeys.ts'
 import type { ConfigFiles, SourceFile } from './inputs.ts'
 import { operationKeys } from './operations.ts'
@@ -19,7 +22,10 @@ export function exitCodeOf(problems: readonly ConfigProblem[]): 0 | 1 | 6 {
   return problems.length > 0 ? 6 : 0
 }
 
-/** Returns lines, or an empty text if there are no problems and notes. */
+/**
+ * Returns the text to print, which ends with a line break. As text or in the format of gcc, it is empty if there is nothing to
+ * report.
+ */
 export function renderProblems(problems: readonly ConfigProblem[], files: ConfigFiles, look: Look): string {
   const notes = look.notes ?? []
   if (look.format === 'json') return `${JSON.stringify(asJson(problems, notes), null, 2)}\n`
@@ -128,10 +134,10 @@ function excerptOf(problem: ConfigProblem, files: ConfigFiles): Excerpt | undefi
 }
 
 /**
- * Replaces the value in a line of agents.ini by asterisks, because it may be a password, even after a misspelt key. The value
- * stays visible if it is itself the problem, because passwords are never checked. It also stays visible if the key resembles one
- * that all resources have, such as `retries`. The line may begin with a section, such as `[web]`, if the operator forgot the line
- * break after it.
+ * Replaces the value in a line of agents.ini by asterisks, because it might be a password. The value stays visible in two cases:
+ * - The problem is in the value. Then it is no password, because Tandem never checks passwords.
+ * - The key resembles one that all resources have, such as `retries`. None of these is a password.
+ * A section name before the key, as in `[web] password = x`, is skipped.
  */
 function coverValue(line: string, { column }: TextRange): string {
   const [section = ''] = /^\s*\[\s*(?:\S*\s*\]|[^\s=]*)\s*/.exec(line) ?? []
@@ -158,8 +164,9 @@ function cut(line: string, { column, endColumn }: TextRange): Excerpt {
 }
 
 /**
- * A line `stonith_host HOST TYPE ...` ends with the password of a power switch. In a fence line a password may have blanks around it
- * or in it, by mistake.
+ * Replaces the passwords in a line of ha.cf by asterisks. In `stonith_host HOST TYPE ...` all words after TYPE are hidden. In a
+ * fence line the loose words after `password=` are hidden too, because the operator might have typed a blank in or before the
+ * password.
  */
 function coverPasswords(line: string): string {
   const [beforePassword = ''] = /^\s*stonith_host\s+\S+\s+\S+\s/.exec(line) ?? []

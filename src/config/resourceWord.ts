@@ -12,7 +12,7 @@ export interface ResourceWord {
 
 export const addressAgents: readonly string[] = ['IPaddr', 'IPaddr2', 'IPv6addr']
 
-/** An IPv4 address without an agent has the agent IPaddr. The pattern is that of Heartbeat. */
+/** Matches an IPv4 address that is written without an agent, which means the agent IPaddr. Heartbeat uses the same pattern. */
 export const bareAddress = /^\d[^:]*\.\d[^:]*\.\d[^:]*\.\d/
 
 /** Returns undefined if the word has an error, which has been reported. */

@@ -1,7 +1,7 @@
 /**
  * Checks service addresses: the argument of IPaddr and IPaddr2. As in Heartbeat it is
- * ADDRESS[/MASK][/INTERFACE[:LABEL]][/BROADCAST], and slashes without text between them have no effect. An IPv6 address may have
- * brackets, such as `[2001:db8::10]`.
+ * ADDRESS[/MASK][/INTERFACE[:LABEL]][/BROADCAST], and empty parts, as in `//`, are skipped. An IPv6 address may have brackets, such
+ * as `[2001:db8::10]`.
  */
 import { comparable, edgesOf, isInterfaceName, isIpv4, isIpv6, isMulticast, prefixLength } from './addresses.ts'
 import { part, splitWord, type Word } from './lines.ts'
@@ -11,7 +11,9 @@ export interface AddressArgument {
   /** Normalized by `comparable`. */
   readonly address: string
   readonly device: Word | undefined
-  /** For the agent, without superfluous slashes: `10.0.0.9/24/eth0`, or `10.0.0.9//eth0` without a mask. */
+  /**
+   * The argument that the agent gets, with each part in its fixed place: `10.0.0.9/24/eth0`, or `10.0.0.9//eth0` without a mask.
+   */
   readonly argument: string
 }
 
@@ -103,7 +105,7 @@ function reportBadMask(mask: Word, family: 4 | 6, diagnostics: Diagnostics): voi
   })
 }
 
-/** Reads what follows the mask: `eth0`, `eth0:1`, a broadcast address, or both. */
+/** Reads what follows the mask: an interface such as `eth0` or `eth0:1`, a broadcast address, or both. */
 function readInterface(
   words: readonly Word[],
   family: 4 | 6,
@@ -155,7 +157,7 @@ function readInterface(
 export interface AddressFacts {
   /** The interface of this host that has the address, if no cluster manager has added it there. */
   readonly device?: string
-  /** Whether it is the only address of its family on that interface. */
+  /** Whether `device` has no other address of the same family (IPv4 or IPv6). */
   readonly alone?: boolean
   /** The node with this address in /etc/hosts. */
   readonly node?: string
@@ -164,11 +166,11 @@ export interface AddressFacts {
 }
 
 /**
- * Reports a service address that is the own address of a node. If this host has the address, that alone is only a warning,
- * because another program may have left it on the interface. It is an error if a second fact, such as an entry in /etc/hosts,
- * confirms it.
+ * Reports a service address that is the permanent address of a node. Finding the address on an interface of this host gives only a
+ * warning, because another program might have left it there. It is an error if a second fact, such as an entry in /etc/hosts,
+ * confirms that the address is permanent.
  *
- * @param heartbeats the interfaces of this host that have links.
+ * @param heartbeats the interfaces of this host that carry heartbeats.
  */
 export function checkOwner(
   word: Word,

@@ -9,7 +9,7 @@ export type Link =
       readonly kind: 'ucast'
       readonly name: LinkName
       readonly device: string
-      /** The address of the peer. If it belongs to this node, the link is not used: all nodes may have the same ha.cf. */
+      /** The address to send heartbeats to. A node skips a link to its own address, so all nodes can have the same ha.cf. */
       readonly peer: string
       readonly port: number
     }
@@ -29,7 +29,7 @@ export interface Keys {
   readonly secrets: ReadonlyMap<number, Uint8Array>
 }
 
-/** Used if authkeys has errors. The heartbeat process then keeps the keys that it already has. */
+/** A placeholder for the keys if authkeys has errors. It tells the heartbeat process to keep the keys that it already has. */
 export const keysAsBefore: Keys = { send: 0, secrets: new Map() }
 
 /** From the directives `logfile`, `debugfile` and `logfacility`. */
@@ -57,7 +57,7 @@ export type AlertWay =
 export interface FenceDevice {
   /** A name in /usr/sbin, such as `fence_redfish`, or a path. */
   readonly program: string
-  /** A value `@FILE` is the first line of that file, so that ha.cf contains no password. */
+  /** A value `@FILE` stands for the first line of that file. This keeps passwords out of ha.cf. */
   readonly parameters: ReadonlyMap<string, string>
 }
 
@@ -83,20 +83,22 @@ export interface Settings {
   readonly self: NodeId
   /** All nodes, including this one, sorted by code point; at most 16. */
   readonly nodes: readonly NodeId[]
-  /** One of the nodes: it votes and never runs groups. Undefined: there is no witness. */
+  /** The node that only votes on which nodes are dead, and never runs groups. Undefined: there is no such node. */
   readonly witness?: NodeId
   readonly timing: Timing
   readonly links: readonly Link[]
   readonly pings: readonly PingNode[]
-  /** After this time without an answer a ping node is dead. */
+  /** A ping node that has not answered for this long counts as dead. */
   readonly deadpingMs: number
   /** Whether a node that reaches fewer ping nodes than another node hands over its groups to that node. */
   readonly ipfail: boolean
-  /** What a node does when it no longer hears the other one. Only for two nodes: of three or more, the majority continues. */
+  /**
+   * What one of two nodes does when it no longer hears the other. Not used with three or more nodes: there the majority decides.
+   */
   readonly splitPolicy: SplitPolicy
   /**
-   * The line `unfenced_takeover`; undefined if it is missing. If false and there is no fencing, no node takes over a group with
-   * data from a node that sends no heartbeats. Otherwise `splitPolicy` decides.
+   * The value of `unfenced_takeover` in ha.cf; undefined if the line is missing. False: in a cluster without fencing, a group with
+   * data is not taken over automatically from a node that has stopped sending heartbeats. Otherwise `splitPolicy` decides.
    */
   readonly unfencedTakeover?: boolean
   /** Nodes that can take over the groups of all others, in the order of ha.cf. */
@@ -109,16 +111,20 @@ export interface Settings {
   readonly logging: Logging
   readonly respawn: readonly Respawn[]
   readonly alerts: readonly AlertWay[]
-  /** How each node can be switched off: the ways are tried in this order. It has every node or, without fencing, none. */
+  /** The `fence` lines of each node, in the order in which they are tried. Empty if the cluster has no fencing. */
   readonly fences: ReadonlyMap<NodeId, readonly FenceWay[]>
-  /** Only for two nodes with fence lines: ha.cf names them in the opposite order of `nodes`. */
+  /**
+   * Set if the cluster has two nodes and fence lines, and ha.cf lists the nodes against the alphabetical order. After a network
+   * split, the order in ha.cf can decide which node fences the other first.
+   */
   readonly reversed?: true
   /** `failed_stop fence`: a node that could not stop a group is switched off. */
   readonly fencesFailedStop?: true
   /** The device that resets this host if it hangs, such as `/dev/watchdog`. */
   readonly watchdog?: string
   /**
-   * True if a witness and a hardware watchdog together replace fencing. Used only to leave out the warnings about missing fencing.
+   * True if the cluster has a witness and this host has a hardware watchdog, which resets it if it hangs. The only effect is that
+   * Tandem does not warn about missing fence lines.
    */
   readonly fencesItself?: true
   readonly realtime: boolean
@@ -137,7 +143,7 @@ export interface Settings {
   readonly groupsDigest: number
 }
 
-/** Does ha.cf neither protect groups with data against two writers, nor say what happens to them? */
+/** True if nothing in ha.cf keeps two nodes from writing to the same data, and the operator has not accepted this risk there. */
 export const isUnfenced = (
   haCf: Pick<Settings, 'nodes' | 'fences' | 'fencesItself' | 'splitPolicy' | 'unfencedTakeover'>,
 ): boolean =>

@@ -16,20 +16,20 @@ interface Written {
 }
 
 /**
- * If deadtime is at least 4 keepalives plus this time, service addresses have a limited lifetime: the kernel removes an address
- * that Tandem no longer renews, before another node adds it.
+ * Tandem gives service addresses a limited lifetime only if deadtime is at least 4 keepalives plus this time. If tandemd then dies,
+ * the kernel removes the addresses before another node adds them.
  */
 const leaseNeedsMs = 2_600
-/** The time to remove all addresses, including the start of the program that removes them. */
+/** How long a node needs to remove all its service addresses, including the start of the program that removes them. */
 const deletionMs = 200
 /** A shorter keepalive is probably a typing error, such as `2ms` for two seconds. */
 const leastKeepaliveMs = 10
-/** A shorter deadtime is refused, because a healthy host can pause for longer. */
+/** A shorter deadtime is refused: a healthy host can pause for this long, and would then count as dead. */
 const leastDeadtimeMs = 100
 
 /**
- * Heartbeat accepted times that contradict each other. For such times Tandem prints a warning, keeps the deadtime, and derives
- * the other times from it.
+ * Reads the four times. Heartbeat accepted times that contradict each other. For such times Tandem prints a warning, keeps the
+ * deadtime, and derives the other times from it.
  *
  * @param stopsAlone whether a node that hears no other node must stop its groups: see `mustStopWhenIsolated`.
  */
@@ -46,7 +46,8 @@ export function readTiming(entries: readonly Entry[], stopsAlone: boolean, diagn
     deadtime,
     initdead: read('initdead', defaultInitdeadMs(deadtime.ms)),
   }
-  // If a time is invalid, skip the comparisons: they would use its default, and their messages would mislead.
+  // If one of the times has an error, do not compare them: the messages would be about its default, which the operator did not
+  // write.
   const isComplete = !entries.some(entry => !entry.isValid && isTime(entry.directive))
   const keepaliveMs = isComplete ? usableKeepalive(written, diagnostics) : undefined
   const warntimeMs = keepaliveMs && usableWarntime(written, keepaliveMs, stopsAlone, diagnostics)
@@ -66,7 +67,7 @@ export function defaultInitdeadMs(deadtimeMs: number): number {
 
 type AllTimes = Readonly<Record<Name, Written>>
 
-/** The time between two heartbeats: at least five must fit into the deadtime. Undefined after an error. */
+/** Returns the keepalive to use, shortened if necessary so that five heartbeats fit into the deadtime. Undefined after an error. */
 function usableKeepalive({ keepalive, deadtime }: AllTimes, diagnostics: Diagnostics): number | undefined {
   const [k, d] = [keepalive.ms, deadtime.ms]
   if (d <= 2 * k || d < leastDeadtimeMs) {
@@ -97,10 +98,10 @@ const longEnough = (keepaliveMs: number, otherMs = 0): number =>
   Math.ceil(Math.max(5 * keepaliveMs, 4 * keepaliveMs + leaseNeedsMs, otherMs) / 1_000) * 1_000
 
 /**
- * warntime is the silence after which a node logs a warning and, if it is isolated, removes its addresses. The other nodes add
- * the addresses at deadtime. The isolated node may have heard its last heartbeat one keepalive after the others did, and it
- * notices its isolation up to one keepalive late. So warntime + 2 keepalives + 200 ms must be less than deadtime. The time to
- * stop other resources is not known before the first stop: see `lateStop`.
+ * Returns the warntime to use. A node that has heard no other node for warntime logs a warning and, if `stopsAlone`, removes its
+ * service addresses. It must finish before the other nodes add these addresses, at deadtime. It can lose two keepalives: its last
+ * contact can be one keepalive later than theirs, and it notices the silence up to one keepalive late. The removal takes 200 ms. So
+ * warntime + 2 keepalives + 200 ms must be less than deadtime. `lateStop` makes the same check for other resources.
  */
 function usableWarntime(
   { keepalive, warntime, deadtime }: AllTimes,
@@ -188,8 +189,8 @@ export function mustStopWhenIsolated(nodes: readonly NodeId[], pinged: boolean):
 }
 
 /**
- * Checks whether an isolated node, which needs `stopMs` to stop its resources, has stopped them before other nodes take over. If
- * so, returns undefined. Otherwise returns how much too late it is, and what to write in ha.cf.
+ * Checks whether a node that is cut off from the others stops its resources, which takes `stopMs`, before the others take over. If
+ * so, returns undefined. Otherwise returns by how much the node is late, and what to write in ha.cf.
  */
 export function lateStop(
   { keepaliveMs: k, warntimeMs: w, deadtimeMs: d }: Timing,
@@ -198,12 +199,13 @@ export function lateStop(
   const sum = w + 2 * k + stopMs
   if (sum <= d) return undefined
   const latest = roundDown(d - 2 * k - stopMs, k)
-  // Write warntime too: its default is half of deadtime, so a longer deadtime alone would also delay the stop.
+  // The advice sets warntime too. Its default is half of deadtime, so raising only deadtime would make the node begin to stop
+  // later.
   const longer = `write deadtime ${write(roundUp(sum))} and warntime ${write(w)} in ha.cf on all nodes`
   return { byMs: sum - d, fix: latest === undefined ? longer : `${longer}, or warntime ${write(latest)}` }
 }
 
-/** The longest round time that is at most `ms` and longer than a keepalive. */
+/** Rounds `ms` down to whole seconds, or to 100, 10 or 1 ms if that is necessary to keep the result longer than a keepalive. */
 function roundDown(ms: number, keepaliveMs: number): number | undefined {
   return [1_000, 100, 10, 1].map(step => Math.floor(ms / step) * step).find(time => time > keepaliveMs)
 }

@@ -7,7 +7,7 @@ export const printable = (text: string, instead = '?'): string => text.replace(c
 
 export const isPrintable = (text: string): boolean => printable(text) === text
 
-/** Whether a parameter such as `password`, `snmp_priv_passwd` or `secret_key` has a password, and not the name of a file with one. */
+/** Whether the value of a parameter with this name is a password: true for `password` or `secret_key`, false for `passwd_file`. */
 export const isPasswordName = (name: string): boolean =>
   /pass|pasw|pwd|secret|token|communit|api_?key|_kg$/i.test(name) && !/[_-](script|file)$/i.test(name)
 

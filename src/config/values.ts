@@ -27,9 +27,9 @@ const longUnits: ReadonlyMap<string, string> = new Map(
 const longestMs = 86_400_000
 
 /**
- * Returns whole milliseconds, from 1 ms to one day.
+ * Parses a time such as `2` or `500ms` into whole milliseconds. It must be between 1 ms and one day.
  *
- * @param whyNoLonger the reason in the message about a longer duration.
+ * @param whyNoLonger the reason that the error message gives if the time is longer than one day.
  */
 export function parseDuration(
   text: string,

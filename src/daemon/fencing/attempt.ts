@@ -1,4 +1,7 @@
-/** Switches off one dead node, and confirms it. Also asks early whether a silent node is off, and leaves a booting node alone. */
+/**
+ * Switches off a dead node, and confirms that it is off (`startAttempt`). Also asks before deadtime whether a silent node is off
+ * (`watchLateNodes`), and avoids switching off a node that is booting (`watchReboots`).
+ */
 import type { Clock } from '../../agents/clock.ts'
 import type { Cluster } from '../../cluster.ts'
 import type { Membership } from '../../membership/membership.ts'
@@ -12,28 +15,38 @@ export interface AttemptOptions {
   readonly boot: string
   /** How long to wait before switching the node off. Infinity: never switch it off, only ask whether it is off. */
   readonly holdOffMs: number
-  /** The other node may count the turns up to this much earlier: one keepalive. Missing: the nodes take no turns. */
+  /**
+   * Two nodes that have lost contact take turns to try to fence each other. The turn of the other node can begin up to this much
+   * earlier than this node expects: one keepalive. Undefined: this attempt is not bound to a turn.
+   */
   readonly skewMs?: number
-  /** The pause between two questions. Default: 5 s. */
+  /** The pause between two status queries to the power switches. Default: 5 s. */
   readonly askAgainMs?: number
   readonly clock: Clock
-  /** The node is off. `tookMs` counts from the first order; undefined: no order was necessary. */
+  /** Called when the node is off. `tookMs` is the time since the first "off" was sent; undefined: the node was off already. */
   readonly confirmed: (tookMs: number | undefined) => void
-  /** The node could not be switched off. The attempt goes on asking, because a slow device may do it later. */
+  /**
+   * Called if the node was not off in time. The attempt goes on querying the state, because a slow device might still cut the
+   * power.
+   */
   readonly failed: (why: string) => void
 }
 
 export interface Attempt {
-  /** Ends the attempt and its programs. An `off` that has not begun then never begins. */
+  /** Ends the attempt and its fence programs. After this call, no further "off" is sent. */
   cancel(): void
 }
 
 /**
- * All orders of an attempt end within this time. It is shorter than the 30 s for which the other node holds off: if both nodes
- * fence each other, their orders must not overlap, and the other node may have noticed the silence a little earlier.
+ * How long an attempt keeps sending "off". After a network split, two nodes take turns of 30 s to try to fence each other. If their
+ * attempts overlapped, both could lose power. So this time is shorter than a turn: the other node might begin its turn a little
+ * early.
  */
 export const ordersMs = 28_000
-/** `ordersMs` allows for this skew. A larger one shortens the orders, but not to less than `leastOrdersMs`. */
+/**
+ * `ordersMs` leaves room for the other node to begin its turn this much early. If `skewMs` is larger, the time for sending "off" is
+ * shortened by the difference, but not below `leastOrdersMs`.
+ */
 const usualSkewMs = 1_000
 const leastOrdersMs = 15_000
 /** The least time to wait for the answer to a status query. A power switch that does not answer delays the "off" by this much. */
@@ -51,7 +64,10 @@ export function startAttempt(options: AttemptOptions): Attempt {
   let orderedAtMs: number | undefined
   const pause = (ms: number) => new Promise<void>(resolve => void clock.after(ms, resolve))
 
-  /** Asks all lines at once. The first one that says "on", or proves that the node is off, decides: others may be silent. */
+  /**
+   * Queries all fence lines of the node at once. The first "on", or proven "off", decides, so a dead device does not delay the
+   * result.
+   */
   const isOff = (untilMs: number): Promise<boolean> =>
     new Promise(resolve => {
       const answers = switches.map(async one => {
@@ -61,7 +77,7 @@ export function startAttempt(options: AttemptOptions): Attempt {
       void Promise.all(answers).then(() => resolve(false))
     })
 
-  /** Asks until `untilMs`, at least once. */
+  /** Queries the power switches repeatedly until `untilMs`, at least once. Returns true as soon as the node is proven to be off. */
   async function isOffBefore(untilMs: number): Promise<boolean> {
     while (!cancel.aborted) {
       if (await isOff(Math.max(untilMs, clock.nowMs() + leastAskMs))) return true
@@ -72,7 +88,9 @@ export function startAttempt(options: AttemptOptions): Attempt {
     return false
   }
 
-  /** Returns the reason if the node is not off at `untilMs`. */
+  /**
+   * Sends "off" to one fence line, and queries it until it confirms that. Returns the reason if it has not done so by `untilMs`.
+   */
   async function switchOff(one: PowerSwitch, untilMs: number): Promise<string | undefined> {
     let accepted = false
     orderedAtMs ??= clock.nowMs()
@@ -82,8 +100,7 @@ export function startAttempt(options: AttemptOptions): Attempt {
       accepted ||= refusal === undefined
       const answer: PowerAnswer = await one.ask(boot, { untilMs, cancel })
       if (answer.isProof) return undefined // rule: order-is-no-proof
-      // The last try may have been cut short by the time limit. Then report the error of the try before it, which is the real
-      // cause.
+      // A try that ends at the deadline probably failed only for lack of time. Keep the error of the try before it: the real cause.
       if (why === undefined || untilMs - clock.nowMs() >= 1_000) why = refusal ?? answer.why
       await pause(Math.min(orderAgainMs, Math.max(0, untilMs - clock.nowMs())))
     }
@@ -105,7 +122,7 @@ export function startAttempt(options: AttemptOptions): Attempt {
 
   void run().then(isConfirmed => {
     if (!isConfirmed || cancel.aborted) return
-    controller.abort() // ends the programs that still run: a late "off" would hit the node after its next start
+    controller.abort() // ends the remaining fence programs: a late "off" could cut the power after the node has restarted
     confirmed(orderedAtMs === undefined ? undefined : clock.nowMs() - orderedAtMs)
   })
   return { cancel: () => controller.abort() }
@@ -117,11 +134,17 @@ export interface FoundOff {
   readonly askedAtMs: number
 }
 
-/** When to ask the board of a silent node: 2 s before warntime, as its program is that slow, but only after a missed heartbeat. */
+/**
+ * After how much silence to ask the management board of a node whether the node is off. That is 2 s before warntime, because the
+ * fence program needs about 2 s to answer, but never before a heartbeat has been missed.
+ */
 const askAfterMs = ({ keepaliveMs, warntimeMs }: Timing): number =>
   Math.max(1_000, 1.5 * keepaliveMs, warntimeMs - 2_000)
 
-/** Asks the management boards of silent nodes, so that this node need not wait until deadtime. Calls `off` only for a late node. */
+/**
+ * Asks the management board of a silent node whether the node is off, so that a takeover need not wait until deadtime. Calls `off`
+ * if the board says so, but only once the node has been silent for warntime (health `late`).
+ */
 export function watchLateNodes(
   boardsOf: (node: NodeId) => readonly PowerSwitch[],
   clock: Clock,
@@ -158,7 +181,7 @@ export function watchLateNodes(
           question?.attempt.cancel()
           questions.delete(node)
         } else if (question?.isOff)
-          void Promise.resolve(node).then(report) // the core has not finished its step yet
+          void Promise.resolve(node).then(report) // deferred, because the caller is still processing an event
         else if (question === undefined && boardsOf(node).length > 0) ask(node, boot, boardsOf(node))
       }
     },
@@ -171,15 +194,18 @@ export function watchLateNodes(
 
 export interface Reboots {
   look(c: Cluster): void
-  /** True if that node was fenced earlier and may be booting now, and no group needs it to be off. */
+  /**
+   * True if the node must not be switched off now: it was fenced earlier and might be booting, and no group waits for its fencing.
+   */
   isSpared(node: NodeId): boolean
 }
 
 const bootMs = 600_000
 
 /**
- * After a restart or a pause of the manager, the core no longer trusts an earlier "off", and asks for fencing again. If an operator has
- * switched the node on meanwhile, an order would end its boot. So it gets `bootMs` without orders, unless a group waits for it.
+ * Protects a fenced node that an operator might have switched on again. After a restart or a pause, the manager no longer trusts
+ * the earlier "off" and wants to fence the node again, which would interrupt its boot. So no "off" is sent to the node for
+ * `bootMs`, unless a group cannot start until the node is fenced.
  */
 export function watchReboots(proven: () => ProvenFile | undefined, clock: Clock): Reboots {
   const sparedAtMs = new Map<NodeId, number>()

@@ -1,6 +1,6 @@
 /**
- * `failed_stop fence`: switches off a running node that could not stop a group. This file only gives the order. The node then falls
- * silent, and the core takes over as from any dead node: after the power switch has confirmed that it is off.
+ * `failed_stop fence`: switches off a running node that could not stop a group. This file only cuts the power. The heartbeats of
+ * the node then stop, and its groups are taken over in the usual way, as from any dead node that is confirmed to be off.
  */
 import type { Clock } from '../../agents/clock.ts'
 import { claimOf } from '../../cluster/claims.ts'
@@ -15,9 +15,9 @@ import type { Fencer } from './fencer.ts'
 
 export interface FailedStopOptions {
   readonly fencer: Pick<Fencer, 'switchOff' | 'problems'>
-  /** Why the data of the group on this node are not current; undefined: no such problem is known. */
+  /** Returns the reason if this node is known to lack the current data of the group. */
   readonly lacking: (group: GroupName) => string | undefined
-  /** The order `tandem fence off` or `prove` that is being carried out. */
+  /** Returns a text while an operator's `tandem fence off` or `tandem fence prove` runs, otherwise undefined. */
   readonly underWay: () => string | undefined
   readonly noted: (note: Note) => void
   readonly say: (level: 'ERROR', text: string) => void
@@ -26,20 +26,21 @@ export interface FailedStopOptions {
 
 const againMs = 5 * 60_000
 
-/** Call the returned function each time the core has processed all waiting events. */
+/** Returns a function to call with each new cluster state. It switches off a node with a failed stop when that is safe. */
 export function watchFailedStops(options: FailedStopOptions): (c: Cluster) => void {
   const { fencer, lacking, underWay, noted, say, clock } = options
   let plan: { readonly node: NodeId; readonly ending: AbortController; dueMs: number } | undefined
   return c => {
     const node = underWay() === undefined ? nodeToFence(c, lacking, clock.nowMs()) : undefined
     if (node !== plan?.node) {
-      // Cancel the plan, also if the node is only late: after a network split, the core decides which node fences first.
+      // Cancel the planned switch-off, even if only the heartbeats of the node are late. The network might be split, and then the
+      // rules in src/cluster/fencing.ts must decide which node fences first.
       plan?.ending.abort()
-      // Wait for a deadtime, so that the node can write its log and send its message.
+      // Wait for one deadtime, so that the node can log the failed stop and send its alert before it loses power.
       plan = node && { node, ending: new AbortController(), dueMs: clock.nowMs() + c.config.timing.deadtimeMs }
     }
     if (plan === undefined || clock.nowMs() < plan.dueMs) return
-    if (fencer.problems().some(({ level }) => level === 'error')) return // the order could hit the wrong machine
+    if (fencer.problems().some(({ level }) => level === 'error')) return // a faulty switch might hit another machine
     plan.dueMs = clock.nowMs() + againMs
     const { signal } = plan.ending
     const groups = blockedOn(c, plan.node).map(({ name }) => name)
@@ -59,10 +60,12 @@ export function watchFailedStops(options: FailedStopOptions): (c: Cluster) => vo
 const blockedOn = (c: Cluster, node: NodeId): readonly Group[] =>
   c.config.groups.filter(group => claimOf(c, group, node)?.state === 'blocked')
 
-/** The node that this node shall switch off. None unless all groups of that node can then run elsewhere. */
+/**
+ * The node with a failed stop that this node should switch off. Undefined unless all groups of that node can then run elsewhere.
+ */
 function nodeToFence(c: Cluster, lacking: FailedStopOptions['lacking'], nowMs: number): NodeId | undefined {
   const { config, members, standing } = c
-  // If stops have failed on two nodes, these would switch off each other.
+  // Do nothing if stops have failed on two nodes, because each would switch off the other.
   const [node, another] = config.nodes.filter(one => blockedOn(c, one).length > 0)
   if (node === undefined || node === config.self || another !== undefined) return undefined
   const agrees = ({ health, doubtful, sick, report }: Peer): boolean =>
@@ -72,7 +75,7 @@ function nodeToFence(c: Cluster, lacking: FailedStopOptions['lacking'], nowMs: n
     report?.configDigest === config.configDigest &&
     report.groupsDigest === config.groupsDigest
   if (![...members.peers.values()].every(agrees) || standing.isolated || standing.maintained.size > 0) return undefined
-  if (silenceOf(c, members.peers.get(node)!, nowMs) !== 'not-fenced') return undefined // disarmed, or no ping node answers
+  if (silenceOf(c, members.peers.get(node)!, nowMs) !== 'not-fenced') return undefined // e.g. fail-over is suspended
   const successorOf = (group: Group): NodeId | undefined => {
     const [best] = candidates(c, group, node)
     const claim = best && claimOf(c, group, best)

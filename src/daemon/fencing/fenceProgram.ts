@@ -11,7 +11,7 @@ import { isPasswordName } from '../../config/untrustedText.ts'
 
 export interface CallOptions {
   readonly timeoutMs: number
-  /** Ends the program early, together with its child processes. An `off` that has not begun then never begins. */
+  /** Ends the program and its child processes early. A program that still waits for its start is not started. */
   readonly cancel?: AbortSignal | undefined
 }
 
@@ -30,7 +30,8 @@ const graceMs = 1_000
 
 export function openFencePrograms(logDir: string, clock: Clock): CallDevice {
   let run: RunProgram | undefined
-  // An `off` of an earlier manager may still wait for a device that hangs, and would hit the node after its next start.
+  // End the fence programs that an earlier tandemd has left running. One might still wait for a slow device, and switch the node
+  // off after it has booted again.
   const isFree = endEarlier(logDir, clock)
   return async (device, action, { timeoutMs, cancel }) => {
     const command = sayDevice(device)
@@ -38,7 +39,7 @@ export function openFencePrograms(logDir: string, clock: Clock): CallDevice {
       await isFree
       const parameters = await valuesOf(device)
       run ??= runner(logDir, clock)
-      // For the runner, a status query is a `monitor`, so it may run while an "off" is in progress. A new manager can end an old
+      // Label a status query as `monitor`: the runner lets that action run in parallel with others, so it need not wait for an
       // "off".
       const request = { resource: command, action: action === 'status' ? 'monitor' : action }
       const input = inputFor(parameters, action)
@@ -87,7 +88,7 @@ async function valuesOf({ parameters }: FenceDevice): Promise<ReadonlyMap<string
 const inputFor = (parameters: ReadonlyMap<string, string>, action: string): string =>
   [...[...parameters].map(([name, value]) => `${name}=${quoted(value)}`), `action=${action}`, ''].join('\n')
 
-/** The programs remove blanks at the end of a line, and then one pair of quotes around the value. */
+/** Quotes a value that would otherwise be changed: fence programs strip blanks around a value, and then one pair of quotes. */
 const quoted = (value: string): string => (/^\s|\s$|^".*"$/.test(value) ? `"${value}"` : value)
 
 function withoutSecrets(output: string, { parameters }: FenceDevice, values: ReadonlyMap<string, string>): string {

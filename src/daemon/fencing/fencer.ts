@@ -21,59 +21,64 @@ import {
 import { startPowerTests } from './powerTests.ts'
 
 export interface Fencer {
-  /** Called each time the core has processed all waiting events. */
+  /**
+   * Call this with each new cluster state. It cancels attempts that are no longer allowed, and starts due tests of power switches.
+   */
   look(c: Cluster): void
   /**
-   * Switches that node off. The core repeats its request as long as the node is not fenced. A new attempt then replaces the former
-   * one, unless that has just begun to give orders.
+   * Starts an attempt to switch off a dead node after `holdOffMs`. The call is repeated until the node is fenced. A repeated call
+   * replaces the running attempt, unless both would send "off" at about the same time, or that attempt comes from `switchOff`.
    */
   fence(node: NodeId, holdOffMs: number): void
-  /** Called for each heartbeat. One from a fenced node proves that its power switch was wrong; the core ignores such heartbeats. */
+  /**
+   * Call this for each heartbeat. If the sender is off according to its power switch, the switch was wrong, and an error is
+   * reported.
+   */
   heard(heard: Heard): void
-  /** Switches off a node that may run. Resolves with how long that took, or why it has failed. */
+  /** Switches off a node at once, even if it still sends heartbeats. Resolves with how long that took, or with why it failed. */
   switchOff(
     node: NodeId,
     cancel?: AbortSignal,
   ): Promise<{ readonly tookMs: number | undefined } | { readonly why: string }>
-  /** Resolves with the reason if one of the power switches of the node reports a failure. */
+  /** Switches the node on. Resolves with the error if one of its power switches reports a failure. */
   switchOn(node: NodeId): Promise<string | undefined>
   proofOf(node: NodeId): Proof
   saveProof(node: NodeId, proof: Proof): Promise<void>
-  /** The proofs that have begun and not ended. */
+  /** The runs of `tandem fence prove` that have begun and not ended, each with the tested node and the step that it has reached. */
   unfinished(): Promise<readonly (readonly [NodeId, ProofProgress])[]>
   problems(): readonly StatusProblem[]
   /** Adds to the status of a node what is known of its power switches. */
   withTest(node: NodeStatus): NodeStatus
-  /** For `tandem fence test`: asks the devices of one node or of all nodes. Returns the exit code. */
+  /** For `tandem fence test`: asks the power switches of one node, or of all nodes, for their state. Returns the exit code. */
   test(
     node: string | undefined,
     tell: (line: string) => void,
   ): Promise<{ readonly code: number; readonly text: string }>
-  /** Ends all programs. */
+  /** Cancels all attempts and tests, and ends the fence programs that still run. */
   close(): void
 }
 
 export interface FencerOptions {
   readonly fences: Settings['fences']
   readonly dirs: { readonly stateDir: string; readonly runDir: string }
-  /** The power switch has confirmed that the node is off. */
+  /** Called when a power switch has confirmed that the node is off. */
   readonly fenced: (node: NodeId) => void
-  /** The power switch says that a late node is off. */
+  /** Called when a power switch reports "off" for a node whose heartbeats are late, but which does not count as dead yet. */
   readonly off: (found: FoundOff) => void
   readonly say: (level: 'ERROR' | 'WARN' | 'info', text: string) => void
-  /** Tests replace these. */
+  /** Lets tests replace the fence programs, the state file and the clock. */
   readonly tools?: PowerSwitchTools
 }
 
-/** Two requests count as the same if their times for switching off differ by less than this. */
+/** A repeated call of `fence` keeps the running attempt if the two would send "off" less than this time apart. */
 const sameMs = 5_000
 const switchOnMs = 30_000
 
 interface Target {
   readonly attempt: Attempt
-  /** This attempt comes from `switchOff`, so it goes on even if the node is heard. */
+  /** Set if `switchOff` has started the attempt. Such an attempt goes on even if the node sends heartbeats. */
   readonly isOrdered?: true
-  /** When it begins to give orders. */
+  /** When the attempt begins to send "off" to the power switches. */
   readonly orderAtMs: number
   why?: string
 }
@@ -124,7 +129,7 @@ export function openFencer(options: FencerOptions): Fencer {
     const { why } = proofOf(node)
     const fix = `compare the fence line of ${node} in ha.cf with the cables, then type: tandem fence prove ${node}`
     return [
-      // No advice to type `tandem fence confirm` here: the status already has it in the entry about the node.
+      // This problem does not advise `tandem fence confirm`, because `tandem status` prints that advice for the dead node anyway.
       ...(failed === undefined ? [] : [problem(failedText(node, failed))]),
       ...tests.problemsOf(node),
       ...(why === undefined ? [] : [problem(why, fix)]),
@@ -144,14 +149,15 @@ export function openFencer(options: FencerOptions): Fencer {
         const peer = peers.get(node)
         if (!isOrdered && (peer === undefined || !mayFence(c, peer))) end(node) // rule: attempt-ends-with-its-reason
       }
-      // Not with more than two fenced nodes: the others might not know yet that the node is off.
+      // Only in a pair, ask the power switch before deadtime. In a larger cluster the other nodes might not know yet that the node
+      // is off.
       if (fences.size === 2) late.look(c.members)
       tests.look(c.members)
     },
     heard({ from, boot, echoedSentAtMs = 0 }) {
       const said = saidOff.get(from)
-      // A heartbeat may just have been delayed. It proves that the node runs only if it acknowledges one that we sent after the
-      // "off".
+      // This heartbeat might have been sent before the power went off, and been delayed. It proves that its sender still runs only
+      // if it acknowledges a heartbeat that we sent after the power switch said "off".
       if (said === undefined || said.isHeard || boot !== peers.get(from)?.boot || echoedSentAtMs <= said.atMs) return
       said.isHeard = true
       say('ERROR', `${liedText(from)}; ${liedFix(from)}`)

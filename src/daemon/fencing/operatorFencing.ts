@@ -1,4 +1,6 @@
-/** The orders `tandem fence test`, `off` and `prove` of an operator. Only one order at a time may switch a node. */
+/**
+ * Carries out the commands `tandem fence test`, `tandem fence off` and `tandem fence prove`. The last two run only one at a time.
+ */
 import type { Cluster } from '../../cluster.ts'
 import type { Note } from '../../note.ts'
 import type { NodeId } from '../../types.ts'
@@ -9,7 +11,10 @@ import { type FenceResult, openProofs, type ProofOptions, type Tell, whyUnhealth
 export interface OperatorFencing {
   /** Carries out the request. Returns the exit code and the last line that the command prints. */
   answer(request: FenceRequest, tell: Tell): Promise<FenceResult>
-  /** The order that is being carried out, as a sentence. Until it ends, `tandem reload` is refused. Undefined: there is none. */
+  /**
+   * While `tandem fence off` or `prove` runs, returns a sentence that says so. It is the reason for refusing `tandem reload`
+   * meanwhile.
+   */
   underWay(): string | undefined
 }
 
@@ -51,7 +56,7 @@ export function openOperatorFencing(options: OperatorFencingOptions): OperatorFe
     underWay = `an operator has ordered to switch off ${name}; try again when this order has ended`
     try {
       const answer = await work()
-      say(answer.code === 0 ? 'info' : 'ERROR', answer.text) // the command may have been interrupted
+      say(answer.code === 0 ? 'info' : 'ERROR', answer.text) // log it too: the operator might have pressed Ctrl-C
       return answer
     } finally {
       underWay = undefined
@@ -79,7 +84,7 @@ export function openOperatorFencing(options: OperatorFencingOptions): OperatorFe
   }
 }
 
-/** Why the order must not begin, and what to type instead; undefined: it may. */
+/** Returns the reason for refusing `tandem fence off` or `prove`, with what to type instead. Undefined: the command is allowed. */
 function whyRefused({ config }: Cluster, status: Status, request: FenceRequest, node: NodeId): string | undefined {
   const { self, nodes, fencing } = config
   if (!fencing) return 'ha.cf has no fence line, so this node cannot switch off another one'
@@ -94,7 +99,10 @@ function whyRefused({ config }: Cluster, status: Status, request: FenceRequest, 
   return why && `${why}; to switch it off anyway, type: tandem fence off ${node} --accept-outage --reason WHY`
 }
 
-/** Why the node should stay on: it works, or may work without contact to this one, or it was shut down. */
+/**
+ * Returns a reason not to switch the node off: it is healthy, it might be healthy but out of our reach, or it was shut down
+ * cleanly.
+ */
 function whyKeep({ nodes, groups, problems }: Status, name: NodeId): string | undefined {
   if (problems.some(({ code }) => code === 'ISOLATED'))
     return `this node has no contact with the others, so ${name} may be in good health`

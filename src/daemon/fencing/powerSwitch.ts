@@ -1,6 +1,6 @@
 /**
- * One `fence` line of ha.cf: asks its devices whether the node is on, and orders them to switch it off. The answer "off" counts
- * only if the device has said "on" before.
+ * Operates the devices of one `fence` line of ha.cf: asks them whether the node is on, and switches it off or on. Their "off" is
+ * believed only if they have said "on" since the node started, because a device with a wrong plug number might always say "off".
  */
 
 import { readFile } from 'node:fs/promises'
@@ -26,13 +26,13 @@ export interface PowerAnswer {
   readonly power: Power
   /** The node is off for certain. */
   readonly isProof: boolean
-  /** Why this is no proof, for operators. */
+  /** For operators: why this answer does not prove that the node is off. */
   readonly why: string
   readonly devices: readonly DeviceAnswer[]
 }
 
 export interface CallLimits {
-  /** All programs have ended by then. Default: each question has a limit of its own. */
+  /** The deadline for all fence programs of this call. Without it, only the time limit of each status query applies. */
   readonly untilMs?: number
   readonly cancel: AbortSignal
 }
@@ -40,7 +40,7 @@ export interface CallLimits {
 export interface PowerSwitch {
   /** Asks the devices for the state. @param boot the boot ID in the last heartbeat of the node; empty if none has arrived. */
   ask(boot: string, limits: CallLimits): Promise<PowerAnswer>
-  /** A device has said "off" for a running node. "Off" is then no proof until all devices have said "on" again. */
+  /** Call this if a device has said "off" for a running node. "Off" is then not believed until all devices have said "on" again. */
   distrust(): void
   /** Orders the devices to switch the node off. Returns the reason if one of them reports a failure. */
   switchOff(limits: CallLimits): Promise<string | undefined>
@@ -56,11 +56,11 @@ export interface PowerSwitchTools {
 /** On a host that has just booted and is busy, programs of fence-agents may need more than 10 s to start. */
 const statusLimitMs = 20_000
 
-/** Asks one device after the other, because many allow only one login at a time. */
+/** The devices of the line are called one after the other, because many devices allow only one login at a time. */
 export function openPowerSwitch(node: NodeId, way: FenceWay, { call, proven, clock }: PowerSwitchTools): PowerSwitch {
   const line = `${node} ${way.map(sayDevice).join(' + ')}`
 
-  /** Does not start a program that would have to be killed at once. */
+  /** Runs the fence program with the time that is left until the deadline. If less than a second is left, it is not started. */
   async function callWithin(device: FenceDevice, action: 'status' | 'off' | 'on', limits: CallLimits): Promise<Called> {
     const { untilMs = Number.POSITIVE_INFINITY, cancel } = limits
     const leftMs = Math.floor((untilMs - clock.nowMs()) / 1000) * 1000
@@ -92,7 +92,8 @@ export function openPowerSwitch(node: NodeId, way: FenceWay, { call, proven, clo
   return {
     async ask(boot, limits) {
       const known = await proven
-      // If the node has rebooted, delete the saved "on" now. After our own next restart we could not tell that it is outdated.
+      // A saved "on" counts only for the boot of the node in which the devices gave it. After a reboot of the node, delete it at
+      // once: a restarted tandemd that has not heard the node would not know its boot ID, and would trust the old "on".
       if (boot !== '' && boot !== known.bootOf(line)) known.save(line, undefined) // rule: new-boot-ends-trust
       const devices = await askAll(limits)
       const [{ power: first } = { power: 'unknown' as const }] = devices
@@ -119,40 +120,44 @@ function whyNot(node: NodeId, power: Power, devices: readonly DeviceAnswer[]): s
     : `only a part is off: ${devices.map(({ device, power: is }) => `${device} says ${is}`).join(', ')}`
 }
 
-/** What is known about fencing of a node with its present `fence` lines. */
+/** The evidence on whether the present `fence` lines of a node really switch it off. */
 export interface Proof {
-  /** When this node last switched that node off, in milliseconds since 1970, and how long that took. */
+  /** When this host last switched the node off, in milliseconds since 1970, and how long that took. */
   readonly off?: { readonly atMs: number; readonly tookMs: number } | undefined
   /** Why the last `tandem fence prove` has failed. */
   readonly why?: string | undefined
   readonly unfinished?: ProofProgress | undefined
 }
 
-/** How far a `tandem fence prove` has come. With this, the next tandemd can switch the node on again. */
+/**
+ * The step that a `tandem fence prove` has reached. It is saved so that a restarted tandemd can switch the tested node on again.
+ */
 export interface ProofProgress {
   /** The step that has begun: to move the groups away, to switch the node off, or to switch it on. */
   readonly step: 'move' | 'off' | 'on'
-  /** The groups that the node had before. */
+  /** The groups that ran on the tested node before the test. They are moved back at the end. */
   readonly groups: readonly GroupName[]
-  /** The boot ID of this host, and milliseconds since 1970, when the step began. */
+  /** The boot ID of this host when the step began. `wallMs` is that moment, in milliseconds since 1970. */
   readonly boot: string
   readonly wallMs: number
 }
 
 /**
- * fencing.json in the state folder: which power switches have said that their node is on, which nodes are off, and when fencing of
- * each node was last proven.
+ * The file fencing.json in the state folder. It records which power switches have said that their node is on, which nodes are off,
+ * and when each node was last switched off successfully.
  */
 export interface ProvenFile {
-  /** In which boot of the node that fence line last said "on"; undefined: it never did, or that no longer counts. */
+  /**
+   * The boot ID that the node had when this fence line last said "on". Undefined: it never did, or that answer no longer counts.
+   */
   bootOf(line: string): string | undefined
   save(line: string, boot: string | undefined): void
-  /** Which boot of that node was confirmed to be off; undefined: the node has been heard since. */
+  /** The boot ID that the node had when it was fenced. Undefined: it was not fenced, or it is up again. */
   offBootOf(node: NodeId): string | undefined
   saveOff(node: NodeId, boot: string | undefined): void
   /**
-   * The last proof of fencing for a node.
-   * @param lines all fence lines of the node: with other power switches, an earlier proof does not count.
+   * The saved evidence on whether fencing of a node works.
+   * @param lines the node and all its fence lines. They are the key, so that the evidence no longer counts when the lines change.
    */
   proofOf(lines: string): Proof
   /** Resolves when the proof is on disk, or cannot be written. */

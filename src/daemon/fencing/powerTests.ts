@@ -1,6 +1,7 @@
 /**
- * Asks the power switches of running nodes whether they are on, without switching anything. This finds wrong plugs, wrong names and
- * dead devices before a node has to be fenced, and it proves that a later "off" can be believed.
+ * Regularly asks the power switches of running nodes for their state, without switching anything. This finds wrong plugs, wrong
+ * names and dead devices before a node has to be fenced. Also, the "off" of a power switch is believed only if it has said "on"
+ * before.
  */
 import type { Clock } from '../../agents/clock.ts'
 import type { Membership, Peer } from '../../membership/membership.ts'
@@ -9,15 +10,17 @@ import type { StatusProblem } from '../control/protocol.ts'
 import type { DeviceAnswer, PowerAnswer, PowerSwitch } from './powerSwitch.ts'
 
 export interface PowerTests {
-  /** Called each time the core has processed all waiting events. Starts the tests that are due. */
+  /** Call this with each new cluster state. Starts the tests that are due. */
   look(members: Pick<Membership, 'peers' | 'traces'>): void
-  /** What is wrong with the power switches of that node. Empty for this node, and for nodes that it does not hear. */
+  /** What is wrong with the power switches of `node`. Empty if `node` is this host, or if its heartbeats do not arrive. */
   problemsOf(node: NodeId): readonly StatusProblem[]
   /** When all power switches of that node last answered "on". */
   testedAtMs(node: NodeId): number | undefined
-  /** The answers of its power switches in the last test, in the order of the `fence` lines. */
+  /** What the power switches of the node answered in the last test, in the order of its `fence` lines. */
   lastTest(node: NodeId): Test | undefined
-  /** Asks all devices of these nodes now, and tells a line for each. True: all of them answer as they should. */
+  /**
+   * Queries all power switches of these nodes now, and passes one line per device to `tell`. True if each gave a plausible answer.
+   */
   testNow(nodes: readonly NodeId[], tell: (line: string) => void): Promise<boolean>
 }
 
@@ -41,14 +44,14 @@ export function startPowerTests({ switches, clock, say, cancel }: PowerTestsOpti
   const last = new Map<NodeId, Test>()
   const running = new Set<NodeId>()
   /**
-   * Results that wait for the next heartbeat of the tested node. Without that heartbeat, "off" may simply be true: the node may
-   * have just lost its power.
+   * Test results that are held back until the next heartbeat of the tested node. If a power switch answered "off", only a later
+   * heartbeat shows that the switch is wrong: without one, the node might really have lost its power.
    */
   const finished = new Map<NodeId, Test>()
   let peers: ReadonlyMap<NodeId, Peer> = new Map()
 
   const bootOf = (node: NodeId): string => peers.get(node)?.boot ?? ''
-  /** Whether that node is known to run. This node itself always does. */
+  /** Whether the node is known to be running: its heartbeats arrive, or it is this host. */
   const runs = (node: NodeId): boolean => !peers.has(node) || isHeard(peers.get(node)!)
 
   function isDue(node: NodeId): boolean {

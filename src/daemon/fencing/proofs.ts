@@ -1,6 +1,7 @@
 /**
- * `tandem fence prove`: switches another node off and on again. Automatic fail-over is suspended meanwhile. Otherwise, if the power
- * switches of two nodes are swapped, the node that stays on would try to fence the other one, and switch itself off.
+ * `tandem fence prove` tests fencing: it switches another node off and on again. Automatic fail-over is suspended meanwhile, in
+ * case the power switches of the two nodes are swapped. Then the test switches off this node by mistake, and the other node, trying
+ * to fence this one, would switch itself off too.
  */
 import type { Clock, Clocks } from '../../agents/clock.ts'
 import type { Cluster } from '../../cluster.ts'
@@ -18,7 +19,7 @@ export interface FenceResult {
   readonly text: string
 }
 
-/** The object that runs this node, as far as it is needed here. */
+/** The methods of the running daemon that the fence commands need: to read the cluster state, and to give or try out orders. */
 export interface OrderTarget {
   state(): Cluster
   quickStatus(): Status
@@ -29,11 +30,11 @@ export interface OrderTarget {
 export type Tell = (line: string) => void
 
 interface SwitchedOff {
-  /** From the order to the confirmation; undefined: it was off already. */
+  /** The time from sending "off" until the power switch confirmed it. Undefined: the node was off already. */
   readonly tookMs?: number | undefined
   /** Why it is not certain that the node is off. */
   readonly why?: string
-  /** The power switch belongs to another machine. */
+  /** Set if the power switch in the fence line of the node turned out to control another machine. */
   readonly isWrong?: true
 }
 
@@ -46,12 +47,12 @@ export interface ProofOptions {
 
 const pollMs = 500
 const marginMs = 10_000
-/** A slow power switch may carry out an order this long after it has reported a failure. */
+/** A slow power switch might still cut the power this long after it has reported a failure. */
 const lateMs = 30_000
 const orderMs = 30_000
 /** Groups with a database can take minutes to stop or start. */
 const moveMs = 600_000
-/** After the start of a node, its copy of the data may be out of date for a while. */
+/** How long to wait until a restarted node can take a group back. Its copy of the data might have to catch up first. */
 const readyMs = 300_000
 /** Large servers need 10 minutes to boot. */
 const returnMs = 15 * 60_000
@@ -64,11 +65,11 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
   const healthOf = (name: NodeId) => node().state().members.peers.get(name)?.health
   const groupsOn = (name: NodeId): GroupName[] =>
     [...node().state().groups].flatMap(([group, { assignment }]) => (assignment.owner === name ? [group] : []))
-  /** Does not wait for a disk that hangs. */
+  /** Saves the state of the test in fencing.json. Waits at most `marginMs`, so that a hanging disk does not block the test. */
   const save = (name: NodeId, change: Proof): Promise<void> =>
     Promise.race([fencer.saveProof(name, { ...fencer.proofOf(name), ...change }), pause(marginMs)])
 
-  /** Resolves with false if the condition is still not met after the limit. */
+  /** Waits until the condition is true. Resolves with false if it is still false after `limitMs`. */
   async function until(limitMs: number, isInContact: () => boolean): Promise<boolean> {
     const endMs = clock.nowMs() + limitMs
     while (!isInContact()) {
@@ -78,13 +79,13 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     return true
   }
 
-  /** Returns the reason if the order was refused or has failed. */
+  /** Gives an order to the cluster, and waits for its result. Returns the reason if the order was refused or has failed. */
   async function obey(order: Order, limitMs = orderMs): Promise<string | undefined> {
     const { code, text } = await node().order(order, true, limitMs, () => undefined)
     return code === 0 ? undefined : text
   }
 
-  /** Switches the node off. Then checks that this node, and no other one, has stopped sending heartbeats. */
+  /** Switches off the node `name`. Then checks that its heartbeats stop, and that those of all other nodes go on. */
   async function switchOff(name: NodeId, tell: Tell): Promise<SwitchedOff> {
     const { members } = node().state()
     const others = [...members.peers.values()].flatMap(peer =>
@@ -161,7 +162,10 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     return `${missing().join(' and ')} did not come back within 15 min${order}: switch it on, and look at its console`
   }
 
-  /** Undoes the steps of a proof so far, and returns what has failed. */
+  /**
+   * Undoes the steps of the test so far: switches the node on, resumes fail-over, and moves the groups back. Returns what has
+   * failed.
+   */
   async function restore(name: NodeId, { step, groups }: ProofProgress, tell: Tell): Promise<string | undefined> {
     const missing = step === 'move' ? undefined : await switchOn(name, tell)
     const isOtherMissing = [...node().state().members.peers.keys()].some(one => one !== name && healthOf(one) !== 'up')
@@ -179,7 +183,8 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     if ((await fencer.test(name, tell)).code !== 0) return notOff('first repair its power switch')
     const unhealthy = whyUnhealthy(node().quickStatus())
     if (unhealthy !== undefined) return notOff(unhealthy)
-    // `disarm` also works as a cluster-wide lock: if two nodes order it at the same time, only one of the orders is confirmed.
+    // The order `disarm` below suspends fail-over. It also serves as a cluster-wide lock against two tests at once: if two nodes
+    // order it at the same time, only one order wins, and the other node gives up its test.
     const { config, suspension } = node().state()
     const hasLostLock = (): boolean => {
       const [was, now] = [suspension?.epoch.counter ?? 0, node().state().suspension?.epoch]
@@ -210,15 +215,16 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     return { code: why === undefined && left === undefined ? 0 : 1, text: sentence(result, left) }
   }
 
-  /** Tells the core that the node is off. Otherwise DRBD would stay frozen until the node is back. */
+  /** Marks the node as fenced, like `tandem fence confirm`. DRBD blocks all I/O until its lost peer is fenced or back. */
   const confirm = (name: NodeId) => obey({ verb: 'fence-confirm', node: name, reason: 'tandem fence prove' })
 
-  /** Ends a proof that an earlier tandemd has begun. */
+  /** Cleans up after a `tandem fence prove` that a restart of tandemd has interrupted. */
   async function resume(name: NodeId, progress: ProofProgress, tell: Tell): Promise<FenceResult> {
     const { boot, wallMs } = clocks()
     const text = `"tandem fence prove ${name}" was interrupted by a restart`
     const isOld = Math.abs(wallMs - progress.wallMs) > resumeMs
-    // If this host has booted since its order "off", the power switches may be swapped. So fail-over stays suspended.
+    // If this host has rebooted since it sent "off", it might have cut its own power because the power switches are swapped. Then,
+    // and if the test is too old to resume, leave fail-over suspended for the operator.
     if (isOld || (progress.step === 'off' && boot !== progress.boot)) {
       const failure = isOld ? undefined : await fencer.switchOn(name)
       await save(name, { unfinished: undefined })
@@ -252,7 +258,10 @@ const stillDisarmedText =
 const stayText = (group: GroupName, node: NodeId): string =>
   `${group} stays where it is until you type: tandem move ${group} --to ${node}`
 
-/** A faulty power switch is no obstacle: the test shows whether it was repaired. */
+/**
+ * Returns the reason if the cluster is not healthy enough for `tandem fence prove`. A known fault of a power switch does not count,
+ * because the operator runs this test to see whether the repair has worked.
+ */
 export function whyUnhealthy({ nodes, groups, problems, suspended }: Status, isOwnDisarm = false): string | undefined {
   const node = nodes.find(({ state, standby, leaving }) => state !== 'up' || standby || leaving)
   if (node !== undefined) return `${node.name} is ${node.state === 'up' ? 'in standby or shutting down' : node.state}`
