@@ -43,7 +43,7 @@ function readAlert({ word, values }: Entry, diagnostics: Diagnostics): AlertWay 
   if (kind === undefined) {
     const why = 'the first word says how the message is sent'
     const fix = `write ${meantBy(values)}`
-    diagnostics.error('HA190', first, { text: `"${first.text}" in place of mail, program or mon`, why, fix })
+    diagnostics.error('HA190', first, { text: `"${first.text}" is not "mail", "program" or "mon"`, why, fix })
     return undefined
   }
   if (second === undefined) {
@@ -87,7 +87,8 @@ function readMail(words: readonly Word[], diagnostics: Diagnostics): AlertWay | 
     return undefined
   }
   if (at >= 0 && (to.length === 0 || through === undefined || more.length > 0 || !relay.test(through.text))) {
-    const fix = 'write addresses, then via, then one host, such as: alert mail ops@example.com via relay.example.com:25'
+    const fix =
+      'write addresses, then "via", then one host, such as: alert mail ops@example.com via relay.example.com:25'
     const text = '"via" needs an address before it and one mail relay after it'
     const why = 'the relay must be one HOST or HOST:PORT'
     diagnostics.error('HA191', rangeOf(words[at]!, words.at(-1)!), { text, why, fix })

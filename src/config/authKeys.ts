@@ -167,7 +167,7 @@ function readCrc(number: Word, at: Word, allowInsecure: boolean, diagnostics: Di
     diagnostics.error('HA309', at, {
       text: 'crc does not protect the heartbeats',
       why,
-      fix: `${fix}, or write allow_insecure_auth yes in ha.cf`,
+      fix: `${fix}, or write "allow_insecure_auth yes" in ha.cf`,
     })
   return new TextEncoder().encode('crc')
 }
@@ -201,7 +201,7 @@ function readText(
     const text = `the key has only ${bytes.length} bytes`
     const why = 'shorter than 16 bytes, so it can be guessed'
     if (allowInsecure) diagnostics.warning('HA308', key, { text: `${text} (allow_insecure_auth yes)`, why, fix })
-    else diagnostics.error('HA308', key, { text, why, fix: `${fix}, or write allow_insecure_auth yes in ha.cf` })
+    else diagnostics.error('HA308', key, { text, why, fix: `${fix}, or write "allow_insecure_auth yes" in ha.cf` })
   }
   const text = `${method} is replaced by HMAC-SHA256 with the same key`
   diagnostics.warning('HA310', methodWord, { text, why: `Tandem does not use ${method}`, fix })

@@ -52,7 +52,7 @@ export function checkConflicts(rows: readonly GroupLine[], taken: TakenAddresses
 function checkNames(rows: readonly GroupLine[], diagnostics: Diagnostics): void {
   const seen = new Map<string, TextRange>()
   const hashes = new Map<number, string>()
-  const fix = 'give this group another name: write for example name=web after the node'
+  const fix = 'give this group another name: after the node, write for example "name=web"'
   for (const { name } of rows) {
     const first = seen.get(name.text)
     const alike = hashes.get(fnv1a(name.text))
@@ -97,7 +97,7 @@ function checkAddresses(
       diagnostics.error('HA219', word, {
         text: `"${word.text}" is also a ping node in ha.cf`,
         why,
-        fix: 'write the address of a router after ping in ha.cf',
+        fix: 'in the ping line of ha.cf, write the address of a router instead',
       })
     } else if (factsOf) checkOwner(word, factsOf(address), heartbeats, diagnostics)
     seen.set(address, first ?? word)

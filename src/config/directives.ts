@@ -144,7 +144,7 @@ const table = {
   hbaping: ignored(
     '...',
     'Tandem does not check storage networks',
-    'remove the line; write ping if you want Tandem to check the network of the clients',
+    'remove the line; write a ping line if you want Tandem to check the network of the clients',
   ),
   env: ignored('NAME=VALUE', 'resource scripts do not get this variable', 'set it in the script'),
   qserver: ignored('HOST', 'Tandem does not use a quorum server', 'remove the line'),
@@ -154,21 +154,21 @@ const table = {
   failfast: refused(
     'USER PROGRAM ARGUMENT ...',
     'Tandem does not reboot the node when the program ends',
-    'write respawn in place of failfast if the node need not reboot',
+    'write "respawn" in place of "failfast" if the node need not reboot',
   ),
   serial: refused(
     'DEVICE',
     noSerial,
-    'remove the line, and write bcast or ucast with a second interface, such as one with a crossover cable',
+    'remove the line, and write a bcast or ucast line for a second interface, such as one with a crossover cable',
   ),
-  'ppp-udp': refused('DEVICE ...', noSerial, 'remove the line, and write bcast with a second interface'),
+  'ppp-udp': refused('DEVICE ...', noSerial, 'remove the line, and write a bcast line for a second interface'),
   baud: unneeded('Tandem has no serial links'),
-  crm: refused('no', noCrm, 'write crm no, or stay with Pacemaker if your cluster needs it', switchedOff),
-  pacemaker: refused('no', noCrm, 'write pacemaker no, or stay with Pacemaker if your cluster needs it', switchedOff),
+  crm: refused('no', noCrm, 'write "crm no", or stay with Pacemaker if your cluster needs it', switchedOff),
+  pacemaker: refused('no', noCrm, 'write "pacemaker no", or stay with Pacemaker if your cluster needs it', switchedOff),
   autojoin: refused(
     'none',
     'new nodes cannot join by themselves, because Tandem needs a fixed list of nodes to find the majority',
-    'write autojoin none, and list every node in a node line',
+    'write "autojoin none", and list every node in a node line',
     switchedOff,
   ),
 
@@ -178,7 +178,9 @@ const table = {
   log_badpack: unneeded('Tandem always counts and reports datagrams that it refuses'),
   debug: unneeded('Tandem always records its decisions with their reasons'),
   hopfudge: unneeded('nodes do not forward heartbeats'),
-  apiauth: unneeded('only root can give orders; status_group GROUP allows a group of users to read the status'),
+  apiauth: unneeded(
+    'only root can give orders; the line "status_group GROUP" allows a group of users to read the status',
+  ),
   msgfmt: unneeded(ourWire),
   compression: unneeded(ourWire),
   compression_threshold: unneeded(ourWire),

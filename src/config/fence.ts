@@ -113,11 +113,16 @@ function readDevice(program: Word, words: readonly Word[], diagnostics: Diagnost
     else if (parameters.has(name)) refuse(word, `${name} is written twice`, 'only one value can count', 'remove one')
     else if (/(^|\/)fence_redfish$/.test(program.text) && (name === 'plug' || name === 'port')) {
       const fix = 'write systems_uri=/redfish/v1/Systems/NAME; https://ADDRESS/redfish/v1/Systems lists the names'
-      refuse(word, `fence_redfish ignores ${name}`, 'it could switch off another machine of the same board', fix)
+      refuse(
+        word,
+        `fence_redfish ignores ${name}`,
+        'it could switch off another machine that the same management board controls',
+        fix,
+      )
     } else if (value.text.startsWith('@')) files.push(value)
     else if (isPasswordName(name)) {
       const why = 'all users who can read ha.cf can switch off the node'
-      const fix = `write ${name}=@${usualKeyFile}, and the password into that file. To create it, type: install -m 600 /dev/stdin ${usualKeyFile}`
+      const fix = `write ${name}=@${usualKeyFile}, and put the password into that file. To create it, type: install -m 600 /dev/stdin ${usualKeyFile}`
       diagnostics.warning('HA177', word, { text: 'a password in ha.cf', why, fix })
     }
     parameters.set(name, value.text)
@@ -172,7 +177,7 @@ function checkMetaData(program: Word, placed: readonly Placed[], host: HostFacts
     diagnostics.note(
       'HA177',
       program,
-      `${text} passes its password to ${tool} as an argument: other users of this host may see it in the process list`,
+      `${text} passes its password to ${tool} as an argument: other users of this host can see it in the process list`,
     )
   for (const one of placed)
     if (one.program.text === text) checkParameters(one.program, one.parameters, meta, diagnostics)
@@ -180,7 +185,7 @@ function checkMetaData(program: Word, placed: readonly Placed[], host: HostFacts
 
 function reportUnclear(program: Word, diagnostics: Diagnostics): void {
   const text = `${program.text} reports "off" also for a machine that is suspended, or not off yet`
-  const why = 'when it goes on, two nodes write to the same data'
+  const why = 'if such a machine continues after a takeover, two nodes write to the same data'
   const fix =
     'never suspend, save or migrate the nodes while tandemd runs; or write the program of a hypervisor that reports this correctly, such as fence_pve or fence_xenapi'
   diagnostics.warning('HA175', program, { text, why, fix })
@@ -219,7 +224,7 @@ function checkFiles(placed: readonly Placed[], { fileAt }: HostFacts, diagnostic
     if (file === undefined) {
       const fix = `copy it from another node, or type: install -m 600 /dev/stdin ${path}, then the password, Enter and Ctrl-D`
       report(`${path} does not exist`, 'the program reads the password from its first line', fix)
-    } else if (open !== undefined) report(open.text, 'only root may change the password', open.fix)
+    } else if (open !== undefined) report(open.text, 'only root is allowed to change the password', open.fix)
     else if ((file.mode & 0o077) !== 0) {
       const why = 'they can switch off the node'
       report(`users other than root can read ${path}`, why, `run: chmod 600 ${path}`)

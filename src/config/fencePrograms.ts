@@ -138,7 +138,7 @@ const plugins: Readonly<Record<string, Plugin>> = {
   meatware: {
     takes: [],
     instead: () =>
-      'remove the line, and write split_policy wait: then a node takes over only when an operator orders it (only with two nodes)',
+      'remove the line, and write "split_policy wait": then a node takes over only when an operator orders it (only with two nodes)',
   },
   null: { takes: [], instead: () => notFencing },
   ssh: { takes: [], instead: () => notFencing },

@@ -76,7 +76,7 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
 }
 
 const failbackChoices =
-  'write auto_failback off to keep a group where it is after a fail-over, or auto_failback on to move it back'
+  'write "auto_failback off" to keep a group where it is after a fail-over, or "auto_failback on" to move it back'
 
 function readFailback(entries: readonly Entry[], diagnostics: Diagnostics): boolean {
   const old = lastOf(entries, 'nice_failback')
@@ -136,7 +136,7 @@ function readSplitPolicy(
   const written = readLast(entries, 'split_policy', oneOf(splitPolicies))
   if (nodes.length > 2 && at) reportNoEffect(at, nodes.length, diagnostics)
   if (nodes.length <= 2 && at && written === 'ask' && !pinged) {
-    const fix = 'write ping with the address of a router, or write split_policy wait or split_policy take'
+    const fix = 'write "ping ADDRESS" with the address of a router, or write "split_policy wait" or "split_policy take"'
     diagnostics.error('HA161', at, { text: 'split_policy ask without ping', why: 'there is no ping node to ask', fix })
   }
   const isChosen = entries.some(({ directive, values }) => directive === 'split_policy' && values.length > 0)
@@ -159,7 +159,7 @@ function reportTakeoverRisk(entries: readonly Entry[], diagnostics: Diagnostics)
   diagnostics.warning('HA160', last?.word ?? wholeFile, {
     text: 'a network failure between the nodes starts the groups on both of them',
     why: 'neither node can check whether the other one is dead',
-    fix: 'write ping with the address of a router, so that only the node that reaches it continues; or use two independent links, and write split_policy take to accept the risk',
+    fix: 'write "ping ADDRESS" with the address of a router, so that only the node that reaches it continues; or use two independent links, and write "split_policy take" to accept the risk',
   })
 }
 
@@ -176,7 +176,7 @@ function readIpfail(entries: readonly Entry[], pinged: boolean, diagnostics: Dia
       text: 'ipfail has no effect without ping',
       why: 'it compares how many ping nodes each node reaches',
     }
-    const fix = 'write ping with the address of a router, or remove the line'
+    const fix = 'write "ping ADDRESS" with the address of a router, or remove the line'
     diagnostics.warning('HA171', program, { ...message, fix })
   }
   return lines.length > 0
@@ -290,7 +290,7 @@ function limitsOf(device: string, facts: WatchdogFacts, entries: readonly Entry[
     })
   if (facts.isVirtual && !entries.some(({ directive }) => directive === 'fence'))
     problems.push({
-      text: 'this host is a virtual machine, and a watchdog does not protect against a pause',
+      text: 'this host is a virtual machine, and a watchdog does not help if the machine is paused',
       why: 'after a pause or a migration it would continue to run its groups, although another node has taken them over',
       fix: 'write fence lines with the program of the hypervisor, or never pause this machine while tandemd runs',
     })

@@ -205,7 +205,7 @@ function reportAutoFailback(agent: Word, diagnostics: Diagnostics): void {
   diagnostics.error('HA221', agent, {
     text,
     why,
-    fix: 'write auto_failback off in ha.cf, and use tandem switchover to move the group back',
+    fix: 'write "auto_failback off" in ha.cf, and use "tandem switchover" to move the group back',
   })
 }
 

@@ -136,7 +136,7 @@ function readPeer(
   const address = isIpv4(text) || isIpv6(text) ? text : hostAddress?.(text)
   if (address === undefined || (directive === 'ucast6' && !isIpv6(address))) {
     const kind = directive === 'ucast6' ? 'IPv6' : 'IP'
-    const why = `neither an ${kind} address nor a name in /etc/hosts; no name server is asked, because it may fail`
+    const why = `neither an ${kind} address nor a name in /etc/hosts; Tandem does not use DNS here, because DNS might fail`
     diagnostics.error('HA142', at, { text: `"${at.text}" is not an address`, why, fix: write('ADDRESS') })
     return undefined
   }
@@ -245,7 +245,7 @@ function reportDuplicate(link: Link, at: Word, first: Word, diagnostics: Diagnos
 }
 
 function reportNoLinks(diagnostics: Diagnostics): void {
-  const fix = 'write bcast with an interface, such as: bcast eth0'
+  const fix = 'write a bcast line with an interface, such as: bcast eth0'
   diagnostics.error('HA140', wholeFile, {
     text: 'no heartbeat links',
     why: 'without heartbeats each node would start all groups',

@@ -56,7 +56,7 @@ export const operationKeys = [
     kind: 'count',
     default: '3',
     summary:
-      'how many times a group may move because a resource keeps failing. It moves only to nodes where it has not failed. When the limit is reached, the group stays on its node, and the failed resource stays stopped until you type "tandem clear" there',
+      'how many times a group is allowed to move because a resource keeps failing. It moves only to nodes where it has not failed. When the limit is reached, the group stays on its node, and the failed resource stays stopped until you type "tandem clear" there',
   },
   {
     name: 'forget_after',

@@ -21,7 +21,7 @@ export function writableByOthers(owned: readonly Owned[]): readonly ProblemText[
     .filter(one => one.uid !== 0 || (isWritable(one) && (one === file || !(one.mode & sticky))))
     .map(one => {
       const { path, uid, mode } = one
-      const why = one === file ? 'Tandem acts on its content as root' : `this allows replacing ${file?.path}`
+      const why = one === file ? 'Tandem uses its content with root privileges' : `this allows replacing ${file?.path}`
       if (uid !== 0) return { text: `${path} belongs to user ${uid}`, why, fix: `run: chown root:root ${path}` }
       const permissions = mode.toString(8).padStart(4, '0')
       return {
@@ -56,7 +56,12 @@ export function checkKeyFile({ name, mode, uid, isSymlink }: SourceFile, diagnos
     refuse('HA313', 'the file is a symbolic link', 'users who can change its target can replace the keys', command)
   }
   if (uid !== undefined && uid !== 0) {
-    refuse('HA312', `the file belongs to user ${uid}`, 'only root may read the keys', `chown root:root ${name}`)
+    refuse(
+      'HA312',
+      `the file belongs to user ${uid}`,
+      'only root is allowed to read the keys',
+      `chown root:root ${name}`,
+    )
   }
   if (mode !== undefined && mode !== 0o600 && mode !== 0o400) {
     const why =

@@ -190,7 +190,7 @@ function membersInside(members: readonly Word[], cluster: ClusterHosts): Readonl
   if (others.length > missing) return inside
   for (const other of others) {
     if (cluster.isGateway?.(comparable(bare(other.text)))) continue
-    inside.set(other, 'it may be the address of another node, because the ping lines also list this host')
+    inside.set(other, 'the ping lines list this host, so this might be the address of another node')
   }
   return inside
 }

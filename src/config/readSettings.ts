@@ -106,7 +106,7 @@ function checkProtection(haCf: HaCf, groups: readonly Group[], diagnostics: Diag
   diagnostics.warning('HA163', wholeFile, {
     text: `no fencing protects the data of ${open.map(({ name }) => name).join(', ')}`,
     why: `if a silent node still runs ${one ? 'the group' : 'these groups'}, two nodes write to the same data and destroy them`,
-    fix: 'write fence lines, see man ha.cf; or write unfenced_takeover no, so that only an operator moves groups with data from a silent node, or unfenced_takeover yes to accept the risk',
+    fix: 'write fence lines (see man ha.cf); or write "unfenced_takeover no", so that only an operator moves groups with data from a silent node; or write "unfenced_takeover yes" to accept the risk',
   })
 }
 

@@ -79,7 +79,7 @@ function checkAddress(at: Word, bare: string, family: 4 | 6, diagnostics: Diagno
 
 function badIpv4(text: string): string {
   const parts = text.split('.')
-  if (!/^[\d.]+$/.test(text)) return 'it contains other characters than digits and dots'
+  if (!/^[\d.]+$/.test(text)) return 'it contains characters other than digits and dots'
   if (parts.length !== 4) return 'it must have four numbers'
   return parts.some(number => /^0\d/.test(number))
     ? 'some programs read a number with a leading zero as octal'

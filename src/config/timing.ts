@@ -74,7 +74,7 @@ function usableKeepalive({ keepalive, deadtime }: AllTimes, diagnostics: Diagnos
     const [text, why] =
       d <= 2 * k
         ? [`is not longer than two keepalives of ${say(k)}`, 'after one lost heartbeat a node would count as dead']
-        : ['is too short', 'a healthy host can pause for longer']
+        : ['is too short', 'a healthy host can pause for longer, and would then count as dead']
     const fix = `write deadtime ${write(longEnough(k))} or more`
     diagnostics.error('HA120', deadtime.at ?? keepalive.at ?? wholeFile, {
       text: `deadtime ${say(d)} ${text}`,
@@ -139,8 +139,8 @@ function usableWarntime(
 function risksOf(deadtimeMs: number, keepaliveMs: number, stopsAlone: boolean): string[] {
   const crash = stopsAlone ? 'if tandemd is killed, or hangs on an isolated node' : 'if tandemd is killed'
   return [
-    ...(deadtimeMs < 4 * keepaliveMs + leaseNeedsMs ? [`${crash}, two nodes may have the same address`] : []),
-    ...(deadtimeMs < 1_000 ? ['a busy host can pause for longer'] : []),
+    ...(deadtimeMs < 4 * keepaliveMs + leaseNeedsMs ? [`${crash}, two nodes might have the same address`] : []),
+    ...(deadtimeMs < 1_000 ? ['a busy host can pause for longer, and would then count as dead'] : []),
   ]
 }
 
@@ -177,7 +177,7 @@ function usableInitdead({ initdead, deadtime }: AllTimes, diagnostics: Diagnosti
     return used
   }
   if (ms < 10_000) {
-    const why = 'interfaces and switches may need longer after a boot'
+    const why = 'after a boot, interfaces and network switches might need longer to pass heartbeats'
     diagnostics.warning('HA126', at, { text: `initdead ${say(ms)} is short`, why, fix: 'write initdead 60' })
   }
   return ms

@@ -22,7 +22,9 @@ describe('auto_failback', () => {
   ])('%s is refused at the word of the role', (word, problems) => {
     const reading = check({ haCf: haCfWith(accepted, `auto_failback ${word}`) })
     expect(briefly(reading)).toEqual(problems)
-    expect(reading.problems.at(-1)).toMatchObject({ fix: expect.stringContaining('write auto_failback off in ha.cf') })
+    expect(reading.problems.at(-1)).toMatchObject({
+      fix: expect.stringContaining('write "auto_failback off" in ha.cf'),
+    })
     expect(reading.settings).toBeUndefined()
   })
 

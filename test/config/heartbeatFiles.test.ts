@@ -258,8 +258,8 @@ describe('this construct of Heartbeat works', () => {
 describe('this construct is refused, and the message says what to write', () => {
   test.each<[string, Partial<Construct>, string]>([
     ['fencing', { haCf: ['stonith_host * apcmaster 10.9.0.9 admin secret'] }, 'fence_apc ip=10.9.0.9 username=admin'],
-    ['Pacemaker', { haCf: ['crm yes'] }, 'write crm no'],
-    ['a serial cable', { haCf: ['serial /dev/ttyS0'] }, 'write bcast or ucast with a second interface'],
+    ['Pacemaker', { haCf: ['crm yes'] }, 'write "crm no"'],
+    ['a serial cable', { haCf: ['serial /dev/ttyS0'] }, 'write a bcast or ucast line for a second interface'],
     [
       'a group on two lines without a backslash',
       { haResources: 'web1 10.9.0.100 drbddisk::r0\nFilesystem::/dev/drbd0::/srv/web::ext4 httpd\n' },
@@ -275,8 +275,12 @@ describe('this construct is refused, and the message says what to write', () => 
       { haResources: '10.9.0.100/24/eth0 httpd\n' },
       'write the node first: web1 10.9.0.100/24',
     ],
-    ['the service address as a ping node', { haCf: ['ping 10.9.0.100'] }, 'write the address of a router after ping'],
-    ['crc as the only key', { authKeys: 'auth 1\n1 crc\n' }, 'allow_insecure_auth yes in ha.cf'],
+    [
+      'the service address as a ping node',
+      { haCf: ['ping 10.9.0.100'] },
+      'in the ping line of ha.cf, write the address of a router',
+    ],
+    ['crc as the only key', { authKeys: 'auth 1\n1 crc\n' }, '"allow_insecure_auth yes" in ha.cf'],
   ])('%s', (_what, construct, fix) => {
     const errors = readingOf(construct).problems.filter(({ level }) => level === 'error')
     expect(errors.map(problem => problem.fix)).toEqual([expect.stringContaining(fix)])

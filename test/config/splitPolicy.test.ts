@@ -28,7 +28,7 @@ describe('with two nodes', () => {
   ])('%j: %s', (lines, told) => expect(tell(`${without}${lines}`)).toBe(told))
 
   test('the warning suggests ping', () => {
-    expect(read({ haCf: without }).problems[0]?.fix).toMatch(/^write ping .* split_policy take/)
+    expect(read({ haCf: without }).problems[0]?.fix).toMatch(/^write "ping ADDRESS" .* "split_policy take"/)
   })
 })
 

@@ -126,7 +126,7 @@ const scenarios: readonly PowerScenario[] = [
         return on[0] === 'n2' && state === 'running'
       })
       freezeUserSpace({ pair, active: 'n2' })
-      await untilRefused(pair, 'n1', /it has not said "on" since n2 started: it may be wrong/)
+      await untilRefused(pair, 'n1', /it has not said "on" since n2 started, so its answer is not trusted/)
       await lab.control('crash', 'n2')
       await tandem(pair, 'n1', 'fence confirm n2 --reason "pulled both plugs"')
       return 'n2'

@@ -107,7 +107,7 @@ function whyKeep({ nodes, groups, problems }: Status, name: NodeId): string | un
   if (problems.some(({ code }) => code === 'ISOLATED'))
     return `this node has no contact with the others, so ${name} may be in good health`
   const { state, death } = nodes.find(node => node.name === name)!
-  if (death === 'left') return `${name} was shut down, runs no groups, and may be under repair`
+  if (death === 'left') return `${name} was shut down, runs no groups, and might be under repair`
   const held = groups.filter(({ on }) => on.includes(name))
   if (state !== 'up' || held.some(group => !isServing(group))) return undefined
   return `${name} is in good health, and its groups would be down for a while; to shut it down, type there: systemctl poweroff`

@@ -113,11 +113,11 @@ function whyNot(node: NodeId, power: Power, devices: readonly DeviceAnswer[]): s
   const names = devices.map(({ device }) => device).join(' + ')
   if (power === 'on') return `${names} says that ${node} is still on`
   if (power === 'off')
-    return `${names} says that ${node} is off, but it has not said "on" since ${node} started: it may be wrong`
+    return `${names} says that ${node} is off, but it has not said "on" since ${node} started, so its answer is not trusted`
   const silent = devices.filter(device => device.power === 'unknown').map(({ text }) => text)
   return silent.length > 0
     ? silent.join('; ')
-    : `only a part is off: ${devices.map(({ device, power: is }) => `${device} says ${is}`).join(', ')}`
+    : `only some of the devices say off: ${devices.map(({ device, power: is }) => `${device} says ${is}`).join(', ')}`
 }
 
 /** The evidence on whether the present `fence` lines of a node really switch it off. */

@@ -180,7 +180,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
 
   async function prove(name: NodeId, tell: Tell): Promise<FenceResult> {
     const notOff = (why: string): FenceResult => ({ code: 1, text: `${name} was not switched off: ${why}` })
-    if ((await fencer.test(name, tell)).code !== 0) return notOff('first repair its power switch')
+    if ((await fencer.test(name, tell)).code !== 0) return notOff('its power switch failed the test; repair it first')
     const unhealthy = whyUnhealthy(node().quickStatus())
     if (unhealthy !== undefined) return notOff(unhealthy)
     // The order `disarm` below suspends fail-over. It also serves as a cluster-wide lock against two tests at once: if two nodes

@@ -242,7 +242,7 @@ test('"off" does not count if the power switch has not said "on" since the prese
   await world.silence(deadS + 50)
   expect(world.events.join()).not.toContain('fenced')
   expect(texts(world)).toEqual([
-    'error: beta could not be switched off: fence_x plug=b says that beta is off, but it has not said "on" since beta started: it may be wrong',
+    'error: beta could not be switched off: fence_x plug=b says that beta is off, but it has not said "on" since beta started, so its answer is not trusted',
   ])
 })
 
