@@ -47,10 +47,10 @@ export type Order =
     }
   /** This node gives these groups to another node, once (`hb_standby`). */
   | { readonly verb: 'give-away'; readonly scope: Scope }
-  /** Give everything away and start nothing until `unstandby`; survives a restart. */
+  /** This node gives all its groups to other nodes, and starts none until `unstandby`, even after a restart. */
   | { readonly verb: 'standby' }
   | { readonly verb: 'unstandby' }
-  /** Forget failures on this node, and check again whether groups run that could not be stopped. */
+  /** Forgets the failures of groups on this node. If the stop of a group had failed, its status is checked again. */
   | { readonly verb: 'clear'; readonly group?: GroupName }
   /** A dead node counts as fenced on this node, because an operator has checked that it is off. */
   | { readonly verb: 'fence-confirm'; readonly node: NodeId; readonly reason: string }
@@ -59,13 +59,13 @@ export type Order =
   | { readonly verb: 'start'; readonly group: GroupName; readonly reason?: string }
   | SuspensionOrder
 
-/** Orders that begin a suspension in the whole cluster, or end it early. */
+/** Orders that suspend fail-over (`disarm`) or the management of groups (`maintenance`) on all nodes, or end that early. */
 export type SuspensionOrder =
   /** No node takes over from a silent node, and a node that is cut off keeps its groups. */
   | { readonly verb: 'disarm'; readonly forMs: number; readonly reason?: string }
-  /** Ends `disarm`. With `accept`, groups may be taken at once even from silent nodes, which may not know of the end. */
+  /** Ends `disarm`. With `accept`, groups may be taken at once even from a silent node that still relies on `disarm`. */
   | { readonly verb: 'arm'; readonly accept?: Extract<Risk, 'two-holders'>; readonly reason?: string }
-  /** Tandem does not start, stop or move `group`; if it is missing: any group. */
+  /** Tandem does not start, stop or move `group` for `forMs`. Without `group`, this applies to all groups. */
   | {
       readonly verb: 'maintenance-on'
       readonly group?: GroupName
@@ -74,19 +74,19 @@ export type SuspensionOrder =
     }
   | { readonly verb: 'maintenance-off'; readonly group?: GroupName }
 
-/** The suspension, with details that this node stores and does not report. */
+/** The current `tandem disarm` or `tandem maintenance` order, with details that this node stores and does not report. */
 export interface OwnSuspension extends Suspension {
   /**
-   * The latest planned end of all earlier suspensions. An unreachable node may not know that they were ended or replaced. So until
-   * this time its groups are not taken over, unless it has confirmed the present suspension.
+   * The latest planned end of all earlier `disarm` and `maintenance` orders. An unreachable node may still rely on such an order.
+   * So no node takes its groups before this time, unless it has confirmed the newest order.
    */
   readonly boundEndMs: number
   /**
-   * For each other node: the last suspension that it reported, with end times by the clock of this node. After a restart of this
-   * node, the saved one counts until the other node is heard again.
+   * For each other node: the `disarm` or `maintenance` order that it reported last, with end times by the clock of this node. After
+   * a restart, this node relies on the saved entry until it hears that node again.
    */
   readonly promises: readonly { readonly node: NodeId; readonly reported: Suspension }[]
-  /** The reasons given with the orders, on the node where they were given. */
+  /** The `--reason` texts of `tandem disarm` and `tandem maintenance`. Only the node where the order was typed has them. */
   readonly disarmedWhy?: string
   readonly maintainedWhy?: string
 }
@@ -97,10 +97,7 @@ export interface Halt {
   readonly why?: string
 }
 
-/**
- * The failures of a group on this node; see `Run`. Resources are stored by name, because new configuration files may change their
- * order.
- */
+/** The saved form of the failures of a group on this node. It names the resources, because new files may change their order. */
 export interface GroupFailures {
   readonly failed: string | undefined
   /** Why a stop failed. Then the group starts on no node until an operator has checked it. */
@@ -117,9 +114,7 @@ export interface GroupFailures {
 export interface Known extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
   /** ha.cf listed ping nodes. */
   readonly pings: boolean
-  /**
-   * These settings allow the flag `startsNothing`, with which this node promises to start no groups. Other nodes may rely on that.
-   */
+  /** With these settings, this node may have promised its peers to start no groups (flag `startsNothing`). */
   readonly promises: boolean
   readonly splitPolicy: SplitPolicy
   /** The other node of a pair. After a third node is added, this stays set until the other node has the new ha.cf too. */
@@ -130,30 +125,26 @@ export interface Known extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
 export interface Saved {
   /** The settings of this node that its peers know. Undefined until one of them has received a heartbeat. */
   readonly known?: Known
-  /** The next moves of groups may use epoch counters (numbers of moves) up to this one without another write to disk. */
+  /** This node may number its moves of groups up to this number. For a higher one, it must first save a new limit. */
   readonly epochCeiling: number
   readonly standby: boolean
-  /** Groups of which this node has the newest data: it ran them when the other one of two nodes was dead or shut down. */
+  /** Groups with their newest data on this node: it ran them while the other node of the pair was dead or shut down. */
   readonly newestData: readonly GroupName[]
-  /** All groups that were ever stopped by an order. */
+  /** For each group that an operator has ever stopped: how many `tandem stop` and `tandem start` orders it has had. */
   readonly halts: ReadonlyMap<GroupName, Halt>
   /** Failures since the last reboot. The daemon drops older ones. */
   readonly failures: ReadonlyMap<GroupName, GroupFailures>
-  /**
-   * The last move of each group that this node owns, saved while no other node is up. The daemon drops moves from before the last
-   * reboot.
-   */
+  /** For each group of this node: the move that brought it here. Saved only while no other node is up, and void after a reboot. */
   readonly moves: ReadonlyMap<GroupName, Assignment>
   /** Nodes that this node has promised not to call dead; see `updateExempt`. Missing: none. */
   readonly exempt?: readonly NodeId[]
-  /** End times are by the monotonic clock of this node. The daemon converts them after a reboot. */
+  /** The current `disarm` or `maintenance` order. Its end times are monotonic times, which the daemon converts after a reboot. */
   readonly suspension?: OwnSuspension
 }
 
 /**
- * The result of a check on the service network whether a silent node is alive. answered: an address of its groups answers, or
- * cannot be checked. alive: no such address answers, but its host does, or cannot be checked. silent: nothing answers. unable:
- * nothing could be checked.
+ * The result of probing a silent node on the service network. answered: an address of its groups answers, or cannot be probed.
+ * alive: no such address answers, but its host does, or cannot be probed. silent: no answer at all. unable: no probe could be made.
  */
 export type AskOutcome = 'answered' | 'alive' | 'silent' | 'unable'
 
@@ -167,7 +158,7 @@ export type Event =
   | { readonly type: 'heard'; readonly heard: Heard }
   /** Heartbeats of `peer` arrive, but show that `peer` does not hear this node. `nodes`: the nodes in the ha.cf of `peer`. */
   | { readonly type: 'unproven'; readonly peer: NodeId; readonly atMs: number; readonly nodes: readonly NodeId[] }
-  /** Another machine uses the name of this node, and has done so for longer. */
+  /** Another machine sends heartbeats under the name of this node, and has been running for longer than this node. */
   | { readonly type: 'twin'; readonly atMs: number }
   /** Whether heartbeats arrive that are not signed with a key of this node. */
   | { readonly type: 'wrong-key'; readonly is: boolean }
@@ -177,8 +168,8 @@ export type Event =
   | { readonly type: 'not-saved'; readonly why: string }
   | { readonly type: 'fenced'; readonly node: NodeId }
   /**
-   * The power switch of a node with late heartbeats says "off". `askedAtMs`: when it was asked. `boot`: the boot ID in the last
-   * heartbeat of the node before that.
+   * The heartbeats of `node` are late, and its power switch reports that it is off. `askedAtMs`: when the switch was asked. `boot`:
+   * the boot ID in the last heartbeat that `node` sent before then.
    */
   | { readonly type: 'off'; readonly node: NodeId; readonly boot: string; readonly askedAtMs: number }
   /** The ping node `name` has answered a probe. `atMs`: when that probe was sent. */
@@ -188,10 +179,7 @@ export type Event =
    * counts as connected.
    */
   | { readonly type: 'carrier'; readonly device: string; readonly up: boolean; readonly groups: readonly GroupName[] }
-  /**
-   * The result of a check whether a silent node is alive. `atMs`: when the check began. `by`: what answered, or why nothing could
-   * be checked.
-   */
+  /** The result of probing a silent node. `atMs`: when the probe began. `by`: what answered, or why no probe could be made. */
   | {
       readonly type: 'asked'
       readonly node: NodeId
@@ -201,10 +189,7 @@ export type Event =
     }
   /** A status check found resource number `at` of a running group stopped or broken. */
   | { readonly type: 'resource-failed'; readonly group: GroupName; readonly at: number; readonly why: string }
-  /**
-   * The result of a readiness check, which tests whether the group could start here. `is` true: it could not. False: it could, or
-   * it runs here by now.
-   */
+  /** The result of a check whether the group could start on this node. `is`: true if it could not, false if it could or runs. */
   | { readonly type: 'unready'; readonly group: GroupName; readonly is: boolean }
   /** Whether the data of the group on this node are outdated. */
   | { readonly type: 'outdated'; readonly group: GroupName; readonly is: boolean }
@@ -237,8 +222,8 @@ export type Effect =
   | { readonly type: 'publish'; readonly report: Report }
   | { readonly type: 'run'; readonly job: Job }
   /**
-   * Renew the service addresses of this node, so that the kernel keeps them until `untilMs` and no longer. An address that has
-   * expired is added again only if its group is in `restore`: other groups are being stopped, or may run on another node.
+   * Renew the service addresses of this node, so that the kernel keeps them until `untilMs` and no longer. Add an expired address
+   * again only if its group is in `restore`. The other groups are being stopped, or might run on another node.
    */
   | {
       readonly type: 'hold'
@@ -251,8 +236,8 @@ export type Effect =
   | { readonly type: 'announce'; readonly group: GroupName }
   | { readonly type: 'save'; readonly saved: Saved }
   /**
-   * Switch off a silent node. If its power switch says that it runs, wait for `holdOffMs` first: the node may be fencing this one
-   * at the same time, and only one of them may be switched off. Infinity: never order that, only ask whether the node is off.
+   * Switch off a silent node. If it still has power, wait for `holdOffMs` first, so that two nodes do not switch each other off at
+   * the same time. If `holdOffMs` is infinite, only ask the power switch whether the node is off.
    */
   | { readonly type: 'fence'; readonly node: NodeId; readonly holdOffMs: number }
   /** Ask on the service network whether that node is alive, and whether any machine holds the addresses of these groups. */
@@ -274,11 +259,11 @@ export interface ClusterConfig {
   readonly groups: readonly Group[]
   readonly autoFailback: boolean
   readonly fencing: boolean
-  /** Only for two nodes with fencing: ha.cf names them in the opposite order of `nodes`. */
+  /** Only for two nodes with fencing: ha.cf lists them in reverse alphabetical order. The order decides which one fences first. */
   readonly reversed?: true
   /** Only for a cluster of two nodes. Three nodes and more decide by majority. */
   readonly splitPolicy: SplitPolicy
-  /** False: without fencing, no node takes a group with data from a silent node. */
+  /** False: a group with data is never taken over from a silent node that has not been fenced. */
   readonly unfencedTakeover?: boolean
   /**
    * Names of the ping nodes and ping groups: hosts outside the cluster, such as the gateway. With two nodes, they show which node

@@ -7,7 +7,7 @@
 
 import type { Timing } from './types.ts'
 
-/** A reserve for late removal by the kernel, used to choose the length of a lease. `leaseMarginMs` has the exact delay. */
+/** An estimate of how late the kernel removes an expired address. Used only to choose the length of a lease. */
 const kernelLatenessMs = 1_600
 export const longestLeaseSeconds = 8
 
@@ -28,8 +28,8 @@ export const leaseMarginMs = (seconds: number): number => 1_250 + (seconds * 1_0
 /** The last contact with the other node of a pair. */
 export interface Contact {
   /**
-   * When the last heartbeat of the peer arrived. It counts even if the peer's manager is down: a new manager there may take over at
-   * once, because it learns from its heartbeat process how long this node has been silent.
+   * When the last heartbeat of the peer arrived, even if its manager was down. A manager that starts there may take over at once,
+   * because its heartbeat process tells it how long this node has been silent.
    */
   readonly heardAtMs: number
   /** The peer takes no group from this node before this time. */
@@ -61,16 +61,17 @@ export function holdUntil(
 }
 
 /**
- * Until when this node may keep its service addresses while operators have suspended all take-overs. Contact with other nodes
- * does not matter then, but the heartbeat process of this node must work, or this node would not notice the end of the
- * suspension.
+ * Until when this node may keep its service addresses while operators have suspended all take-overs. It needs no contact with other
+ * nodes then. But its heartbeat process must still work (`beatAtMs`), or this node would not notice when take-overs are allowed
+ * again.
  */
 export const holdWhileAwake = (timing: Timing, beatAtMs: number): number =>
   beatAtMs + timing.deadtimeMs - timing.keepaliveMs - leaseMarginMs(leaseSeconds(timing))
 
 /**
- * Until when this node may keep its service addresses in a cluster of three nodes or more: no node takes them until a majority
- * has missed the heartbeats of this node for a deadtime. For `supportedAtMs` see `votes.ts`.
+ * Until when this node may keep its service addresses in a cluster of three nodes or more. No node takes them until a majority has
+ * missed the heartbeats of this node for a deadtime. `supportedAtMs`: when this node sent the newest heartbeat that enough peers
+ * have acknowledged.
  */
 export function holdWhileSupported(supportedAtMs: number, timing: Timing, beatAtMs: number): number {
   const { keepaliveMs, deadtimeMs } = timing
@@ -79,8 +80,8 @@ export function holdWhileSupported(supportedAtMs: number, timing: Timing, beatAt
 }
 
 /**
- * After this much silence of the peer, `holdUntil` extends leases without its acknowledgements. Before that, the leases run down.
- * So this time must end while at least one second of the lease is left.
+ * How long the peer must be silent before this node renews its address leases without acknowledgements from the peer. Until then
+ * the leases are not extended, so this time must end while they still have at least one second left.
  */
 export function silentAfterMs(timing: Timing): number {
   const { keepaliveMs, warntimeMs, deadtimeMs } = timing

@@ -12,8 +12,8 @@ process.on('SIGUSR1', () => {
 })
 
 /**
- * In the first 50 ms or so, a process has no handler yet, and the signal still opens the debugger. So the process checks once,
- * after `settledMs`, whether the debugger is open.
+ * During the first 50 ms or so of a process, the handler above is not installed yet, and SIGUSR1 still opens the debugger. So after
+ * this delay the process checks once whether the debugger is open, and exits if it is.
  */
 const settledMs = 1_000
 

@@ -19,7 +19,7 @@ export type Note =
   | { readonly code: 'job-failed'; readonly job: Job; readonly resources: readonly string[]; readonly why: string }
   | { readonly code: 'group-running' | 'group-stopped'; readonly group: GroupName }
   | { readonly code: 'group-failed' | 'group-blocked'; readonly group: GroupName; readonly why: string }
-  /** A running resource failed. `again`: its recent failures; `of`: how many restarts are allowed. */
+  /** A running resource failed. `again`: how often it has failed recently; `of`: how many restarts are allowed. */
   | {
       readonly code: 'resource-failed'
       readonly group: GroupName
@@ -49,9 +49,7 @@ export type Note =
       readonly code: 'ordered'
       readonly words: string
       readonly groups: readonly GroupName[]
-      /**
-       * The moves that the order made at once. Further moves, for example after `standby`, follow from the rules in `moves.ts`.
-       */
+      /** The groups that the order moved at once. Moves that it causes later, as `standby` does, get notes of their own. */
       readonly moves: readonly Move[]
     }
   | { readonly code: 'refused'; readonly words: string; readonly why: string }
@@ -60,9 +58,9 @@ export type Note =
   /** A peer sends no heartbeats, but may be alive. `by`: what answered for it on the service network. */
   | { readonly code: 'split'; readonly node: NodeId; readonly by: string }
   | { readonly code: 'unable-to-ask'; readonly node: NodeId; readonly why: string }
-  /** `forMs`: for how long; `by`: the node where `tandem disarm` was typed. Only that node knows the `reason`. */
+  /** Fail-over is switched off for `forMs`. `by`: the node where `tandem disarm` was typed. Only that node knows the `reason`. */
   | { readonly code: 'disarmed'; readonly by: NodeId; readonly forMs: number; readonly reason?: string }
-  /** `by`: the node where `tandem arm` was typed; missing: the time given with `tandem disarm` has passed. */
+  /** Fail-over is on again. `by`: the node where `tandem arm` was typed; missing if `tandem disarm` has expired. */
   | { readonly code: 'armed'; readonly by?: NodeId }
   | {
       readonly code: 'maintenance'
@@ -94,7 +92,7 @@ export function longSpan(ms: number): string {
   return minutes % 60 === 0 ? `${minutes / 60} h` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`
 }
 
-/** What the deciding node knew of one node. */
+/** What this node knew about one node of the cluster when it recorded the move of a group. */
 export interface NodeView {
   readonly node: NodeId
   readonly here?: true
@@ -104,7 +102,7 @@ export interface NodeView {
   readonly silentMs?: number
   /** For a dead node in a cluster of three or more: how many nodes call it dead. */
   readonly votes?: number
-  /** Only for the node that recorded the decision, if it has ping nodes: the age of the newest probe that was answered. */
+  /** How long ago this node sent the newest ping that a ping node answered. Set only in the entry for this node itself. */
   readonly pingMs?: number
   /** If ping nodes are configured: how many of them the node reaches. */
   readonly pings?: number
@@ -114,7 +112,7 @@ export interface NodeView {
   readonly remarks?: readonly string[]
 }
 
-/** An alternative, and why it was rejected. */
+/** A node that the group could have run on instead, and why that node was not chosen. */
 export interface Rejected {
   /** stay: leave the group where it was. go: give it to another node that may run it. */
   readonly choice: 'stay' | 'go'
@@ -130,7 +128,7 @@ export interface DecisionSettings {
   readonly splitPolicy: SplitPolicy
 }
 
-/** What was known, which rule applied, and which alternatives were rejected. The history and `tandem explain` show it. */
+/** The record of why a group moved: the known facts, the rule, and the nodes that were not chosen. `tandem explain` shows it. */
 export interface Decision {
   /** The identifier of the move, which is the same on every node; see `eventId`. */
   readonly event: string
@@ -139,8 +137,8 @@ export interface Decision {
   readonly inputs: readonly NodeView[]
   readonly rejected: readonly Rejected[]
   /**
-   * If another node made the decision: the node that reported it. `inputs` is then what this node knew, not what the deciding
-   * node knew.
+   * Set if another node decided the move: the node that reported it to this one. `inputs` then shows what this node knew, not what
+   * the deciding node knew.
    */
   readonly toldBy?: NodeId
 }

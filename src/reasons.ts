@@ -9,12 +9,12 @@ interface Text {
   readonly because: (owner: string, former: string) => string
 }
 
-/** How it was confirmed that a dead node is off. `afterMs`: the time since this node first asked for that. */
+/** Who confirmed that a dead node is off: its power switch or an operator. `afterMs`: how long the switch took to confirm it. */
 export type Fenced =
   | { readonly by: 'switch'; readonly afterMs: number }
   | { readonly by: 'operator'; readonly reason: string }
 
-/** A phrase that can follow "NODE was", or stand alone. */
+/** Says how a node was fenced, in words that can follow "NODE was" or stand alone. */
 export const fencedText = (how: Fenced): string =>
   how.by === 'switch'
     ? `fenced after ${Math.round(how.afterMs / 100) / 10} s`
@@ -124,12 +124,12 @@ const failures: ReadonlySet<Reason> = new Set<Reason>([
 ])
 export const isFailure = (reason: Reason): boolean => failures.has(reason)
 
-/** The heartbeat process may have a later version than the manager, and pass on a reason that is not in the table. */
+/** A heartbeat process of a later version may pass on a reason for a move that `texts` lacks. It gets the text of `unknown`. */
 const textFor = (reason: Reason): Text => texts[Object.hasOwn(texts, reason) ? reason : 'unknown']
 
 export const ruleOf = (reason: Reason): string => textFor(reason).rule
 
-/** The reason of a move as a clause. If `former`, the previous owner, is missing or equals `owner`, it is not known. */
+/** Why a group moved to `owner`, as a clause. It says "the previous node" if `former` is missing or equals `owner`. */
 export function becauseOf(reason: Reason, owner: string, former?: string): string {
   return textFor(reason).because(owner, former === undefined || former === owner ? 'the previous node' : former)
 }

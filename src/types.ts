@@ -29,7 +29,7 @@ export interface Timing {
   readonly initdeadMs: number
 }
 
-/** How many failures of a running resource are accepted; must be equal on all nodes. */
+/** How many failures of a running resource Tandem tolerates. These limits must be equal on all nodes. */
 export interface FailureLimits {
   /** How often a resource is restarted on one node before its group moves. */
   readonly retries: number
@@ -46,8 +46,8 @@ export interface Resource {
   readonly agent: string
   readonly args: readonly string[]
   /**
-   * True for a service address. It has a lease: the kernel removes it unless this node renews it in time. Neighbouring addresses
-   * are started as one job.
+   * True for a service address. It has a lease: the kernel removes it unless this node renews it in time. Addresses that follow
+   * each other in a haresources line are started as one job.
    */
   readonly address: boolean
   /** From agents.ini; missing: the defaults. */
@@ -68,7 +68,7 @@ export interface Epoch {
   readonly minter: NodeId
 }
 
-/** Which node should run a group. On all nodes the assignment with the highest epoch counts. */
+/** Which node should run a group. If nodes know different assignments, all adopt the newest one: that with the highest epoch. */
 export interface Assignment {
   readonly owner: NodeId
   readonly epoch: Epoch
@@ -78,9 +78,8 @@ export interface Assignment {
 }
 
 /**
- * The number of `tandem stop` and `tandem start` orders for a group. If the number is odd, the group is stopped. The number is
- * not part of the assignment (which node should run the group), so a move does not cancel a stop. On all nodes the highest number
- * counts.
+ * How many `tandem stop` and `tandem start` orders a group has had. They alternate, so an odd number means that the group must stay
+ * stopped. If nodes know different numbers, all adopt the highest. A move of the group does not change the number.
  */
 export type Halts = number
 
@@ -93,19 +92,17 @@ export type ClaimState = (typeof claimStates)[number]
 
 /** Flags of a group on a node: one bit each in a heartbeat, in this order. Add new ones at the end; older nodes ignore them. */
 export const claimFlags = [
-  /** A start failed here, or a resource failed too often. While it is set, this node takes the group only as a last resort. */
+  /** The group failed to start here, or one of its resources failed too often. This node takes it only as a last resort. */
   'failed',
   /**
    * A network interface for the addresses of the group has no carrier on this node, so clients could not reach the group here.
    */
   'noCarrier',
-  /**
-   * After both of two nodes were off: this node ran the group last, so it has the newest data. Ends when the group has started.
-   */
+  /** Both nodes of a pair were off, and this node ran the group last, so it has the newest data. Cleared once the group starts. */
   'newest',
   /** The group does not run here, and a readiness check found that it could not start here. */
   'unready',
-  /** The data of the group here are outdated: DRBD refuses to make them writable. */
+  /** The copy of the group's data on this node is outdated, so DRBD refuses to make it writable. */
   'outdated',
 ] as const
 export type ClaimFlags = Readonly<Record<(typeof claimFlags)[number], boolean>>
@@ -146,8 +143,9 @@ export const nodeFlags = [
   /** The node cannot write its state folder, so it takes no groups. */
   'unwritable',
   /**
-   * A promise of a node that may be cut off: for at least a deadtime after this report, it starts no group that is stopped there.
-   * If the network fails in one direction only, the peer still receives the promise, and need not stop its own groups.
+   * The node may be cut off, and promises to start none of its stopped groups for at least a deadtime after this report. If the
+   * network fails in one direction only, the peer still receives this promise. It then knows that its groups will not be taken
+   * over, and keeps them running.
    */
   'startsNothing',
   /**
@@ -162,13 +160,13 @@ export const nodeFlags = [
   /** ha.cf of the node has `fence` lines: it takes groups from a silent node only when that node is off. */
   'fences',
   /**
-   * Some nodes are missing in the ha.cf of a peer, and the sender confirms that they run only their own groups; see
-   * `areUnlistedSettled`.
+   * The ha.cf of some peer lacks nodes that the sender knows, so that peer ignores their reports. The sender confirms for it that
+   * those nodes run only groups that are assigned to them.
    */
   'unlistedSettled',
   /** The node has a writable DRBD copy that is not connected to the other copy. */
   'unreplicated',
-  /** ha.cf of the node names the nodes against the order of the alphabet; see `firstTurn`. */
+  /** The ha.cf of the node lists the two nodes in reverse alphabetical order. The order decides which one fences first. */
   'reversed',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
@@ -189,11 +187,14 @@ export interface Report extends NodeFlags {
   readonly groupsDigest: number
   /** Peers that the sender calls dead. Peers that were shut down are among them. */
   readonly dead: ReadonlySet<NodeId>
-  /** Peers that report `startsNothing`: they start no groups, so the sender may take groups that they have stopped. */
+  /** Peers from which the sender has received a promise to start no groups. The sender may take groups that they have stopped. */
   readonly idle: ReadonlySet<NodeId>
   /** Only with a witness: the nodes that the sender has promised not to declare dead; see `updateExempt`. */
   readonly exempt?: readonly NodeId[] | undefined
-  /** The suspension that the sender has saved. By reporting it, the sender confirms it. Missing: there was never one. */
+  /**
+   * The newest `tandem disarm` or `tandem maintenance` order that the sender has saved on disk. The other nodes take this as its
+   * confirmation that it obeys the order. Missing if there never was such an order.
+   */
   readonly suspension?: Suspension | undefined
   /** How many ping nodes the sender reaches. */
   readonly pings: number

@@ -1,9 +1,9 @@
 /**
  * Second phase of a step: is this node cut off, and may it take groups from silent nodes?
  *
- * If the heartbeats of this node do not reach most others, it stops its groups before they take over. If it is not allowed to take
- * over from a silent peer, it says so in its heartbeats (`startsNothing`). If the network has failed in one direction only, the
- * peer receives that, and can keep its groups.
+ * If the heartbeats of this node do not reach most other nodes, it stops its groups before they take over. If this node is not
+ * allowed to take over from a silent peer, it says so in its heartbeats (`startsNothing`). If the network has failed in one
+ * direction only, the peer still receives these heartbeats, and knows that it can keep its groups.
  */
 import type { ClusterConfig, Effect, Known } from '../events.ts'
 import { leaseMarginMs, leaseSeconds } from '../lease.ts'
@@ -54,11 +54,11 @@ function judgeStanding(before: Cluster, c: Cluster, nowMs: number): Next<Cluster
     c.members === before.members &&
     c.outside === before.outside &&
     !isSuspensionChanged(before, c)
-  const mayExpire = byMajority(c) && c.standing.silences.size > 0 // votes expire without an event
+  const mayExpire = byMajority(c) && c.standing.silences.size > 0 // reports that a node is dead expire without an event
   if (isSame && !mayExpire) return [c, noEffects]
   const standing = judge(c, nowMs)
   if (standing === c.standing) return [c, suspensionNotes(before, c)]
-  // After isolation, distrust all reports of peers: another node may have taken over groups of this node.
+  // When this node is no longer cut off, it distrusts the old reports of its peers: they may have taken its groups meanwhile.
   const back = c.standing.isolated !== false && standing.isolated === false // rule: distrust-reports-after-isolation
   const awake = back ? { ...c, members: afterIsolation(c.members) } : c
   const next = { ...awake, standing: back ? judge(awake, nowMs) : standing }
@@ -86,7 +86,10 @@ function notesOf(was: Cluster, now: Cluster): readonly Effect[] {
   return notes.map(note => ({ type: 'note', note }))
 }
 
-/** The initial `Standing`. Before the restart this node may have promised to start nothing, so it assumes that it did. */
+/**
+ * What this node may do when its manager starts. The previous manager may have promised the peers to start no groups, and they may
+ * still rely on that. So, if the settings allow such a promise, it counts as having lasted until now.
+ */
 export function standingAtStart(config: ClusterConfig, known: Known, nowMs: number): Standing {
   const hasPromised = mayPromise(config) || known.promises // rule: promise-outlives-changed-files
   const promiseEndedMs = hasPromised ? nowMs : Number.NEGATIVE_INFINITY
@@ -103,13 +106,14 @@ export function standingAtStart(config: ClusterConfig, known: Known, nowMs: numb
 }
 
 /**
- * Judges whether this node is cut off, and whether groups may be taken from dead peers. The silence of a peer is measured at
- * `turnAtMs`, when the heartbeat process had last read all its sockets. If this manager is late, newer heartbeats may be unread,
- * and the silence up to now would seem too long. Only the age of votes (reports that a node is dead) is measured up to now.
+ * Judges whether this node is cut off, and whether it may take groups from dead peers.
+ *
+ * The silence of a peer is measured up to `turnAtMs`, when the heartbeat process last read all its sockets. Heartbeats that came
+ * later may still be unread, so measuring up to `nowMs` could make a living peer seem dead.
  */
 export function judge(c: Cluster, nowMs: number): Standing {
   const { standing, members } = c
-  // If the manager is late, newer heartbeats may still be unread. So the last judgement stays.
+  // A manager that has fallen behind has unread heartbeats, and could wrongly think that it is cut off. It keeps its last result.
   const isolated = c.turnWasLate ? standing.isolated : isolationOf(c)
   const startsNothing = isolated !== false || [...members.peers.values()].some(peer => forbidsStarts(c, peer))
   const promiseEndedMs = standing.startsNothing && !startsNothing ? nowMs : standing.promiseEndedMs
@@ -141,8 +145,8 @@ const sameEntries = (a: Standing['silences'], b: Standing['silences']): boolean 
   a.size === b.size && (a.size === 0 || [...a].every(([node, silence]) => b.get(node) === silence))
 
 /**
- * True if this node must not start any group while that peer is silent. This node then reports `startsNothing`, even before
- * deadtime is over. A peer that receives this report can keep its addresses.
+ * True if this node must not start any group while that peer is silent. This node then promises in its heartbeats to start nothing
+ * (`startsNothing`), even before deadtime is over. If the peer still receives them, it knows that it can keep its addresses.
  */
 function forbidsStarts(c: Cluster, peer: Peer): boolean {
   const { config, members, outside } = c
@@ -158,7 +162,7 @@ function forbidsStarts(c: Cluster, peer: Peer): boolean {
   return outcome === 'answered' || outcome === 'unable' || (outcome === 'alive' && !hasAddressOnlyGroup(c, peer))
 }
 
-/** True if `unfenced_takeover no` forbids every take-over from that peer, because all groups in question have data. */
+/** True if all groups that this node could take from that peer have data, and "unfenced_takeover no" forbids taking those. */
 function hasOnlyDataToTake(c: Cluster, { node }: Peer): boolean {
   if (c.config.unfencedTakeover !== false || byMajority(c)) return false
   const groups = c.config.groups.filter(group => mightStart(c, group, node))
@@ -180,14 +184,14 @@ function isHeardByMost(c: Cluster, peer: Peer): boolean {
   if (silentMs < deadtimeOf(members, peer) + voteAgeMs(config.timing) || turnAtMs - bornAtMs < sinceStartMs)
     return false
   const undecided = [...members.peers.values()].filter(isNew).length
-  // A vote that is slightly too old still counts here: the voter may have a longer keepalive.
+  // Count reports that the peer is dead for a whole deadtime, longer than usual: their senders may send heartbeats less often.
   const votes = votesAgainst(c, peer.node, turnAtMs, config.timing.deadtimeMs)
   return votes + undecided < majorityOf(config.nodes.length)
 }
 
 /**
- * Is there a group that contains only addresses? If none of these addresses answers, this node may take the group although the
- * host of the peer is alive.
+ * Is there a group of only addresses that this node could take from that peer? It may take such a group even while the host of
+ * the peer is alive, provided that none of the addresses answers.
  */
 const hasAddressOnlyGroup = (c: Cluster, { node }: Peer): boolean =>
   !byMajority(c) && c.config.groups.some(group => safetyClass(group) === 'at-least-one' && mightStart(c, group, node))
@@ -199,7 +203,7 @@ function isolationOf(c: Cluster): Isolation | false {
   return runsGroups && members.turnAtMs >= mayHoldOnUntilMs(c) && cutOff(c)
 }
 
-/** Why this node is cut off from the cluster; false if it is not. After a start or a pause it first listens for a warntime. */
+/** Why this node is cut off; false if it is not. After a start or a pause, it waits for heartbeats for a warntime first. */
 function cutOff(c: Cluster): Isolation | false {
   const { members, config } = c
   const { warntimeMs } = holdingTimes(c)
@@ -208,7 +212,7 @@ function cutOff(c: Cluster): Isolation | false {
     const lostMs = members.turnAtMs - Math.max(sinceMs, listeningMs)
     return lostMs >= warntimeMs && lostMs >= isolationMs(c)
   }
-  // A peer confirms a heartbeat of this node in its own next heartbeat, up to a keepalive later.
+  // A peer acknowledges our heartbeat only in its own next one, so allow one keepalive more before the contact counts as lost.
   if (byMajority(c)) return lost(supportedAtMs(c) + config.timing.keepaliveMs) && 'outvoted' // rule: minority-is-isolated
   const [peer] = members.peers.values()
   if (peer === undefined) return false
@@ -227,7 +231,8 @@ function isolationMs(c: Cluster): number {
 
 /**
  * Handles a one-way failure: the heartbeats of the peer arrive, but ours do not reach it. True if the peer is about to take over,
- * so that this node must stop its groups. It waits until the last moment, because the peer may still promise to start nothing.
+ * so that this node must stop its groups. The result stays false as long as is safe, because the peer may still report that it will
+ * not take over.
  */
 function isPeerTakingOver(c: Cluster, peer: Peer, listeningMs: number): boolean {
   const { members, config } = c
@@ -243,9 +248,9 @@ function isPeerTakingOver(c: Cluster, peer: Peer, listeningMs: number): boolean 
 /**
  * How long before a possible take-over this node must begin to release its addresses.
  *
- * The removal needs at least a keepalive and 200 ms. With a long deadtime this node begins earlier, because the kernel may remove
- * an address only some time after the end of its lease (`leaseMarginMs`). With a very short deadtime it begins later, because one
- * lost heartbeat must not stop anything.
+ * The release needs at least a keepalive plus 200 ms. With a long deadtime this node begins earlier, because the kernel may remove
+ * an expired address late (`leaseMarginMs`). With a very short deadtime it begins later, so that a single lost heartbeat does not
+ * make it release its addresses.
  */
 export function addressReleaseMs(timing: Timing): number {
   const { keepaliveMs, warntimeMs, deadtimeMs } = timing

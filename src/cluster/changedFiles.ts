@@ -1,14 +1,14 @@
 /**
  * The rules while the configuration files of the nodes differ.
  *
- * Times: after a change of ha.cf, the other nodes still expect this node to follow its old times. Until they know the new ones or
- * are dead, this node uses the safer time for each purpose. If it is cut off, it releases its groups after the shorter time. It
- * calls a silent node dead after the longer one. If the new files have no ping nodes any more, it behaves as if no ping node
- * answered. What the other nodes know is saved on disk, because files may change while the daemon is not running.
+ * Timeouts: after a change of ha.cf, the other nodes still expect this node to use its old warntime and deadtime. Until they know
+ * the new values or are dead, this node uses whichever value is safer. If it is cut off, it releases its groups after the shorter
+ * time. It calls a silent node dead after the longer one. If the ping nodes were removed from ha.cf, it behaves as if none of them
+ * answered. It saves the old values on disk, because ha.cf may change while the daemon is not running.
  *
- * Groups: two nodes may list different resources under the same group name. While their haresources differ, each node
- * reports a hash of the resources with its claims. If both nodes have the same hash for a group, it starts as usual. The groups
- * with different hashes may share resources, so only one node at a time may run any of them.
+ * Groups: two nodes may list different resources under the same group name. While their haresources files differ, each node reports
+ * a hash of the resources of each group. A group with the same hash on both nodes starts as usual. Groups with different hashes may
+ * share resources, so only one node at a time may run any of them.
  */
 
 import { contentsOf } from '../config/digest.ts'
@@ -43,13 +43,16 @@ export function knownAtStart(config: ClusterConfig, { known }: Saved): Known {
   return known === undefined || sameKnown(now, known) ? now : known
 }
 
-/** The times for declaring peers dead. While the old and the new ha.cf differ, the longer deadtime applies. */
+/** The timeouts for declaring peers dead. Until the peers know a changed ha.cf, the longer of old and new deadtime applies. */
 export const takingTimes = (timing: Timing, known: Known): Timing => ({
   ...timing,
   deadtimeMs: Math.max(timing.deadtimeMs, known.deadtimeMs),
 })
 
-/** The times for stopping groups when this node is cut off. While the old and the new ha.cf differ, the shorter ones apply. */
+/**
+ * The timeouts after which this node stops its groups when it is cut off. Until the peers know a changed ha.cf, the shorter of the
+ * old and the new values apply.
+ */
 export function holdingTimes({ config: { timing }, known }: Pick<Cluster, 'config' | 'known'>): Timing {
   if (known.warntimeMs >= timing.warntimeMs && known.deadtimeMs >= timing.deadtimeMs) return timing
   return {
@@ -59,13 +62,13 @@ export function holdingTimes({ config: { timing }, known }: Pick<Cluster, 'confi
   }
 }
 
-/** Do the others expect that this node releases its groups when no ping node answers? */
+/** Do the other nodes expect this node to release its groups when it reaches neither them nor a ping node? */
 export const obeysPings = ({ config, known }: Cluster): boolean => config.pings.length > 0 || known.pings
 
 /** The manager sends the new settings to the heartbeat process within this time after its start. */
 const settingsMs = 1_000
 
-/** Use the new times of ha.cf as soon as every living node knows them. */
+/** Stops using the old timeouts and settings of a changed ha.cf as soon as every living peer has received the new ones. */
 export function adoptNewTimes(c: Cluster): Cluster {
   const { config, known, members } = c
   const now = knownFrom(config)
@@ -87,7 +90,8 @@ export const mustDescribeGroups = ({ members, config }: Cluster): boolean =>
   )
 
 /**
- * With a different haresources, the peer may have a resource of this group in another group. True if that one may run there soon.
+ * True if the peer has a different haresources, and runs or is about to start another group that might share a resource with this
+ * group.
  */
 export function hasOtherFiles(c: Cluster, group: Group, peer: Peer): boolean {
   const { report } = peer
@@ -118,8 +122,8 @@ export function isOnlyHere(c: Cluster, group: Group): boolean {
   const { run, assignment } = c.groups.get(group.name)!
   const owner = c.members.peers.get(assignment.owner)
   if (run.live === 0 || owner === undefined || owner.health === 'dead') return false
-  // A group is usually named after its first resource, so both nodes list that resource. If it runs here, and the owner has not
-  // stopped the group, it may run on both nodes.
+  // If the first resource runs here and the owner has not stopped the group, that resource may run on both nodes: a group is
+  // usually named after its first resource, so both files list it. Then the group does not count as running only here.
   const runsOnBoth = run.up > 0 && owner.report?.claims.get(group.name)?.state !== 'stopped' // rule: owner-that-runs-it-keeps-it
   return !runsOnBoth && describesOtherwise(c, group, owner)
 }
@@ -134,9 +138,9 @@ function isAlike(c: Cluster, name: GroupName, claim: Claim | undefined): boolean
 }
 
 /**
- * While haresources differs, a group of the peer and our group `ours` may share a resource, so only one of them may start. True if
- * the peer goes first: it has the newest data or, if that does not decide, its name sorts first. Also true if it has not received
- * our state since our restart.
+ * While haresources differs, a group of the peer may share a resource with our group `ours`, so only one of the two may start. True
+ * if the peer may start its group first. The node with the newest data goes first, or else the node whose name sorts first. The
+ * peer also goes first if it has received no report from this node since this manager started.
  */
 function mayStartThere(c: Cluster, ours: GroupName, { assignment, newest }: Claim, { node, report }: Peer): boolean {
   const { config, members } = c
@@ -147,8 +151,8 @@ function mayStartThere(c: Cluster, ours: GroupName, { assignment, newest }: Clai
 }
 
 /**
- * True if that peer reports an owner for the group that is missing in our ha.cf. Exception: the peer is dead, and the owner was
- * removed from our ha.cf after its last report, which is therefore outdated.
+ * True if that peer reports that the group belongs to a node that our ha.cf does not list. Exception: the peer is dead, and that
+ * node was removed from our ha.cf after the peer's last report. Such a report is out of date.
  */
 export function isOnUnlistedNode({ config }: Cluster, { name }: Group, { health, report }: Peer): boolean {
   const owner = report?.claims.get(name)?.assignment.owner
@@ -158,8 +162,8 @@ export function isOnUnlistedNode({ config }: Cluster, { name }: Group, { health,
 }
 
 /**
- * A peer ignores nodes that are missing in its ha.cf, so it cannot see when they have stopped a group. This node checks that for
- * it. True if there are such nodes, and they run no group that is assigned to another node.
+ * A peer ignores nodes that its ha.cf does not list, so it cannot see whether they have stopped a group. This node checks that on
+ * behalf of the peer. True if there are such nodes, and each of them is dead or runs only groups that are assigned to it.
  */
 export function areUnlistedSettled({ members, groups }: Cluster): boolean {
   const peers = [...members.peers.values()]

@@ -25,7 +25,7 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   reversed: c.config.reversed === true,
 })
 
-/** What this node reports of a group. The hash `contents` is left out: it is needed only while the configuration files differ. */
+/** What this node reports about a group, without the hash of its resources. `report.ts` adds that while haresources differs. */
 export function claimHere(c: Cluster, { name, resources }: Group): Claim {
   const { assignment, run, halt } = c.groups.get(name)!
   return {
@@ -55,7 +55,8 @@ export function holders(c: Cluster, group: Group): readonly NodeId[] {
 }
 
 /**
- * Returns a function that says whether the result of `holders` may have changed for a group; undefined: it has changed for none.
+ * Returns a function that tells, for a group, whether the nodes that may run it (`holders`) may have changed between two states.
+ * Returns undefined if they have changed for no group.
  */
 export function holdersChanged(was: Cluster, now: Cluster): ((group: GroupName) => boolean) | undefined {
   const words: (readonly [Claims | undefined, Claims | undefined])[] = []

@@ -1,8 +1,8 @@
 /**
  * Compares the network connections of the nodes: how many ping nodes they reach, and whether their service interfaces have carrier.
  *
- * Two nodes that lose the same router do not notice it at the same instant, and a report of a peer is some time old. So a
- * difference counts only when the peer has reported it again some time after this node first saw it.
+ * Two nodes that lose the same router do not notice it at the same instant, and the report of a peer is always a little old. So
+ * when a peer seems better connected than this node, this node waits, and acts only if a later report of the peer still shows that.
  */
 
 import { sameEpoch } from '../resources/epoch.ts'
@@ -21,7 +21,7 @@ export const noConnectivity: Connectivity = {
   ordered: new Map(),
 }
 
-/** ping allows at most five probes a second to ordinary users. */
+/** The interval between pings: a keepalive, but at least 200 ms, the shortest interval that `ping` allows ordinary users. */
 const probeEveryMs = ({ keepaliveMs }: Timing): number => Math.max(keepaliveMs, 200)
 
 /**
@@ -30,17 +30,17 @@ const probeEveryMs = ({ keepaliveMs }: Timing): number => Math.max(keepaliveMs, 
  */
 export const pingWaitMs = (timing: Timing): number => 2 * probeEveryMs(timing) + timing.keepaliveMs
 
-/** How long a difference in carrier must last to count: no group moves because a port renegotiates or its switch restarts. */
+/** How long this node must lack a carrier that a peer has before a group moves. A port that renegotiates is back sooner. */
 export const carrierWaitMs = (timing: Timing): number => Math.max(3_000, pingWaitMs(timing)) // rule: carrier-may-renegotiate
 
 /**
- * The time after which a difference counts as old: at least a deadtime, and long enough for a report of every living peer, even if
- * one or two reports are lost.
+ * How long a difference in connectivity between this node and a peer must last to count as `old`. That is at least a deadtime, and
+ * long enough to get a report from every living peer, even if one or two reports are lost.
  */
 const oldAfterMs = (waitMs: number, { keepaliveMs, deadtimeMs }: Timing): number =>
   Math.max(deadtimeMs, waitMs + 4 * keepaliveMs) // rule: second-best-waits-for-best
 
-/** Compares this node with its peers again. Returns the same object if nothing has changed that matters for a decision. */
+/** Compares the ping nodes and carriers of this node with those of its peers. Returns `c` itself if the result is the same. */
 export function updateConnectivity(c: Cluster, before: Cluster, nowMs: number): Cluster {
   if (c.members === before.members && c.outside === before.outside && c.groups === before.groups) return c
   const connectivity = connectivityOf(c, before, nowMs)
@@ -65,7 +65,7 @@ function connectivityOf(c: Cluster, before: Cluster, nowMs: number): Connectivit
   return { ...counted, noCarrier, differences, ordered }
 }
 
-/** Are the reports of the peers unchanged, as far as they matter for the comparison with this node? */
+/** Do all peers still have the same health, settings, carriers and number of ping nodes in reach? */
 function sameViews({ members: was }: Cluster, { members: now }: Cluster): boolean {
   if (was.peers === now.peers) return true
   return [...now.peers.values()].every(({ node, health, report }) => {
@@ -88,8 +88,8 @@ function sameCarrier(was: Report['claims'], now: Report['claims']): boolean {
 }
 
 /**
- * Counts the ping nodes that answer, as of the time when the heartbeat process last read its sockets. If this manager is late,
- * the old numbers stay.
+ * Counts the ping nodes that answer, as of the time when the heartbeat process last read its sockets. If this manager has fallen
+ * behind, answers may still be unread, so it keeps the previous counts.
  */
 function count(c: Cluster): Pick<Connectivity, 'pings' | 'mostPings'> {
   const { pings, deadpingMs } = c.config
@@ -152,7 +152,10 @@ const compare = (theirs: number, { pings, mostPings }: Pick<Connectivity, 'pings
 const same = (a: Connectivity['differences'], b: Connectivity['differences']): boolean =>
   a.size === b.size && [...a].every(([key, contrast]) => b.get(key) === contrast)
 
-/** Updates the age of a difference between two nodes. Returns `noDifference` once the nodes have been equal for long enough. */
+/**
+ * Updates how long a peer has been better or worse connected than this node. Returns `noDifference` once both have been equally
+ * well connected for `oldMs`.
+ */
 function aged(
   before: Difference = noDifference,
   is: Difference['is'],
@@ -187,8 +190,9 @@ function differenceTo(
 /**
  * Why this node should give a group to that one, which can serve it better; undefined: it should not.
  *
- * If the group came here for the same reason, it stays for at least a deadtime, so that an unstable router does not move it back
- * and forth. If an operator moved it here, only changes after that move count. While fail-over is disarmed, every group stays.
+ * If the group came here because this node was better connected, the other node must be better for a deadtime, so that an unstable
+ * router does not move the group back and forth. If an operator moved the group here, only differences that arose after that move
+ * count. While fail-over is disarmed, no group is given away.
  */
 export function betterThere(c: Cluster, group: Group, node: NodeId): Better | undefined {
   const peer = c.members.peers.get(node)

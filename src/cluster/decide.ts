@@ -61,15 +61,15 @@ export function wanted(c: Cluster, group: Group): Want {
     if (leavesToOthers(c, group)) return 'stop'
     const against = c.lagging ? undefined : obstacles(c, group)
     if (against?.length === 0) return mayStartByDisk(c, group) ? 'run' : 'keep' // rule: no-start-without-clearance
-    // Another node has the newest data and must start the group. It waits for us, because the status of the group here is unknown.
-    // Stop the group, so that it can go ahead.
+    // Another node has the newest data and must start the group. But it waits until this node reports the group as stopped, and
+    // some resources might still run here. So stop them.
     if (run.up === 0 && against?.some(({ code }) => code === 'newest-data') === true) return 'stop'
     return against !== undefined && mustStopPartialGroup(c, group) ? 'stop' : 'keep'
   }
-  // The group was running when this manager started: it keeps running until this node knows the owner.
+  // The group was already running here when this manager started. Keep it running until it is clear which node should run it.
   const isUndecided = run.live > 0 && isUnmoved(c, group) && (isAnyUnseen(c) || runsOnlyHere(c, group) !== undefined)
   if (isUndecided) return 'keep' // rule: keep-running-until-peers-are-known
-  // Without its address the group serves no client, and keeps its owner from starting it.
+  // A group that has lost its address here serves no client, and as long as it runs here, its owner cannot start it.
   const isUseless = c.lapsed.has(group.name) && whyOtherFiles(c, group) !== undefined // rule: group-without-address-is-released
   return isOnlyHere(c, group) && !isUseless ? 'keep' : 'stop'
 }
@@ -86,7 +86,7 @@ function mustStopPartialGroup(c: Cluster, group: Group): boolean {
   return c.lapsed.has(group.name) || (run.up < group.resources.length && mayPassOn(c, group)) // rule: part-stops-only-for-successor
 }
 
-/** Can another node take the group? That may also be a node that this one does not hear, as long as no majority calls it dead. */
+/** Can another node take the group? A node that this one does not hear counts too, unless a majority calls it dead. */
 const mayPassOn = (c: Cluster, group: Group): boolean =>
   successors(c, group).length > 0 || group.homes.some(node => c.standing.silences.get(node) === 'outvoted') // rule: part-stops-for-node-heard-by-others
 
@@ -102,13 +102,13 @@ function advance(c: Cluster, group: Group, nowMs: number, effects: Effect[]): Cl
   if (staysStopped) return withGroup(c, group.name, { ...before, run: { ...before.run, had: 0 } })
   const state = before
   const draft = nextJob(state.run, group, want)
-  // Probes are allowed in maintenance.
+  // Maintenance forbids starts and stops, but not status checks.
   if (draft !== undefined && draft.op !== 'probe' && isInMaintenance(c, group.name)) return c // rule: no-jobs-in-maintenance
   if (draft === undefined) return awaitsEcho(c, group) ? { ...c, awaitsHeartbeat: true } : c
   const leased = draft.op === 'start' && group.resources[draft.first]!.address && leaseSeconds(c.config.timing) > 0
   const holdUntilMs = leased ? heldUntilMs(c) : undefined
-  // The lease would be too short, because a new peer has not confirmed a heartbeat of this node yet. Wait for the next heartbeat
-  // of that peer.
+  // The address would expire within a second, for example because a peer that has just come up has not acknowledged a heartbeat of
+  // this node yet. Put off the start until the next heartbeat arrives.
   if (holdUntilMs !== undefined && holdUntilMs - nowMs < shortestLeaseMs) return { ...c, awaitsHeartbeat: true }
   const job: Job = { ...draft, id: c.nextJob, group: group.name, holdUntilMs }
   const resources = namesOf(
@@ -123,7 +123,7 @@ function advance(c: Cluster, group: Group, nowMs: number, effects: Effect[]): Cl
   })
 }
 
-/** Check at each keepalive whether silent peers are alive, as long as the result matters. */
+/** Once per keepalive, probes silent peers on the service network, as long as a decision depends on whether they are alive. */
 function ask(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   let { outside } = c
   for (const peer of c.members.peers.values()) {
@@ -160,7 +160,7 @@ const awaitsEcho = (c: Cluster, group: Group): boolean => {
   )
 }
 
-/** Save what must survive a restart, reserve epochs in advance, and check regularly that the state folder can be written. */
+/** Saves what must survive a restart, and reserves numbers for future moves. Also saves at intervals, to notice a full disk. */
 function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const { disk } = c
   const due = nowMs >= nextSaveMs(c)
@@ -195,7 +195,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   return { ...c, disk: { ...disk, asked: want, askedAtMs: nowMs } }
 }
 
-/** A change of only these fields does not run `decide`. Any other field does, so a new field is safe by default. */
+/** `decide` is skipped if only these fields of the state have changed. A field that is added later makes it run by default. */
 const ignored: ReadonlySet<string> = new Set<keyof Cluster>([
   'outside',
   'silentHolders',
@@ -223,9 +223,9 @@ const samePeers = (a: Cluster, b: Cluster): boolean =>
   a.members.peers === b.members.peers || (countsVotesInStanding(b) && samePeersButVotes(a, b))
 
 /**
- * True if `decide` can be skipped when a peer only changes its list of dead nodes: `assess` has already used that list. This saves
- * time in a large cluster, where all peers report a death at the same moment. The witness also needs these reports for its
- * exemptions.
+ * True if `decide` can be skipped when a peer has changed only its list of dead nodes, because `assess` has already evaluated that
+ * list. This saves time in a large cluster, where all peers report a death at the same moment. With fencing, during `tandem disarm`
+ * and on the witness, `decide` reads the list itself, and must run.
  */
 const countsVotesInStanding = ({ config, standing }: Cluster): boolean =>
   !config.fencing && !standing.disarmed && config.self !== config.witness
@@ -244,8 +244,9 @@ function sameButVotes(a: Peer, b: Peer): boolean {
 }
 
 /**
- * True if the cluster is idle, so that the heartbeat process may pass on unchanged heartbeats in one batch per keepalive. That
- * saves time only with three or more nodes. It needs long address leases, because the delay shortens them by up to a keepalive.
+ * True if nothing is going on in the cluster, so that the heartbeat process may collect unchanged heartbeats and pass them to the
+ * manager once per keepalive. That saves processor time only with three or more nodes. Addresses are then renewed up to a keepalive
+ * later, so their leases must be long enough.
  */
 export function isCalm(c: Cluster): boolean {
   const { keepaliveMs } = c.config.timing
@@ -265,5 +266,5 @@ export function isCalm(c: Cluster): boolean {
   return true
 }
 
-/** The shortest lease, in keepalives, with which `isCalm` allows heartbeats to be delayed. */
+/** The heartbeat process may delay heartbeats (see `isCalm`) only if address leases last at least this many keepalives. */
 const shortestLease = 5

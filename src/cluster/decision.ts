@@ -1,4 +1,4 @@
-/** Why a group moved, recorded at the moment of the decision: later the inputs are gone. */
+/** Records why a group moved. This happens at the moment of the move, because the facts behind it change afterwards. */
 
 import type { Peer } from '../membership/membership.ts'
 import { type Decision, eventId, type Move, type NodeView, type Rejected, seconds } from '../note.ts'
@@ -13,7 +13,7 @@ import { byMajority, pingedAtMs, votesAgainst } from './votes.ts'
 
 /**
  * Records the facts behind a move.
- * @param c as it was before the move.
+ * @param c the state of this node before the move.
  * @param toldBy the node that reported the move; undefined: this node decided.
  */
 export function decisionOf(c: Cluster, group: Group, now: Assignment, toldBy?: NodeId): Decision {
@@ -28,7 +28,7 @@ export function decisionOf(c: Cluster, group: Group, now: Assignment, toldBy?: N
   }
 }
 
-/** The moves that an order has made. */
+/** The moves of groups that an operator's order has made, found by comparing the states before and after it. */
 export function movesBetween(before: Cluster, after: Cluster): readonly Move[] {
   if (before.groups === after.groups) return []
   return [...after.groups].flatMap(([name, { assignment: now }]) => {
@@ -94,7 +94,7 @@ function rejectedFor(c: Cluster, group: Group, now: Assignment): readonly Reject
   ]
 }
 
-/** The reason of the move, with its cause as far as it is known here. */
+/** Why the group did not stay on the node `was`: the reason for the move, with details of the death or failure if known. */
 function whyNotStay(c: Cluster, group: Group, was: NodeId, { owner, because }: Assignment): string {
   const { failed } = c.groups.get(group.name)!.run
   const text = becauseOf(because, owner, was)

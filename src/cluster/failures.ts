@@ -1,8 +1,8 @@
 /**
  * Groups with a resource that failed here: where they go, and when this node may run them again.
  *
- * Failures are remembered when the manager restarts, for example after an upgrade, because that repairs nothing. A reboot clears
- * them.
+ * This node remembers failures when its manager restarts, for example after an upgrade, because such a restart does not repair the
+ * resource. A reboot clears them.
  */
 
 import type { GroupFailures, Saved } from '../events.ts'
@@ -27,7 +27,7 @@ export function successorAfterFailures(c: Cluster, group: Group): NodeId | undef
   return live > 0 && (claim?.unready || claim?.outdated) ? undefined : best // rule: part-stops-only-for-ready-node
 }
 
-/** Failures expire, but only while another node runs the group. A group that no other node could take waits for an operator. */
+/** Forgets expired failures of a group here, but only while another node runs it. Otherwise they stay until `tandem clear`. */
 export function expireFailures(c: Cluster, group: Group, nowMs: number): Cluster {
   const state = c.groups.get(group.name)!
   const atMs = forgetAtMs(state.run, group)
@@ -37,7 +37,7 @@ export function expireFailures(c: Cluster, group: Group, nowMs: number): Cluster
   return withGroup(c, group.name, { ...state, run: forgetFailures(state.run) })
 }
 
-/** The failures to save; the saved map itself if nothing changed. */
+/** The failures of all groups in the form in which they are saved. Returns the map that is on disk if nothing has changed. */
 export function failuresToSave({ config, disk, groups }: Cluster): Saved['failures'] {
   const kept = disk.saved.failures
   const found = config.groups.flatMap(group => {

@@ -1,6 +1,6 @@
 /**
- * Fencing: a dead node may still run groups, so its power switch must confirm that it is off before another node takes them. The
- * daemon asks and switches; this file decides which nodes, and when.
+ * Fencing: a node that seems dead may still run groups, so its power switch must confirm that it is off before another node takes
+ * them. This file decides which nodes to switch off, and when. The daemon talks to the power switches.
  */
 
 import type { Effect, Event, Order } from '../events.ts'
@@ -65,9 +65,9 @@ const isAgreedDead = (c: Cluster, { node }: Peer): boolean =>
   !byMajority(c) || votesAgainst(c, node, c.decidedAtMs) >= majorityOf(c.config.nodes.length)
 
 /**
- * When this node may next try to switch off that peer. After a network split both nodes try that, and one must survive. So time is
- * divided into turns of `fenceAgainMs`, and each node uses only every fourth turn. The turns are counted from a deadtime after the
- * last contact, a time on which both nodes nearly agree, even after a restart.
+ * When this node may next try to switch off that peer. After a network split each node tries to switch off the other, and one must
+ * survive. So time is divided into turns of `fenceAgainMs`, and each node uses only every fourth turn. Both nodes count the turns
+ * from a deadtime after their last contact, because they nearly agree on that moment, even after a restart.
  */
 function nextTurn(c: Cluster, peer: Peer, firstAskedAtMs: number, nowMs: number) {
   const zeroMs =
@@ -87,11 +87,11 @@ function contactMs({ members }: Cluster, { node }: Peer): number {
 }
 
 /**
- * The first turn of this node. The node that holds groups begins if the other one holds none, otherwise the one that ha.cf names
- * first. If the two copies of ha.cf differ in that, it is the first one in the alphabet.
+ * The number of the first turn (time slot) in which this node may switch off that peer. If one node owns all groups, it goes first.
+ * Otherwise the node that ha.cf lists first does. If their ha.cf files disagree on that, alphabetical order decides.
  *
- * If a group moved just before the cut, the two nodes may disagree on that. So a node that does not know whether the peer has heard
- * of each move takes the third or fourth turn. The same applies after a restart of this manager, which may have forgotten a move.
+ * If a group moved just before the nodes lost contact, both might think that they go first. So this node takes the third or fourth
+ * turn if the peer has not confirmed every move. It does the same after a restart of this manager, which may have forgotten a move.
  */
 function firstTurn(c: Cluster, peer: Peer): number {
   const { node, report } = peer
@@ -108,12 +108,12 @@ function firstTurn(c: Cluster, peer: Peer): number {
   const holders = new Set(moves.map(({ owner }) => owner))
   const votes = [c.config.reversed, report?.reversed].filter(Boolean).length
   const mayBeNews = c.members.traces.get(node)!.countedAtMs < c.members.bornAtMs + c.config.timing.keepaliveMs
-  if (holders.size > 1 && votes > 0 && mayBeNews) return self === nodes[0] ? 2 : 3 // the peer may not know this ha.cf yet
+  if (holders.size > 1 && votes > 0 && mayBeNews) return self === nodes[0] ? 2 : 3 // the peer may not know our order of nodes yet
   const [first] = holders.size === 1 ? holders : votes === 2 ? nodes.toReversed() : nodes
   return first === node ? 1 : 0
 }
 
-/** A server that has not been heard yet may still be booting. Three or more nodes wait 10 minutes for it. */
+/** With three or more nodes, a node that was never heard is fenced only after this many turns (10 minutes): it may be booting. */
 const turnsToBoot = 20
 
 /**
@@ -152,7 +152,7 @@ export function foundOff(
   return [{ ...c, members: markFenced(c.members, node, how) }, [dead, note({ code: 'fenced', node, how })]]
 }
 
-/** `tandem fence confirm NODE`. It counts until the node is heard again. */
+/** `tandem fence confirm NODE`: an operator declares that the node is off. It counts as fenced until it is heard again. */
 export function confirmFenced(c: Cluster, { node, reason }: Extract<Order, { verb: 'fence-confirm' }>): Verdict {
   const peer = c.members.peers.get(node)
   const against = whyNotConfirmed(c, node, peer)

@@ -1,9 +1,9 @@
 /**
  * The service addresses of this node: until when it may hold them, and what it does if another machine holds one of them too.
  *
- * When the lease of an address is over, the kernel removes it. But two nodes that do not hear each other may both hold an address. So
- * with `split_policy ask`, a node that holds addresses while its peer is dead keeps checking whether another machine answers for them.
- * The node that is not the home of the group releases it; the other one announces its addresses again.
+ * When the lease of an address is over, the kernel removes it. Even so, two nodes that do not hear each other may both hold an
+ * address. So with `split_policy ask`, a node whose peer is dead keeps checking whether another machine answers for its addresses.
+ * If one does, the node that is not the home of the group stops the group, and the home announces the addresses again.
  */
 
 import type { Effect, Event } from '../events.ts'
@@ -17,8 +17,8 @@ import { isInMaintenance, mayHoldOnUntilMs, mayKeepUntilMs, releaseMs } from './
 import { byMajority, pingedAtMs, safeUntilMs, supportedAtMs } from './votes.ts'
 
 /**
- * Until when this node may keep its addresses. That is always less than a deadtime from now, even during `tandem disarm`, because
- * an operator may end that at any time.
+ * Until when this node may keep its addresses. That is always less than a deadtime from now, even while `tandem disarm` forbids
+ * take-overs, because an operator may allow them again at any time.
  */
 export function heldUntilMs(c: Cluster): number {
   const awakeMs = holdWhileAwake(c.config.timing, c.members.beatAtMs)
@@ -26,8 +26,8 @@ export function heldUntilMs(c: Cluster): number {
 }
 
 /**
- * When another node may start the groups that still run here. Undefined if this node is not cut off. Also undefined if all other
- * nodes are dead: they have taken no group so far, so an orderly stop may take as long as it needs.
+ * The time from which another node may start the groups that still run here, so their stop must be done by then. Undefined (no
+ * deadline) if this node is not cut off. Also undefined if all other nodes are dead, because they have taken no group so far.
  */
 export function takenAtMs(c: Cluster): number | undefined {
   const isAlone = [...c.members.peers.values()].every(({ health }) => health === 'dead')
@@ -41,7 +41,7 @@ export function takenAtMs(c: Cluster): number | undefined {
   return Number.isFinite(atMs) ? atMs : undefined
 }
 
-/** Groups in maintenance. This node may keep their addresses longer than those of other groups. */
+/** The groups in maintenance, and until when this node may keep their addresses. Undefined if no longer than other addresses. */
 export function heldLonger(c: Cluster): { untilMs: number; groups: readonly GroupName[] } | undefined {
   const groups = [...c.standing.maintained].filter(group => c.groups.has(group) && isInMaintenance(c, group))
   const awakeMs = holdWhileAwake(c.config.timing, c.members.beatAtMs)
@@ -81,16 +81,16 @@ function renewEveryMs(c: Cluster): number {
   return Math.max(Math.min(1_000, thirdMs), Math.min(c.config.timing.keepaliveMs, thirdMs))
 }
 
-/** When to renew the leases next; infinity: there are none, or the heartbeat process has not reported yet. */
+/** When to renew the address leases next. Infinity if this node has no leases, or the heartbeat process has not reported yet. */
 export const nextHoldAtMs = (c: Cluster): number =>
   leaseSeconds(c.config.timing) > 0 && holdsAddress(c) && Number.isFinite(c.members.beatAtMs)
     ? c.heldAtMs + renewEveryMs(c)
     : Number.POSITIVE_INFINITY
 
-/** Each check starts a process, so only a few groups are checked at once. */
+/** How many groups are checked for duplicate addresses at once. The number is small because each check starts a process. */
 const mostAtOnce = 4
 
-/** The dead peer that may still hold addresses; undefined: there is none, or this cluster does not check. */
+/** The dead peer that may hold the same addresses as this node. Only a pair with `split_policy ask` and no fencing checks that. */
 function silentPeer({ config, members }: Cluster): Peer | undefined {
   if (config.nodes.length !== 2 || config.splitPolicy !== 'ask' || config.fencing) return undefined
   return [...members.peers.values()].find(({ health, left }) => health === 'dead' && !left)
@@ -128,11 +128,11 @@ export function learnDuplicate(
   else duplicateAddresses.delete(group) // rule: forget-duplicate-that-is-gone
   const { node } = peer
   const effects: Effect[] = [{ type: 'note', note: { code: held ? 'both-hold' : 'both-hold-over', group, node } }]
-  if (!held) effects.push({ type: 'announce', group }) // the last announcement was that of the other machine
+  if (!held) effects.push({ type: 'announce', group }) // clients may still send to the other machine
   return [{ ...c, duplicateAddresses }, effects]
 }
 
-/** The home of a group with a duplicate address, if that is the silent peer: this node then gives the group to it. */
+/** Returns the silent peer if it is the home of the group and both nodes seem to have its address. The group then goes there. */
 export function homeOfDuplicate(c: Cluster, group: Group): NodeId | undefined {
   const peer = silentPeer(c)
   const home = group.homes[0] // rule: home-keeps-duplicate-address
@@ -142,8 +142,8 @@ export function homeOfDuplicate(c: Cluster, group: Group): NodeId | undefined {
 }
 
 /**
- * Notes when another node begins or ceases to run a group that runs here too. If the group should run here, this node then
- * announces its addresses again, because the last announcement may have come from the other node.
+ * Records and logs when another node begins or ceases to run a group that runs here too. If the group belongs here, this node then
+ * announces its addresses again, because clients may have been sending to the other node.
  */
 export function updateRunningTwice(
   c: Cluster,
@@ -167,7 +167,7 @@ export function updateRunningTwice(
     effects.push(note({ code: 'both-hold-over', group: name, node }))
   }
   const { assignment } = c.groups.get(name)!
-  const keeps = run.live > 0 && assignment.owner === c.config.self // a node that is about to release the group must not announce it last
+  const keeps = run.live > 0 && assignment.owner === c.config.self // only the node that keeps the group may attract the clients
   if (keeps && was !== undefined) effects.push({ type: 'announce', group: name })
   return { ...c, runningTwice }
 }

@@ -1,8 +1,9 @@
 /**
  * Which nodes can run a group, the best first, and why the others cannot.
  *
- * Each reason is one row: when it applies, what it says, and what to type. The choice of a node, refused orders, `status` and
- * `explain` all use these rows; the first one that applies counts. Whether the group may start now is decided in `starting.ts`.
+ * Each reason against a node is one entry in `reasons`: when it applies, its text, and what the operator should type. The first
+ * entry that applies counts. Automatic moves, orders, `tandem status` and `tandem explain` all use this list. `starting.ts` decides
+ * whether the group may start now.
  */
 
 import { warntimeOf } from '../membership/membership.ts'
@@ -22,7 +23,7 @@ import { startsHereFirst } from './newestData.ts'
 import type { Cluster } from './state.ts'
 import { voteAgeMs } from './votes.ts'
 
-/** One node and one group, as this node knows them. */
+/** What this node knows about one node of the cluster, and about the state of one group there. */
 interface Host {
   readonly health: Health
   readonly left: boolean
@@ -40,7 +41,7 @@ interface Reason {
   readonly fix?: (node: NodeId, group: GroupName) => string
   /** This reason prevents only automatic moves: an operator can still move the group to the node. */
   readonly yieldsToOrder?: true
-  /** The reason is a failure. On the node where it happened, the message also says what failed. */
+  /** The group failed on that node. If that is this node, the message also says what failed. */
   readonly hasCause?: true
 }
 
@@ -72,7 +73,7 @@ const reasons: readonly Reason[] = [
 function hostOf(c: Cluster, group: Group, node: NodeId): Host | undefined {
   const claim = claimOf(c, group, node)
   if (node === c.config.self) {
-    // `startsNothing` is ignored here: `starting.ts` decides for each group whether this node may start it.
+    // This node's own promise to start no groups does not rule it out here: `starting.ts` checks that for each group.
     const flags = { ...flagsHere(c), startsNothing: false, oldFiles: leavesToOthers(c, group) }
     return { health: 'up', left: false, sick: false, flags, claim }
   }
@@ -123,9 +124,9 @@ export const lacksCapacity = (c: Cluster, node: NodeId): boolean =>
   shortagesOf(node === c.config.self ? flagsHere(c) : (c.members.peers.get(node)?.report ?? noNodeFlags)).length > 0
 
 /**
- * The nodes that can run a group, the best first. They are in the order of `group.homes`, except that these come last:
- * nodes without carrier, then nodes where it could not start by their last readiness check, then nodes that are short of disk
- * space or memory. None of them is excluded, because these reports may be out of date.
+ * The nodes that can run a group, the best first. They are in the order of `group.homes`, but three kinds of nodes go to the end,
+ * in this order: those without carrier, those where a check found that the group could not start, and those short of disk space or
+ * memory. They stay in the list because these reports may be out of date.
  */
 export function candidates(c: Cluster, group: Group, except?: NodeId): readonly NodeId[] {
   const able = group.homes.filter(node => node !== except && canRun(c, group, node)) // rule: home-must-be-able
@@ -141,7 +142,7 @@ export function candidates(c: Cluster, group: Group, except?: NodeId): readonly 
 export const lastResorts = (c: Cluster, group: Group): readonly NodeId[] =>
   group.homes.filter(node => reasonAgainst(c, group, node)?.hasCause)
 
-/** The nodes to which this node can give the group: they must hear this node, or they would not learn of it. */
+/** The nodes to which this node can give the group. They must hear this node, or they would not learn of the move. */
 export const successors = (c: Cluster, group: Group): readonly NodeId[] =>
   candidates(c, group, c.config.self).filter(node => isHeardThere(c, node))
 

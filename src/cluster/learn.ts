@@ -147,7 +147,7 @@ function asked(
 
 /** Learn from the report of a peer which node should run each group. On all nodes the newest decision counts. */
 function merge(c: Cluster, from: NodeId, before: Peer | undefined, report: Report): Next<Cluster, Effect> {
-  // Skip claims that were merged before. After a peer was dead, merge all of them again.
+  // Skip groups for which the peer reports the same as last time. If the peer was dead in between, skip none.
   const merged = before?.health === 'dead' ? undefined : before?.report?.claims
   const effects: Effect[] = []
   let next = c
@@ -169,11 +169,11 @@ function merge(c: Cluster, from: NodeId, before: Peer | undefined, report: Repor
   return [next, effects]
 }
 
-/** Ignore moves to or by nodes that the files of this node do not list: they were removed, or are not added yet. */
+/** False if our ha.cf lacks the new owner of a group or the node that decided the move. This node ignores such a move. */
 const isListed = ({ config: { nodes } }: Cluster, { assignment: { owner, epoch } }: Claim): boolean =>
   nodes.includes(owner) && nodes.includes(epoch.minter)
 
-/** An operator has stopped the group, or let it start again, on another node. */
+/** Adopts a `tandem stop` or `tandem start` order for the group from the report of a peer, if the order is new to this node. */
 function learnHalt(c: Cluster, group: GroupName, node: NodeId, claim: Claim, effects: Effect[]): Cluster {
   const state = c.groups.get(group)!
   const halt = newerStop(state.halt, claim)
@@ -218,8 +218,8 @@ function finished(c: Cluster, id: number, outcome: Outcome): Next<Cluster, Effec
 }
 
 /**
- * Blocks all jobs of a group while a reload removes some of its resources. It does so by entering a probe as the running job,
- * because a group has only one job at a time. The daemon completes that probe when the removal is done.
+ * Prevents all starts and stops of a group while a reload removes some of its resources. A group has only one job at a time, so
+ * this enters a status check as a placeholder job. The daemon reports that job as done when the resources are removed.
  */
 function withoutJobs(c: Cluster, name: GroupName): Cluster {
   const state = c.groups.get(name)!
@@ -228,7 +228,7 @@ function withoutJobs(c: Cluster, name: GroupName): Cluster {
   return withGroup({ ...c, nextJob: c.nextJob + 1 }, name, { ...state, run: begin(state.run, job) })
 }
 
-/** A status check has found a failed resource. Ignored in maintenance, during a job, and if a job has run since the check. */
+/** Handles a resource that a status check found broken. Ignores it in maintenance, during a job, or if it is not meant to run. */
 function resourceFailed(
   c: Cluster,
   { group: name, at, why }: Extract<Event, { type: 'resource-failed' }>,
@@ -284,10 +284,10 @@ export function differing(
   return report.configDigest !== c.config.configDigest ? 'settings' : undefined
 }
 
-/** The old object if the new one says the same, so that `===` shows that nothing changed. */
+/** Returns the old report object if the new report has the same contents, so that callers can detect a change with `===`. */
 export const keptReport = (was: Report | undefined, now: Report): Report =>
   was !== undefined && sameReport(was, now) ? was : now
 
-/** Forget the last readiness check of a group: the start that begins now shows whether the group can start. */
+/** Forgets that a check found the group unable to start here. The real start, which begins now, will show whether it can. */
 export const forgetReadiness = (c: Cluster, name: GroupName): Cluster =>
   c.unready.has(name) ? { ...c, unready: new Set([...c.unready].filter(one => one !== name)) } : c

@@ -1,6 +1,6 @@
 /**
- * The rules for all moves that no operator ordered. The first rule that returns a node decides: the group goes to that node, and
- * `because` of that rule is the reason.
+ * The rules for all moves of groups that no operator ordered. They are tried in order. The first rule that returns a node moves the
+ * group there, and its name is recorded as the reason for the move.
  */
 
 import type { Saved } from '../events.ts'
@@ -47,12 +47,12 @@ const rules: readonly (readonly [because: Reason, to: To])[] = [
   ['failback', homeThatIsBack],
 ]
 
-/** Moves the group if one of the rules says so. The move waits until its number (epoch) is reserved on disk. */
+/** Moves the group if one of the rules says so. The move is put off until this node has reserved a number for it on disk. */
 export function assign(c: Cluster, group: Group, nowMs: number): readonly [Cluster, Note?] {
   if (c.lagging || isInMaintenance(c, group.name) || (c.standing.isolated && c.leaving === undefined)) return [c] // rule: no-move-in-maintenance
   if (isElsewhere(c, group)) return [c] // rule: no-move-from-unlisted-node
   const state = c.groups.get(group.name)!
-  if (!state.run.known && isUnmoved(c, group)) return [c] // first check whether the group runs here already: then it stays
+  if (!state.run.known && isUnmoved(c, group)) return [c] // wait for the status check: a group that already runs here stays
   const assignment = moveBeforeRestart(c, group)
   if (assignment !== undefined) return [withGroup(c, group.name, { ...state, assignment })]
   const move = moveDue(c, group, nowMs)
@@ -66,8 +66,8 @@ export function assign(c: Cluster, group: Group, nowMs: number): readonly [Clust
 }
 
 /**
- * True if a live peer reports an owner for the group that is missing in our ha.cf. This node must not move such a group: the move
- * would overwrite the only sign that it may still run on that owner.
+ * True if a living peer reports that the group belongs to a node that our ha.cf does not list. This node must not move such a
+ * group: the move would replace that assignment, which is the only sign that the group may still run on that node.
  */
 const isElsewhere = (c: Cluster, group: Group): boolean =>
   [...c.members.peers.values()].some(peer => peer.health !== 'dead' && isOnUnlistedNode(c, group, peer))
@@ -82,9 +82,7 @@ function moveDue(c: Cluster, group: Group, nowMs: number): Pick<Assignment, 'own
 
 const ownerOf = (c: Cluster, group: Group): NodeId => c.groups.get(group.name)!.assignment.owner
 
-/**
- * Returns this node if the group was found running only here and has never been moved. It then stays, even if this is not its home.
- */
+/** Returns this node if the group has never been moved and was found running only here. It then stays here, away from its home. */
 export function runsOnlyHere(c: Cluster, group: Group): NodeId | undefined {
   const { run, assignment } = c.groups.get(group.name)!
   const { self } = c.config
@@ -98,8 +96,8 @@ export function runsOnlyHere(c: Cluster, group: Group): NodeId | undefined {
 }
 
 /**
- * Like `runsOnlyHere`. But if only later resources of the group run here, this node first waits until its peers have checked
- * their resources: with a different haresources, one of them may run the rest.
+ * Returns this node if the group was found running only here. If its first resource does not run here, this node first waits until
+ * its peers have checked the status of the group: a peer with a different haresources may run the missing resources.
  */
 function foundHere(c: Cluster, group: Group): NodeId | undefined {
   const isChecking = ({ health, report }: Peer): boolean =>
@@ -109,19 +107,19 @@ function foundHere(c: Cluster, group: Group): NodeId | undefined {
 }
 
 /**
- * After a restart of this manager: the last move of a group that still runs here, if no other node knows of a newer one. So a
- * group that an operator moved here stays.
+ * The saved move that brought the group here before this manager restarted. It is restored if the group still runs only here and no
+ * peer knows of any move. That way the restart does not undo a move by an operator.
  */
 function moveBeforeRestart(c: Cluster, group: Group): Assignment | undefined {
   const { nodes, self } = c.config
   const move = c.disk.saved.moves.get(group.name) // rule: moves-survive-restart
-  const isValid = move?.owner === self && nodes.includes(move.epoch.minter) // the other nodes ignore moves by unlisted nodes
+  const isValid = move?.owner === self && nodes.includes(move.epoch.minter) // peers ignore moves decided by a node not in ha.cf
   return isValid && runsOnlyHere(c, group) === self ? move : undefined
 }
 
 /**
- * The moves to save; the saved map itself if nothing changed. As long as another node is up, none need to be saved: after a
- * restart of this manager, that node reports them.
+ * The moves to save on disk; the saved map itself if nothing has changed. This node saves its moves only while all peers are dead.
+ * A living peer would report them to this node after a restart of this manager.
  */
 export function movesToSave(c: Cluster): Saved['moves'] {
   const { moves } = c.disk.saved
@@ -136,8 +134,8 @@ export function movesToSave(c: Cluster): Saved['moves'] {
 }
 
 /**
- * While the configuration files of the nodes differ: this node takes a group that runs here in part, if no other node can start
- * it. The rest may be missing because the lease of an address ended while the manager was restarted.
+ * Returns this node if a part of the group runs here, and its owner cannot start it because haresources differs there. This node
+ * then takes the group and starts the missing part, such as an address that expired while the manager restarted.
  */
 function completedHere(c: Cluster, group: Group): NodeId | undefined {
   const { run } = c.groups.get(group.name)!
@@ -157,9 +155,9 @@ function hasNewestData(c: Cluster, group: Group): NodeId | undefined {
 }
 
 /**
- * Another node owns the group but no longer runs it: this node takes the group if no other node is better for it. Every node
- * comes to the same result, so only one takes the group. A node where the group has failed tries it again if no other node is
- * left: the cause may be gone.
+ * Makes a rule for a group whose owner, another node, meets `isSo` and no longer runs the group. This node takes the group if it is
+ * the best node for it. All nodes rank the nodes alike, so only one takes it. A node where the group has failed is chosen only if
+ * no other is left: the cause of the failure may be gone by now.
  */
 function takenFrom(isSo: (owner: Peer) => boolean): To {
   return (c, group) => {
@@ -172,7 +170,8 @@ function takenFrom(isSo: (owner: Peer) => boolean): To {
 
 /** Is the owner dead (and fenced, if fencing is configured), or shut down, or isolated with the group stopped? */
 function hasReleased(c: Cluster, group: Group, owner: Peer): boolean {
-  // If this node may start nothing either, it does not take the group: two such nodes would take it from each other without end.
+  // The owner is alive, but has promised to start no groups. If this node has promised the same, it leaves the group there:
+  // otherwise the two nodes would take it from each other without end.
   if (owner.health !== 'dead') return !c.standing.startsNothing && isReleasedBy(c, group, owner)
   if (silence(c, owner) === 'disarmed') return false
   return isFree(c, group, owner) || c.accepted.has(acceptanceOf('two-holders', group.name, owner)) // rule: no-takeover-from-unclear-silence
@@ -181,15 +180,15 @@ function hasReleased(c: Cluster, group: Group, owner: Peer): boolean {
 /** This node may give away a group that it owns, unless it has the newest data and has not started the group yet. */
 const mayGive = (c: Cluster, group: Group): boolean => ownerOf(c, group) === c.config.self && !startsHereFirst(c, group) // rule: newest-data-stay-until-started
 
-/** This node gives the group to the best other node. */
+/** Makes a rule: if `isSo` is true for a group of this node, the group goes to the best other node. */
 function given(isSo: (c: Cluster, group: Group, run: Run) => boolean): To {
   return (c, group) =>
     isSo(c, group, c.groups.get(group.name)!.run) && mayGive(c, group) ? successors(c, group)[0] : undefined
 }
 
 /**
- * While haresources differs between two nodes, all groups that they define differently must run on the same node. If the other node
- * already runs one of them, this group moves there too. It does not move back for the same reason.
+ * While haresources differs between two nodes, all groups that they define differently must run on the same node. Returns the peer
+ * that already runs one of them, so that this group moves there too. A group that came here by this rule is not moved by it again.
  */
 function runsOtherLines(c: Cluster, group: Group): NodeId | undefined {
   const { run, assignment } = c.groups.get(group.name)!
@@ -205,14 +204,14 @@ function runsOtherLines(c: Cluster, group: Group): NodeId | undefined {
   })
 }
 
-/** True if that node is ready for the group, and defines it as we do. Optional moves, such as a failback, need that. */
+/** True if that node could start the group, and lists the same resources for it. Optional moves, such as a failback, need that. */
 const isReady = (c: Cluster, group: Group, node: NodeId): boolean =>
   !claimOf(c, group, node)?.unready && !describesOtherwise(c, group, c.members.peers.get(node)!) // rule: no-optional-move-to-other-line
 
 /**
- * The best of the nodes that can serve the group better than this one: first those with carrier, then those that reach the most
- * ping nodes, then the order of `homes`. This node waits until both nodes have noticed the difference. If another node has
- * been better for a deadtime meanwhile, that one gets the group.
+ * Makes a rule that moves a group to a node with a better network connection. Nodes with carrier rank first, then those that reach
+ * the most ping nodes, then those earlier in `homes`. The move waits until later reports of the best node confirm that it is
+ * better. If meanwhile another node has been better than this one for a deadtime, that node gets the group.
  */
 function servedBetter(because: 'carrier-lost' | 'ping-lost'): To {
   return (c, group) => {

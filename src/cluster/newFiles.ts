@@ -13,7 +13,7 @@ import { holds } from '../resources/run.ts'
 import type { Group, GroupName, NodeId, Resource } from '../types.ts'
 import type { Cluster } from './state.ts'
 
-/** The part of the new settings that is checked. */
+/** The settings from the new configuration files that this node checks before it accepts them. */
 interface NewFiles {
   readonly self: NodeId
   readonly nodes: readonly NodeId[]
@@ -25,7 +25,7 @@ const doing = { start: 'started', stop: 'stopped', probe: 'checked' } as const
 /**
  * Why this node cannot go on with the new files, as a sentence; undefined: it can.
  *
- * @param gone resources that may run here, but their scripts are gone: with the new settings, nothing could stop them.
+ * @param gone messages about resources that may run here but whose scripts are missing, so the new settings could not stop them.
  */
 export function whyRefused(c: Cluster, next: NewFiles, atMs: number, gone: readonly string[] = []): string | undefined {
   if (next.self !== c.config.self)
@@ -46,9 +46,9 @@ export function whyRefused(c: Cluster, next: NewFiles, atMs: number, gone: reado
 }
 
 /**
- * Why resources of a group that runs here cannot be removed from it now. If the whole line of the group is gone, that may be a
- * mistake, so the operator must stop the group first. Exception: a group that contains only addresses may just have another name
- * now, because it is named after its first address.
+ * Why this node refuses new files that drop resources of a group that runs here; undefined: it accepts them. If the whole line of
+ * the group is gone, that may be a mistake, so the operator must stop the group first. Exception: a group of addresses is named
+ * after its first address, so a new address makes it appear under a new name.
  */
 function whyNotRemoved(c: Cluster, group: Group, next: readonly Group[], atMs: number): string | undefined {
   const { name, resources } = group
@@ -64,7 +64,7 @@ function whyNotRemoved(c: Cluster, group: Group, next: readonly Group[], atMs: n
   return `${what} may run here, the new haresources does not list it, and ${name} ${still.is}; type first: ${still.type}`
 }
 
-/** Positions of the resources that no line of the new files has. */
+/** The positions of those resources of the group that the new haresources lists in no line at all. */
 function removed({ resources }: Group, next: readonly Group[]): readonly number[] {
   const listed = new Set(next.flatMap(group => group.resources.map(({ name }) => name)))
   return resources.flatMap(({ name }, at) => (listed.has(name) ? [] : [at]))
@@ -77,8 +77,8 @@ export interface Removal {
 }
 
 /**
- * What runs here and is no longer listed. An address is stopped alone. Any other resource may be in use by those after it in the
- * line, so they are stopped before it, and start again with the new files.
+ * The resources to stop because they run here and the new haresources no longer lists them. An address is stopped alone. Any other
+ * resource may be in use by those after it in the line, so these are stopped first, and start again with the new files.
  */
 export const removals = (c: Cluster, next: readonly Group[]): readonly Removal[] =>
   c.config.groups.flatMap(group => {
@@ -109,8 +109,8 @@ function standstills({ halts, failures, suspension }: Saved, nowMs: number): rea
 }
 
 /**
- * If new files change the name of a group, its stop by an operator is carried over to the new name. Returns the same map if no
- * name changes.
+ * If the new haresources renames a group that an operator has stopped, this copies the stop to the new name, so that the group
+ * stays stopped. Returns the same map if no such group is renamed.
  *
  * @param was the groups of the present files.
  */
@@ -136,7 +136,7 @@ const sharedOf = ({ resources }: Group, things: ReadonlySet<string>): Resource |
  * Why new files would start a group that must not start, as a sentence; undefined: they would not.
  *
  * @param was the groups of the present files. `saved` refers to them by name.
- * @param nowMs monotonic, as the instants in `saved`.
+ * @param nowMs the current time by the monotonic clock, which the times in `saved` use too.
  */
 export function wouldStart(
   saved: Saved,

@@ -1,9 +1,9 @@
 /**
  * After both of two nodes were off: which one has the newest data?
  *
- * A node that continued to run after the other one died or left saves that fact, and reports it when both are back. A group with
- * data starts on that node first. If both report it, neither has priority. Larger clusters decide by majority, so no single node
- * can have run on alone. A witness has no data and does not count here.
+ * A node that kept running after the other one died or was shut down saves that fact, and reports it when both are back. A group
+ * with data starts on that node first. If both nodes report it, neither has priority. A larger cluster needs none of this: it
+ * decides by majority, so no single node can have kept running alone. A witness has no data and does not count here.
  */
 
 import type { ClusterConfig, Saved } from '../events.ts'
@@ -26,8 +26,9 @@ const groupNames = (groups: readonly Group[]): readonly GroupName[] => groups.ma
 /**
  * Updates for which groups this node claims to have the newest data. A claim ends when the group has started on either node.
  *
- * While the peer is away, this node also claims each group whose data it may have changed. Otherwise an outdated claim of the
- * returning peer would win. If the peer returns without a claim, these claims are dropped, and the groups stay where they are.
+ * While the peer is away, this node also claims each group whose data it may have changed. Otherwise the peer could return with an
+ * older claim, and start the group on old data. If the peer returns without a claim, this node drops these claims, and the groups
+ * stay where they are.
  */
 export function updateNewest(c: Cluster): Cluster {
   const peers = partners(c).filter(isInContact)
@@ -89,8 +90,9 @@ export function startsThereFirst(c: Cluster, group: Group, { node, report }: Pee
 /**
  * Groups of which this node has the newest data, to be saved.
  *
- * While no peer is heard, saved claims stay, and groups are added that this node may have changed since its peer died or left.
- * When the peer is back, a claim stays until the group has started, because the power may fail again before that.
+ * While no peer is heard, the saved groups stay in the list, and this node adds those whose data it may have changed since its peer
+ * died or was shut down. When the peer is back, a group stays in the list until it has started, because the power may fail again
+ * before that.
  *
  * @returns the saved list itself if nothing changed.
  */

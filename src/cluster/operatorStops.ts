@@ -1,9 +1,9 @@
 /**
  * Groups that an operator has stopped with `tandem stop GROUP`: no node runs them until `tandem start GROUP`.
  *
- * They still get an owner by the usual rules, and after `tandem start` that node starts them. Every node saves both orders. A
- * node does not start the group before `tandem start` is on its own disk: otherwise it would stop the group again after a
- * restart.
+ * Such a group still gets an owner by the usual rules, and after `tandem start` the owner starts it. Every node saves both orders.
+ * The owner waits until `tandem start` is on its own disk: otherwise a restart of its manager would find the old `tandem stop`
+ * there, and stop the group again.
  */
 
 import type { Halt, Order, Saved } from '../events.ts'
@@ -55,13 +55,14 @@ export const newerStop = (ours: Halt, { halts }: Claim): Halt =>
   halts > ours.count && isPlausible(ours.count, halts) ? { count: halts } : ours // rule: learn-operator-stops-from-peers
 
 /**
- * A group starts only when the last `tandem start` for it is saved on this node; otherwise a restart of the manager would stop it
- * again. If the disk cannot be written, it starts anyway, because a possible stop later is better than an outage now.
+ * True if the last `tandem start` for the group is saved on this node. Before that the group does not start, because a restarted
+ * manager would find the old `tandem stop` on disk and stop it again. Also true if the disk cannot be written: a possible stop
+ * later is better than an outage now.
  */
 export const mayStartByDisk = ({ disk, groups }: Cluster, { name }: Group): boolean =>
   !disk.writable || (disk.saved.halts.get(name) ?? neverStopped).count === groups.get(name)!.halt.count // rule: full-disk-prevents-no-start
 
-/** The orders to save; the saved map itself if nothing changed. */
+/** The `tandem stop` and `tandem start` orders to save. Returns the map that is on disk if nothing has changed. */
 export function stopsToSave({ disk, groups }: Cluster): Saved['halts'] {
   const { halts } = disk.saved
   const wanted = [...groups].filter(([, { halt }]) => halt.count > 0)

@@ -117,7 +117,7 @@ function inScope(c: Cluster, group: Group, scope: Scope): boolean {
   return scope === 'all' || (scope === 'local' ? athome : !athome)
 }
 
-/** `takeover failback` takes the groups that have this node as their home. */
+/** Handles the order that this node takes groups. With the scope `failback`, it takes those that have this node as their home. */
 function takeover(c: Cluster, { scope, accept }: Extract<Order, { verb: 'takeover' }>): Verdict {
   if (c.standing.isolated) return [c, refuse(isolatedText(c.standing.isolated))]
   if (!c.disk.writable) return [c, refuse('the state folder of this node cannot be written; repair that first')]
@@ -151,7 +151,7 @@ function takeover(c: Cluster, { scope, accept }: Extract<Order, { verb: 'takeove
   return [next, { ok: true, groups: moved }]
 }
 
-/** `give-away failback` sends groups to their home. */
+/** Handles the order that this node gives groups away. With the scope `failback`, each goes to its home if that can run it. */
 function giveAway(c: Cluster, scope: Scope): Verdict {
   const mine = c.config.groups.filter(
     group => c.groups.get(group.name)!.assignment.owner === c.config.self && inScope(c, group, scope),
@@ -229,8 +229,8 @@ function noHeir(c: Cluster, group: Group): string {
 }
 
 /**
- * This node only gives the group a new owner. The present owner stops it, and the new one decides when it may start it, as with
- * every other move. So the new owner must be alive.
+ * Handles `tandem move`. This only assigns the group to the new node: the present owner then stops it, and the new node starts it
+ * when that is safe. So the new node must be alive.
  */
 export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Verdict {
   const group = c.config.groups.find(({ name }) => name === order.group)

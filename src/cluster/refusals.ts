@@ -29,7 +29,7 @@ export function give(c: Cluster, group: Group, to: NodeId, because: Reason): Clu
   })
 }
 
-/** A stop failed on some node, so the group may still run there and can move nowhere. */
+/** Why an order for the group is refused if its stop has failed on some node: it may still run there, so it must not move. */
 export function whyBlocked(c: Cluster, group: Group): string | undefined {
   const there = [...c.members.peers.values()].find(
     peer =>
@@ -56,7 +56,7 @@ export function whyOtherLine(c: Cluster, group: Group): string | undefined {
   )
 }
 
-/** Suggests the most similar name in haresources, or lists all. */
+/** The message for an unknown group name. It suggests the most similar name in haresources, or lists all names. */
 export function noGroup({ config }: Cluster, name: string): string {
   const names = config.groups.map(group => group.name)
   const meant = closestWord(name, names)

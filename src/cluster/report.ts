@@ -56,8 +56,8 @@ function claimsOf(c: Cluster): Report['claims'] {
 }
 
 /**
- * The peers that this node reports as dead. That includes peers that were shut down cleanly: a node that started later has missed
- * their shutdown notice, and needs a majority to take over.
+ * The peers that this node reports as dead, including those that were shut down cleanly. A node that started after such a shutdown
+ * has missed the notice, so it can take over only if a majority reports the peer as dead.
  */
 function deadOf(c: Cluster): ReadonlySet<NodeId> {
   const dead = new Set<NodeId>()
@@ -97,7 +97,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.exempt === before.exempt &&
     c.standing === before.standing
   const sameDetail = c.members.peers === before.members.peers || mustDescribeGroups(c) === mustDescribeGroups(before)
-  // The peer objects change with every report. Only a few of these changes must be reported.
+  // `peers` is a new object after each new report of a peer. So compare only the facts about peers that our own report contains.
   const samePeers =
     c.members.peers === before.members.peers ||
     (lastReport?.unlistedSettled === areUnlistedSettled(c) &&
@@ -122,8 +122,8 @@ function hold(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const restore = c.config.groups.filter(group => {
     const { run } = c.groups.get(group.name)!
     const want = wanted(c, group)
-    // `stay`: a resource has failed too often, and the resources before it keep running. `isSurelyHere`: haresources differs
-    // between the nodes, but no other living node can be running a resource of this group.
+    // Find the groups whose expired addresses this node may add again. Besides those that should run here, these are groups that
+    // run on without a failed resource (`stay`), and groups that surely run only here while haresources differs (`isSurelyHere`).
     const isSurelyHere = isOnlyHere(c, group) && areReportsFresh(c) && whyOtherFiles(c, group) === undefined // rule: no-address-back-with-other-files
     const keeps = (want === 'run' && run.failed === undefined) || want === 'stay' || isSurelyHere
     // In maintenance, do not add a missing address again: an operator may have removed it by hand.
@@ -155,12 +155,12 @@ function depart(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const stays = all.filter(([name, { run }]) => holds(run) && isInMaintenance(c, name)).map(([name]) => name)
   const waits = ([name, { run }]: (typeof all)[number]): boolean =>
     run.job !== undefined || (holds(run) && run.blocked === undefined && !stays.includes(name)) // rule: stop-before-leaving
-  // Check this until the exit: a group that was left running in maintenance may have to be stopped after all.
+  // Check again at each step until the daemon exits: if the maintenance of a group ends meanwhile, the group must be stopped too.
   if (all.some(waits) || owesExemption(c))
     return leftAtMs === undefined ? c : { ...c, leaving: { leftAtMs: undefined, giveUpAtMs } }
   if (leftAtMs === undefined) {
-    // A blocked group, or one in maintenance, may run on here. Then this node sends no shutdown notice, but it still waits until
-    // the other nodes have received its last report.
+    // A group that could not be stopped, or one in maintenance, may still run here. Then this node does not tell its peers that it
+    // has stopped everything, but it still waits until they have received its last report.
     if (!all.some(([, { run }]) => holds(run))) effects.push(note({ code: 'left' }))
     if (stays.length > 0) effects.push(note({ code: 'left-running', groups: stays }))
     return { ...c, leaving: { leftAtMs: nowMs, giveUpAtMs: nowMs + 2 * c.config.timing.keepaliveMs + 1_000 } }
@@ -174,8 +174,8 @@ function depart(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
 }
 
 /**
- * True while a promise not to declare a peer dead is not on disk yet. A shutdown waits for that, because the remaining node needs
- * the promise to continue alone.
+ * True while this node has promised not to declare a peer dead, but has not saved the promise yet. A shutdown waits until it is
+ * saved, because only then is it reported, and the peer needs it to keep its groups running alone.
  */
 const owesExemption = ({ disk, exempt }: Cluster): boolean =>
   disk.writable && [...exempt.keys()].some(node => !disk.saved.exempt?.includes(node)) // rule: exempt-before-leaving

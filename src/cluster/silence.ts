@@ -1,9 +1,9 @@
 /**
  * May groups be taken from a node that is silent?
  *
- * Three nodes and more: a group is taken from a silent node only when a majority calls that node dead. Two nodes have no
- * majority. There a ping node shows which node is isolated. If both nodes still reach a ping node, that is not enough. So with
- * `split_policy ask`, a node also checks on the service network whether the silent node is alive.
+ * With three nodes or more, a group is taken from a silent node only when a majority calls that node dead. Two nodes have no
+ * majority, so a ping node shows which of them is cut off. If both still reach a ping node, each might take over from the other. So
+ * with `split_policy ask`, a node first checks on the service network whether the silent node is alive.
  */
 
 import type { Risk } from '../events.ts'
@@ -25,8 +25,8 @@ export const silence = (c: Cluster, peer: Peer): Silence => c.standing.silences.
 export const isFree = (c: Cluster, group: Group, peer: Peer): boolean => silenceFor(c, group, peer) === 'free'
 
 /**
- * Why this group must not be taken from that dead peer, or `free`. Some groups may be taken earlier than the others: those that
- * the peer never had, and those that have only addresses, if none of these answers.
+ * Why this group must not be taken from that dead peer, or `free`. Two exceptions free a single group: during `tandem disarm`, the
+ * peer is known not to run it; or the host of the peer is alive, but the group has only addresses, and none answers.
  */
 export function silenceFor(c: Cluster, group: Group, peer: Peer): Silence {
   const told = silence(c, peer)
@@ -46,7 +46,7 @@ export function waitsUnfenced(c: Cluster, group: Group, peer: Peer): boolean {
   return peer.health === 'dead' && !peer.left && !peer.fenced && mayHold(c, group, peer)
 }
 
-/** May that silent node run the group? In a pair, an operator may have moved the group there without this node knowing it. */
+/** Might that silent node be running the group? In a pair, always: an operator may have moved it there unknown to this node. */
 function mayHold({ config, groups }: Cluster, { name }: Group, { node, report }: Peer): boolean {
   if (isPair(config)) return node !== config.witness
   const claim = report?.claims.get(name)
@@ -60,13 +60,13 @@ export function silenceOf(c: Cluster, peer: Peer, nowMs: number): Silence {
 }
 
 /**
- * True if that peer was fenced or shut down. A shutdown notice from before our own restart normally does not count, because the
- * peer may be up again. With fencing it does count: the peer would have to switch this node off before it takes over.
+ * True if that peer was fenced or shut down. A shutdown notice from before this manager started counts only with fencing. The peer
+ * may be up again by now, but with fencing it cannot start the groups of this node without first switching this node off.
  */
 export const isGone = ({ config }: Cluster, { left, fenced, report }: Peer): boolean =>
   left || fenced !== undefined || (config.fencing && report?.left === true) // rule: no-fencing-after-shutdown
 
-/** May groups be taken from that peer, if fail-over is not disarmed? */
+/** Whether groups may be taken from that silent peer (`free`), or why not. `tandem disarm` is not considered here. */
 function verdictOn(c: Cluster, peer: Peer, nowMs: number): Silence {
   if (isGone(c, peer)) return 'free' // rule: node-that-left-holds-nothing
   if (c.config.fencing && !byMajority(c) && reachesNoPing(c)) return 'no-ping' // rule: fencing-needs-ping-node
@@ -88,7 +88,7 @@ export const hasPromised = ({ members, standing }: Cluster, peer: Peer): boolean
 export const isOtherList = ({ config }: Cluster, nodes: readonly NodeId[]): boolean =>
   nodes.length !== config.nodes.length || nodes.some((node, at) => node !== config.nodes[at])
 
-/** The witness needs no haresources. So its hash of the groups counts as equal to that of the other nodes. */
+/** Returns the report of a peer. The witness has no haresources, so if it sends or receives, the hash of groups is set to ours. */
 export function comparable({ config }: Cluster, { from, report }: Heard): Report {
   const { self, witness, groupsDigest } = config
   const hasNone = self === witness || (from === witness && report.claims.size === 0)
@@ -107,8 +107,8 @@ export function listsOtherNodes(c: Cluster, peer: Peer): boolean {
 }
 
 /**
- * True if a majority vote cannot decide about that peer, so that the rules for two nodes apply. That is also so in a larger cluster
- * if the peer has a different list of nodes, because it may believe that it is part of a pair.
+ * True if this node must judge that silent peer by the rules for two nodes, without a majority vote. That also applies in a larger
+ * cluster if the ha.cf of the peer lists other nodes, because the peer may believe that it is one of a pair.
  */
 export const decidesAlone = (c: Cluster, peer: Peer): boolean => !byMajority(c) || listsOtherNodes(c, peer)
 
@@ -146,11 +146,11 @@ function answerOf(c: Cluster, peer: Peer): Silence {
   if (inquiry?.outcome === undefined) return 'asking'
   if (turnAtMs - inquiry.answeredAtMs < deadtimeMs) return 'answers' // rule: answer-proves-life
   if (inquiry.outcome === 'unable') return 'unable-to-ask' // rule: unable-to-ask-proves-nothing
-  // The previous manager of this node may have got an answer that this one does not know.
+  // The peer may have answered a probe just before this manager started. So probe for a whole deadtime before it counts as off.
   if (turnAtMs - bornAtMs < deadtimeMs) return 'asking' // rule: new-manager-waits-for-answers
   if (turnAtMs - inquiry.sentAtMs > answerAgeMs(c.config.timing)) return 'asking' // rule: inquiry-expires
   if (turnAtMs - inquiry.aliveAtMs < deadtimeMs) {
-    if (gen === 0) return 'answers' // never heard: it may be about to take over as well, and its start time is unknown
+    if (gen === 0) return 'answers' // its host is up but was never heard, so it may be about to start the groups too
     const lastSignMs = Math.max(inquiry.answeredAtMs, c.members.traces.get(node)!.heardAtMs)
     return turnAtMs - lastSignMs < deadtimeMs + 3 * keepaliveMs ? 'alive' : 'deserted'
   }
@@ -164,13 +164,13 @@ function answerOf(c: Cluster, peer: Peer): Silence {
 export const answerAgeMs = ({ keepaliveMs }: Timing): number => 2 * keepaliveMs + 1_000
 
 /**
- * Has the peer been silent for so long that this node checks whether it is alive? The check begins before the peer counts as
- * dead: the peer must learn the result before it has to release its addresses.
+ * Has the peer been silent for so long that this node probes whether it is alive? Probing begins before deadtime: if the peer is
+ * alive, this node promises not to take over, and the peer must get that promise before its addresses expire.
  */
 export const isSilent = (c: Cluster, peer: Peer): boolean =>
   c.members.turnAtMs - c.members.traces.get(peer.node)!.heardAtMs >= silentAfterMs(holdingTimes(c)) + slowerMs(c, peer)
 
-/** How much longer that peer may be silent because it sends heartbeats less often. */
+/** How much longer than our own warntime that peer may be silent, because it sends heartbeats less often than this node. */
 function slowerMs(c: Cluster, peer: Peer): number {
   const timing = holdingTimes(c)
   return warntimeOf({ timing }, peer) - timing.warntimeMs
@@ -189,7 +189,7 @@ export function mustAsk(c: Cluster, peer: Peer): boolean {
   return outlived || config.groups.some(group => mightStart(c, group, peer.node))
 }
 
-/** Could this node start anything of this group if that node is dead? */
+/** Might this node have to start resources of the group if that node is dead? Yes if that node owns it, or not all run here. */
 export function mightStart(c: Cluster, { name, resources }: Group, node: NodeId): boolean {
   const { assignment, run } = c.groups.get(name)!
   return assignment.owner === node || run.up < resources.length
@@ -200,17 +200,14 @@ export const nextAskMs = (c: Cluster, peer: Peer): number =>
     ? (c.outside.inquiries.get(peer.node)?.askedAtMs ?? Number.NEGATIVE_INFINITY) + c.config.timing.keepaliveMs
     : Number.POSITIVE_INFINITY
 
-/** Why this node must not start a group, as a sentence, and what overrides that. */
+/** A reason why this node must not start a group: the sentence for operators, and how they can override it. */
 export interface Text {
   readonly says: (c: Cluster, node: NodeId, group: Group) => string
   /** The reason goes away by itself, so no order is refused because of it. */
   readonly passes?: true
   /** The risk that an operator must accept to start the group in spite of this reason. */
   readonly override?: Risk
-  /**
-   * Messages do not suggest the override. It still counts if the operator accepted it while the node was silent for another
-   * reason.
-   */
+  /** Messages do not suggest `override` for this reason. But if an operator has accepted that risk earlier, it applies here too. */
   readonly isNotOffered?: true
 }
 

@@ -1,8 +1,8 @@
 /**
  * May this node start a group now? Only when every other node has stopped it and agrees, or is certainly gone.
  *
- * Each obstacle is one row: when it applies, what it says, and which override lifts it. Starts, refused orders, `status`,
- * `--dry-run` and the log all use these rows; for each other node the first one that applies counts.
+ * Each obstacle to a start is one entry in `constraints`: when it applies, its text, and which `--accept-...` option overrides it.
+ * For each peer, the first entry that applies counts. Starts, orders, `tandem status`, `--dry-run` and the log all use this list.
  */
 
 import type { Risk } from '../events.ts'
@@ -18,7 +18,7 @@ import { silenceFor, silences, type Text } from './silence.ts'
 import { acceptanceOf, type Cluster, keyOnBoot, type Silence } from './state.ts'
 import { byMajority, isPair, knowsWeStart, safeUntilMs, supportedAtMs } from './votes.ts'
 
-/** A group that this node would start, and one other node. */
+/** The facts for deciding whether one peer prevents this node from starting one group. */
 interface Case {
   readonly c: Cluster
   readonly group: Group
@@ -27,21 +27,18 @@ interface Case {
   readonly kind: Kind
   /** For a dead node: may the group be taken from it? */
   readonly silence: Silence
-  /**
-   * The peer has stopped the group, and has promised to start nothing. So this node need not wait until the peer has confirmed the
-   * move.
-   */
+  /** The peer has stopped the group and promised to start nothing, so this node may start it before the peer confirms the move. */
   readonly isReleased: boolean
 }
 
-/** `gone`: shut down or fenced. */
+/** The state of a peer. `unseen`: not heard yet. `gone`: shut down or fenced. */
 type Kind = 'unseen' | 'alive' | 'dead' | 'gone'
 
 interface Constraint extends Text {
   readonly code: string
   /** Applies only to nodes of this kind; missing: to all. */
   readonly of?: Kind
-  /** Applies also to a group that runs here, or ran here until a resource failed. */
+  /** The obstacle prevents even the restart of a resource in a group that this node already runs. */
   readonly always?: true
   readonly when: (x: Case) => boolean
 }
@@ -161,8 +158,8 @@ interface Obstacle extends Text {
 /**
  * What prevents this node from starting a group.
  *
- * @param goesOn the group runs here, or ran here until a resource failed. This node has reported that all the time, so no other
- * node was free to start the group. Then only a node that may run it as well is an obstacle.
+ * @param goesOn true if this node only restarts resources of a group that it has run all along. No other node was allowed to start
+ * the group meanwhile, so only the obstacles marked `always` apply.
  */
 export function obstacles(c: Cluster, group: Group, goesOn = isToRestart(c, group)): readonly Obstacle[] {
   const found: Obstacle[] = []
@@ -195,10 +192,10 @@ function isToRestart(c: Cluster, { name }: Group): boolean {
   return run.toRestart !== undefined || run.up < run.had // rule: restart-beside-silent-peer
 }
 
-/** While this node cannot write its state folder, it reports that it takes over nothing. A silent peer may rely on that. */
+/** True if this node cannot write its state folder, and so reports that it takes nothing over. The silent peer may rely on that. */
 const reliesOnFullDisk = (c: Cluster, { gen }: Peer): boolean => !c.disk.writable && !byMajority(c) && gen > 0
 
-/** Does that node know of the same move as this one? */
+/** Does the report of a peer (`claim`) show the same owner and the same last move of the group as this node knows? */
 function isAgreed(c: Cluster, { name }: Group, claim: Claim | undefined): boolean {
   const ours = c.groups.get(name)!.assignment
   const theirs = claim?.assignment ?? ours
@@ -223,8 +220,8 @@ export function isReleasedBy({ members, config }: Cluster, { name }: Group, { no
 }
 
 /**
- * May that peer take a group that this node has stopped? It may if this node has reported that it starts nothing, and the peer
- * may still rely on that.
+ * Might that peer take over a group that is stopped here? It might while this node promises to start no groups. After the promise
+ * ends, it still might, until it confirms the end or a deadtime has passed.
  */
 function mayTakeOurs(c: Cluster, peer: Peer): boolean {
   const { startsNothing, promiseEndedMs } = c.standing
@@ -246,7 +243,7 @@ const seen: Readonly<Record<Risk, (node: NodeId) => string>> = {
   outage: node => `${node} can run it`,
 }
 
-/** An obstacle as a sentence, with the order that overrides it. `words`: that order without `--accept`. */
+/** Says why the group cannot start, and which command overrides that. `words`: that command without `tandem` and `--accept-...`. */
 export function obstacleText(
   c: Cluster,
   group: Group,
@@ -260,7 +257,7 @@ export function obstacleText(
   return `${text}; once you have checked that ${seen[override](node)}, type: tandem ${words} --accept-${override} --reason WHY`
 }
 
-/** Why an order to run a group here is refused; undefined: there is no obstacle, or the damage is accepted. */
+/** Why an order to run a group here is refused. Undefined if nothing prevents it, or the operator has accepted the risk. */
 export function whyNotTaken(c: Cluster, group: Group, accept: Risk | undefined, words?: string): string | undefined {
   const { assignment, run } = c.groups.get(group.name)!
   if (assignment.owner === c.config.self && run.up === group.resources.length) return undefined
@@ -270,7 +267,7 @@ export function whyNotTaken(c: Cluster, group: Group, accept: Risk | undefined, 
   return first && obstacleText(c, group, first, words)
 }
 
-/** Records an `--accept-...` option. It applies to the nodes that are silent now, until they send heartbeats or restart. */
+/** Records that an operator accepts a risk (`--accept-...`). It covers the peers that are silent now, until they return. */
 export function accepting(c: Cluster, groups: readonly Group[], damage: Risk | undefined): Cluster['accepted'] {
   if (damage === undefined || damage === 'outage') return c.accepted
   const accepted = new Set(c.accepted)

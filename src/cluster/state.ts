@@ -20,10 +20,7 @@ interface Disk {
   readonly asked: Saved | undefined
   readonly askedAtMs: number
   readonly writable: boolean
-  /**
-   * An earlier manager of this node may have used every epoch counter (number of a move) up to this one, so new moves use higher
-   * ones.
-   */
+  /** Earlier managers of this node may have used all move numbers (epoch counters) up to this one. New moves get higher ones. */
   readonly epochFloor: number
 }
 
@@ -35,7 +32,7 @@ export interface Cluster {
   readonly known: Known
   /** Which ping nodes and interfaces this node can use, and how the other nodes compare. */
   readonly connectivity: Connectivity
-  /** Risks that operators have accepted for a group and a silent node. Each key is `damage/group/node/boot`. */
+  /** Risks that operators have accepted (`--accept-...`) for a group and a silent node. Each key is `risk/group/node/boot`. */
   readonly accepted: ReadonlySet<string>
   readonly groups: ReadonlyMap<GroupName, GroupState>
   readonly disk: Disk
@@ -44,16 +41,16 @@ export interface Cluster {
    */
   readonly suspension: OwnSuspension | undefined
   /**
-   * Groups that may still run on a peer: it owned them, and has not reported them as stopped since. Each key is `group/node`. Used
-   * only during a suspension.
+   * Groups that may still run on a peer, because it owned them and has not reported them as stopped since. Each key is
+   * `group/node`. Kept only once an operator has used `tandem disarm` or `tandem maintenance`.
    */
   readonly silentHolders: ReadonlySet<string>
   readonly standby: boolean
   /** All flags that the daemon measures, such as `lowDisk`. */
   readonly flags: ReadonlySet<NodeFlag>
   /**
-   * Only with two nodes, after both were off: by its saved state, this node had continued to run after the other node died or
-   * left, so it has the newest data. True until the groups with data have started.
+   * True if both nodes of a pair were off and, by its saved state, this node was the last one running, so that it has the newest
+   * data. It becomes false when the groups with data have started.
    */
   readonly ranLast: boolean
   /** Groups of which this node has the newest data, as far as it knows, and that have not started since. */
@@ -64,7 +61,7 @@ export interface Cluster {
   readonly outdated: ReadonlySet<GroupName>
   /** Groups that run here without one of their addresses. */
   readonly lapsed: ReadonlySet<GroupName>
-  /** Orderly shutdown: when everything was stopped, and when this node leaves even if the others have not heard of it. */
+  /** Set during a shutdown. `leftAtMs`: when all groups were stopped. `giveUpAtMs`: when to exit even if no peer confirms that. */
   readonly leaving: { readonly leftAtMs: number | undefined; readonly giveUpAtMs: number } | undefined
   /** The last report to the others. */
   readonly lastReport: Report | undefined
@@ -73,10 +70,7 @@ export interface Cluster {
   readonly heldAtMs: number
   /** The open requests to switch off dead nodes. */
   readonly fencing: ReadonlyMap<NodeId, PendingFence>
-  /**
-   * Nodes that this node has promised not to declare dead (see `votes.ts`), and when it withdrew each promise; infinity if it has
-   * not.
-   */
+  /** Nodes that this node has promised not to declare dead, each with the time when it withdrew the promise, or else infinity. */
   readonly exempt: ReadonlyMap<NodeId, number>
   /** Groups that an operator has declared stopped on a dead node, where a stop had failed. Each key is `group/node/boot`. */
   readonly declaredStopped: ReadonlySet<string>
@@ -84,32 +78,29 @@ export interface Cluster {
   readonly runningTwice: ReadonlySet<string>
   /** Groups of this node with an address that another machine answers for, while the peer is dead. */
   readonly duplicateAddresses: ReadonlySet<GroupName>
-  /** When this node last looked for duplicate addresses, and in which round. Each round covers a few groups. */
+  /** When this node last checked whether another machine has its addresses. `round` selects the few groups to check next. */
   readonly watch: { readonly atMs: number; readonly round: number }
   readonly decidedAtMs: number
   /** This manager has fallen behind in reading the messages of the heartbeat process, so newer heartbeats may still be unread. */
   readonly turnWasLate: boolean
-  /**
-   * At the last decision, the information from the heartbeat process was too old to trust. So this node moved and started nothing.
-   * See `isLagging`.
-   */
+  /** True if the last news from the heartbeat process was too old at the last decision, so that no group was moved or started. */
   readonly lagging: boolean
-  /** A group could start as soon as a peer confirms a heartbeat of this node: decide again at every heartbeat. */
+  /** Something waits until a peer acknowledges a heartbeat of this node, such as a start. So `decide` runs at every heartbeat. */
   readonly awaitsHeartbeat: boolean
 }
 
 export interface PendingFence {
-  /** Which start of the node is to be fenced. */
+  /** The boot ID of the node when fencing was requested. If the node starts again, the ID changes and the request is void. */
   readonly boot: string
   readonly firstAskedAtMs: number
-  /** When to ask again: at the beginning of the next turn, see `nextTurn` in `fencing.ts`. */
+  /** When to repeat the request to switch off the node: at the start of the next time slot for fencing (see `nextTurn`). */
   readonly againAtMs: number
 }
 
 /** May groups be taken from a dead peer? `free`: yes. Any other value is the reason against it. */
 export type Silence =
   | 'free'
-  /** Fail-over is disarmed. Or it is armed again, but that peer may not know it yet. */
+  /** `tandem disarm` forbids take-overs. Or it has ended early, but the peer may not know that and may keep its groups. */
   | 'disarmed'
   | 'not-fenced'
   /** The heartbeats of the peer arrive, but show that it does not hear this node. */
@@ -119,32 +110,29 @@ export type Silence =
   | 'exempt'
   /** No ping node answers this node, so this node may be the isolated one. */
   | 'no-ping'
-  /** `split_policy wait` is set on this node or on the peer. Or `unfenced_takeover no`, and the group has data. */
+  /** ha.cf forbids the take-over: "split_policy wait" on either node, or "unfenced_takeover no" for a group with data. */
   | 'waits'
   | 'asking'
   /** An address that belongs to a group of the peer answers on the service network, or cannot be checked. */
   | 'answers'
   /**
-   * Its host may be alive, but no address of its groups answers. So a group that contains only addresses may be taken, but only
-   * by its home, the first node of its line in haresources.
+   * The host of the peer may be alive, but no address of its groups answers. So a group that contains only addresses may be taken,
+   * but only by its home, the first node of its line in haresources.
    */
   | 'alive'
-  /**
-   * Like `alive`, but for longer: the home of a group of addresses had enough time to take it, and did not. So another node may
-   * take it too.
-   */
+  /** Like `alive`, but for so long that the home of such a group would have taken it by now. So another node may take it too. */
   | 'deserted'
   /** Less than a deadtime ago this node reported that it starts nothing. The silent node may rely on that and keep its groups. */
   | 'promised'
   | 'unable-to-ask'
 
-/** What this node may do, given what it knows of its peers and the ping nodes. The same object as long as nothing changed. */
+/** Whether this node is cut off, and whether it may start and take over groups. The object is replaced only when that changes. */
 export interface Standing {
   /** Why this node is isolated and stops everything before the others take over; false: it is not isolated. */
   readonly isolated: Isolation | false
   /** This node starts no groups, and reports that to the other nodes; see `nodeFlags` in `types.ts`. */
   readonly startsNothing: boolean
-  /** When this node last reported `startsNothing`. */
+  /** When this node last withdrew its promise to start no groups (`startsNothing`). */
   readonly promiseEndedMs: number
   /** This node takes no groups, because `startsNothing` is true, or it is in standby, or it cannot write its state. */
   readonly isIdle: boolean
@@ -164,7 +152,7 @@ export interface Inquiry {
   /** The last finished check: when it began, and its result. */
   readonly sentAtMs: number
   readonly outcome: AskOutcome | undefined
-  /** When an address last answered, and when only the host did, by the clock of this node. */
+  /** When a service address of the peer last answered, and when only its host last did, by the clock of this node. */
   readonly answeredAtMs: number
   readonly aliveAtMs: number
   /** What answered, or why nothing could be checked. */
@@ -196,17 +184,14 @@ export const nothingKnown: Outside = { pings: new Map(), noCarrier: new Map(), i
 /** Why another node can serve a group better than this one. */
 export interface Better {
   readonly because: Extract<Reason, 'ping-lost' | 'carrier-lost'>
-  /** new: one of the two nodes may not have noticed the difference yet. sure: both have. old: it has lasted for a deadtime. */
+  /** How certain it is that the node is better. new: just noticed. sure: a later report confirms it. old: true for a deadtime. */
   readonly is: 'new' | 'sure' | 'old'
 }
 
 export interface Connectivity {
   /** Ping nodes that answer this node. */
   readonly pings: number
-  /**
-   * An upper bound for `pings`. Just after a start or a pause it is the number of all ping nodes, as their answers may be on the
-   * way.
-   */
+  /** How many ping nodes this node might reach: `pings`, or all of them just after a start or pause, while answers are pending. */
   readonly mostPings: number
   /** Groups with an address on an interface without carrier. */
   readonly noCarrier: ReadonlySet<GroupName>
@@ -223,7 +208,7 @@ export interface Connectivity {
 export interface Difference {
   readonly is: 'better' | 'worse' | 'level'
   readonly changedAtMs: number
-  /** new: one of the two nodes may not have noticed the difference yet. sure: both have. old: it has lasted for a deadtime. */
+  /** How certain `is` is. new: just noticed. sure: a later report of the peer confirms it. old: it has lasted for a deadtime. */
   readonly age: Better['is']
 }
 
@@ -248,7 +233,7 @@ export const fenceAgainMs = 30_000
 export const nextSaveMs = ({ disk }: Cluster): number =>
   disk.askedAtMs + (disk.writable || disk.asked !== undefined ? saveAgainMs : retrySaveMs)
 
-/** Epoch counters are reserved on disk in advance, so that a take-over does not wait for a write. */
+/** How many move numbers (epoch counters) this node reserves on disk in advance, so that a take-over need not wait for a write. */
 export const epochReserve = 16
 
 export const initialAssignment = (group: Group): Assignment => ({
@@ -287,7 +272,7 @@ export function nextCounter(c: Cluster, now: Assignment): number | undefined {
   return counter <= c.disk.saved.epochCeiling ? counter : undefined // rule: epoch-is-reserved-on-disk
 }
 
-/** The highest counter that any group has reached. */
+/** The highest move number (epoch counter) that any group has reached, or that an earlier manager of this node may have used. */
 export const highestEpochCounter = (c: Cluster): number =>
   [...c.groups.values()].reduce((most, group) => Math.max(most, group.assignment.epoch.counter), c.disk.epochFloor)
 

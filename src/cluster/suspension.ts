@@ -3,13 +3,13 @@
  * the nodes agree on such a suspension, and each node finds out how long it may rely on it.
  *
  * Each node saves the suspension, and then reports it in its heartbeats. If nodes report different ones, the one with the highest
- * epoch (the number of the order) counts. Heartbeats contain the remaining time. A heartbeat may be delayed, so the receiver does
- * not count from its arrival, but from when it sent the heartbeat that this one acknowledges. So the suspension never ends later
- * for the receiver than for the sender.
+ * epoch (the number of the order) counts. A heartbeat contains the remaining time, but may arrive late. So the receiver counts that
+ * time from an earlier moment: when it sent its own heartbeat that the sender acknowledges. That way the suspension never ends
+ * later for the receiver than for the sender.
  *
- * Until a suspension ends, no node takes anything from a silent node. If operators end it early, this still holds for silent
- * nodes that have not confirmed the end. So a node without contact may keep its groups until the earliest end that another node
- * has reported, minus the time that it needs to stop them.
+ * Until a suspension ends, no node takes groups from a silent node. If operators end it early, a silent node that has not confirmed
+ * the early end is still protected until the planned end. So a node that is cut off may keep its groups until the earliest end that
+ * another node has reported, minus the time that it needs to stop them.
  */
 
 import type { Effect, OwnSuspension } from '../events.ts'
@@ -21,7 +21,7 @@ import type { GroupName, NodeId, Suspension, Timing } from '../types.ts'
 import { type Cluster, noEffects } from './state.ts'
 import { knowsWeStart } from './votes.ts'
 
-/** Until when other nodes may rely on the suspensions so far. A new order does not shorten that time. */
+/** The latest planned end of all `disarm` and `maintenance` orders so far. An unreachable node may rely on them until then. */
 export const boundEndAfter = (was: OwnSuspension | undefined): number =>
   was === undefined ? 0 : Math.max(was.disarmedEndMs, was.maintainedEndMs, was.boundEndMs)
 
@@ -29,16 +29,16 @@ export const boundEndAfter = (was: OwnSuspension | undefined): number =>
 export function heardSuspension(peer: Peer | undefined, heard: Heard): Suspension | undefined {
   const reported = heard.report.suspension
   const { echoedSentAtMs: sentMs, atMs } = heard
-  if (reported === undefined || sentMs === undefined) return undefined // its age is unknown
+  if (reported === undefined || sentMs === undefined) return undefined // no way to tell how old the reported remaining time is
   const before = peer?.boot === heard.boot ? peer.report?.suspension : undefined
   if (before === undefined || !sameEpoch(before.epoch, reported.epoch)) return from(reported, sentMs)
   return shortened(before, reported, atMs)
 }
 
 /**
- * Adopts the suspension that a peer reports, if its epoch is newer. It is ignored if the peer had not received a heartbeat of
- * this manager yet, because the report may be old. Later reports do not change the end time of an adopted suspension, because
- * other nodes may rely on the time that this node has reported.
+ * Adopts the `disarm` or `maintenance` order that a peer reports, if it is newer than ours. The report is ignored until the peer
+ * acknowledges a heartbeat of this manager, because it may be old. Later reports of the same order do not change its end time here,
+ * because other nodes may rely on the end time that this node has reported.
  */
 export function learnSuspension(c: Cluster, { report, echoedSentAtMs: sentMs }: Heard): Cluster {
   const reported = report.suspension
@@ -68,8 +68,8 @@ function shortened(ours: Suspension, reported: Suspension, atMs: number): Suspen
 }
 
 /**
- * Is fail-over disarmed? Judged for the time at which the heartbeat process last read its sockets, like everything that permits a
- * take-over.
+ * Does `tandem disarm` forbid take-overs? Like the silence of peers, this is judged for the time at which the heartbeat process
+ * last read its sockets.
  */
 export const isDisarmed = ({ suspension, members }: Cluster): boolean =>
   (suspension?.disarmedEndMs ?? 0) > members.turnAtMs
@@ -79,8 +79,8 @@ export function maintainedNow({ suspension, members }: Cluster): readonly GroupN
 }
 
 /**
- * Is it forbidden to take anything from this silent peer, because it may rely on a suspension? It may not know that the
- * suspension has ended.
+ * True if no group may be taken from this silent peer because of `tandem disarm` or `tandem maintenance`. That also holds after an
+ * operator has ended the order early, if the peer may not know that and may still be running its groups.
  */
 export function isProtected(c: Cluster, peer: Peer): boolean {
   if (isDisarmed(c)) return true // rule: no-takeover-while-disarmed
@@ -93,12 +93,13 @@ function hasConfirmed(own: OwnSuspension, peer: Peer): boolean {
 }
 
 /**
- * The suspension in the last heartbeat of the peer. If no heartbeat has arrived since our restart, the copy on our disk is used.
+ * The `disarm` or `maintenance` order that the peer reported last. If the peer has not been heard since this manager started, this
+ * is the copy that this node has saved.
  */
 const reportedBy = (own: OwnSuspension, { node, boot, report }: Peer): Suspension | undefined =>
   boot === '' ? own.promises.find(promise => promise.node === node)?.reported : report?.suspension // rule: promises-survive-restart
 
-/** Stores which suspension each peer has reported, so that this node can still rely on these reports after a restart. */
+/** Stores which `disarm` or `maintenance` order each peer has confirmed, so that this node still knows that after a restart. */
 export function keepPromises(was: Cluster, c: Cluster): Cluster {
   const { suspension, members } = c
   if (suspension === undefined || (was.suspension === suspension && was.members.peers === members.peers)) return c
@@ -113,7 +114,7 @@ export function keepPromises(was: Cluster, c: Cluster): Cluster {
   return same && promises.length === suspension.promises.length ? c : { ...c, suspension: { ...suspension, promises } }
 }
 
-/** Nodes that have not confirmed the newest suspension, this one included. */
+/** The nodes that have not yet confirmed saving the newest `disarm` or `maintenance` order. This node may be one of them. */
 export function unconfirmed({ suspension, disk, members, config }: Cluster): readonly NodeId[] {
   if (suspension === undefined) return []
   const { suspension: kept } = disk.saved
@@ -122,7 +123,7 @@ export function unconfirmed({ suspension, disk, members, config }: Cluster): rea
   return [...(here ? [] : [config.self]), ...others.map(({ node }) => node)]
 }
 
-/** Until when this node may keep all its groups although it hears no other node. */
+/** Until when `tandem disarm` allows this node to keep all its groups even if it hears no other node. */
 export const mayHoldOnUntilMs = (c: Cluster): number => promisedUntilMs(c, suspension => suspension.disarmedEndMs)
 
 /** Until when this node may keep a group in maintenance although it hears no other node. */
@@ -130,8 +131,8 @@ export const mayKeepUntilMs = (c: Cluster, group: GroupName): number =>
   promisedUntilMs(c, suspension => (suspension.groups.includes(group) ? suspension.maintainedEndMs : 0))
 
 /**
- * The earliest end of the suspension that this node or a peer has reported, minus the time that this node needs to release
- * everything.
+ * Until when a `disarm` or `maintenance` order lets this node keep groups without contact to its peers: the earliest end time that
+ * any node has confirmed, minus the time that this node needs to stop the groups.
  */
 function promisedUntilMs(c: Cluster, endOf: (suspension: Suspension) => number): number {
   const { suspension, members, config } = c
@@ -142,9 +143,9 @@ function promisedUntilMs(c: Cluster, endOf: (suspension: Suspension) => number):
 }
 
 /**
- * Until when that peer will take over no groups, according to the suspension that it has confirmed. If it knows a newer order than
- * we do, that order may have ended the suspension, so nothing is promised. Peers that were shut down are no exception, because they
- * may start again unnoticed.
+ * Until when that peer takes over no groups, according to the `disarm` or `maintenance` order that it has confirmed. If its order
+ * is newer than ours, that order may allow take-overs again, so this node relies on nothing. A peer that was shut down must have
+ * confirmed the order too, because it may start again unnoticed.
  */
 function promiseOf(peer: Peer, own: OwnSuspension, endOf: (suspension: Suspension) => number): number {
   const reported = reportedBy(own, peer)
@@ -152,11 +153,11 @@ function promiseOf(peer: Peer, own: OwnSuspension, endOf: (suspension: Suspensio
   return counts ? endOf(reported) : Number.NEGATIVE_INFINITY // rule: rely-only-on-confirmed-suspension
 }
 
-/** Has that silent peer promised to take over no groups, and is it still bound by that? */
+/** Has that silent peer confirmed a `tandem disarm` that is still in effect? Then it takes over no groups. */
 const takesNothing = ({ suspension, members }: Cluster, peer: Peer): boolean =>
   suspension !== undefined && promiseOf(peer, suspension, reported => reported.disarmedEndMs) > members.turnAtMs
 
-/** The time to stop all resources, and for the kernel to remove addresses. */
+/** The time that this node allows for stopping all its resources, and for the kernel to remove its expired addresses. */
 export const releaseMs = (timing: Timing): number => timing.deadtimeMs + leaseMarginMs(leaseSeconds(timing))
 
 /**
@@ -174,7 +175,7 @@ export function isInMaintenance(c: Cluster, group: GroupName): boolean {
 
 const keyOf = (group: GroupName, { node }: Peer): string => `${group}/${node}`
 
-/** May that silent peer run the group? Only a peer that has confirmed `tandem disarm` is known to take nothing new. */
+/** Might that silent peer be running the group? It cannot if it had stopped the group and has confirmed `tandem disarm`. */
 export function mayRun(c: Cluster, group: GroupName, peer: Peer): boolean {
   if (!takesNothing(c, peer) || isOwnedBy(c, group, peer) || !saysStopped(group, peer)) return true
   if (!knowsWeStart(c, peer)) return true // rule: released-group-may-run-on-silent-peer
@@ -214,7 +215,7 @@ export const silentHoldersAtStart = ({ config, members, suspension }: Cluster): 
     ? new Set()
     : new Set(config.groups.flatMap(({ name }) => [...members.peers.values()].map(peer => keyOf(name, peer))))
 
-/** Messages about suspensions that have begun, changed or ended. @param c the state after `standing` was judged again. */
+/** Log entries about `disarm` and `maintenance` orders that began, changed or ended between the states `was` and `c`. */
 export function suspensionNotes(was: Cluster, c: Cluster): readonly Effect[] {
   const { suspension } = c
   if (suspension === undefined) return noEffects
@@ -251,8 +252,8 @@ function maintenanceNotes(was: Cluster, c: Cluster, ordered: boolean): Note[] {
 }
 
 /**
- * Has an end time really changed? Each heartbeat gives a slightly different time for the same end, so a small difference does not
- * count.
+ * Has the end time of a `disarm` or `maintenance` order really changed? Heartbeats take time to arrive, so the same end is computed
+ * slightly differently each time. A difference of up to a deadtime does not count.
  */
 const isOther = ({ config }: Cluster, wasMs = 0, nowMs: number): boolean =>
   Math.abs(wasMs - nowMs) > config.timing.deadtimeMs

@@ -42,7 +42,7 @@ const minted = (c: Cluster, change: Change): OwnSuspension => ({
   epoch: { counter: (c.suspension?.epoch.counter ?? 0) + 1, minter: c.config.self },
 })
 
-/** The new suspension; undefined: nothing changes; text: the reason for the refusal. */
+/** The state of `disarm` and `maintenance` after the order. Undefined: no change. A string: why the order is refused. */
 function changeOf(c: Cluster, order: SuspensionOrder, nowMs: number): Change | string | undefined {
   if (c.leaving !== undefined) return 'this node is shutting down; give the order on another node'
   if (!c.disk.writable) return 'the state folder of this node cannot be written; repair that first'
@@ -85,7 +85,7 @@ function changeOf(c: Cluster, order: SuspensionOrder, nowMs: number): Change | s
   }
 }
 
-/** The present suspension without expired parts. */
+/** The `disarm` and `maintenance` orders that are in effect now. An expired one gets the end time 0. */
 function presentOf({ suspension }: Cluster, nowMs: number): Omit<Change, 'boundEndMs'> {
   const disarmed = suspension !== undefined && suspension.disarmedEndMs > nowMs
   const maintained = suspension !== undefined && suspension.maintainedEndMs > nowMs
@@ -100,7 +100,10 @@ function presentOf({ suspension }: Cluster, nowMs: number): Omit<Change, 'boundE
 
 const longestMs = 86_400_000
 
-/** A node that is cut off uses the last part of the time to stop its groups, so a very short suspension would have no effect. */
+/**
+ * Why the duration of a `disarm` or `maintenance` order is refused. A node that is cut off begins to stop its groups well before
+ * the order expires, so a very short order would have no effect.
+ */
 function wrongSpan({ config }: Cluster, forMs: number): string | undefined {
   const { deadtimeMs } = config.timing
   const leastMs = deadtimeMs + releaseMs(config.timing)
@@ -134,14 +137,14 @@ export function maintainedText(c: Cluster, groups: readonly GroupName[]): string
   return found && `${found} ${maintenanceText(c)}; to end that, type: tandem maintenance off ${found}`
 }
 
-/** As the end of a sentence that begins with the name of the group. */
+/** Says how long the maintenance lasts and where it was ordered. The caller puts the name of the group in front. */
 export function maintenanceText({ suspension, members }: Cluster): string {
   const { epoch, maintainedEndMs, maintainedWhy: why } = suspension!
   const reason = why === undefined ? '' : `: ${why}`
   return `is in maintenance for another ${longSpan(maintainedEndMs - members.turnAtMs)} (ordered on ${epoch.minter}${reason})`
 }
 
-/** As the end of a sentence that begins with `fail-over`. */
+/** Says how long fail-over stays disarmed and where that was ordered. The caller puts the word "fail-over" in front. */
 export function disarmText({ suspension, members }: Cluster): string {
   const { epoch, disarmedEndMs, disarmedWhy: why } = suspension!
   const reason = why === undefined ? '' : `: ${why}`
@@ -150,7 +153,7 @@ export function disarmText({ suspension, members }: Cluster): string {
 
 const force = 'tandem arm --accept-two-holders --reason WHY'
 
-/** Why nothing is taken from a silent node, as a sentence. */
+/** The message that no group is taken from a silent node because of `disarm` or `maintenance`, with the command to override it. */
 export function disarmedText(c: Cluster, node: NodeId): string {
   const what = c.standing.disarmed
     ? `${node} is silent, and fail-over ${disarmText(c)}`

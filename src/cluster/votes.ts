@@ -1,9 +1,9 @@
 /**
  * Votes: each node reports which silent nodes it calls dead. Clusters of three nodes and more decide by majority.
  *
- * A pair with a witness is a cluster of three nodes. There, the last node that works must not stop its groups when the other two are
- * away, for example because beta is under repair and the witness is restarted. So a node that hears only one other node exempts
- * it: it promises, on disk, not to call that node dead. The promise ends only after the exempt node has heard that it ends.
+ * A pair with a witness is a cluster of three nodes. Its last working node has no majority, but should keep its groups, for example
+ * while its partner is under repair and the witness restarts. So a node that hears only one other node exempts that node: it
+ * promises, and saves on disk, not to call it dead. It keeps the promise until the exempt node has heard that it is withdrawn.
  *
  * The witness also exempts a node that has lost its partner and has a writable DRBD copy, even if the witness hears both. The partner
  * then cannot take over with old data, so DRBD may go on writing.
@@ -21,9 +21,9 @@ export const byMajority = (c: Cluster): boolean => c.config.nodes.length > 2
 export const majorityOf = (nodes: number): number => Math.floor(nodes / 2) + 1 // rule: majority-is-more-than-half
 
 /**
- * A vote (a report that a node is dead) expires after 4 keepalives: 2 for heartbeats in transit, 1 for a lost one, 1 for the
- * manager. That must be less than a deadtime: a voter that receives a heartbeat from the node withdraws its vote, and the node then
- * relies on that for a deadtime.
+ * A vote (a peer's report that a node is dead) counts for 4 keepalives: 2 for heartbeats in transit, 1 for a lost one, 1 for the
+ * manager. That must be less than a deadtime. If the voter hears the node again, the node assumes that it is safe for a deadtime,
+ * so the old vote must not lead to a take-over.
  */
 export const voteAgeMs = ({ keepaliveMs }: Timing): number => 4 * keepaliveMs
 
@@ -40,8 +40,8 @@ export function votesAgainst(c: Cluster, node: NodeId, nowMs: number, mostMs = v
 }
 
 /**
- * When this node sent the newest heartbeat that so many peers have acknowledged that the rest are no majority. For a deadtime after
- * that, the cluster cannot declare this node dead.
+ * When this node sent the newest heartbeat that enough peers have acknowledged. Enough means that the remaining peers are too few
+ * to form a majority. So for a deadtime after that time, no majority can declare this node dead.
  */
 export function supportedAtMs({ config, members }: Cluster): number {
   const { self, witness } = config
@@ -66,13 +66,13 @@ export function safeUntilMs(c: Cluster, { node, deadtimeMs }: Peer): number {
   return Math.max(countedAtMs, startsNothingAtMs) + Math.max(holdingTimes(c).deadtimeMs, deadtimeMs)
 }
 
-/** Has that peer confirmed that this node starts groups again? Until then it may take groups that this node has stopped. */
+/** Has that peer learned that our promise to start no groups has ended? Until then it may take groups that are stopped here. */
 export function knowsWeStart({ members, standing, config }: Cluster, { node, report }: Peer): boolean {
   const { echoedSentAtMs = Number.NEGATIVE_INFINITY } = members.traces.get(node)!
   return !standing.startsNothing && echoedSentAtMs > standing.promiseEndedMs && report?.idle.has(config.self) === false
 }
 
-/** When the newest probe that any ping node answered was sent. */
+/** The time at which this node sent the newest ping that any ping node has answered. */
 export const pingedAtMs = ({ outside }: Cluster): number =>
   Math.max(Number.NEGATIVE_INFINITY, ...outside.pings.values())
 
@@ -90,14 +90,17 @@ export const isPair = ({ nodes, witness }: Pick<ClusterConfig, 'nodes' | 'witnes
 
 const isAway = ({ health, report }: Peer): boolean => health === 'dead' || report?.leaving === true
 
-/** Only on the witness: true if that node writes to DRBD without replication, and has lost its partner or is exempt already. */
+/**
+ * Used by the witness: true if that node writes to DRBD without replication, and either calls its partner dead or already has the
+ * promise of the witness not to be declared dead.
+ */
 function writesAlone({ config, exempt }: Cluster, { node, health, doubtful, report }: Peer): boolean {
   if (config.self !== config.witness || report?.unreplicated !== true) return false
   if (exempt.has(node)) return true // rule: exemption-lasts-until-replication
   return health === 'up' && !doubtful && [...report.dead].some(one => one !== config.self)
 }
 
-/** Makes and withdraws the promises not to declare a node dead (exemptions). The top of this file explains them. */
+/** Makes and withdraws this node's promises not to declare a peer dead. Such a promise lets the peer keep its groups alone. */
 export function updateExempt(c: Cluster, nowMs: number): Cluster {
   const { config, members } = c
   if (config.witness === undefined && c.exempt.size === 0) return c
@@ -124,17 +127,20 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
   return same && awaitsHeartbeat === c.awaitsHeartbeat ? c : { ...c, exempt: same ? c.exempt : exempt, awaitsHeartbeat }
 }
 
-/** True if that node has acknowledged a heartbeat sent well after `sinceMs`. The margin lets older heartbeats on the way expire. */
+/**
+ * True if that node has acknowledged a heartbeat that this node sent well after `sinceMs`, so it knows what changed then. The
+ * margin gives older heartbeats that are still in transit time to expire.
+ */
 const knowsSince = ({ members, config }: Cluster, node: NodeId, sinceMs: number): boolean =>
   (members.traces.get(node)!.echoedSentAtMs ?? 0) >= Math.max(sinceMs, members.wokeAtMs) + voteAgeMs(config.timing) // rule: exemption-ends-when-it-is-known
 
-/** The exemptions to report: only those that are on disk. */
+/** The nodes that this node has promised not to declare dead, for its heartbeats. A promise is reported only once it is saved. */
 export function exemptToReport({ exempt, disk }: Cluster): Report['exempt'] {
   const nodes = disk.saved.exempt?.filter(node => exempt.get(node) === Number.POSITIVE_INFINITY) // rule: exemption-is-saved-first
   return nodes?.length ? nodes : undefined
 }
 
-/** The exemptions to save; the saved list itself if nothing changed. */
+/** The nodes that this node has promised not to declare dead, to be saved. Returns the list that is on disk if it is the same. */
 export function exemptToSave({ exempt, disk }: Cluster): Saved['exempt'] {
   const { exempt: saved = [] } = disk.saved
   return saved.length === exempt.size && saved.every(node => exempt.has(node)) ? disk.saved.exempt : [...exempt.keys()]

@@ -1,6 +1,6 @@
 /**
- * Epochs order the moves of a group. Each is a pair of counter and node, so two nodes that do not hear each other never create
- * the same one.
+ * An epoch is the number of a move of a group, and shows which of two moves is newer. It consists of a counter and the node that
+ * decided the move, so two nodes that do not hear each other never create the same epoch.
  */
 import type { Assignment, Epoch } from '../types.ts'
 
@@ -11,8 +11,8 @@ export function compareEpochs(a: Epoch, b: Epoch): number {
 }
 
 /**
- * Whether a node may accept the counter `theirs` from a heartbeat. Counters grow by one with each move. So a counter beyond 2^47
- * is damage or an attack, unless the counter of this node is almost as high. If a node accepted it, too few numbers would be left
+ * Whether this node may accept a counter, such as the number of a move, from a heartbeat. Counters grow in small steps. So a value
+ * above 2^47 comes from corruption or an attack, unless our own counter is almost as high. Accepting it could leave too few numbers
  * for later moves.
  */
 export const isPlausible = (ours: number, theirs: number): boolean => theirs <= 2 ** 47 || theirs - ours <= 2 ** 20
@@ -20,9 +20,9 @@ export const isPlausible = (ours: number, theirs: number): boolean => theirs <= 
 export const sameEpoch = (a: Epoch, b: Epoch): boolean => a.counter === b.counter && a.minter === b.minter
 
 /**
- * Returns the newer of two assignments, or `ours` (the same object) if both are equal. A node that has lost its state folder may
- * use an epoch (the number of a move) a second time. Then the name of the owner decides, so that all nodes come to the same
- * result.
+ * Returns the newer of two assignments of a group, or `ours` (the same object) if they are equal. Two different assignments can
+ * have the same epoch (move number) if a node has lost its state folder and used the number again. Then the owner whose name sorts
+ * first wins, so that all nodes choose the same one.
  */
 export function newer(ours: Assignment, theirs: Assignment): Assignment {
   const order = compareEpochs(theirs.epoch, ours.epoch)

@@ -8,13 +8,14 @@
 import type { ClaimState, FailureLimits, Group, Job, Outcome, Resource } from '../types.ts'
 
 export interface Run {
-  /** The status of the resources was checked since this manager started. Before that, all of them may be running. */
+  /** True once this manager has checked the status of the resources. Until then it assumes that all of them might be running. */
   readonly known: boolean
   readonly up: number
   readonly live: number
   /**
-   * Resources before this position have run here since the last stop of the group. This node may restart them without the consent
-   * of other nodes, because it never released the group. If this is less than `up`, the last stop was interrupted.
+   * The resources before this position have run here since the group was last stopped. This node may restart them without asking
+   * other nodes, because it has never released the group. A value below `up` means that a stop of the group has begun and is not
+   * finished.
    */
   readonly had: number
   readonly job: Job | undefined
@@ -25,11 +26,11 @@ export interface Run {
   readonly stopTries: number
   /** Failures of running resources that have not expired, oldest first. */
   readonly failures: readonly { readonly at: number; readonly atMs: number }[]
-  /** The resource that failed while it ran. It and those after it are stopped and then started again. */
+  /** The position of a resource that failed while it ran. This node stops it and those after it, then starts them again. */
   readonly toRestart: number | undefined
   /**
-   * The resource that failed too often: the group goes to another node, or waits for an operator without this resource. `failed`
-   * says why.
+   * The position of a resource that failed too often here; `failed` says why. The group moves to another node. If no node can take
+   * it, the resources before this position keep running here until an operator steps in.
    */
   readonly givenUp: number | undefined
 }
@@ -67,12 +68,12 @@ export function claimState(run: Run, size: number): ClaimState {
 export type Draft = Pick<Job, 'op' | 'first' | 'last'>
 
 /**
- * run: start what is missing. keep: change nothing. stay: stop only the resource that fails too often and those after it. stop:
- * stop everything.
+ * What this node should do with a group. run: start the resources that do not run. keep: change nothing. stay: stop only the
+ * resource that failed too often and those after it. stop: stop all resources.
  */
 export type Want = 'run' | 'keep' | 'stay' | 'stop'
 
-/** The next job; undefined: there is none, or one is running. */
+/** The next start, stop or status check that the group needs; undefined if it needs none, or if a job is still running. */
 export function nextJob(run: Run, group: Group, want: Want): Draft | undefined {
   const size = group.resources.length
   if (run.job !== undefined) return undefined // rule: one-job-at-a-time
@@ -93,8 +94,8 @@ function stopDown({ live }: Run, { resources }: Group, to: number): Draft | unde
 }
 
 /**
- * Neighbouring addresses in the list of resources are started or stopped as one job. Goes from `from` in the direction `by`, and
- * returns the position of the last address of the job. Any other resource is a job of its own.
+ * Addresses that follow each other in a group are started or stopped as one job. Returns the position at which the job ends that
+ * begins at `from` and goes in the direction `by`. If the resource at `from` is no address, that is `from` itself.
  */
 function neighbours(resources: readonly Resource[], from: number, by: 1 | -1): number {
   let at = from
@@ -102,7 +103,7 @@ function neighbours(resources: readonly Resource[], from: number, by: 1 | -1): n
   return at
 }
 
-/** Stores the job that begins. As soon as a start begins, its resources may be running. */
+/** Records that a job begins. The resources of a start job count as possibly running from now on, even if the start fails. */
 export const begin = (run: Run, job: Job): Run => ({
   ...run,
   job,
@@ -136,9 +137,9 @@ export function finish(run: Run, group: Group, outcome: Outcome): Run {
 const failedStart = ({ had }: Run, { first }: Job): Partial<Run> => (had > first ? { givenUp: first } : { had: 0 }) // rule: failed-restart-stops-only-the-rest
 
 /**
- * The positions after a successful stop of the resources from `first` on. `had` becomes 0, except in two cases in which
- * this node still claims the group: a failed resource is about to be restarted, or a resource was given up and those before it
- * keep running. In the second case, the rest may start again after `tandem clear`.
+ * The state of a group after its resources from position `first` on were stopped. Normally `had` becomes 0, which releases the
+ * group to other nodes. This node keeps the group in two cases: it is about to restart a failed resource, or it has given up one
+ * resource and still runs those before it.
  */
 const stoppedTo = (
   { up, had, toRestart, givenUp }: Run,
@@ -199,8 +200,8 @@ export const recentFailures = ({ failures }: Run, { resources }: Group, nowMs: n
   failures.filter(({ at, atMs }) => nowMs - atMs < failureLimitsOf(resources[at]!).forgetAfterMs)
 
 /**
- * When this node may run the group again after it has given it up. Undefined: the group was not given up, or it may run here
- * again only after `tandem clear`.
+ * When the failures expire that made this node give up the group, so that it may run the group again. Undefined if it has not given
+ * up the group, or if only `tandem clear` can end that.
  */
 export function forgetAtMs({ givenUp, failures }: Run, { resources }: Group): number | undefined {
   const last = failures.at(-1)

@@ -11,8 +11,8 @@ import type { Group, Resource } from '../types.ts'
 export type SafetyClass = 'at-least-one' | 'at-most-one'
 
 /**
- * Agents that hold or announce addresses, or send mail. They store nothing that a second copy could damage. IPsrcaddr is not one of
- * them: with it the addresses of the group have no lease, so they may stay on a node that is cut off.
+ * Agents that can run on two nodes at once without damaging data: they hold or announce addresses, or send mail. IPsrcaddr is left
+ * out on purpose: the addresses of a group with IPsrcaddr never expire, so they might stay on a node that is cut off.
  */
 const harmless: readonly string[] = ['IPaddr', 'IPaddr2', 'IPv6addr', 'SendArp', 'MailTo']
 
@@ -29,8 +29,8 @@ export const isStorage = ({ agent, args }: Resource): boolean =>
   storage.includes(agent === 'ocf' ? (args[0]?.split(':')[1] ?? '') : agent)
 
 /**
- * One resource that is not harmless makes the whole group at-most-one. An unknown script may write data, so it counts as not
- * harmless.
+ * A group may run on two nodes at once (`at-least-one`) only if all its resources are known to damage no data then. An unknown
+ * script might write data, so it makes the group `at-most-one`.
  */
 export function safetyClass(group: Group): SafetyClass {
   return group.resources.every(isHarmless) ? 'at-least-one' : 'at-most-one'
