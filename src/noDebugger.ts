@@ -21,6 +21,6 @@ setTimeout(async () => {
   // Fails in a Node that was built without a debugger.
   const inspector = await import('node:inspector').catch(() => undefined)
   if (inspector?.url() === undefined || process.execArgv.some(word => word.startsWith('--inspect'))) return
-  process.stderr.write(`${name}: the debugger of Node.js is open to all users of this host: this process ends\n`)
+  process.stderr.write(`${name}: the debugger of Node.js is open to all users of this host, so this process exits\n`)
   process.exit(1)
 }, settledMs).unref()

@@ -30,12 +30,15 @@ function jobText(job: Job, resources: readonly string[]): string {
 
 function nextText({ again, of }: { readonly again: number; readonly of: number }): string {
   if (again <= of) return `restarting it here (${again} of ${of})`
-  return of === 0 ? 'given up here' : `given up here after ${of === 1 ? 'one restart' : `${of} restarts`}`
+  return of === 0
+    ? 'this node gives it up without a restart'
+    : `this node gives it up after ${of === 1 ? 'one restart' : `${of} restarts`}`
 }
 
 function fenceText({ node, groups, holdOffMs }: Extract<Note, { code: 'fence' }>): string {
   const why = groups.length > 0 ? ` before taking ${groups.join(', ')}` : ''
-  if (holdOffMs === Number.POSITIVE_INFINITY) return `Waiting until node ${node} is heard or off${why}`
+  if (holdOffMs === Number.POSITIVE_INFINITY)
+    return `Waiting until node ${node} sends heartbeats or is confirmed off${why}`
   return `Resetting node ${node}${why}${holdOffMs <= 0 ? '' : ` (in ${seconds(holdOffMs)}, unless it is off already)`}`
 }
 
@@ -204,12 +207,12 @@ export function differsText(
 ): string {
   switch (what) {
     case 'nodes':
-      return `ha.cf on ${node} lists other nodes than here: make the node lines equal, then type on both: tandem reload`
+      return `ha.cf on ${node} lists different nodes than ha.cf on this node: make the "node" lines equal, then type on both: tandem reload`
     case 'groups':
       return `${node} and this node use different versions of haresources${lines.length === 0 ? '' : ` (${lines.join(', ')})`}: make the files equal if necessary, then type on both nodes: tandem reload`
     case 'files':
-      return `haresources on ${node} differs from the file here, or agents.ini there has another value for retries, failover_limit or forget_after: make the files equal, then type on both nodes: tandem reload`
+      return `haresources on ${node} differs from the file here, or agents.ini differs in retries, failover_limit or forget_after: make the files equal, then type on both nodes: tandem reload`
     case 'settings':
-      return `ha.cf or agents.ini on ${node} has another value than here for keepalive, deadtime, auto_failback, retries or a similar setting: make the files equal if necessary, then type on both nodes: tandem reload`
+      return `ha.cf or agents.ini on ${node} differs from this node in keepalive, deadtime, auto_failback, retries or a similar setting: make the files equal if necessary, then type on both nodes: tandem reload`
   }
 }

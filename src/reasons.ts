@@ -59,7 +59,7 @@ const texts = {
     because: (_, former) => `${former} failed to start it`,
   },
   failback: {
-    rule: 'With auto_failback on, a group returns to its home, the first node of its line in haresources, once that node has been up for a deadtime and can run it as well as the present node. A group that an operator moved stays.',
+    rule: 'With auto_failback on, a group returns to its home, the first node of its line in haresources, once that node has been up for a deadtime and is no worse connected than the present node. A group that an operator moved stays.',
     because: owner => `${owner} is its home and came back (auto_failback)`,
   },
   'failback-order': {
@@ -67,7 +67,7 @@ const texts = {
     because: () => 'an operator ordered a failback',
   },
   'duplicate-address': {
-    rule: 'Two nodes that do not hear each other may both have the address of a group. When the node that is not the home of the group detects this on the service network, that node stops the group.',
+    rule: 'Two nodes that do not hear each other might both have the address of a group. When they detect this on the service network, the home of the group (the first node of its line in haresources) keeps it, and the other node stops it.',
     because: owner => `${owner} is its home, and both nodes had its address`,
   },
   moved: {
@@ -99,7 +99,7 @@ const texts = {
     because: (_, former) => `${former} used an older copy of its configuration files`,
   },
   'other-files': {
-    rule: 'While haresources differs between two nodes, all groups with different lines must run on the same node.',
+    rule: 'While haresources differs between two nodes, all groups that the two files define differently must run on the same node, because they might share resources.',
     because: (owner, former) => `${former} could not start it, because haresources on ${owner} is different`,
   },
   unknown: {

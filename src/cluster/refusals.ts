@@ -52,7 +52,7 @@ export function whyOtherLine(c: Cluster, group: Group): string | undefined {
   const other = [...c.members.peers.values()].find(peer => peer.health !== 'dead' && describesOtherwise(c, group, peer))
   return (
     other &&
-    `haresources on ${other.node} has another line for ${group.name} than here: make the files equal, then type on both: tandem reload`
+    `haresources on ${other.node} defines ${group.name} differently than haresources on this node: make the files equal, then type on both: tandem reload`
   )
 }
 

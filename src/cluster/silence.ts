@@ -224,7 +224,7 @@ const mayLive: SilenceText = {
 function notFencedText(c: Cluster, node: NodeId): string {
   if (isExempt(c, node)) return `${silences.exempt.says(c, node)}; so this node does not switch ${node} off`
   return c.members.peers.get(node)!.gen === 0 && c.config.nodes.length === 2
-    ? `${node} has not been heard since this node started, and may have switched this node off, so this node does not switch ${node} off`
+    ? `${node} has not been heard since this node started, and might be running after fencing this node; so this node does not switch ${node} off`
     : `${node} is dead, and it is not confirmed yet that it is off`
 }
 
@@ -248,7 +248,7 @@ export const silences: Readonly<Record<Exclude<Silence, 'free'>, SilenceText>> =
   },
   exempt: {
     says: (_, node) =>
-      `${node} is silent, but may still run its groups: it may go on alone, because it had lost contact with another host`,
+      `${node} is silent, but might still run its groups: it was allowed to continue alone after it lost contact with another host`,
     override: 'two-holders',
   },
   'no-ping': {
@@ -262,8 +262,8 @@ export const silences: Readonly<Record<Exclude<Silence, 'free'>, SilenceText>> =
       const former = c.config.splitPolicy === 'wait' ? '' : ` in the ha.cf that ${node} may still use`
       const isForAll = c.standing.silences.get(node) === 'waits'
       return isForAll
-        ? `${node} is silent, and split_policy wait${former} forbids an automatic take-over`
-        : `${node} is silent, and unfenced_takeover no forbids an automatic take-over of data`
+        ? `${node} is silent, and "split_policy wait"${former} forbids an automatic take-over`
+        : `${node} is silent, and "unfenced_takeover no" forbids an automatic take-over of groups with data`
     },
     override: 'two-holders',
   },

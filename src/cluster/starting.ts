@@ -58,7 +58,7 @@ const otherNodes: Constraint = {
   code: 'other-nodes',
   when: ({ c, group, peer }) => isOnUnlistedNode(c, group, peer), // rule: group-may-run-on-unlisted-node
   says: (_, node) =>
-    `ha.cf on ${node} lists a node that ha.cf here does not, and the group may run there: make the node lines equal, then type on both: tandem reload`,
+    `ha.cf on ${node} lists a node that ha.cf here does not, and the group might run there: make the "node" lines equal, then type on both: tandem reload`,
 }
 
 const constraints: readonly Constraint[] = [
@@ -87,7 +87,7 @@ const constraints: readonly Constraint[] = [
     of: 'dead',
     when: ({ c, group, peer }) => reliesOnFullDisk(c, peer) && c.groups.get(group.name)!.run.live === 0, // rule: no-start-with-full-disk-beside-silent-peer
     says: (_, node) =>
-      `this node cannot write its state folder, and ${node}, which is silent, may have kept the group for that reason; repair the state folder`,
+      `this node cannot write its state folder, so it has reported that it takes nothing over; ${node} is silent, and might rely on that and still run the group; repair the state folder`,
     override: 'two-holders',
   },
   {
@@ -145,7 +145,7 @@ const constraints: readonly Constraint[] = [
     code: 'deaf',
     of: 'alive',
     when: ({ c, peer, isReleased }) => !isReleased && !isSafeFromTakeover(c, peer),
-    says: (_, node) => `waits until ${node} hears this node again: until then ${node} may start the group too`,
+    says: (_, node) => `waits until ${node} hears this node again: until then ${node} might start the group too`,
     passes: true,
   },
 ]

@@ -108,9 +108,9 @@ function wrongSpan({ config }: Cluster, forMs: number): string | undefined {
   const { deadtimeMs } = config.timing
   const leastMs = deadtimeMs + releaseMs(config.timing)
   if (forMs < leastMs)
-    return `${longSpan(forMs)} is too short: a node counts as dead only after deadtime (${seconds(deadtimeMs)}), and a node that is cut off needs the last ${seconds(releaseMs(config.timing))} to stop its groups; write --for ${Math.ceil(leastMs / 1000)}s or more`
+    return `${longSpan(forMs)} is too short: a node counts as dead only after deadtime (${seconds(deadtimeMs)}), and a node that is cut off begins to stop its groups ${seconds(releaseMs(config.timing))} before the order expires; write "--for ${Math.ceil(leastMs / 1000)}s" or more`
   return forMs > longestMs
-    ? `${longSpan(forMs)} is too long: it could be forgotten; write --for 24h or less`
+    ? `${longSpan(forMs)} is too long: operators could forget that the order is still in effect; write "--for 24h" or less`
     : undefined
 }
 
@@ -157,6 +157,6 @@ const force = 'tandem arm --accept-two-holders --reason WHY'
 export function disarmedText(c: Cluster, node: NodeId): string {
   const what = c.standing.disarmed
     ? `${node} is silent, and fail-over ${disarmText(c)}`
-    : `${node} is silent, and may not know that disarm or maintenance has ended: it may keep its groups for another ${longSpan((c.suspension?.boundEndMs ?? 0) - c.members.turnAtMs)}`
+    : `${node} is silent, and might not know that "tandem disarm" or "tandem maintenance" has ended: it might keep its groups for another ${longSpan((c.suspension?.boundEndMs ?? 0) - c.members.turnAtMs)}`
   return `${what}; once you have checked that ${node} is off, or has stopped everything, type: ${force}`
 }

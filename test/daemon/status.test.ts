@@ -140,7 +140,7 @@ describe('what a group waits for', () => {
     expect(status).toMatchObject({ state: 'down', headline: 'DOWN: web runs only in part on alpha' })
     expect(group(status, web)).toMatchObject({
       state: 'starting',
-      why: 'beta is silent, and split_policy wait forbids an automatic take-over; once you have checked that beta is off, or has stopped the group, type: tandem takeover all --accept-two-holders --reason WHY',
+      why: 'beta is silent, and "split_policy wait" forbids an automatic take-over; once you have checked that beta is off, or has stopped the group, type: tandem takeover all --accept-two-holders --reason WHY',
     })
   })
 
@@ -152,7 +152,7 @@ describe('what a group waits for', () => {
     expect(why()).toContain('--accept-two-holders')
     core.post({ type: 'wrong-key', is: true })
     expect(why()).toBe(
-      'beta is silent, and split_policy wait forbids an automatic take-over; heartbeats with a wrong signature arrive, so beta may be alive: make authkeys equal on all nodes, then type on each: tandem reload',
+      'beta is silent, and "split_policy wait" forbids an automatic take-over; heartbeats with a wrong signature arrive, so beta may be alive: make authkeys equal on all nodes, then type on each: tandem reload',
     )
     core.post({ type: 'wrong-key', is: false })
     expect(why()).toContain('--accept-two-holders')

@@ -149,8 +149,8 @@ describe('an order', () => {
   test('with a time that is too short or too long is refused with a better one', async () => {
     const core = wellCore()
     const text = (forMs: number): string => planOf(core.cluster(), { verb: 'disarm', forMs }, core.nowMs()).text
-    expect(text(20_000)).toMatch(/would be refused: 20 s is too short: .*write --for 23s or more/)
-    expect(text(86_400_001)).toMatch(/would be refused: 24 h is too long: .*write --for 24h or less/)
+    expect(text(20_000)).toMatch(/would be refused: 20 s is too short: .*write "--for 23s" or more/)
+    expect(text(86_400_001)).toMatch(/would be refused: 24 h is too long: .*write "--for 24h" or less/)
   })
 
   test('for a group in maintenance is refused with what to type', () => {
