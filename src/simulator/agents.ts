@@ -1,4 +1,7 @@
-/** Simulates the agents of one host. They take time, and they can fail, hang until they are killed, or report a wrong result. */
+/**
+ * Simulates the agents (scripts that start, stop and check resources) of one host. They take time, and they can fail, hang until
+ * they are killed, or report a wrong result.
+ */
 import { leaseSeconds } from '../lease.ts'
 import type { Group, GroupName, Job, Outcome, Status } from '../types.ts'
 import { begin, end, type Instance, instancesOf, isHeld, isLive, lease } from './machine.ts'
@@ -8,7 +11,7 @@ import type { AgentBehaviour, Host, Manager } from './types.ts'
 const timeoutMs = 10_000
 const failed = (why: string): Outcome => ({ ok: false, why })
 
-/** Runs a job of the manager and reports its outcome. */
+/** Runs a job (a start, stop or status check of resources) and reports its outcome to the manager. */
 export function runJob(host: Host, manager: Manager, job: Job): void {
   const { agents, files, machine, random, world } = host
   const group = host.groupOf(job.group)
@@ -51,7 +54,7 @@ export function runJob(host: Host, manager: Manager, job: Job): void {
       return finish(tookMs, () => start(host, instances, behaviour))
     }
     case 'stop':
-      // The real address agent also stops renewing the lease when a stop begins.
+      // From the beginning of a stop, the lifetime of an address is no longer renewed. The real address agent does the same.
       for (const instance of instances) instance.renewed = false
       if (behaviour === 'stop-hangs') return finish(timeoutMs, () => failed('no answer, killed'))
       return finish(tookMs, () => stop(host, instances, behaviour))
@@ -90,14 +93,15 @@ function probe(host: Host, group: Group, instances: readonly Instance[], behavio
   const statuses = instances.map((instance, at): Status => {
     if (behaviour === 'probe-unknown' && chance(host.random, 0.7)) return 'unknown'
     if (instance.lostPid) {
-      // The daemon can know better only if it has saved that a stop failed.
+      // Without its pid file, the running service is reported as stopped. The manager can know that this is wrong only if it has
+      // saved that a stop failed. Otherwise mark the service as misreported, so that the rule checks ignore it.
       instance.misreported = host.disk.saved?.failures.get(group.name)?.blocked === undefined
       instance.lostPid = !instance.misreported
       return 'stopped'
     }
     const held = isHeld(instance, host.world.nowMs)
     if (held && group.resources[at]!.address) {
-      instance.renewed = true // the manager adopts it
+      instance.renewed = true // the manager found the address, and renews its lifetime from now on
       if (leaseSeconds(host.files.timing) === 0) instance.untilMs = Number.POSITIVE_INFINITY
     }
     return held ? 'running' : 'stopped'
@@ -105,7 +109,7 @@ function probe(host: Host, group: Group, instances: readonly Instance[], behavio
   return { ok: true, statuses }
 }
 
-/** The agents end with their manager. Some have already done their work, and the next manager does not know which. */
+/** Kills the running agents when their manager ends. Chance decides whether each interrupted start or stop has taken effect. */
 export function killAgents(host: Host): void {
   const { agents, machine, random } = host
   for (const job of agents.jobs.values()) {
@@ -119,7 +123,7 @@ export function killAgents(host: Host): void {
   for (const instance of machine.instances.values()) instance.renewed = false
 }
 
-/** Allows addresses to be held until `untilMs`. An earlier limit than the current one has no effect. */
+/** Allows this host to keep its service addresses until `untilMs`. A time before the current limit has no effect. */
 export function allowAddresses(host: Host, untilMs: number | undefined): void {
   if (untilMs === undefined) return
   const { machine, world } = host
@@ -145,7 +149,7 @@ export function repairPidFiles({ machine }: Host): void {
 /** The longest time between two checks of the same resource. */
 const longestCheckMs = 10_000
 
-/** Makes a running resource fail; with `forGood` also after each later start on this host. Returns false if it has no effect. */
+/** Makes a running resource fail. With `forGood` also after each restart on this host. Returns false if it had no effect. */
 export function failResource(host: Host, name: GroupName, at: number, forGood: boolean): boolean {
   if (forGood) host.agents.failing.add(`${name}/${at}`)
   const was = endIfHeld(host, name, at)
@@ -160,7 +164,7 @@ function endIfHeld(host: Host, name: GroupName, at: number): boolean {
   return true
 }
 
-/** Repeats the checks until the manager has noticed the failure, or as long as the resource keeps failing. */
+/** Simulates the status checks of a failed resource. Repeats until the manager has noticed and the resource stops failing. */
 function checkLater(host: Host, group: GroupName, at: number): void {
   const { agents, machine, random, world } = host
   world.after(between(random, 50, longestCheckMs), () => {

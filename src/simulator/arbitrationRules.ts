@@ -14,9 +14,9 @@ import { instancesOf, isLive } from './machine.ts'
 import type { Files } from './setting.ts'
 import type { Host } from './types.ts'
 
-/** Rules for majorities, ping nodes, questions to silent peers, and hand-overs because of connectivity. */
+/** Checks the rules for majorities, ping nodes, probes of silent peers, and moves of groups to a node with better connectivity. */
 export class ArbitrationRules extends HeartbeatRules {
-  /** Counts of events that result from faults. The report of a run lists them together with the faults. */
+  /** How often each consequence of a fault (such as `isolated`) occurred. The summary of a run lists these with the faults. */
   readonly observed = new Map<string, number>()
 
   protected count(what: string): void {
@@ -49,8 +49,8 @@ export class ArbitrationRules extends HeartbeatRules {
   }
 
   /**
-   * S1: a node that is cut off from everything releases its addresses within a deadtime, because other nodes may take them over
-   * then. Two nodes without ping nodes are an exception: neither can know which of them is cut off.
+   * Rule S1: a node that is cut off from everything releases its addresses within deadtime, because other nodes may take them over
+   * then. A cluster of two nodes without ping nodes is an exception: neither node can know which of them is cut off.
    */
   unplugged(host: Host): void {
     const { world } = this
@@ -63,7 +63,7 @@ export class ArbitrationRules extends HeartbeatRules {
     // The others take over after a deadtime: the longest one, if the configuration files of the nodes differ.
     world.after(Math.max(...world.hosts.map(({ files }) => files.timing.deadtimeMs)), () => {
       if (host.clockZeroMs !== clockZeroMs || !host.powered || !world.isUnplugged(host.node)) return
-      if (!noticesCut()) return // the host loaded files without leases or ping nodes while it was already cut off
+      if (!noticesCut()) return // a reload during the cut has turned off address leases or removed the ping nodes
       if (this.recordOf(host).unpluggedMs !== sinceMs) return
       for (const group of host.files.groups) {
         instancesOf(host.machine, group).forEach((instance, at) => {
@@ -80,7 +80,7 @@ export class ArbitrationRules extends HeartbeatRules {
     })
   }
 
-  /** True if `to` can rely on a promise of this host not to take the group. */
+  /** True if `host` has promised the node `to` not to take over the group, and that promise is still valid. */
   protected hasPromised(host: Host, name: GroupName, to: Host): boolean {
     const { nowMs } = this.world
     const { promises, sentSuspension } = this.recordOf(to)
@@ -110,12 +110,12 @@ export class ArbitrationRules extends HeartbeatRules {
     })
   }
 
-  /** True if `by` has promised not to declare that host dead. */
+  /** True if the first host has promised not to declare the second host dead. */
   protected exempts({ manager, disk }: Host, { node }: Host): boolean {
     return manager?.cluster.exempt.has(node) ?? disk.saved?.exempt?.includes(node) ?? false
   }
 
-  /** A connection was restored: end all checks for nodes that are cut off from everything. */
+  /** A connection was restored, so a node may no longer be cut off from everything. Cancels the pending checks of `unplugged`. */
   connectionRestored(): void {
     for (const record of this.records.values()) record.unpluggedMs = Number.NaN
   }
@@ -150,14 +150,15 @@ export class ArbitrationRules extends HeartbeatRules {
     const { nowMs } = this.world
     const mine = this.recordOf(newHolder)
     if (nodes.length > 2) return false
-    // Do not count the time before the start of the old holder's manager: it may have just read new configuration files, and the
-    // former ones may have listed no ping nodes.
+    // Measure how long the old holder has reached no ping node, but only since the start of its manager. Before that start, its
+    // ha.cf may have listed no ping nodes.
     const startedMs = (oldHolder.manager?.cluster.members.bornAtMs ?? 0) + oldHolder.clockZeroMs
     const pingedMs = Math.max(this.recordOf(oldHolder).pingedMs, startedMs)
     if (pings.length > 0 && nowMs - pingedMs >= timing.deadtimeMs) return false
     if (splitPolicy === 'take') return true
-    // Two holders are excused if a recent probe of the old holder got no answer although its host was running. For a group of only
-    // addresses they are also excused if only the host answered: it may have added the addresses right after the probe.
+    // With `split_policy ask`, the new holder probes the old one before it takes over. Two holders are allowed if a recent probe
+    // got no answer although the old holder was on. For a group of only addresses they are also allowed if the host answered but
+    // its service addresses did not: the old holder may have added them right after the probe.
     const careful = safetyClass(newHolder.groupOf(name)) === 'at-most-one'
     const answerTimes = [
       mine.wrongSilenceMs.get(oldHolder.node),
@@ -167,7 +168,7 @@ export class ArbitrationRules extends HeartbeatRules {
     return splitPolicy === 'ask' && nowMs - wrongSilenceMs <= 2 * timing.keepaliveMs + 1_000
   }
 
-  /** S17: the new owner of a group that moves for connectivity must really have better connectivity. */
+  /** Rule S17: if a group moves because of lost ping nodes or a lost carrier, its new node must really be better connected. */
   protected checkHandOver(host: Host, { group, now: { owner, because } }: Extract<Note, { code: 'assigned' }>): void {
     const { nowMs, setting } = this.world
     const { timing } = host.files
@@ -175,7 +176,7 @@ export class ArbitrationRules extends HeartbeatRules {
     if (because !== 'ping-lost' && because !== 'carrier-lost') return
     this.count(`moved ${because}`)
     const [mine, theirs] = [this.recordOf(host), this.recordOf(this.world.host(owner))]
-    if (mine.resumedMs === nowMs) return // it has not yet read what arrived during its pause
+    if (mine.resumedMs === nowMs) return // the host has just resumed, and has not read what arrived during its pause
     if (because === 'carrier-lost') {
       const hasLostCarrier = !Number.isNaN(mine.noCarrierSinceMs) || nowMs - mine.carrierBackMs < 25
       this.check(
@@ -184,7 +185,7 @@ export class ArbitrationRules extends HeartbeatRules {
         () => `${host.node} gives ${group} away for a lost carrier, but has a carrier`,
       )
       const before = theirs.noCarrierSinceMs <= mine.noCarrierSinceMs + carrierWaitMs(timing) - 300
-      const justResumed = nowMs - theirs.resumedMs < 500 // it may not have checked its carrier yet
+      const justResumed = nowMs - theirs.resumedMs < 500 // the new owner may not have checked its carrier since its pause
       this.check(
         !before || justResumed,
         'S17 carrier',
@@ -208,7 +209,7 @@ export class ArbitrationRules extends HeartbeatRules {
     )
   }
 
-  /** S2: a node starts a group although a silent peer may run it. Checks that its settings allow this. */
+  /** Rule S2: `host` starts a group that may still run on the silent peer `node`. Checks that the settings of `host` allow this. */
   protected checkTakeover(host: Host, name: GroupName, node: NodeId): void {
     const { world } = this
     const { nowMs } = world
@@ -216,7 +217,7 @@ export class ArbitrationRules extends HeartbeatRules {
     const { nodes, timing } = setting
     const mine = this.recordOf(host)
     const doing = (): string => `${host.node} starts ${name}, which may still run on ${node}`
-    // This node only restarts a failed resource. It has held the group all the time, so no other node has started it.
+    // A restart of a failed resource is not a take-over: this node has held the group all the time.
     const { run } = host.manager!.cluster.groups.get(name)!
     if (run.up < run.had) return
     const accepted = mine.acceptedRisks.has(`two-holders/${name}`)
@@ -247,7 +248,7 @@ export class ArbitrationRules extends HeartbeatRules {
     if (accepted || setting.splitPolicy === 'take') return
     this.check(setting.splitPolicy === 'ask', 'S2 wait', () => `${doing()}, though split_policy is wait`)
     const careful = safetyClass(host.groupOf(name)) === 'at-most-one'
-    if (mine.resumedMs === nowMs) return // it has not yet read answers that arrived during its pause
+    if (mine.resumedMs === nowMs) return // the host has just resumed, and has not read the answers to its probes yet
     const answers = [mine.answeredMs.get(node), careful ? mine.aliveMs.get(node) : undefined]
     const answeredMs = nowMs - Math.max(...answers.map(ms => ms ?? Number.NEGATIVE_INFINITY))
     this.check(
@@ -257,20 +258,20 @@ export class ArbitrationRules extends HeartbeatRules {
     )
   }
 
-  /** True if this host has reason to regard itself as isolated: for about a warntime it had no contact. */
+  /** True if this host has lacked contact with its peers or ping nodes for so long that it may stop its groups as isolated. */
   protected isCutOff(host: Host): boolean {
     const { nowMs } = this.world
     const { nodes, pings } = host.files
     const timing = holdingTimes(host.manager!.cluster)
     const mine = this.recordOf(host)
     const others = nodes.filter(node => node !== host.node)
-    // Subtract one keepalive, because send times are known only with that precision.
+    // The limit is warntime minus one heartbeat interval, because the times of last contact are known only with that precision.
     const enoughMs = timing.warntimeMs - timing.keepaliveMs
     const longAgo = (ms: number | undefined): boolean => nowMs - (ms ?? Number.NEGATIVE_INFINITY) >= enoughMs
     if (nodes.length > 2)
       return others.filter(node => longAgo(mine.countedMs.get(node))).length >= majorityOf(nodes.length)
-    // A host that its peer does not hear must stop its groups before the peer takes over. It may do so from 3.5 keepalives after
-    // the last heartbeat that the peer received, and earlier with a short deadtime.
+    // A host whose heartbeats do not reach its peer must stop its groups before the peer takes over. It may begin 3.5 heartbeat
+    // intervals after it sent the last heartbeat that the peer acknowledged, or earlier if deadtime is short.
     const uncountedMs = Math.min(timing.deadtimeMs / 2 - timing.keepaliveMs, 3.5 * timing.keepaliveMs)
     const uncounted = others.every(
       node => nowMs - (mine.countedMs.get(node) ?? Number.NEGATIVE_INFINITY) >= uncountedMs,

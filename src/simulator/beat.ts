@@ -9,7 +9,7 @@ import type { LinkName } from '../types.ts'
 import type { Files } from './setting.ts'
 import type { Beat, BeatOrder, Host, SentDatagram } from './types.ts'
 
-/** How many messages a socket and a pipe can hold while the process does not read. */
+/** How many datagrams the socket, and how many messages a pipe, can hold for a paused process. Further ones are lost. */
 const socketLimit = 300
 export const pipeLimit = 1_000
 
@@ -18,11 +18,11 @@ export function resumeBeat(host: Host): void {
   if (beat === undefined || !beat.paused) return
   beat.paused = false
   host.world.rules.beatListens(host, true)
-  // The real process also reads its sockets before it looks at the clock.
+  // Handle the waiting datagrams before the timer, as the real heartbeat process does after a pause.
   for (const { sent, link } of beat.unreadDatagrams.splice(0)) receive(host, link, sent)
   while (beat.unreadOrders.length > 0 && host.beat === beat) {
     handleOrder(host, beat, beat.unreadOrders[0]!)
-    beat.unreadOrders.shift() // not earlier, so that messages that arrive meanwhile are queued behind this one
+    beat.unreadOrders.shift() // remove it only now: while the queue is not empty, new messages wait behind this one
   }
   stepBeat(host, { type: 'timer' })
 }
@@ -120,8 +120,8 @@ export function codebookOf({ nodes, groups }: Files): Codebook {
 }
 
 /**
- * Returns the datagram as the receiver reads it, or undefined if the receiver refuses it. With the same codebook (numbers for
- * names) on both nodes nothing changes, so encoding is skipped.
+ * Returns the datagram as the receiver decodes it, or undefined if the receiver refuses it. If both nodes have the same codebook
+ * (numbers for the names of nodes and groups), encoding and decoding would change nothing, so both are skipped.
  */
 function decodeWith(own: Codebook, { datagram, codebook }: SentDatagram): Datagram | undefined {
   if (own === codebook) return datagram

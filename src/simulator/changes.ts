@@ -10,11 +10,11 @@ export const families = {
   any: 0,
   /** The configuration files are changed on one node after the other, with faults in between. */
   files: 1e6,
-  /** Until the end, a node receives no heartbeats from one peer or from all, but its own heartbeats still arrive. */
+  /** A node permanently stops receiving heartbeats from one peer or from all, but its own heartbeats still arrive. */
   unheard: 2e6,
-  /** Any faults in a pair of nodes with a witness. */
+  /** Any faults, in a cluster of two nodes and a witness (a third node that only votes). */
   witness: 3e6,
-  /** Any faults, together with the `mishaps` of `incidents.ts`. */
+  /** Any faults, plus rare ones such as a hanging disk (`mishaps` in `incidents.ts`). */
   mishaps: 4e6,
   /** A second machine has the name and the state folder of a running node. */
   copy: 5e6,
@@ -44,7 +44,7 @@ const editOf = ({ seed, groups, nodes }: Setting): Edit => {
   ])
 }
 
-/** Adapts a random setting to the family of its seed: no fencing, and a node that an edit will add is not in the files yet. */
+/** Adapts a random cluster to the family of its seed, for example by adding a witness or by turning fencing off. */
 export function adaptedSetting(setting: Setting): Setting {
   const family = familyOf(setting.seed)
   if (family === 'any' || family === 'mishaps' || family === 'copy') return setting
@@ -75,8 +75,8 @@ function withWitness(setting: Setting): Setting {
 }
 
 /**
- * With a witness: one node after the other goes away, for longer than other faults last, and they come back in any order. Sometimes
- * all three are away for some time.
+ * Only for clusters with a witness: two or all three nodes shut down, crash or are unplugged, one after the other. They stay away
+ * longer than in other faults, and come back in any order.
  */
 export function absencesOf({ seed, nodes, witness, timing }: Setting): readonly Fault[] {
   const random = randomFor(seed, 'absences')
@@ -146,7 +146,7 @@ function rollingChange(setting: Setting): readonly Fault[] {
       add(atMs + 10, `crash ${node}`)
       add(atMs + pick(random, [500, deadtimeMs + 2_000]), `start ${node}`)
     } else add(atMs + 10, `${how} ${node}`)
-    // The fault comes while the node reads its new files, or some time later.
+    // Often add a fault, either while the node reads its new configuration files or some seconds later.
     if (chance(random, 0.6)) {
       const faultMs =
         atMs + 10 + pick(random, [0, 1, 5, between(random, 0, 2 * keepaliveMs), between(random, 0, 6_000)])
@@ -192,7 +192,7 @@ function wordsOf(edit: Edit, setting: Setting, random: Random): string {
   }
 }
 
-/** Scales the times. Warntime keeps its ratio to deadtime, within the limits that `tandem check` sets. */
+/** Multiplies the timeouts by `by`. Warntime keeps its ratio to deadtime, within the limits that `tandem check` sets. */
 function scaled(timing: Timing, by: number, keepaliveToo: boolean): Timing {
   const keepaliveMs = round(
     keepaliveToo || by < 1 ? Math.max(200, timing.keepaliveMs * Math.min(by, 1)) : timing.keepaliveMs,
@@ -254,7 +254,7 @@ function randomFault(
   }
 }
 
-/** A node stops receiving heartbeats. A few short faults happen about that time, and then no more. */
+/** Faults in which a node permanently stops receiving heartbeats. Up to two short faults happen at about the same time. */
 function unheardNode(setting: Setting): readonly Fault[] {
   const { nodes, timing } = setting
   const random = randomFor(setting.seed, 'deaf')

@@ -1,10 +1,10 @@
-/** Simulates the state folder of a host. It can be full or hang, and an administrator can delete or replace it. */
+/** Simulates the folder where a manager saves its state. Its disk can fill up or hang, and the folder can be lost or replaced. */
 import { nothingSaved } from '../cluster/state.ts'
 import type { Saved } from '../events.ts'
 import type { Suspension } from '../types.ts'
 import type { DiskContents, Host, Manager } from './types.ts'
 
-/** The daemon reports a write as failed after this time. */
+/** A write to a hanging disk counts as failed after this time, as in the real manager. */
 const writeLimitMs = 5_000
 
 export function save(host: Host, manager: Manager, saved: Saved): void {
@@ -14,7 +14,7 @@ export function save(host: Host, manager: Manager, saved: Saved): void {
   }
   const write = (): void => {
     disk.saved = shifted(saved, host.clockZeroMs)
-    disk.gen = Math.max(disk.gen, host.beat?.state.gen ?? 0) // the generation is in the same file
+    disk.gen = Math.max(disk.gen, host.beat?.state.gen ?? 0) // the same file holds the start counter of the heartbeat process
   }
   world.after(1 + random() * 20, () => {
     if (!host.powered || (host.manager !== manager && random() < 0.5)) return
@@ -28,7 +28,7 @@ export function save(host: Host, manager: Manager, saved: Saved): void {
   })
 }
 
-/** When a disk no longer hangs, it completes the last write. The manager does not learn of that. */
+/** Makes the disk healthy, full or hanging. A disk that recovers completes its pending write, but the manager is not told. */
 export function setCondition({ disk, world }: Host, condition: 'ok' | 'full' | 'hangs'): void {
   if (condition === 'ok') disk.lateWrite?.()
   disk.lateWrite = undefined
@@ -57,13 +57,16 @@ export function changeDisk(host: Host, how: string, other: Host | undefined): bo
   return true
 }
 
-/** What a node reads after a boot. Failures and moves count only for one boot; see `savedOf`. */
+/** What a node reads from its disk after a reboot. The real manager discards saved failures and moves of groups then. */
 export const afterBoot = ({ saved, gen }: DiskContents): DiskContents => ({
   saved: saved && { ...saved, failures: new Map(), moves: new Map() },
   gen,
 })
 
-/** True if the state folder holds a promise to take over no groups. Peers rely on it, so losing it can cause two holders. */
+/**
+ * True if the node has saved a promise to its peers not to take over their groups. If it forgot that promise, a group could run on
+ * two nodes.
+ */
 function hasPromises({ disk: { saved }, world }: Host): boolean {
   const { disarmedEndMs = 0, maintainedEndMs = 0, boundEndMs = 0 } = saved?.suspension ?? {}
   return Boolean(saved?.exempt?.length) || Math.max(disarmedEndMs, maintainedEndMs, boundEndMs) > world.nowMs
@@ -73,8 +76,8 @@ function hasPromises({ disk: { saved }, world }: Host): boolean {
 export const savedState = ({ disk, clockZeroMs }: Host): Saved => shifted(disk.saved ?? nothingSaved, -clockZeroMs)
 
 /**
- * Shifts the end times of `disarm` and `maintenance` by `byMs`. On disk they are in the global time of the simulation, because the
- * clock of a host starts again at each power-on.
+ * Shifts the end times of `tandem disarm` and `tandem maintenance` by `byMs`, to convert between the clock of a host and the global
+ * time of the simulation. The disk stores global time, because the clock of a host starts again at each power-on.
  */
 function shifted(saved: Saved, byMs: number): Saved {
   const { suspension } = saved

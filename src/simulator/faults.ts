@@ -1,4 +1,4 @@
-/** The faults and orders that schedules and stories use, as lines of text such as `cut alpha beta`. */
+/** The faults and operator commands (orders) that a simulation can perform. Each is a line of text such as `cut alpha beta`. */
 
 import { damages, type Order, type Scope, type SuspensionOrder } from '../events.ts'
 import type { GroupName, NodeId } from '../types.ts'
@@ -9,7 +9,7 @@ import { normalConditions } from './network.ts'
 import { type AgentBehaviour, agentBehaviours } from './types.ts'
 import type { SimulatedWorld } from './world.ts'
 
-/** A fault or an order: at a certain time, or some time after the nth note (log event) with a certain code. */
+/** A fault or an operator command. It happens at a fixed time, or `afterMs` after the nth log event with the code `note`. */
 export interface Fault {
   readonly when: { readonly atMs: number } | { readonly note: string; readonly nth: number; readonly afterMs: number }
   readonly words: string
@@ -26,7 +26,7 @@ export function readFault(line: string): Fault | undefined {
   return { when: { note: on[1]!, nth: Number(on[2]), afterMs: Number(on[3]) * 1000 }, words: on[4]! }
 }
 
-/** Plans all faults. `acted` is called with the words of each fault that had an effect. */
+/** Schedules the faults. Later, `acted` is called with the text of each fault that had an effect. */
 export function plan(world: SimulatedWorld, faults: readonly Fault[], acted: (words: string) => void): void {
   const apply = (fault: Fault): void => {
     if (act(world, fault.words)) acted(fault.words)
@@ -146,7 +146,7 @@ const actions: Readonly<Record<string, Action>> = {
     world.clone(world.host(name as NodeId))
     return true
   },
-  /** `foreign GROUP on`: a third host answers for the addresses of the group. */
+  /** `foreign GROUP on`: a host outside the cluster answers ARP requests for the addresses of the group. */
   foreign({ serviceNetwork: { foreign } }, [group, how]) {
     foreign[how === 'on' ? 'add' : 'delete'](group as GroupName)
     return how === 'on'
@@ -177,18 +177,18 @@ const actions: Readonly<Record<string, Action>> = {
     const host = world.host(name as NodeId)
     if (host.manager === undefined || host.manager.paused) return false
     const order = suspensionOrderOf(verb!, what, more[0]) ?? orderOf(verb!, what, more)
-    if (verb === 'clear') repairPidFiles(host) // the message about a failed stop tells the operator to look first
+    if (verb === 'clear') repairPidFiles(host) // an operator repairs the cause of a failed stop before typing `clear`
     const accept = 'accept' in order ? order.accept : undefined
     world.rules.ordered = { host, verb: verb!, group: what, accept }
     host.feed({ type: 'order', id: 1, order })
     world.rules.ordered = undefined
     return true
   },
-  /** `unready NODE GROUP yes`: a check found that the node could not start the group. `no`: it could. */
+  /** `unready NODE GROUP yes`: a check reports that the node would be unable to start the group. `no`: it would be able to. */
   unready: (world, words) => setReadiness(world, 'unready', words),
   /** `outdated NODE GROUP yes`: the data of the group on this node are outdated. `no`: they are up to date. */
   outdated: (world, words) => setReadiness(world, 'outdated', words),
-  /** `unreplicated NODE yes`: the node has a writable DRBD copy without connection. `no`: it has none. */
+  /** `unreplicated NODE yes`: the node has a writable DRBD device that is disconnected from its peer. `no`: it has none. */
   unreplicated(world, [name, is]) {
     const host = world.host(name as NodeId)
     host.feed({ type: 'flags', flags: is === 'yes' ? ['unreplicated'] : [] })
@@ -199,13 +199,13 @@ const actions: Readonly<Record<string, Action>> = {
     host.feed({ type: 'leave' })
     return host.manager !== undefined
   },
-  /** A jump of the wall clock. It has no effect here, because the core gets only monotonic times. */
+  /** A jump of the wall clock. It has no effect, because the simulated code uses only the monotonic clock. */
   clock: () => true,
   fence(world, words) {
     world.powerSwitches.set(words)
     return world.setting.fencing
   },
-  /** `edit beta deadtime=4 warntime=1`, `edit all nodes=alpha,beta`: edits the files. A reload puts them into force. */
+  /** `edit beta deadtime=4 warntime=1`, `edit all nodes=alpha,beta`: edits the configuration files. A reload applies them. */
   edit(world, [name, ...words]) {
     world.edit(hostsOf(world, name), words)
     return true

@@ -13,8 +13,8 @@ import type { Host, World } from './types.ts'
 export class Violation extends Error {}
 
 /**
- * Rule S8: a heartbeat counts only if it is newer than the last one, and proven: it repeats a random number of the receiver.
- * Rule S9: each start of a heartbeat process has a higher generation number.
+ * Rule S8: a node accepts a heartbeat only if it is newer than the last one and cannot be a replay: it must contain a random number
+ * that the receiver has sent. Rule S9: each start of a heartbeat process has a higher generation (start counter).
  */
 export class HeartbeatRules {
   readonly tally: Tally = newTally()
@@ -22,13 +22,13 @@ export class HeartbeatRules {
   protected readonly records = new Map<NodeId, HostRecord>()
   /** Numbers the starts of all heartbeat processes in the order in which they happened. The key is the boot ID. */
   protected readonly boots = new Map<string, number>()
-  /** For each `boot`: when each heartbeat was sent, by its number. */
+  /** The send times of all heartbeats, by boot ID of the sending process and then by sequence number. */
   private readonly sentMs = new Map<string, number[]>()
   /** The node on which each group ran last. */
   protected readonly lastHome = new Map<GroupName, NodeId>()
   /** The node that started a group, for each move of the group. */
   protected readonly activated = new Map<string, NodeId>()
-  /** The order that a node is handling now. */
+  /** The operator command that a node is handling now. */
   ordered:
     | {
         readonly host: Host
@@ -69,7 +69,7 @@ export class HeartbeatRules {
 
   managerStarted(host: Host): void {
     this.managerResumed(host)
-    // After a start of the whole node no peer has reported anything yet.
+    // If the heartbeat process is not running either, the node has lost the reports of its peers about failed stops.
     if (host.beat === undefined) this.recordOf(host).knowsBlocked.clear()
     this.recordOf(host).blocked.clear()
     this.recordOf(host).standbyOrdered = host.disk.saved?.standby ?? false
@@ -94,7 +94,7 @@ export class HeartbeatRules {
   beatListens(host: Host, on: boolean): void {
     const record = this.recordOf(host)
     const { nowMs } = this.world
-    const { timing } = host.manager?.cluster.members ?? host.files // a former, longer deadtime may still apply
+    const { timing } = host.manager?.cluster.members ?? host.files // after a reload the manager may still use the old deadtime
     if (!on) record.notListeningSinceMs ??= nowMs
     else record.resumedMs = nowMs
     if (on && record.notListeningSinceMs !== undefined) {
@@ -128,7 +128,7 @@ export class HeartbeatRules {
     }
   }
 
-  /** S8: an accepted heartbeat must repeat the random number of this host, and be newer than all earlier ones of that peer. */
+  /** Rule S8: an accepted heartbeat must echo this host's random number (so it is no replay), and be the newest from that peer. */
   datagramAccepted(host: Host, datagram: Datagram): void {
     const { nowMs } = this.world
     const { timing } = host.files
@@ -181,8 +181,8 @@ export class HeartbeatRules {
   }
 
   /**
-   * Peers that have been silent for a long time. This host renews its address leases without their confirmation. Peers that it
-   * hears must first confirm a recent heartbeat.
+   * The peers that this host has not heard for a long time. To renew the lease (limited lifetime) of a service address, the host
+   * needs an acknowledgement of a recent heartbeat from every peer except these.
    */
   silentPeers(host: Host): ReadonlySet<NodeId> {
     const { nowMs } = this.world
@@ -221,7 +221,7 @@ export class HeartbeatRules {
     else if (reportedDeadMs.get(node) === Number.POSITIVE_INFINITY) reportedDeadMs.set(node, this.world.nowMs)
   }
 
-  /** After the end of a manager, its reports that peers are dead count for some time, and then expire. */
+  /** Records that the ended manager no longer reports any peer as dead. Its last reports count as votes for a short time more. */
   managerEnded(host: Host): void {
     for (const node of this.recordOf(host).reportedDeadMs.keys()) this.setReportedDead(host, node, false)
   }

@@ -1,4 +1,4 @@
-/** Simulates a host: its power, its disk, and the service manager that starts and restarts both processes. */
+/** Simulates a host: its power, its disk, and the service manager that starts the manager and the heartbeat process. */
 import { whyRefused } from '../cluster/newFiles.ts'
 import { boot } from '../cluster.ts'
 import type { Event } from '../events.ts'
@@ -125,8 +125,8 @@ export class SimulatedHost implements Host {
     if (manager === undefined || !manager.paused) return
     manager.paused = false
     this.world.rules.managerResumed(this)
-    // Deliver `turn` events last. With a `turn`, the heartbeat process reports that it has read all its sockets. The manager can
-    // then declare peers dead, so it must first read the pending heartbeats.
+    // A `turn` event says that the heartbeat process has read all its sockets, and lets the manager declare silent peers dead.
+    // Deliver these events last, so that the manager first sees the heartbeats that arrived during its pause.
     const unread = manager.unread.splice(0)
     for (const event of unread) if (event.type !== 'turn') this.feed(event)
     for (const event of unread) if (event.type === 'turn') this.feed(event)
@@ -193,7 +193,7 @@ export class SimulatedHost implements Host {
 
   /**
    * Starts a heartbeat process. Its generation (a start counter) is saved before the first heartbeat, so that no later start uses
-   * the same number. If the number cannot be read or saved, it is marked as guessed.
+   * the same number. If the counter cannot be read or saved, the process is told that its generation may be too low (`guessed`).
    */
   private startBeat(): void {
     const { disk, files, random, world } = this

@@ -1,4 +1,4 @@
-/** Random incidents. Each consists of a few faults or orders, and usually of the actions that end them. */
+/** Random incidents. Each consists of a few faults or operator commands, and usually of the actions that end the faults. */
 import { damages } from '../events.ts'
 import type { NodeId } from '../types.ts'
 import { between, chance, pick, type Random, whole } from './random.ts'
@@ -184,18 +184,18 @@ export const kinds: Readonly<Record<string, IncidentKind>> = {
   },
 }
 
-/** A duration in seconds, long enough for a deadtime and a stop of all groups. */
+/** A random duration for `disarm` or `maintenance`, in seconds. It is long enough for a deadtime and a stop of all groups. */
 const suspension = (random: Random, { timing }: Setting): number =>
   Math.ceil((timing.deadtimeMs * pick(random, [2, 3, 5]) + 3_000 + between(random, 0, 20_000)) / 1000)
 
-/** Incidents with suspensions: fail-over is disarmed, or a group is in maintenance, while faults happen. */
+/** Incidents in which faults happen while fail-over is disarmed or a group is in maintenance. */
 export const suspensions: Readonly<Record<string, IncidentKind>> = {
   disarm: (random, s) => [[`order ${anyNode(random, s)} disarm ${suspension(random, s)}`]],
   disarmAndArm: (random, s) => [
     [`order ${anyNode(random, s)} disarm ${suspension(random, s)}`],
     [`order ${anyNode(random, s)} arm`, span(random, s)],
   ],
-  /** A restart of the switch: all nodes are cut off together, and all return together. */
+  /** A restart of the network switch while fail-over is disarmed: all nodes are cut off together, and all return together. */
   switchOff: (random, s) => {
     const backMs = span(random, s) * pick(random, [1, 3])
     return [
@@ -239,7 +239,7 @@ export const mishaps: Readonly<Record<string, IncidentKind>> = {
     return [
       [`state ${node} backup`],
       [`order ${node} takeover all`, 1_000],
-      [`kill both ${node}`, 3_000], // so that the backup has an old generation
+      [`kill both ${node}`, 3_000], // a restart raises the start counter, so the backup is outdated
       [`crash ${node}`, offMs],
       [`state ${node} restored`, offMs + 500],
       [`start ${node}`, offMs + 1_000 + span(random, s)],

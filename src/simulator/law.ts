@@ -49,12 +49,12 @@ export class Law extends OneHolderRule {
         run.failed !== undefined ||
         run.toRestart !== undefined ||
         this.isCutOff(host) ||
-        // A part of the group does not run or was not started, and the other node may take the group.
+        // The group runs only in part, and this node has announced that it starts nothing, so that its peer may take the group.
         (cluster.standing.startsNothing && instances.some((_, at) => at >= run.up || !liveAt(at))) ||
-        // The state of the group is unknown here, and a peer has newer data and must start it first.
+        // No resource of the group is known to run here, and a peer has newer data and must start the group first.
         (run.up === 0 &&
           [...cluster.members.peers.values()].some(({ report }) => report?.claims.get(job.group)?.newest)) ||
-        // The node was paused while it stopped its groups, and has not yet read what arrived during the pause.
+        // The node was isolated before a pause. It has not yet read what arrived since, so it continues to stop its groups.
         (cluster.standing.isolated && cluster.lagging)
       this.check(reason, 'S14', () => `${host.node} stops ${job.group}, which should run there, and nothing is wrong`)
       return
@@ -85,7 +85,7 @@ export class Law extends OneHolderRule {
       const wasReported = record.knowsBlocked.has(`${other.node}/${job.group}`)
       this.check(!wasReported, 'S4', () => `${host.node} starts ${job.group}, which is blocked on ${other.node}`)
     }
-    // Resources before `run.had` have run here all the time, so their restart takes nothing from another node.
+    // The first `run.had` resources of the group were never released by this node, so restarting them is not a take-over.
     const firstNew = Math.max(job.first, run.had)
     for (const other of this.world.hosts) {
       const theirs = instancesOf(other.machine, host.groupOf(job.group)).slice(firstNew, job.last + 1)
@@ -103,8 +103,8 @@ export class Law extends OneHolderRule {
     const silentMs = (node: NodeId): number => nowMs - (record.provenAliveMs.get(node) ?? Number.NEGATIVE_INFINITY)
     const silent = host.files.nodes.filter(node => silentMs(node) >= timing.deadtimeMs - 1 || dead(node))
     record.silentAtStart.set(job.group, new Set(silent))
-    // Update `cutFrom`, the peers whose heartbeats get lost on the way here. A peer that was paused when it was declared dead is
-    // not in it yet, because it sent nothing then. Add it if it has resumed and its heartbeats do not arrive.
+    // Record in `cutFrom` each peer that has been sending heartbeats for about a deadtime without any of them arriving here. This
+    // adds peers that were paused, and so sent nothing, when this host declared them dead.
     for (const [node, sinceMs] of record.missedSinceMs)
       if (nowMs - sinceMs >= timing.deadtimeMs - timing.keepaliveMs) record.cutFrom.add(node)
     for (const peer of cluster.members.peers.values()) {
@@ -113,7 +113,7 @@ export class Law extends OneHolderRule {
     }
   }
 
-  /** S10: each move of a group starts it on one node only. */
+  /** Rule S10: each decision to move a group (identified by `epoch`) leads to a start on at most one node. */
   private checkActivation(host: Host, name: GroupName): void {
     const { epoch } = host.manager!.cluster.groups.get(name)!.assignment
     const key = `${name} ${epoch.counter}/${epoch.minter}`
@@ -145,7 +145,7 @@ export class Law extends OneHolderRule {
     }
   }
 
-  /** L2: a node declares a silent peer dead, at the latest after deadtime and one keepalive. */
+  /** Rule L2: a node declares a silent peer dead at the latest after deadtime plus one heartbeat interval. */
   private checkDeaths(host: Host, { members }: Cluster): void {
     const { nowMs } = this.world
     const { timing } = host.files
@@ -162,7 +162,7 @@ export class Law extends OneHolderRule {
     }
   }
 
-  /** A node must always report which peers it regards as dead. */
+  /** Checks that the report in the heartbeats of a node lists exactly the peers that the node regards as dead. */
   private checkDeadReported(host: Host, cluster: Cluster): void {
     const { members, lastReport } = cluster
     for (const peer of members.peers.values()) {
@@ -216,7 +216,7 @@ export class Law extends OneHolderRule {
     }
   }
 
-  /** S11: a node declares a peer dead only after deadtime, and only if it has read everything that arrived. */
+  /** Rule S11: a node declares a peer dead only after deadtime, and only if it has read all heartbeats that have arrived. */
   private checkDeclaredDead(host: Host, node: NodeId): void {
     const { nowMs } = this.world
     const { timing } = host.files
@@ -262,7 +262,7 @@ export class Law extends OneHolderRule {
     if (mine && now.because === 'owner-dead' && fencing) {
       const peer = host.manager!.cluster.members.peers.get(was.owner)
       this.check(
-        // A node that was shut down needs no fencing, even if this manager started later and counts it as dead.
+        // A peer that announced its shutdown needs no fencing, even if this manager started later and regards the peer as dead.
         peer?.fenced !== undefined || peer?.report?.left === true,
         'S2',
         () => `${host.node} takes ${group} from ${was.owner}, which is neither fenced nor shut down`,

@@ -1,4 +1,4 @@
-/** The resources that actually run on a host, and when the kernel removes its addresses. The daemons may not know this state. */
+/** Models which resources actually run on a host, and when its addresses expire. The manager's view may differ from this. */
 import { leaseSeconds } from '../lease.ts'
 import type { Group, NodeId, Timing } from '../types.ts'
 import { chance, type Random } from './random.ts'
@@ -11,16 +11,16 @@ export interface Instance {
   sinceMs: number
   /** An agent reported a stop, but the resource still runs. No daemon can know that, so the rule checks ignore the resource. */
   misreported: boolean
-  /** The pid file of the service is gone: its script cannot stop it, and says that it is stopped. */
+  /** The pid file of the service is gone. The init script then cannot stop the service, and reports its status as stopped. */
   lostPid: boolean
-  /** The running manager renews the lease of this address. */
+  /** True if the running manager keeps renewing the lease (limited lifetime) of this address. */
   renewed: boolean
-  /** The peers that this host did not hear when the manager set the limit of the lease. */
+  /** The value that `Machine.unheardPeers` had when the lifetime of this address was last set or renewed. */
   unheardPeers: ReadonlySet<NodeId>
 }
 
 export interface Machine {
-  /** The instances by resource name, because nodes with different files may have a resource in different groups. */
+  /** The state of each resource, by resource name. Groups are not the key, because nodes may group the resources differently. */
   readonly instances: Map<string, Instance>
   /** The manager allows this host to keep its addresses until this time. */
   allowedMs: number
@@ -54,10 +54,10 @@ export function instancesOf({ instances }: Machine, { resources }: Group): reado
 
 export const isLive = (instance: Instance, nowMs: number): boolean => instance.untilMs > nowMs
 
-/** True if the resource runs and the daemons can know that. */
+/** True if the resource runs, and its agent has not falsely reported it as stopped. */
 export const isHeld = (instance: Instance, nowMs: number): boolean => isLive(instance, nowMs) && !instance.misreported
 
-/** Ends all instances, as at a loss of power. */
+/** Marks all resources of the host as stopped, as after a loss of power. */
 export function endAll(machine: Machine): void {
   for (const instance of machine.instances.values()) end(instance)
   machine.allowedMs = Number.NEGATIVE_INFINITY
@@ -78,11 +78,11 @@ export function begin(instance: Instance, nowMs: number): void {
 }
 
 /**
- * Sets or renews an address, like `ip addr replace ... valid_lft`. A lease lasts whole seconds, and the kernel removes the
- * address up to 1.25 s plus an eighth of the lease too late.
+ * Adds or renews an address with a lease (limited lifetime), like `ip addr replace ... valid_lft`. A lease lasts whole seconds. The
+ * kernel removes an expired address late, by up to 1.25 s plus an eighth of the lease.
  *
- * Returns false, and sets nothing, if the manager allows the address for less than another second. `longerMs` is a later limit
- * that applies only to this group.
+ * The lease must end by `machine.allowedMs`, or by `longerMs` if that is later. If this leaves less than a second, the function
+ * changes nothing and returns false.
  */
 export function lease(
   machine: Machine,

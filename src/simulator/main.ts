@@ -1,4 +1,4 @@
-/** The entry point for `scripts/sim.mjs` and `scripts/mutants.mjs`: plays the schedules of seeds, and counts what happened. */
+/** The entry point for `scripts/sim.mjs` and `scripts/mutants.mjs`: simulates the faults of each seed, and counts what happened. */
 
 import { type Scope, scopes } from '../events.ts'
 import { families } from './changes.ts'
@@ -22,7 +22,7 @@ export interface Sum {
   readonly tally: Record<string, number>
   readonly kinds: Record<string, number>
   readonly violations: { seed: number; text: string }[]
-  /** Sum of the hashes of all seeds. It does not depend on their order. */
+  /** The sum of the log hashes of all seeds. It does not depend on the order in which the seeds ran. */
   hash: number
 }
 
@@ -64,7 +64,7 @@ export function add(sum: Sum, more: Sum): Sum {
   return sum
 }
 
-/** The log of all nodes for one seed, with virtual times. A code change that does not affect behaviour does not change it. */
+/** The log of all nodes for one seed, with virtual times. A refactoring must leave this log unchanged. */
 export function logOf(seed: number): string {
   const lines: string[] = []
   play(scheduleOf(seed), line => lines.push(line))
@@ -79,17 +79,17 @@ export function storyOfFailure(seed: number): string {
 
 export { retell, scheduleOf }
 
-/** Of ten seeds in a mixed run, about three have mishaps and two have changed files. Each other family has one. */
+/** The families (kinds of fault schedules) from which a mixed run picks. Repeated entries are picked more often. */
 const mixture = [...Object.values(families), families.mishaps, families.mishaps, families.files]
 
-/** The nth seed of a run that mixes all families. `nth` is less than a million. */
+/** The nth seed of a run that mixes all families of schedules. `nth` must be below a million, the size of a family's seed range. */
 export const mixedSeed = (nth: number): number => pick(randomFor(nth, 'family'), mixture) + nth
 
 /** Returns the code of the violated rule: `S1 lease` for `63.782 S1 lease: ...`. */
 export const ruleOf = (violation: string | undefined): string | undefined =>
   violation?.replace(/^[\d.]+ /, '').split(':')[0]
 
-/** Removes faults that are not needed to violate the same rule (delta debugging): first half of them at once, then fewer. */
+/** Removes faults as long as the same rule is still violated (delta debugging). Tries large blocks first, then smaller ones. */
 export function shrink(schedule: Schedule, limit = 400): Schedule {
   const rule = ruleOf(play(schedule).violation)
   if (rule === undefined) return schedule
@@ -100,7 +100,7 @@ export function shrink(schedule: Schedule, limit = 400): Schedule {
   for (let size = Math.ceil(faults.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let at = 0; at < faults.length; ) {
       const fewer = [...faults.slice(0, at), ...faults.slice(at + size)]
-      const addsMachine = faults.slice(at, at + size).some(({ words }) => words.startsWith('clone')) // keep it: later faults refer to it
+      const addsMachine = faults.slice(at, at + size).some(({ words }) => words.startsWith('clone')) // later faults need the clone
       if (!addsMachine && breaks(fewer)) faults = fewer
       else at += size
     }
@@ -176,7 +176,7 @@ export function play({ setting, faults }: Schedule, transcript?: (line: string) 
   }
 }
 
-/** Each of these must happen in a run of many seeds. Otherwise the schedules test too little. */
+/** Kinds of faults and events that must each occur in a run of many seeds. If one is missing, the schedules test too little. */
 export const everyKind: readonly string[] = [
   'crash',
   'crash all',
@@ -243,7 +243,7 @@ export const everyKind: readonly string[] = [
   'datagrams cut',
 ]
 
-/** These must happen too if a run mixes all families. */
+/** Further kinds of faults that must occur if a run mixes all families of schedules (see `changes.ts`). */
 export const mixedKinds = [
   'state restored',
   'state copied',

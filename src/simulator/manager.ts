@@ -1,4 +1,4 @@
-/** Simulates the manager process of a host. It runs the real core, and can be paused and killed. */
+/** Simulates the manager process of a host. It runs the real decision code (`cluster.ts`), and can be paused and killed. */
 import { nextStepMs, step } from '../cluster.ts'
 import type { Effect, Event } from '../events.ts'
 import type { Group } from '../types.ts'
@@ -12,7 +12,7 @@ export function feed(host: Host, event: Event): void {
   const { manager } = host
   if (manager === undefined) return
   if (manager.paused) {
-    // These events come from the manager itself and are never lost. All others come through a pipe, which can be full.
+    // Results of the manager's own jobs and disk writes are never lost. Other events are dropped if the pipe to it is full.
     const isOwn = event.type === 'done' || event.type === 'saved' || event.type === 'not-saved'
     if (isOwn || manager.unread.length < pipeLimit) manager.unread.push(event)
     else manager.disconnected = true
@@ -62,8 +62,8 @@ function perform(host: Host, manager: Manager, effect: Effect): void {
   const { world } = host
   switch (effect.type) {
     case 'publish':
-      // Heartbeats contain numbers instead of the names of nodes and groups. Both processes derive these numbers from the
-      // configuration files, so a report is sent only while both use the same version.
+      // Heartbeats contain numbers instead of the names of nodes and groups, and the numbers depend on the configuration files. So
+      // the manager passes its status report to the heartbeat process only while both use the same version of these files.
       if (host.beat?.sentFiles === host.files)
         sendToBeat(host, { type: 'report', report: effect.report, turnMs: host.localMs })
       return
@@ -105,7 +105,7 @@ function renewAddresses(host: Host, { untilMs, restore, longer }: Extract<Effect
   }
 }
 
-/** Reports addresses that the kernel has removed. The real manager learns of them from `ip monitor`. */
+/** Tells the manager whether the kernel has removed an expired address of the group. The real manager uses `ip monitor`. */
 function reportLapsed(host: Host, group: Group): void {
   const { manager, machine, world } = host
   const is = instancesOf(machine, group).some(instance => instance.renewed && !isLive(instance, world.nowMs))

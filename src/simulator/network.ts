@@ -5,7 +5,7 @@ export interface NetworkConditions {
   /** Fractions of the datagrams that are lost, and that arrive twice. */
   readonly loss: number
   readonly duplicate: number
-  /** Probability that a recorded datagram is sent again together with a new one. */
+  /** Probability that sending a datagram also causes a replay of an old, recorded one. */
   readonly replay: number
   readonly delayMs: readonly [number, number]
   /** Fraction of the datagrams that take much longer, as behind a full queue. */
@@ -90,7 +90,7 @@ export class Network<Datagram> {
     this.carry(from, this.random() < 0.9 ? old.to : to, link, old.datagram)
   }
 
-  /** Keeps a random sample of old and new datagrams. */
+  /** Keeps a random sample of the sent datagrams, from which `replay` picks. */
   private record(to: string, datagram: Datagram): void {
     if (this.recorded.length < recordedMax) this.recorded.push({ to, datagram })
     else if (this.random() < 0.3) this.recorded[whole(this.random, 0, recordedMax - 1)] = { to, datagram }

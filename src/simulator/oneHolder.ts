@@ -15,7 +15,7 @@ import { ArbitrationRules } from './arbitrationRules.ts'
 import { type Instance, instancesOf, isLive } from './machine.ts'
 import type { Host } from './types.ts'
 
-/** S18: a group that an operator stopped starts on no node that can know of the order. */
+/** Rule S18: after an operator has stopped a group, no node that can know of the stop command starts the group. */
 class StopOrderRules extends ArbitrationRules {
   override managerStarted(host: Host): void {
     super.managerStarted(host)
@@ -49,8 +49,8 @@ class StopOrderRules extends ArbitrationRules {
   }
 
   /**
-   * Checks that the group is not stopped by an operator. The node can know of a stop order from its own state, from reports of
-   * peers, or from its disk. It counts stop and start orders together: an odd number means stopped.
+   * Checks that the node does not start a group that an operator has stopped. The node can know of the stop command from its own
+   * state, from peers, or from its disk. `count` is the number of stop and start commands so far: an odd number means stopped.
    */
   protected checkNotHalted(host: Host, { group }: Job): void {
     const { count } = host.manager!.cluster.groups.get(group)!.halt
@@ -71,7 +71,7 @@ class StopOrderRules extends ArbitrationRules {
 
 const onDisk = (host: Host, name: GroupName): number => host.disk.saved?.halts.get(name)?.count ?? 0
 
-/** S17: after a cold start the node with the newest data starts the group first. */
+/** Rule S17: after all nodes were off, the node with the newest data of a group is the first to start it. */
 class ColdStartRules extends StopOrderRules {
   override poweredOff(host: Host): void {
     super.poweredOff(host)
@@ -85,8 +85,9 @@ class ColdStartRules extends StopOrderRules {
       host.files.groups.some(group => group.name === name && safetyClass(group) === 'at-most-one')
     const marked = (host.disk.saved?.newestData ?? []).filter(hasData)
     if (!record.wasOff) {
-      // Only the manager was restarted, and it knows only what is on disk. So keep in `newestData` only groups that the disk
-      // marks too. The previous manager may have ended before it logged the start of a group, so record such starts now.
+      // The host stayed on, and only the manager was restarted. The new manager knows only what is on disk, so drop from
+      // `newestData` the groups that the disk does not list. The old manager may have ended before it logged the start of a group,
+      // so record every running group as started.
       record.newestData = new Set(marked.filter(name => record.newestData.has(name)))
       for (const { name } of this.world.files.groups) if (this.runsAnywhere(name)) this.recordStart(name)
       return
@@ -187,10 +188,11 @@ export class OneHolderRule extends ColdStartRules {
       () => `${what}, although ${oldHolder.node} hears ${newHolder.node} and does not stop the resource`,
     )
     const lost = oldHolder === a ? instance : otherInstance
-    // An address that was added while deadtime was short has no lease, even after deadtime was raised.
+    // With a short deadtime, addresses get no lease (limited lifetime). Such an address has none even after deadtime is raised.
     const isLeased = Number.isFinite(lost.untilMs)
     if (resource.address && isLeased && leaseSeconds(oldHolder.files.timing) > 0) {
-      // After the end of a cut, the old holder can renew the lease once more before it stops the group.
+      // True if one of the two nodes knows that it must give up the group. Right after a network cut ends, that node may still
+      // renew the address once before it stops the group.
       const losing = [oldHolder, newHolder].some(
         host => host.manager !== undefined && host.manager.cluster.groups.get(name)?.assignment.owner !== host.node,
       )
@@ -210,7 +212,7 @@ export class OneHolderRule extends ColdStartRules {
       )
       return
     }
-    // After a pause a node adds its expired addresses again. That is not a new start of the group, so skip the check below.
+    // After a pause, a node adds its expired addresses again. That is not a take-over, so the peer need not have been silent.
     const again =
       resource.address &&
       leaseSeconds(newHolder.files.timing) > 0 &&
@@ -228,13 +230,13 @@ export class OneHolderRule extends ColdStartRules {
     )
   }
 
-  /** True if the old holder has no contact with any node in its ha.cf, and the new holder is not in that file yet. */
+  /** True if the old holder is cut off from all nodes in its ha.cf, and that file does not list the new holder yet. */
   private couldNotKnow({ node, files }: Host, newHolder: Host, { unheardPeers }: Instance): boolean {
     const heardNone = files.nodes.every(listed => listed === node || unheardPeers.has(listed))
     return !files.nodes.includes(newHolder.node) && heardNone && this.world.isUnplugged(node)
   }
 
-  /** True if the old holder works and hears the new holder, but both keep the group. */
+  /** True if the node that had the group first is healthy and hears the new holder, but neither of them gives up the group. */
   private ignoresNewHolder(oldHolder: Host, newHolder: Host, name: GroupName): boolean {
     const { nowMs } = this.world
     if (newHolder.manager?.cluster.groups.get(name)?.assignment.owner === oldHolder.node) return false
@@ -245,8 +247,8 @@ export class OneHolderRule extends ColdStartRules {
     const heardBefore = mine.newest.get(newHolder.node)
     const heard = (mine.accepted.get(newHolder.node)?.atMs ?? 0) >= nowMs - 2.5 * newHolder.files.timing.keepaliveMs
     const justResumed = nowMs - Math.max(mine.resumedMs, theirs.resumedMs) < 2 * files.timing.deadtimeMs
-    // If contact has only just returned, the other node may already be taking over. The old holder notices contact only when its
-    // heartbeat process has read the sockets (`turn`), so measure up to that time.
+    // Two holders are allowed right after contact returns, because the new holder may already have begun to take over. Measure the
+    // time since then up to `turnAtMs`, when the heartbeat process of the old holder last read its sockets.
     const { peers, turnAtMs } = manager.cluster.members
     const justReturned = turnAtMs - (peers.get(newHolder.node)?.upSinceMs ?? 0) < voteAgeMs(files.timing)
     if (

@@ -26,16 +26,16 @@ interface Attempt {
   readonly by: Host
   readonly manager: Manager
   readonly target: NodeId
-  /** When fencing was first requested. Requests with the same value are about the same outage. */
+  /** When the manager first asked to fence the target. The value is the same for all attempts during one outage of the target. */
   readonly firstAskedAtMs: number
-  /** Before this time the node is not switched off. */
+  /** The earliest time at which this attempt may switch the target off. */
   readonly orderAtMs: number
 }
 
-/** The host that has sent an order, as it was at that time. */
+/** A snapshot of the host that sent a switch-off command, taken when it sent the command. */
 type Sender = Pick<Host, 'node' | 'manager' | 'clockZeroMs'>
 
-/** Two requests count as the same if their times for switching off differ by less than this. */
+/** A repeated fencing request starts no new attempt if its planned switch-off time differs from the old one by less than this. */
 const sameMs = 5_000
 const ordersMs = fenceAgainMs - 5_000
 const callLimitMs = 10_000
@@ -43,14 +43,14 @@ const callLimitMs = 10_000
 export class PowerSwitches {
   private readonly world: SwitchedWorld
   private readonly random: Random
-  /** Separate random numbers for the questions whether late nodes are off. */
+  /** A separate random sequence for the calls that ask a power switch whether a peer with late heartbeats is off. */
   private readonly otherRandom: Random
   private behaviour = well
   /** Nodes from which no power switch can be reached. */
   private readonly cutOff = new Set<string>()
   private readonly attempts = new Map<string, Attempt>()
   private readonly questions = new Map<string, { readonly askedAtMs: number }>()
-  /** Which node switched a node off, and when. */
+  /** For each fenced node: which node last switched it off, and when. */
   private readonly shots = new Map<NodeId, { readonly by: NodeId; readonly atMs: number }>()
 
   constructor(world: SwitchedWorld) {
@@ -59,7 +59,10 @@ export class PowerSwitches {
     this.otherRandom = randomFor(world.setting.seed, 'late nodes')
   }
 
-  /** `0.5 0`, `0 0 lies`: see `Behaviour`. `lost alpha`, `back alpha`: whether alpha can reach the power switches. */
+  /**
+   * Performs the fault `fence WORDS`. `FAILS HANGS [lies]`, such as `0.5 0`, sets the fields of `Behaviour`. `lost alpha` makes the
+   * power switches unreachable from alpha, and `back alpha` makes them reachable again.
+   */
   set([how = '', what = '', lies]: readonly string[]): void {
     if (how === 'lost') this.cutOff.add(what)
     else if (how === 'back') this.cutOff.delete(what)
@@ -67,12 +70,12 @@ export class PowerSwitches {
     else this.behaviour = { fails: Number(how), hangs: Number(what), lies: lies === 'lies' }
   }
 
-  /** True if all calls from that node succeed. */
+  /** True if that node can reach the power switches, and they work without faults. */
   answer(node: NodeId): boolean {
     return this.behaviour === well && !this.cutOff.has(node)
   }
 
-  /** Asks whether late nodes are off, as the daemon does for management boards. */
+  /** Asks the power switch of each peer with late heartbeats whether the peer is off. */
   look(by: Host): void {
     const manager = by.manager!
     const { config, members } = manager.cluster
@@ -127,7 +130,7 @@ export class PowerSwitches {
     )
   }
 
-  /** Asks whether the node is off. If it is not, repeats the question, and switches the node off when the wait is over. */
+  /** Asks the power switch repeatedly whether the target is off. If it is still on at `orderAtMs`, switches it off. */
   private ask(attempt: Attempt): void {
     const { by, manager, target, orderAtMs } = attempt
     if (!this.goesOn(attempt)) return
@@ -139,7 +142,7 @@ export class PowerSwitches {
       const waitMs = orderAtMs - nowMs
       if (waitMs > 0 || nowMs > orderAtMs + ordersMs)
         this.world.after(waitMs > 0 ? Math.min(waitMs, 5_000) : 5_000, () => this.ask(attempt))
-      // The node may have been heard, and this manager has not read that yet.
+      // The manager is behind with its input, which may contain a new heartbeat of the target. Wait until it has caught up.
       else if (manager.paused || isLagging(manager.cluster, by.localMs)) this.world.after(100, () => this.ask(attempt))
       else this.switchOff(attempt)
     })
@@ -166,15 +169,15 @@ export class PowerSwitches {
     if (!host.powered) return
     world.log(`${by.node} switches ${target} off`)
     const shot = shots.get(by.node)
-    // A host without its daemons could not have run the groups, so switching it off costs no service.
+    // Two nodes must not switch each other off. Exception: the daemons of the target were ended for good, so it ran no service.
     if (shot?.by === target && host.restarts && !hasHeardSince(by, target, shot.atMs))
       world.rules.violated('S18', `${by.node} and ${target} have switched each other off`)
     shots.set(target, { by: by.node, atMs: world.nowMs })
     host.powerOff()
-    world.after(3_000 + this.random() * 15_000, () => host.powerOn()) // by an operator
+    world.after(3_000 + this.random() * 15_000, () => host.powerOn()) // an operator switches it on again
   }
 
-  /** Calls a fence program on that node. `then` gets true if the power switch did what it was asked. */
+  /** Simulates a call from the host `by` to a power switch. `then` gets true if the call succeeded. */
   private call(
     by: Host,
     [leastMs, mostMs]: readonly [number, number],
@@ -190,7 +193,7 @@ export class PowerSwitches {
   }
 }
 
-/** S18: two nodes never switch each other off, unless they have heard each other in between. */
+/** True if the sender has heard `node` since `atMs`. Only then does rule S18 allow it to fence the node that fenced it. */
 function hasHeardSince({ manager, clockZeroMs }: Sender, node: NodeId, atMs: number): boolean {
   const members = manager?.cluster.members
   const heardAtMs = members?.traces.get(node)?.heardAtMs ?? Number.NEGATIVE_INFINITY

@@ -9,8 +9,8 @@ export interface DatagramId {
 }
 
 /**
- * A promise that a node sends in its heartbeats: it takes no group from the receiver before the promise ends. The promise ends
- * early when the receiver reports a newer suspension.
+ * A promise in the heartbeats of a node: it takes over no group while fail-over is disarmed, and none of `groups` while they are in
+ * maintenance. The promise ends early when the receiver reports a newer `disarm` or `maintenance` state (a higher `epoch`).
  */
 export interface ReceivedPromise {
   readonly epoch: Epoch
@@ -19,7 +19,7 @@ export interface ReceivedPromise {
   readonly groups: readonly GroupName[]
 }
 
-/** The record of one host. */
+/** What the rule checks remember about one host. */
 export interface HostRecord {
   sent: DatagramId | undefined
   /** The most recent datagram of each peer that the heartbeat process of this host accepted. */
@@ -38,18 +38,17 @@ export interface HostRecord {
   readonly silentAtStart: Map<GroupName, ReadonlySet<NodeId>>
   /** Groups that peers reported as blocked (a stop failed, so the group may still run there), as `node/group`. */
   readonly knowsBlocked: Set<string>
-  /**
-   * For each group: the highest number of stop and start orders that a peer has reported since the manager of this host started.
-   */
+  /** For each group: the highest count of operator stop and start commands that a peer has reported to the running manager. */
   readonly reportedHalts: Map<GroupName, number>
   /**
-   * The boot IDs that the peers had when an operator typed `tandem clear` on this host. Failed stops from these boots are cleared.
+   * The boot IDs that the peers had when an operator typed `tandem clear` on this host. If a peer with one of these IDs still
+   * reports a failed stop, the rule checks ignore that report.
    */
   readonly clearedBoots: Set<string>
   readonly blocked: Set<GroupName>
   /** Peers that were alive but unreachable when this host declared them dead or started a group. */
   readonly cutFrom: Set<NodeId>
-  /** For each peer: since when this host has been missing its heartbeats. */
+  /** For each peer: when it sent the first heartbeat after the last one that this host accepted. */
   readonly missedSinceMs: Map<NodeId, number>
   /** When this host sent the newest ping that any ping node answered. */
   pingedMs: number
@@ -64,7 +63,7 @@ export interface HostRecord {
    */
   readonly answeredMs: Map<NodeId, number>
   readonly aliveMs: Map<NodeId, number>
-  /** When this host sent the newest datagram that each peer has confirmed. */
+  /** For each peer: when this host sent the newest heartbeat that the peer has acknowledged. */
   readonly countedMs: Map<NodeId, number>
   /** For each peer: when a check whether it is alive last got no answer, although its host was running. */
   readonly wrongSilenceMs: Map<NodeId, number>
@@ -72,16 +71,16 @@ export interface HostRecord {
   readonly reportedDeadMs: Map<NodeId, number>
   /** When this host was cut off from all other nodes and ping nodes; NaN: a connection has been restored since. */
   unpluggedMs: number
-  /** Risks that an operator accepted in an order on this host, as `risk/group`. */
+  /** Risks (such as `two-holders`) that an operator accepted in a command on this host, as `risk/group`. */
   readonly acceptedRisks: Set<string>
-  /** The most recent promise that this host received from each peer, with ends in world time. */
+  /** The latest promise of each peer not to take over groups from this host. Its end times are in the global simulation time. */
   readonly promises: Map<NodeId, ReceivedPromise>
-  /** The epoch (number) of the newest suspension that this host has reported in its heartbeats. */
+  /** The version number of the newest `disarm` or `maintenance` state that this host has sent in its heartbeats. */
   sentSuspension: Epoch | undefined
   standbyOrdered: boolean
   /** Groups of which this host had the newest data when it was switched on, according to its disk. */
   newestData: ReadonlySet<GroupName>
-  /** Groups of which another host had the newest data at that time, according to the disk of that host. */
+  /** Groups of which another host had the newest data when this host was switched on, according to the disk of the other host. */
   newestElsewhere: ReadonlySet<GroupName>
   /** True from a loss of power until the next start of the manager on this host. */
   wasOff: boolean

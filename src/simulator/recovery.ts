@@ -1,6 +1,6 @@
 /**
- * Checks that the cluster recovers. After the end of all faults, every group runs on one node, if necessary after orders such as
- * `clear`. Then nothing changes any more.
+ * Checks that the cluster recovers. After the end of all faults, every group must run on exactly one node, if necessary after
+ * operator commands such as `tandem clear`. After that, no node may start or stop anything.
  */
 
 import { obstacles } from '../cluster/starting.ts'
@@ -73,8 +73,8 @@ export function checkRecovery(world: SimulatedWorld): void {
   const { timing } = world.files
   const settleMs = Math.max(timing.initdeadMs, timing.deadtimeMs) + timing.deadtimeMs
   world.run(world.nowMs + 25_000)
-  world.run(Math.max(world.nowMs, ...world.hosts.map(suspendedUntilMs))) // groups need not move during a suspension
-  for (const host of world.members) host.powerOn() // some were still shutting down
+  world.run(Math.max(world.nowMs, ...world.hosts.map(suspendedUntilMs))) // wait until `disarm` and `maintenance` have ended
+  for (const host of world.members) host.powerOn() // restart hosts that have finished a shutdown meanwhile
   runUntilQuiet(world, 10_000 + settleMs + (world.resourcesFailed ? 10_000 + 8 * world.setting.slowestAgentMs : 0))
   checkOneHolder(world)
   for (const group of world.files.groups) {
@@ -108,8 +108,8 @@ export function checkRecovery(world: SimulatedWorld): void {
 }
 
 /**
- * L7: a node that loses its ping nodes or its carrier hands each group over once. When the fault is over, at most the groups that
- * have this node as their home move back.
+ * Rule L7: if a node loses its ping nodes or its carrier, each of its affected groups moves away exactly once. When the fault is
+ * over, only groups that prefer this node may move back.
  */
 function checkHandOver(world: SimulatedWorld): void {
   const { rules, setting } = world
@@ -148,8 +148,8 @@ function checkHandOver(world: SimulatedWorld): void {
 }
 
 /**
- * When the suspensions that this host knows end (fail-over disarmed, groups in maintenance), in world time. If operators ended
- * one early, its planned end counts, because silent peers may still rely on it.
+ * When `disarm` and `maintenance` end on this host, in global simulation time. If an operator ended one of them early, the planned
+ * end still counts, because an unreachable peer may not know of the change.
  */
 function suspendedUntilMs(host: SimulatedHost): number {
   const suspension = host.manager?.cluster.suspension
@@ -172,7 +172,7 @@ function clearByOrders(world: SimulatedWorld): void {
 const isHaltedAnywhere = (world: SimulatedWorld, { name }: Group): boolean =>
   world.members.some(host => (clusterOf(host)?.groups.get(name)?.halt.count ?? 0) % 2 === 1)
 
-/** L8: all connected nodes know that an operator stopped the group, and none of them runs it. */
+/** Rule L8: all connected nodes know that an operator stopped the group, and none of them runs it. */
 function checkHalted(world: SimulatedWorld, group: Group): void {
   const counts = new Set(world.members.flatMap(host => clusterOf(host)?.groups.get(group.name)?.halt.count ?? []))
   const holders = holdersOf(world, group)
@@ -230,7 +230,7 @@ function ableNodes(world: SimulatedWorld, group: Group): readonly NodeId[] {
 const blockedAnywhere = (world: SimulatedWorld, group: Group): boolean =>
   world.members.some(host => clusterOf(host)?.groups.get(group.name)?.run.blocked !== undefined)
 
-/** True if the group has reached its failover_limit. */
+/** True if the group has failed on more nodes than its `failover_limit` allows, so that it is not moved again. */
 export function isStuck(world: SimulatedWorld, group: Group): boolean {
   const runs = world.members.flatMap(host => clusterOf(host)?.groups.get(group.name)?.run ?? [])
   const failed = runs.filter(run => run.failed !== undefined).length
@@ -239,7 +239,7 @@ export function isStuck(world: SimulatedWorld, group: Group): boolean {
   )
 }
 
-/** L6: all nodes hear each other, and agree on the owner of each group. */
+/** Rule L6: all nodes hear each other, and agree on which node should run each group. */
 function checkAgreement(world: SimulatedWorld): void {
   for (const host of world.members) {
     const c = clusterOf(host)

@@ -1,6 +1,6 @@
 /**
- * Creates a cluster and two minutes of faults from a seed. Each seed uses only some kinds of faults, so that these coincide more
- * often.
+ * Creates a cluster and about two minutes of faults from a seed. Each seed uses only a few kinds of faults, so that faults of these
+ * kinds overlap more often.
  */
 import { damages } from '../events.ts'
 import { absencesOf, adaptedSetting, changesOf, familyOf } from './changes.ts'
@@ -37,7 +37,7 @@ export function scheduleOf(seed: number): Schedule {
 
 export const settingOf = (seed: number): Setting => adaptedSetting(randomSetting(seed))
 
-/** Orders that move one group. They use their own random numbers, so that the other faults of a seed do not change. */
+/** Random `move` commands. They use a separate random sequence, so that they do not change the other faults of a seed. */
 function movesOf(setting: Setting): readonly Fault[] {
   const random = randomFor(setting.seed, 'moves')
   if (chance(random, 0.7)) return []
@@ -53,7 +53,7 @@ function movesOf(setting: Setting): readonly Fault[] {
   })
 }
 
-/** Notes (log events) at which a decision or a job has just begun, so that a fault is most likely to find an error. */
+/** Log events that mark the beginning of a decision or a job. A fault right after one of them is most likely to expose a bug. */
 const criticalNotes = [
   'node-dead',
   'node-late',
@@ -101,7 +101,10 @@ function faultsOf(setting: Setting): readonly Fault[] {
   return faults
 }
 
-/** With fencing: cuts that last for some turns of fencing, often while one node cannot reach the power switches either. */
+/**
+ * Only with fencing: cuts the heartbeat links between two nodes for up to 80 s, so that they try to switch each other off. In half
+ * of the cases one of them cannot reach the power switches either.
+ */
 function longCutsOf(setting: Setting): readonly Fault[] {
   const random = randomFor(setting.seed, 'long cuts')
   if (!setting.fencing || chance(random, 0.3)) return []
@@ -141,7 +144,10 @@ function failuresOf(setting: Setting): readonly Fault[] {
   })
 }
 
-/** Orders that stop and start groups, and checks that find a group unready or outdated. About every third seed has some. */
+/**
+ * Commands that stop and start groups, and reports that a node cannot start a group or has outdated data of it. About every third
+ * seed has some.
+ */
 function haltsOf(setting: Setting): readonly Fault[] {
   const random = randomFor(setting.seed, 'halts')
   if (!chance(random, 0.35)) return []
@@ -174,7 +180,7 @@ function suspensionsOf(setting: Setting): readonly Fault[] {
   return chance(random, 0.4) ? someOf(suspensions, random, setting) : []
 }
 
-/** One to three of these incidents. */
+/** Picks one to three of the given incidents, and returns their faults with random start times. */
 function someOf(incidents: Readonly<Record<string, IncidentKind>>, random: Random, setting: Setting): readonly Fault[] {
   return Array.from({ length: whole(random, 1, 3) }, () => {
     const atMs = between(random, 5_000, faultsEndMs - 30_000)

@@ -1,4 +1,7 @@
-/** Simulates the network of the clients, with its ping nodes. Managers use it to ask silent peers if they are alive. */
+/**
+ * Simulates the network through which clients reach the services. Managers use it to ping the ping nodes (such as a gateway), and
+ * to check whether a peer that sends no heartbeats is alive.
+ */
 import type { AskOutcome } from '../events.ts'
 import type { GroupName, NodeId } from '../types.ts'
 import { isLive } from './machine.ts'
@@ -8,7 +11,7 @@ import type { Host, World } from './types.ts'
 export class ServiceNetwork {
   private readonly world: World
   private readonly random: Random
-  /** All ping nodes. If the files list none, there is still a gateway, because a later edit can add it. */
+  /** All ping nodes. If ha.cf lists none, this still contains `gateway`, because a later edit can add that to ha.cf. */
   private readonly pingNodes: readonly string[]
   /** Pairs of nodes, or of a node and a ping node, that cannot reach each other. */
   private readonly cuts = new Set<string>()
@@ -16,7 +19,7 @@ export class ServiceNetwork {
   private readonly withoutCarrier = new Set<NodeId>()
   /** Nodes on which programs such as arping are missing. These programs check whether a silent peer is alive. */
   readonly withoutTools = new Set<NodeId>()
-  /** Groups with an address that a third host uses too. The daemons take its answers for those of the peer. */
+  /** Groups whose address a host outside the cluster uses too. A manager mistakes the ARP answers of that host for its peer's. */
   readonly foreign = new Set<GroupName>()
   /** Checks of silent peers that have no result yet, as `asker target`. */
   private readonly questions = new Set<string>()
@@ -56,7 +59,7 @@ export class ServiceNetwork {
     this.cutFromAll(node, on)
   }
 
-  /** Blocks everything that a node receives. The others still receive its heartbeats. */
+  /** Blocks or unblocks all traffic to a node. The other nodes still receive its heartbeats. */
   blockIncoming(node: NodeId, on: boolean): void {
     for (const other of this.othersOf(node)) this.world.network.cut(other, node, undefined, on)
     this.cutFromAll(node, on)
@@ -113,7 +116,7 @@ export class ServiceNetwork {
     if (groups.length > 0) host.feed({ type: 'carrier', device: 'eth9', up, groups: groups.map(({ name }) => name) })
   }
 
-  /** Sends one probe to each ping node at each keepalive. */
+  /** Pings each ping node once per heartbeat interval (keepalive), until this manager ends. */
   private startPinging(host: Host): void {
     const { random, world } = this
     const { manager } = host
@@ -173,8 +176,8 @@ export class ServiceNetwork {
   }
 
   /**
-   * Asks whether a silent peer is alive. A host answers even if its daemons have ended. A peer is silent if it does not answer
-   * within a keepalive, or within a second if that is shorter.
+   * Checks with ARP and ICMP whether a peer that sends no heartbeats is alive. Its host answers even if its daemons have ended. The
+   * result is `silent` if no answer arrives within one heartbeat interval (keepalive), or one second if that is shorter.
    */
   ask(host: Host, node: NodeId, groups: readonly GroupName[]): void {
     const { questions, random, world } = this

@@ -1,9 +1,9 @@
 /**
- * Rule L9: if a healthy node can run a group and nothing forbids it, the group runs within a time limit.
+ * Rule L9: if a healthy node can run a group and nothing forbids it, the group runs within a time limit (`limitMs`).
  *
- * The check runs twice a second, but only when no fault or order has happened for as long as that limit. Other nodes may still be
- * off or cut off then. The check uses the actual state of hosts and networks. It uses the state of a manager only for what no
- * other part knows, such as which peers the manager hears.
+ * The check runs twice a second, once that time has passed since the last fault or operator command. Faults may still be in effect
+ * then: other nodes may be off or cut off. The check uses the actual state of hosts and networks. It reads the state of a manager
+ * only for facts that exist nowhere else, such as which peers the manager hears.
  */
 
 import { listsOtherNodes } from '../cluster/silence.ts'
@@ -34,8 +34,8 @@ export function watchServing(world: SimulatedWorld): void {
 }
 
 /**
- * The time to detect a dead node, to check whether its host is still alive, to stop the group on another node and to start it.
- * One agent may hang.
+ * The longest time for which a group may run nowhere. It covers detecting a dead node, checking whether its host is still alive,
+ * stopping the group on one node and starting it on another, with one hanging agent.
  */
 function limitMs({ hosts, setting }: SimulatedWorld): number {
   const deadtimeMs = Math.max(...hosts.map(({ files }) => files.timing.deadtimeMs))
@@ -73,7 +73,7 @@ function runs(host: SimulatedHost, name: Group['name'], nowMs: number): boolean 
   )
 }
 
-/** True while this host may still be waiting until it is allowed to fence another one. That takes at most 105 s. */
+/** True if this host wants to fence a peer and may still be waiting for its turn. Nodes take turns, and wait at most 105 s. */
 const isFencing = ({ manager, localMs }: SimulatedHost): boolean =>
   [...(manager?.cluster.fencing.values() ?? [])].some(
     ({ firstAskedAtMs }) => localMs < firstAskedAtMs + 4 * fenceAgainMs,
@@ -88,7 +88,7 @@ const isSuspended = ({ manager, clockZeroMs, world }: SimulatedHost): boolean =>
   )
 }
 
-/** True if a manager has never accepted a heartbeat of another running node, because one of them started while cut off. */
+/** True if some manager has never accepted a heartbeat from a node that is on, as when one of the two started during a cut. */
 const areUnproven = ({ hosts }: SimulatedWorld): boolean =>
   hosts.some(({ manager }) =>
     hosts.some(other => other.powered && manager?.cluster.members.peers.get(other.node)?.gen === 0),
@@ -111,21 +111,21 @@ function mayRun(world: SimulatedWorld, host: SimulatedHost, { name }: Group): bo
     )
   )
     return false
-  // With `unfenced_takeover no`, a node starts no group with data unless it hears all others, also with more than two nodes.
+  // With `unfenced_takeover no`, a node starts a group with data only if it hears all other nodes. A majority is not enough.
   const keepsData = world.setting.unfencedTakeover === false && hasData(group)
   if (host.files.nodes.length > 2 && keepsData && !others.every(other => hears(host, other))) return false
   if (host.files.nodes.length > 2) return isInMajority(host, others) && !isOutvoted(host, others, group)
   const [other] = others
   const { newest, known } = host.manager!.cluster
   if (other === undefined) return true
-  // If the other node holds a part of the group and does not hear this node, it cannot know whether the group is stopped here.
+  // The other node keeps its part of the group while it does not hear this node: it cannot know that the group is stopped here.
   const isHeld = (other.manager?.cluster.groups.get(name)?.run.live ?? 0) > 0 && !hears(other, host)
   const policies = [host.files, known, other.files].map(({ splitPolicy }) => splitPolicy)
   const seemsAlive = policies.includes('ask') && world.serviceNetwork.foreign.size > 0
   const waits = keepsData || seemsAlive || policies.includes('wait')
   if (!other.powered) return !waits
-  // If this node has the newest data, it must start the group first. But if it does not hear the other node, it cannot know
-  // whether the group is stopped there.
+  // If only the other node hears this one, the other node is expected to run the group. That excludes a group whose newest data are
+  // here: it must start here first, and this node cannot know whether the group is stopped on the node that it does not hear.
   return works(other) && !isHeld && (hears(host, other) || (hears(other, host) && !newest.has(name) && !waits))
 }
 
@@ -156,7 +156,7 @@ function isFit(
   )
 }
 
-/** True if both nodes have the same list of nodes and the same line for this group. Other groups are not checked. */
+/** True if both nodes have the same list of nodes in ha.cf, and the same line for this group in haresources. */
 function agrees(a: SimulatedHost, b: SimulatedHost, name: Group['name']): boolean {
   const line = ({ files }: SimulatedHost): string =>
     JSON.stringify([files.nodes, files.groups.find(group => group.name === name)])
@@ -164,8 +164,8 @@ function agrees(a: SimulatedHost, b: SimulatedHost, name: Group['name']): boolea
 }
 
 /**
- * True if a dead peer of this host last reported another list of nodes. The peer may have been cut off before it could report the
- * new list. With the former list it may keep its groups without contact, so this host does not vote for a take-over.
+ * True if the last heartbeat of a dead peer showed a different list of nodes than ha.cf on this host. The peer may still use that
+ * list, which may allow it to keep its groups while it is cut off. So this host does not vote for taking them over.
  */
 function knowsFormerList({ manager }: SimulatedHost): boolean {
   if (manager === undefined) return false
@@ -177,7 +177,7 @@ function knowsFormerList({ manager }: SimulatedHost): boolean {
 const hears = ({ manager }: SimulatedHost, { node }: Pick<SimulatedHost, 'node'>): boolean =>
   manager?.cluster.members.peers.get(node)?.health === 'up'
 
-/** True if a node that may run the group is heard by a third node, but not by this host. The group may run there unnoticed. */
+/** True if this host does not hear a node that may run the group, but a third node does. The group may still be running there. */
 const isOutvoted = (host: SimulatedHost, others: readonly SimulatedHost[], { homes }: Group): boolean =>
   others
     .filter(({ node }) => homes.includes(node) && !hears(host, { node }))

@@ -4,10 +4,10 @@ import type { ClusterConfig } from '../events.ts'
 import type { Group, GroupName, NodeId, SplitPolicy, Timing } from '../types.ts'
 import { between, chance, pick, type Random, randomFor, whole } from './random.ts'
 
-/** The content of ha.cf and haresources on one node. It differs while an administrator edits one node after the other. */
+/** The content of ha.cf and haresources on one node. It differs between nodes while an administrator edits them one by one. */
 export interface Files {
   readonly nodes: readonly NodeId[]
-  /** It is also in `nodes`, but has no haresources. */
+  /** The node that only votes and runs no groups. It is listed in `nodes` too, but has no haresources. */
   readonly witness?: NodeId
   readonly timing: Timing
   readonly groups: readonly Group[]
@@ -20,11 +20,11 @@ export interface Files {
 /** The files that all nodes have at the beginning, and the settings that never change. */
 export interface Setting extends Files {
   readonly seed: number
-  /** All hosts, with those that a later edit adds to ha.cf. Missing: no edit adds any. */
+  /** All hosts, including those that a later edit adds to ha.cf. If undefined, the hosts are those in `nodes`. */
   readonly machines?: readonly NodeId[]
   readonly links: readonly string[]
   readonly autoFailback: boolean
-  /** The line `unfenced_takeover` in ha.cf. Missing: true. */
+  /** The value of `unfenced_takeover` in ha.cf. The default is true. */
   readonly unfencedTakeover?: boolean
   readonly deadpingMs: number
   readonly ipfail: boolean
@@ -42,7 +42,7 @@ export const filesOf = ({ nodes, witness, timing, groups, splitPolicy, pings, fe
   fencing,
 })
 
-/** The files on that node. */
+/** The configuration files as that node has them: a witness (a node that only votes) has no groups. */
 export const filesFor = (files: Files, node: NodeId): Files =>
   node === files.witness ? { ...files, groups: [] } : files
 
@@ -186,7 +186,7 @@ function groupsOf(random: Random, nodes: readonly NodeId[]): readonly Group[] {
   })
 }
 
-/** Adds the failure settings of agents.ini to about half of the groups. */
+/** Gives about half of the groups random limits for restarts and fail-overs after a failure, as agents.ini can set them. */
 function withFailureLimits(group: Group, seed: number): Group {
   const random = randomFor(seed, `patience of ${group.name}`)
   if (chance(random, 0.5)) return group

@@ -24,7 +24,7 @@ import { SimulatedWorld } from './world.ts'
 
 const divider = '----'
 
-/** Runs the orders of a story and returns the whole file with the new log. If nothing has changed, the text stays the same. */
+/** Runs the actions of a story and returns its text with the log of this run. If the behaviour is unchanged, so is the text. */
 export function retell(text: string): string {
   let world: SimulatedWorld | undefined
   let violated = false
@@ -136,7 +136,7 @@ function arbitrationOf(words: ReadonlyMap<string, string>): Partial<Pick<Setting
   }
 }
 
-/** Reads `web:10.0.0.9,disk::r0`, with its home on the first node, or `db@beta:disk::r1`, with its home on beta. */
+/** Reads a group: `web:10.0.0.9,disk::r0` prefers the first node, and `db@beta:disk::r1` prefers beta. */
 function readGroup(text: string, nodes: readonly NodeId[], _index: number): Group {
   const [title = '', ...list] = text.split(':')
   const [name, home] = title.split('@')
@@ -160,7 +160,7 @@ function withFailureLimits(group: Group, words: ReadonlyMap<string, string>): Gr
   return { ...group, resources: group.resources.map(resource => ({ ...resource, failureLimits })) }
 }
 
-/** Writes a failing seed as a story that violates the same rule. */
+/** Writes the faults of a failing seed as a story, a text file that reproduces the rule violation. */
 export function storyOf({ setting, faults }: Schedule, violation: string): string {
   return retell(
     [

@@ -30,7 +30,7 @@ export interface World {
   readonly machines: readonly Host[]
   readonly network: Network<SentDatagram>
   readonly rules: Observer
-  /** The simulated power switches. `look` is called after each step of the manager on `by`, to ask them about late nodes. */
+  /** The simulated power switches. `look` makes the host `by` ask them whether peers with late heartbeats are off. */
   readonly powerSwitches: { look(by: Host): void }
   host(node: NodeId): Host
   groupOf(name: GroupName): Group
@@ -49,7 +49,7 @@ export type OutsideEffect = Extract<Effect, { type: 'fence' | 'watch' | 'ask' | 
 export interface Host {
   readonly world: World
   readonly node: NodeId
-  /** The name in faults and in the log. It differs from `node` only for a copy: `alpha2` has the node name `alpha`. */
+  /** The name of this machine in faults and in the log. It equals `node`, except on a clone: `alpha2` is a clone of `alpha`. */
   readonly label: NodeId
   readonly random: Random
   readonly machine: Machine
@@ -82,7 +82,7 @@ export interface Disk extends DiskContents {
   writable: boolean
   unwritableSinceMs: number
   hangs?: boolean
-  /** Completes the write that hangs. */
+  /** Completes the write that is waiting for the hanging disk. */
   lateWrite?: (() => void) | undefined
   backup?: DiskContents
 }
@@ -91,16 +91,16 @@ export interface Disk extends DiskContents {
 export interface Beat {
   state: BeatState
   paused: boolean
-  /** The configuration files that the manager used when it last sent its settings to this process. */
+  /** The version of ha.cf and haresources from which the manager last sent settings to this heartbeat process. */
   sentFiles: Files
-  /** The numbers that stand for nodes and groups in its datagrams. */
+  /** The numbers that stand for nodes and groups in the datagrams of this process. */
   codebook: Codebook
   readonly unreadDatagrams: { readonly sent: SentDatagram; readonly link: LinkName }[]
   readonly unreadOrders: BeatOrder[]
   wakeAtMs: number
 }
 
-/** A message of the manager to its heartbeat process, with the files that the manager had when it sent the message. */
+/** A message from the manager to its heartbeat process, with the configuration files that the manager used at that time. */
 export interface BeatOrder {
   readonly event: BeatEvent
   readonly files: Files
@@ -142,7 +142,7 @@ export type AgentBehaviour = (typeof agentBehaviours)[number]
 
 export interface AgentState {
   behaviour: AgentBehaviour
-  /** The resource to which the behaviour is limited; undefined: all resources. */
+  /** If set, `behaviour` applies only to the resource with this name. The agents of all other resources work normally. */
   only: string | undefined
   /** Resources that fail repeatedly while they run, as `group/index`. */
   readonly failing: Set<string>
@@ -153,11 +153,11 @@ export interface AgentState {
 /** What the parts of the simulation report to the rule checks. */
 export interface Observer {
   poweredOff(host: Host): void
-  /** The state folder was deleted or replaced. */
+  /** The state folder, in which the manager saves its state, was deleted or replaced. */
   diskLost(host: Host): void
   managerStarted(host: Host): void
   managerResumed(host: Host): void
-  /** The manager has ended. For a while the other nodes still count its last votes on dead nodes. */
+  /** The manager has ended. Its last reports that a peer is dead still count as votes on the other nodes for a while. */
   managerEnded(host: Host): void
   beatStarted(host: Host): void
   /** The heartbeat process starts or stops reading its sockets. */
@@ -175,8 +175,8 @@ export interface Observer {
   /** Two nodes hold the same address. */
   duplicateFound(): void
   /**
-   * Peers that have been silent for a long time. This node renews its address leases without their confirmation. Peers that it
-   * hears must first confirm a recent heartbeat.
+   * The peers that this host has not heard for a long time. To renew the lease (limited lifetime) of a service address, the host
+   * needs an acknowledgement of a recent heartbeat from every peer except these.
    */
   silentPeers(host: Host): ReadonlySet<NodeId>
 }

@@ -30,7 +30,7 @@ export class SimulatedWorld implements World {
   transcript: ((line: string) => void) | undefined
   /** Called with each note (log event) of a node, to start the faults that wait for it. */
   onNote: ((note: Note) => void) | undefined
-  /** Time of the last fault or order. */
+  /** When the last fault was injected or the last operator command was given. */
   lastActionMs = 0
   /** True after a running resource has failed. Managers notice that only at their next check, so recovery takes longer. */
   resourcesFailed = false
@@ -106,7 +106,7 @@ export class SimulatedWorld implements World {
     return this.serviceNetwork.isUnplugged(node)
   }
 
-  /** Edits the files on the disks of some hosts. The managers read them at their next start or reload. */
+  /** Edits ha.cf and haresources on the disks of these hosts. The managers read the files at their next start or reload. */
   edit(hosts: readonly SimulatedHost[], words: readonly string[]): void {
     for (const host of hosts) host.filesOnDisk = edited(host.filesOnDisk, words)
     this.files = hosts[0]!.filesOnDisk
