@@ -2,7 +2,7 @@
  * Rules for starts:
  *
  * - S1: a resource runs on one node only, except if the nodes could not know of each other.
- * - S17: after a cold start (all nodes were off), the node with the newest data starts a group first.
+ * - S20: after a cold start (all nodes were off), the node with the newest data starts a group first.
  * - S18: a group that an operator stopped stays stopped.
  */
 import { voteAgeMs } from '../cluster/votes.ts'
@@ -71,7 +71,7 @@ class StopOrderRules extends ArbitrationRules {
 
 const onDisk = (host: Host, name: GroupName): number => host.disk.saved?.halts.get(name)?.count ?? 0
 
-/** Rule S17: after all nodes were off, the node with the newest data of a group is the first to start it. */
+/** Rule S20: after all nodes were off, the node with the newest data of a group is the first to start it. */
 class ColdStartRules extends StopOrderRules {
   override poweredOff(host: Host): void {
     super.poweredOff(host)
@@ -132,7 +132,7 @@ class ColdStartRules extends StopOrderRules {
     const waits = theirs.newestData.has(name) && !both && !theirs.startedGroups.has(name) && other.manager !== undefined
     this.check(
       !waits || ordered || !heard,
-      'S17',
+      'S20',
       () => `${host.node} starts ${name}, but ${other.node} has newer data and is running`,
     )
     theirs.startedGroups.add(name)

@@ -171,7 +171,7 @@ export class PowerSwitches {
     const shot = shots.get(by.node)
     // Two nodes must not switch each other off. Exception: the daemons of the target were ended for good, so it ran no service.
     if (shot?.by === target && host.restarts && !hasHeardSince(by, target, shot.atMs))
-      world.rules.violated('S18', `${by.node} and ${target} have switched each other off`)
+      world.rules.violated('S19', `${by.node} and ${target} have switched each other off`)
     shots.set(target, { by: by.node, atMs: world.nowMs })
     host.powerOff()
     world.after(3_000 + this.random() * 15_000, () => host.powerOn()) // an operator switches it on again
@@ -193,7 +193,7 @@ export class PowerSwitches {
   }
 }
 
-/** True if the sender has heard `node` since `atMs`. Only then does rule S18 allow it to fence the node that fenced it. */
+/** True if the sender has heard `node` since `atMs`. Only then does rule S19 allow it to fence the node that fenced it. */
 function hasHeardSince({ manager, clockZeroMs }: Sender, node: NodeId, atMs: number): boolean {
   const members = manager?.cluster.members
   const heardAtMs = members?.traces.get(node)?.heardAtMs ?? Number.NEGATIVE_INFINITY
