@@ -77,7 +77,8 @@ function talk(
       fail(exit.failed, 'the daemon closed the connection without an answer; to see the state, type: tandem status'),
     )
     socket.on('data', (chunk: string) => {
-      const lines = (pending + chunk).split('\n')
+      const lines = chunk.split('\n')
+      lines[0] = pending + lines[0]
       pending = lines.pop() ?? ''
       if (pending.length > longestLine) return fail(exit.failed, nonsense(path, pending))
       for (const text of lines) {
