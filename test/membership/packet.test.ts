@@ -291,7 +291,7 @@ describe('refused', () => {
   })
 
   test('encoding an unknown node is an error', () => {
-    expect(() => encode(book, 1, { ...sample, from: 'eve' as NodeId })).toThrow('eve is not in the lists')
+    expect(() => encode(book, 1, { ...sample, from: 'eve' as NodeId })).toThrow('eve is not a node of this cluster')
   })
 })
 

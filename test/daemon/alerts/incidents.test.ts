@@ -204,7 +204,7 @@ test('beta is silent while fail-over is suspended: there is a message only if it
   watched.core.silence(60_000)
   expect(watched.told().filter(text => text.includes('beta died'))).toEqual([])
   watched.core.silence(20 * 60_000)
-  expect(watched.told().join()).toMatch(/beta (died|is not heard)/)
+  expect(watched.told().join()).toMatch(/beta (died|is unreachable)/)
 })
 
 test('a group that no node can start is down', () => {
