@@ -268,7 +268,7 @@ export const silences: Readonly<Record<Exclude<Silence, 'free'>, SilenceText>> =
     override: 'two-holders',
   },
   asking: {
-    says: (_, node) => `${node} is silent; this node checks on the service network whether ${node} is alive`,
+    says: (_, node) => `${node} is silent; this node is using the clients' network to check whether it is alive`,
     override: 'two-holders',
     isNotOffered: true,
   },

@@ -147,7 +147,7 @@ const plugins: Readonly<Record<string, Plugin>> = {
 }
 
 /** The general advice for a `stonith` line whose plugin is not in `plugins`. */
-export const fenceInstead = `write fence NODE PROGRAM ip=ADDRESS username=USER ${password}, with the program of the package fence-agents for this device`
+export const fenceInstead = `write fence NODE PROGRAM ip=ADDRESS username=USER ${password}; the package fence-agents has a PROGRAM for most devices`
 
 /**
  * What to write in place of `stonith TYPE FILE`.

@@ -60,7 +60,7 @@ function receiveFrom(step: Step, index: number, peer: BeatPeer, datagram: Datagr
       receiveNews(step, index, peer, datagram, link, verdict.echo)
       break
     case 'open':
-      // Unless it acknowledges a recent heartbeat of ours, this heartbeat might be a replay. It must not replace a known session.
+      // A heartbeat that acknowledges no recent heartbeat of ours might be a replay, so it does not replace the peer's session.
       if (peer.session !== undefined && !isRunning(step, peer, datagram, verdict.echo))
         receiveHello(step, index, peer, datagram) // rule: no-session-by-recording
       else open(step, index, peer, datagram, link, verdict.echo)

@@ -128,8 +128,8 @@ export class ArbitrationRules extends HeartbeatRules {
       this.recordOf(oldHolder).acceptedRisks.has(`two-holders/${name}`)
     )
       return true
-    // A manager that starts with new configuration files first listens for other nodes for a deadtime. During that time it keeps
-    // the groups that the former files allowed it to keep.
+    // After a start with a new configuration, the manager waits one deadtime to hear the other nodes. Until then, the old
+    // configuration decides which groups it may keep.
     const startedMs = (oldHolder.manager?.cluster.members.bornAtMs ?? 0) + oldHolder.clockZeroMs
     const isNew = this.world.nowMs - startedMs < oldHolder.files.timing.deadtimeMs
     return [oldHolder.files, newHolder.files, ...(isNew ? [oldHolder.formerFiles] : [])].some(files =>

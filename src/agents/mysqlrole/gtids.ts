@@ -78,8 +78,8 @@ function cut(interval: Interval, known: readonly Interval[]): Interval[] {
 export const includesAll = (gtids: Gtids, wanted: Gtids): boolean => subtract(wanted, gtids).size === 0
 
 /**
- * Formats GTIDs as text. For MariaDB, it writes only the last number of each server and no interval: all servers of a domain share
- * one counter, so lower numbers can belong to other servers.
+ * Formats GTIDs as text. MySQL gets ranges of transaction numbers. MariaDB gets only the highest number of each server: its
+ * servers share one sequence of numbers, so a range would include transactions of other servers.
  */
 export function formatGtids(flavour: Flavour, gtids: Gtids): string {
   const words = [...gtids].map(([name, intervals]) =>

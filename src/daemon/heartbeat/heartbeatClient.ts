@@ -289,7 +289,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       setTimeout(ended, endLimitMs)
     },
     close() {
-      // Restore the old keys first: if authkeys has errors, the next tandemd takes over the keys of the heartbeat process.
+      // Undo an unfinished trial of new keys: the next tandemd may reuse the keys of the heartbeat process, so they must work.
       if (trying) restore()
       connection.close()
     },
