@@ -257,7 +257,9 @@ export function installService(unit: string): string {
   const found = lookUp(services, ours ?? name)
   if (found === undefined) return 'install the package that provides it'
   const command = `apt-get install ${found === true ? (ours ?? name) : found}`
-  return ours === undefined ? command : `${command}, and write ${ours} in haresources: Debian calls this service ${ours}`
+  return ours === undefined
+    ? command
+    : `${command}, and write ${ours} in haresources: Debian calls this service ${ours}`
 }
 
 export const knowsService = (name: string): boolean => lookUp(services, lookUp(elsewhere, name) ?? name) !== undefined

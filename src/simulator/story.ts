@@ -80,7 +80,7 @@ function status(world: SimulatedWorld): readonly string[] {
 }
 
 /** Reads `world seed=7 nodes=2 ...`, or `world of seed 63` for the cluster of that seed. */
-function readSetting(line: string): Setting {
+export function readSetting(line: string): Setting {
   const seedLine = /^world of seed (\d+)( .*)?$/.exec(line)
   if (seedLine !== null)
     return { ...settingOf(Number(seedLine[1])), ...arbitrationOf(new Map(wordsOf(seedLine[2] ?? ''))) }
