@@ -24,3 +24,13 @@ test('a device that only pretends to switch off deceives the fencer, and the rul
   await playSeed(1, sum, { forced: 'pretends' })
   expect(sum.violations).toEqual([{ seed: 1, text: expect.stringMatching(/^S1: .* is live on \w+ and \w+/) }])
 })
+
+test.each([
+  [101_447, 'a test that waits for a dead device does not delay the test of a rebooted node'],
+  [101_420, 'a node is switched off just after its boot, so an operator has to confirm it'],
+  [105_509, 'a lying device is named, although another device of the node does not answer'],
+])('seed %i: %s', async seed => {
+  const sum = nothing()
+  await playSeed(seed, sum)
+  expect(sum.violations).toEqual([])
+})

@@ -70,8 +70,11 @@ export class Round {
     const incident = pick(random, [...incidents, 'power loss', 'power loss', 'frozen host'] as const)
     const isReboot = silent.length > 0 && chance(random, 0.5)
     const twist = isReboot ? 'other node reboots' : chance(random, 0.25) ? pick(random, twists) : undefined
+    const { gen } = victim.disk
     this.fail(victim, incident)
     if (twist !== undefined) await this.disturb(victim, pick(random, others), twist)
+    // An order that was on its way has switched the node off again just after its boot, before its devices could say "on".
+    const isOffAtBoot = twist === 'node comes back' && victim.disk.gen !== gen && !victim.powered
 
     const isBack = twist === 'node comes back'
     const hasHandedOver = () => setting.groups.every(group => this.holderOf(group) !== victim)
@@ -81,7 +84,7 @@ export class Round {
     // A node that has just booted does not fence a node that it has never heard.
     const works = (host: SimulatedHost) =>
       incident === 'hears nothing' ? devices.works(victim, host) : devices.works(host, victim)
-    const mustEnd = isTested && twist !== 'other node reboots' && others.every(works)
+    const mustEnd = isTested && !isOffAtBoot && twist !== 'other node reboots' && others.every(works)
     const turns = mustEnd ? (twist === undefined ? 2 : 6) : pick(random, [1, 2, 2, 2, 2, 2, 2, 5])
     const limitMs = 2 * setting.timing.deadtimeMs + turns * turnMs + 10_000
     const hasEnded = await world.until(limitMs, isOver)
@@ -135,14 +138,14 @@ export class Round {
     world.devices.spoil(device, 'begins to say off')
     this.typeTest(victim)
     await world.pass(testMs + 2 * world.setting.timing.keepaliveMs)
-    for (const host of hosts.filter(one => one !== victim))
-      if (
-        !world.powerSwitches
-          .of(host)
-          .problems()
-          .some(({ text }) => text.includes(`${device.name} says off`))
-      )
+    // The test also waits for the other devices of the node, and one of them may not answer.
+    const isSlow = world.devices.all.some(one => one.host === victim && one.fault === 'unreachable')
+    for (const host of hosts.filter(one => one !== victim)) {
+      const problems = () => world.powerSwitches.of(host).problems()
+      const isNamed = () => problems().some(({ text }) => text.includes(`${device.name} says off`))
+      if (!isNamed() && !(isSlow && (await world.until(turnMs, isNamed))))
         world.rules.violated('no alarm', `the status of ${host.node} does not name ${device.name}`)
+    }
   }
 
   private typeTest(target: SimulatedHost): void {

@@ -42,7 +42,7 @@ export interface Test {
 
 export function startPowerTests({ switches, clock, say, cancel }: PowerTestsOptions): PowerTests {
   const last = new Map<NodeId, Test>()
-  const running = new Set<NodeId>()
+  const running = new Map<NodeId, { readonly boot: string; readonly controller: AbortController }>()
   /**
    * Test results that are held back until the next heartbeat of the tested node. If a power switch answered "off", only a later
    * heartbeat shows that the switch is wrong: without one, the node might really have lost its power.
@@ -61,11 +61,17 @@ export function startPowerTests({ switches, clock, say, cancel }: PowerTestsOpti
   }
 
   async function test(node: NodeId): Promise<void> {
-    running.add(node)
-    const boot = bootOf(node)
-    const answers = await Promise.all(switches.get(node)!.map(one => one.ask(boot, { cancel })))
+    // A test from before a reboot of the node may wait for a dead device. It must not delay the test of the new boot.
+    running.get(node)?.controller.abort()
+    const [boot, controller] = [bootOf(node), new AbortController()]
+    running.set(node, { boot, controller })
+    const abort = (): void => controller.abort()
+    cancel.addEventListener('abort', abort)
+    const answers = await Promise.all(switches.get(node)!.map(one => one.ask(boot, { cancel: controller.signal })))
+    cancel.removeEventListener('abort', abort)
+    if (controller.signal.aborted) return
     running.delete(node)
-    if (!cancel.aborted) finished.set(node, { boot, answers, atMs: clock.nowMs() })
+    finished.set(node, { boot, answers, atMs: clock.nowMs() })
   }
 
   function store(node: NodeId, test: Test): void {
@@ -98,8 +104,10 @@ export function startPowerTests({ switches, clock, say, cancel }: PowerTestsOpti
         finished.delete(node)
         if (runs(node)) store(node, test)
       }
-      for (const node of switches.keys())
-        if (peers.has(node) && runs(node) && !running.has(node) && !finished.has(node) && isDue(node)) void test(node)
+      for (const node of cancel.aborted ? [] : switches.keys()) {
+        const isRunning = running.get(node)?.boot === bootOf(node)
+        if (peers.has(node) && runs(node) && !isRunning && !finished.has(node) && isDue(node)) void test(node)
+      }
     },
     problemsOf: node => (peers.has(node) && runs(node) ? problemsOf(node) : []),
     lastTest: node => last.get(node),
