@@ -1,6 +1,8 @@
 /** Installs Tandem in the guests with the systemd units of the package, and with one of two ways to protect the data. */
+import { execFile } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { authkeys, group, mountPoint, secondGroup } from './files.ts'
 import { guests, type Laboratory } from './laboratory.ts'
 
@@ -112,6 +114,16 @@ function startWitness(lab: Laboratory, checkout: string, onLine: (line: string) 
   // In a process namespace of its own, its heartbeat process ends with it.
   const contained = ['unshare', '--pid', '--kill-child', '--mount-proc', 'sh', '-c', '"$@" 2>&1', 'witness']
   lab.runOnNetwork([...contained, join(checkout, 'bin/tandemd'), '--node', 'w', ...options], onLine)
+}
+
+/** Changes ha.cf of the witness and of both nodes with a script for sed, and reloads it. */
+export async function editHaCf(lab: Laboratory, checkout: string, script: string): Promise<void> {
+  const folder = join(lab.dir, 'witness')
+  const run = promisify(execFile)
+  await run('sed', ['-i', script, join(folder, 'config/ha.cf')])
+  await run(join(checkout, 'bin/tandem'), ['reload', '--run-dir', join(folder, 'run')])
+  for (const guest of guests)
+    await lab.sh(guest, `sed -i '${script}' /etc/ha.d/ha.cf && ${installed}/bin/tandem reload`)
 }
 
 /** After the return of a node, the witness keeps its promise not to call the other one dead for some seconds (`votes.ts`). */

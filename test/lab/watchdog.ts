@@ -7,7 +7,7 @@ import { group, secondGroup } from './files.ts'
 import { freezeUserSpace, hang, hostFaults } from './hostFaults.ts'
 import { type GuestName, guests, other } from './laboratory.ts'
 import { ensure, sleep, tandem, until, untilWell } from './pair.ts'
-import { installed } from './protection.ts'
+import { editHaCf, installed } from './protection.ts'
 import { type FencingScenario, place, type Scene } from './rounds.ts'
 
 const healAll = ({ pair }: Scene) => Promise.all(guests.map(guest => pair.lab.control('heal', guest)))
@@ -118,6 +118,11 @@ async function endure({ pair, active: first }: Scene, checkout: string, forMs: n
   }
   const look = (guest: GuestName) => lab.sh(guest, 'cat /proc/sys/kernel/random/boot_id /sys/module/softdog/refcnt')
   const before = await Promise.all(guests.map(look))
+  // The default deadtime. With 10 s, systemd kills a tandemd that is busy for 2.5 s, and a reload can take that long in a guest.
+  for (const guest of guests) await lab.sh(guest, 'systemctl service-watchdogs no')
+  await editHaCf(lab, checkout, 's/^deadtime.*/deadtime 30/; s/^warntime.*/warntime 10/; s/^initdead.*/initdead 60/')
+  await untilWell(pair)
+  for (const guest of guests) await lab.sh(guest, 'systemctl service-watchdogs yes')
   const begunMs = Date.now()
   for (let nth = 0; Date.now() < begunMs + forMs; nth += 1) {
     const [name, command] = Object.entries(steps)[nth % Object.keys(steps).length]!
