@@ -39,6 +39,8 @@ const scenarios: readonly PowerScenario[] = [
   },
   {
     name: 'the manager is restarted while the node that it has switched off boots, and lets it boot',
+    // Needs an idle machine: if the restart outlasts the leases of the addresses, the groups wait for fencing.
+    isLong: true,
     async fail({ pair, active }) {
       pair.lab.separate(true)
       return other(active)
