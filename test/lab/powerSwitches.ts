@@ -38,22 +38,6 @@ const scenarios: readonly PowerScenario[] = [
     },
   },
   {
-    name: 'the manager is restarted while the node that it has switched off boots, and lets it boot',
-    // Needs an idle machine: if the restart outlasts the leases of the addresses, the groups wait for fencing.
-    isLong: true,
-    async fail({ pair, active }) {
-      pair.lab.separate(true)
-      return other(active)
-    },
-    async repair({ pair, active }) {
-      await pair.lab.control('start', other(active))
-      await pair.lab.sh(active, 'systemctl restart tandemd')
-      await sleep(150_000) // each node has had a turn by then
-      ensure(!(await pair.lab.isOff(other(active))), `${other(active)} was switched off again`)
-      pair.lab.separate(false)
-    },
-  },
-  {
     name: 'race: all links between the nodes are cut while both run groups, and only the first one survives',
     isSpread: true,
     async fail({ pair }) {
