@@ -29,6 +29,9 @@ test.each([
   [101_447, 'a test that waits for a dead device does not delay the test of a rebooted node'],
   [101_420, 'a node is switched off just after its boot, so an operator has to confirm it'],
   [105_509, 'a lying device is named, although another device of the node does not answer'],
+  [8_976, 'a repaired device is trusted again, although an older wrong answer is judged during its test'],
+  [115_642, 'the same, if the node fails before the test of the repaired device is judged'],
+  [5_968, 'of three nodes one is deaf and one is fenced, so the last one has no majority'],
 ])('seed %i: %s', async seed => {
   const sum = nothing()
   await playSeed(seed, sum)

@@ -40,7 +40,10 @@ export interface CallLimits {
 export interface PowerSwitch {
   /** Asks the devices for the state. @param boot the boot ID in the last heartbeat of the node; empty if none has arrived. */
   ask(boot: string, limits: CallLimits): Promise<PowerAnswer>
-  /** Call this if a device has said "off" for a running node. "Off" is then not believed until all devices have said "on" again. */
+  /**
+   * Call this if a device has said "off" for a running node. "Off" is then not believed until all devices have said "on" again.
+   * If they have done so since their last "off", nothing changes.
+   */
   distrust(): void
   /** Orders the devices to switch the node off. Returns the reason if one of them reports a failure. */
   switchOff(limits: CallLimits): Promise<string | undefined>
@@ -59,6 +62,8 @@ const statusLimitMs = 20_000
 /** The devices of the line are called one after the other, because many devices allow only one login at a time. */
 export function openPowerSwitch(node: NodeId, way: FenceWay, { call, proven, clock }: PowerSwitchTools): PowerSwitch {
   const line = `${node} ${way.map(sayDevice).join(' + ')}`
+  /** When a device last answered "off"; undefined: a query that began later was answered with "on". */
+  let offAtMs: number | undefined
 
   /** Runs the fence program with the time that is left until the deadline. If less than a second is left, it is not started. */
   async function callWithin(device: FenceDevice, action: 'status' | 'off' | 'on', limits: CallLimits): Promise<Called> {
@@ -95,15 +100,18 @@ export function openPowerSwitch(node: NodeId, way: FenceWay, { call, proven, clo
       // A saved "on" counts only for the boot of the node in which the devices gave it. After a reboot of the node, delete it at
       // once: a restarted tandemd that has not heard the node would not know its boot ID, and would trust the old "on".
       if (boot !== '' && boot !== known.bootOf(line)) known.save(line, undefined) // rule: new-boot-ends-trust
+      const askedAtMs = clock.nowMs()
       const devices = await askAll(limits)
       const [{ power: first } = { power: 'unknown' as const }] = devices
       const power = devices.every(device => device.power === first) ? first : 'unknown' // rule: all-devices-agree
       if (power === 'on') known.save(line, boot)
+      if (devices.some(device => device.power === 'off')) offAtMs = clock.nowMs()
+      else if (power === 'on' && askedAtMs > (offAtMs ?? 0)) offAtMs = undefined
       const before = known.bootOf(line)
       const isProof = power === 'off' && before !== undefined && (boot === '' || boot === before) // rule: off-needs-earlier-on
       return { power, isProof, why: whyNot(node, power, devices), devices }
     },
-    distrust: () => void proven.then(known => known.save(line, undefined)),
+    distrust: () => void proven.then(known => offAtMs === undefined || known.save(line, undefined)),
     switchOff: limits => order('off', limits),
     switchOn: limits => order('on', limits),
   }
