@@ -31,6 +31,7 @@ test.each([
   [105_509, 'a lying device is named, although another device of the node does not answer'],
   [8_976, 'a repaired device is trusted again, although an older wrong answer is judged during its test'],
   [115_642, 'the same, if the node fails before the test of the repaired device is judged'],
+  [22_396, 'the late result of an earlier test does not hide a lying device'],
   [5_968, 'of three nodes one is deaf and one is fenced, so the last one has no majority'],
 ])('seed %i: %s', async seed => {
   const sum = nothing()

@@ -119,6 +119,9 @@ export function startPowerTests({ switches, clock, say, cancel }: PowerTestsOpti
       let good = true
       // One after the other, because the nodes may be connected to the same device.
       for (const node of nodes) {
+        // An earlier test may wait for a dead device, and its result must not replace this one.
+        running.get(node)?.controller.abort()
+        running.delete(node)
         const boot = bootOf(node)
         const answers: PowerAnswer[] = []
         for (const one of switches.get(node) ?? []) {
