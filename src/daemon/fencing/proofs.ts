@@ -265,9 +265,9 @@ const stayText = (group: GroupName, node: NodeId): string =>
 export function whyUnhealthy({ nodes, groups, problems, suspended }: Status, isOwnDisarm = false): string | undefined {
   const node = nodes.find(({ state, standby, leaving }) => state !== 'up' || standby || leaving)
   if (node !== undefined) return `${node.name} is ${node.state === 'up' ? 'in standby or shutting down' : node.state}`
+  if (suspended?.maintenance || (suspended?.disarmed && !isOwnDisarm)) return 'an operator has suspended fail-over'
   const isGood = isOwnDisarm ? isServing : isWell // while fail-over is suspended, no group counts as healthy
   const group = groups.find(one => !isGood(one) && one.state !== 'halted')
   if (group !== undefined) return `${group.name} is ${group.state}${group.why ? ` (${group.why})` : ''}`
-  if (suspended?.maintenance || (suspended?.disarmed && !isOwnDisarm)) return 'an operator has suspended fail-over'
   return problems.find(({ level, code }) => level === 'error' && code !== 'FENCE' && code !== 'DISARMED')?.text
 }
