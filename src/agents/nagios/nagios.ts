@@ -2,8 +2,8 @@
  * The agent for Nagios, Naemon and Icinga 1, which run as systemd units. It checks their configuration before a start, and
  * whether the running daemon answers.
  */
-import type { Agent, BindContext, Bound, Host } from './agent.ts'
-import { type PerlRequest, runPerl } from './agent.ts'
+import type { Agent, BindContext, Bound, Host } from '../agent.ts'
+import { type PerlRequest, runPerl } from '../agent.ts'
 import {
   done,
   explain,
@@ -14,8 +14,8 @@ import {
   type Ran,
   type ResourceProblem,
   type Seen,
-} from './results.ts'
-import { systemd, unitExists, unitName, unitTimeouts } from './systemd.ts'
+} from '../results.ts'
+import { systemd, unitExists, unitName, unitTimeouts } from '../systemd.ts'
 
 const usage = 'nagios[::UNIT[::MAIN-CONFIG-FILE]]'
 
