@@ -6,17 +6,22 @@ import { type GuestName, guests, other } from './laboratory.ts'
 import { ensure, groupIn, type Pair, statusOf, tandem, until, untilWell } from './pair.ts'
 import type { Scenario } from './scenes.ts'
 
-const name = 'IPaddr2::10.77.0.100/24/eth0'
+const name = 'drbddisk::r0'
 const url = 'http://127.0.0.1/nagios4/'
 const saved = '/etc/ha.d.before'
 const files = ['ha.cf', 'haresources', 'agents.ini']
 
-/** The changes that every reader of the recipe has to make: other host names and addresses. Here there is also only one network. */
+/**
+ * The changes that every reader of the recipe has to make: other host names and addresses.
+ * Here there is also only one network, another mount point and no mail queue.
+ */
 const adapted = (text: string): string =>
   text
     .replaceAll('nag1', 'n1')
     .replaceAll('nag2', 'n2')
     .replaceAll('10.0.0.', '10.77.0.')
+    .replaceAll('/srv/mon', mountPoint)
+    .replace(' nullmailer nagios ', ' nagios ')
     .replace('bcast eth0 eth1', 'bcast eth0')
 
 /** A unit like that of the Debian package, with a configuration for one page. */
