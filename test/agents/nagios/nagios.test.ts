@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import type { BindContext, Bound, Host, RunRequest } from '../../../src/agents/agent.ts'
-import { judgeHealth, nagios, readMainConfig } from '../../../src/agents/nagios/nagios.ts'
+import { judgeHealth } from '../../../src/agents/nagios/health.ts'
+import { readMainConfig } from '../../../src/agents/nagios/mainConfig.ts'
+import { nagios } from '../../../src/agents/nagios/nagios.ts'
 import { isProblem, type Ran } from '../../../src/agents/results.ts'
 
 const ran = (output: string, code = 0): Ran =>

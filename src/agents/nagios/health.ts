@@ -1,0 +1,77 @@
+/** Checks whether a running daemon works: its status file, its command file and its query socket. */
+import { type Host, type PerlRequest, runPerl } from '../agent.ts'
+import { explain, type Ran, type Seen } from '../results.ts'
+import type { MainConfig } from './mainConfig.ts'
+
+/** Time limit for an answer on the query socket, in seconds. A daemon that works answers at once. */
+const echoWithinS = 2
+/** The daemon counts as hanging if its status file is older than this many of its own update intervals. */
+const mostIntervals = 3
+
+/**
+ * Perl program that checks the status file, the command file and the query socket. The socket comes last, because the program
+ * ends if the daemon does not answer there.
+ */
+const program = String.raw`
+use strict; use Fcntl; use Socket; $| = 1;
+my ($status, $command, $within, @sockets) = @ARGV;
+my ($socket) = grep { -S $_ } @sockets;
+my @file = stat $status;
+print @file ? 'status ' . (time - $file[9]) . "\n" : "status $!\n";
+if ($command ne '') {
+  if (!lstat $command) { print "command missing\n" }
+  elsif (!-p _) { print "command file\n" }
+  elsif (sysopen my $pipe, $command, O_WRONLY | O_NONBLOCK) { print "command read\n" }
+  else { print "command unread\n" }
+}
+if (defined $socket) {
+  print "socket $socket\n";
+  local $SIG{ALRM} = sub { print "echo silent\n"; exit };
+  alarm $within;
+  socket my $query, AF_UNIX, SOCK_STREAM, 0 or die "socket: $!\n";
+  if (!connect $query, pack_sockaddr_un($socket)) { print "echo $!\n"; exit }
+  syswrite $query, "\@echo tandem\0";
+  sysread $query, my $answer, 64;
+  print $answer =~ /^tandem/ ? "echo heard\n" : "echo cut\n";
+}
+`
+
+export async function checkHealth(host: Host, request: PerlRequest, config: MainConfig): Promise<Seen> {
+  const { statusFile, commandFile = '', querySockets } = config
+  const args = [statusFile, commandFile, String(echoWithinS), ...querySockets]
+  return judgeHealth(await runPerl(host, request, program, args), config)
+}
+
+/**
+ * Turns the output of the Perl health check into a status. A daemon that runs but does not work gets `unknown`, not `stopped`. The
+ * manager treats the second `unknown` in a row as a failure of the resource.
+ */
+export function judgeHealth(ran: Ran, { statusFile, statusEveryMs, commandFile = '' }: MainConfig): Seen {
+  const value = (name: string): string | undefined => new RegExp(`^${name} (.*)$`, 'm').exec(ran.output)?.[1]
+  const bad = (why: string): Seen => ({ status: 'unknown', why })
+  const [age, echo, command, socket] = ['status', 'echo', 'command', 'socket'].map(value)
+  if (!ran.ok || age === undefined) return bad(explain(ran))
+  if (echo === 'silent') return bad(`the daemon does not answer on ${socket} within ${echoWithinS} s: it hangs`)
+  if (echo === 'cut')
+    return bad(`the daemon closes connections to ${socket} without an answer: its main process has ended`)
+  if (echo !== undefined && echo !== 'heard') return bad(`the daemon does not accept connections to ${socket}: ${echo}`)
+  if (!/^-?\d+$/.test(age)) return bad(`the status file ${statusFile} cannot be read: ${age}`)
+  if (Number(age) > (mostIntervals * statusEveryMs) / 1_000)
+    return bad(`the daemon has not written ${statusFile} for ${age} s: it hangs`)
+  const problem = commandProblem(command, commandFile)
+  return problem === undefined ? { status: 'running' } : bad(problem)
+}
+
+function commandProblem(found: string | undefined, file: string): string | undefined {
+  const effect = 'the daemon receives no commands until it is restarted'
+  switch (found) {
+    case 'file':
+      return `${file} is not a pipe, so ${effect}`
+    case 'missing':
+      return `${file} is missing, so ${effect}`
+    case 'unread':
+      return `nothing reads ${file}, so ${effect}`
+    default:
+      return undefined
+  }
+}
