@@ -1,4 +1,4 @@
-/** Bundles the three programs and the MySQL driver into dist/, with source maps. dist/meta.json lists what each bundle contains. */
+/** Bundles the programs and the MySQL driver into dist/, with source maps. dist/meta.json lists what each bundle contains. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { build } from 'esbuild'
 import { nextVersion } from './nextVersion.mjs'
@@ -21,6 +21,7 @@ const result = await build({
     tandemd: 'src/daemon/main.ts',
     'tandem-beat': 'src/beat/main.ts',
     tandem: 'src/cli/main.ts',
+    'tandem-gearman': 'src/gearman/main.ts',
     'tandem-mysql2': 'mysql2',
   },
   outdir: 'dist',

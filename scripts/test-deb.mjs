@@ -218,6 +218,7 @@ async function main() {
       const ours = files(run('dpkg-deb', ['-c', deb]))
       const pages = [
         'man8/tandem.8',
+        'man8/tandem-gearman.8',
         'man8/tandemd.8',
         ...['ha.cf', 'haresources', 'authkeys', 'agents.ini'].map(name => `man5/${name}.5tandem`),
       ]

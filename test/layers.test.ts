@@ -79,8 +79,14 @@ const layers: readonly Layer[] = [
     below: [...core, 'src/noDebugger.ts', 'src/noteText.ts', 'src/agents/', 'src/daemon/', 'package.json'],
     pure: false,
   },
+  // A program of its own, which knows nothing of the cluster.
+  { part: 'src/gearman/', below: ['src/noDebugger.ts', 'package.json'], pure: false },
   // Writes the manual pages and the shell completion from the tables that the programs use.
-  { part: 'src/pages/', below: [...core, 'src/agents/', 'src/daemon/', 'src/cli/', 'package.json'], pure: false },
+  {
+    part: 'src/pages/',
+    below: [...core, 'src/agents/', 'src/daemon/', 'src/cli/', 'src/gearman/', 'package.json'],
+    pure: false,
+  },
 ]
 
 /** Globals that pure parts must not use, because a result would then depend on more than the arguments. */

@@ -47,7 +47,7 @@ export function leaves(
 const defaultText = (usual: unknown): string =>
   usual === undefined || typeof usual === 'boolean' || Array.isArray(usual) ? '' : ` (default: ${usual})`
 
-const optionItem = (option: Option): string => {
+export const optionItem = (option: Option): string => {
   const choices = option.argChoices === undefined ? '' : `: ${option.argChoices.join(', ')}`
   return tagged(bold(option.flags), `${option.description}${choices}${defaultText(option.defaultValue)}`)
 }

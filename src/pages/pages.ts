@@ -7,6 +7,7 @@ import { commands } from '../cli/tandem.ts'
 import { clStatusPage, movePage, tandemdPage, tandemPage } from './commandPages.ts'
 import { bashCompletion } from './completion.ts'
 import { agentsIniPage, authKeysPage, haCfPage, haResourcesPage } from './filePages.ts'
+import { gearmanPage } from './gearmanPage.ts'
 
 /** A dummy terminal for `commands()`. Nothing is printed to it: this file only reads the help texts, and runs no command. */
 const unusedTerminal = {
@@ -39,6 +40,7 @@ export function pages(read: (file: string) => string, version: string = about.ve
   return new Map([
     ['tandem.8', tandemPage(program, version)],
     ['tandemd.8', tandemdPage(version)],
+    ['tandem-gearman.8', gearmanPage(version)],
     ['ha.cf.5tandem', haCfPage(version, example('ha.cf'))],
     ['haresources.5tandem', haResourcesPage(version, example('haresources'))],
     ['authkeys.5tandem', authKeysPage(version, example('authkeys'))],

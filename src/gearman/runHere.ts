@@ -1,0 +1,50 @@
+/** Runs a job of Nagios on this host, as Nagios' own workers do. */
+import { spawn } from 'node:child_process'
+import { constants } from 'node:os'
+import { fieldsOf, type Job, mostOutputLength, type Result } from './querySocket.ts'
+
+/** A program that the command left in the background may keep the output open. Wait this long for the rest of the output. */
+const afterExitMs = 1_000
+
+/** The time limit of the job starts now. At the limit, or on `cancel`, the whole process group is killed. Never rejects. */
+export const runHere = (job: Job, cancel: AbortSignal): Promise<Result> =>
+  new Promise<Result>((resolve, reject) => {
+    const env = { ...process.env, ...fieldsOf(job.environment.split('\n')) }
+    const child = spawn('/bin/sh', ['-c', job.command], { detached: true, env, stdio: ['ignore', 'pipe', 'pipe'] })
+    child.on('error', reject)
+    if (child.pid === undefined) return
+    const output = { stdout: '', stderr: '' }
+    for (const name of ['stdout', 'stderr'] as const)
+      child[name].setEncoding('utf8').on('data', (text: string) => {
+        if (output[name].length < mostOutputLength) output[name] += text
+      })
+
+    const finish = (isTimedOut: boolean): void => {
+      const { exitCode, signalCode } = child
+      clearTimeout(timer)
+      if (exitCode === null && signalCode === null) killGroup(child.pid!)
+      child.stdout.destroy()
+      child.stderr.destroy()
+      const waitStatus = exitCode === null ? constants.signals[signalCode ?? 'SIGKILL'] : exitCode << 8
+      resolve({ ...output, waitStatus, isTimedOut })
+    }
+    let timer = setTimeout(finish, job.timeoutMs, true)
+    cancel.addEventListener('abort', () => finish(false))
+    child.on('close', () => finish(false))
+    child.on('exit', () => {
+      clearTimeout(timer)
+      timer = setTimeout(finish, afterExitMs, false)
+    })
+  }).catch((error: Error) => ({
+    waitStatus: 3 << 8,
+    stdout: `UNKNOWN: tandem-gearman cannot start the check: ${error.message}`,
+    stderr: '',
+  }))
+
+function killGroup(pid: number): void {
+  try {
+    process.kill(-pid, 'SIGKILL')
+  } catch {
+    // The group has ended, or it belongs to root, as after sudo.
+  }
+}
