@@ -13,7 +13,15 @@ import { readFiles } from '../src/daemon/files/readFiles.ts'
 const examples = fileURLToPath(new URL('../etc-examples', import.meta.url))
 const agentsIni = readFileSync(join(examples, 'agents.ini'), 'utf8')
 /** Folders with complete examples. Only the file authkeys is missing in them. */
-const recipes = ['address-only', 'four-nodes/application', 'four-nodes/database', 'mysql-pair', 'nagios-drbd']
+const recipes = [
+  'address-only',
+  'four-nodes/application',
+  'four-nodes/database',
+  'mysql-pair',
+  'naemon-workers',
+  'nagios-drbd',
+  'nagios-workers',
+]
 /** Problems that are expected here: wrong owners and modes of files, missing interfaces and scripts, and the published key. */
 const ofThisPlace = ['HA003', 'HA141', 'HA218', 'HA210', 'HA311', 'HA312', 'HA316']
 /** The agents.ini of the examples with all settings that are commented out, except those for databases, switched on. */
