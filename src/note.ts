@@ -15,7 +15,7 @@ export type Note =
       readonly decision: Decision
     }
   | { readonly code: 'job-started'; readonly job: Job; readonly resources: readonly string[] }
-  | { readonly code: 'job-done'; readonly job: Job; readonly resources: readonly string[] }
+  | { readonly code: 'job-done'; readonly job: Job; readonly resources: readonly string[]; readonly drainMs?: number }
   | { readonly code: 'job-failed'; readonly job: Job; readonly resources: readonly string[]; readonly why: string }
   | { readonly code: 'group-running' | 'group-stopped'; readonly group: GroupName }
   | { readonly code: 'group-failed' | 'group-blocked'; readonly group: GroupName; readonly why: string }

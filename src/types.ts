@@ -219,7 +219,13 @@ export interface Job {
 export type Status = 'running' | 'stopped' | 'unknown'
 
 export type Outcome =
-  | { readonly ok: true /** For a probe: one status per resource. */; readonly statuses?: readonly Status[] }
+  | {
+      readonly ok: true
+      /** For a probe: one status per resource. */
+      readonly statuses?: readonly Status[]
+      /** For a stop: how long it waited for the service to finish its work. A node that is cut off does not wait for that. */
+      readonly drainMs?: number
+    }
   | { readonly ok: false /** One line: the resource and what it printed. */; readonly why: string }
 
 /**

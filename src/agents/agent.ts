@@ -99,6 +99,8 @@ export interface Host {
    * interval. Undefined if unknown, for example in a command that runs without the manager.
    */
   livedUntilMs(node: string): number | undefined
+  /** Aborted while this node is cut off from the others. Another node then starts its groups soon, so a stop must not wait. */
+  cutOff(): AbortSignal
   /** Files that survive a reboot. */
   readonly lasting: TextFiles
   /** Files that are lost at a reboot. If the folder is full, the text is kept in memory instead: see `keepUnsaved`. */
@@ -131,6 +133,8 @@ export interface BindContext {
   readonly hasMajority?: boolean
   /** True if the group uses the agent IPsrcaddr. Its addresses must then never expire: `lasts` in ServiceAddress says why. */
   readonly hasSource?: boolean
+  /** The folders whose files move with the group: the mount points of its file systems, and the folders of `keep`. */
+  readonly movingFolders?: readonly string[]
 }
 
 export interface StartOptions {
@@ -259,7 +263,7 @@ export interface Agent {
 }
 
 /** The start, stop or check for which `runPerl` runs a program. */
-export interface PerlRequest {
+export interface PerlRequest extends Pick<RunRequest, 'cancel'> {
   /** The resource as written in haresources. */
   readonly resource: string
   readonly action: 'start' | 'stop' | 'monitor'
@@ -274,13 +278,13 @@ export interface PerlRequest {
  */
 export async function runPerl(
   host: Host,
-  { resource, action, withinMs = Number.POSITIVE_INFINITY }: PerlRequest,
+  { withinMs = Number.POSITIVE_INFINITY, ...about }: PerlRequest,
   program: string,
   args: readonly string[],
   atMostMs = 10_000,
 ): Promise<Ran> {
   const timeoutMs = Math.min(atMostMs, withinMs)
-  const request = { resource, action, file: 'perl', args: ['-e', program, '--', ...args], timeoutMs, graceMs: 500 }
+  const request = { ...about, file: 'perl', args: ['-e', program, '--', ...args], timeoutMs, graceMs: 500 }
   const ran = await host.run(request)
   return ran.ok && ran.output === '' ? host.run(request) : ran
 }

@@ -27,6 +27,8 @@ export interface HostOptions {
   readonly onMonitor?: (line: string | undefined) => void
   /** Returns the latest time at which a node might still have been alive: see `Host`. Default: unknown for every node. */
   readonly livedUntilMs?: (node: string) => number | undefined
+  /** Says whether this node is cut off: see `Host`. Default: it never is. */
+  readonly cutOff?: () => AbortSignal
   readonly clock?: Clock
   /** Replaces the function that starts child processes, so that tests can run them in a network namespace. */
   readonly spawnChild?: SpawnChild
@@ -73,6 +75,7 @@ export function createHost(options: HostOptions): Host & { close(): void } {
     askWeb,
     openDatabase,
     livedUntilMs: options.livedUntilMs ?? (() => undefined),
+    cutOff: options.cutOff ?? (() => new AbortController().signal),
     lasting: textFiles(join(options.stateDir ?? options.runDir, 'agents')),
     sinceBoot: keepUnsaved(textFiles(logDir), note),
     ...filesHere,

@@ -40,11 +40,12 @@ async function inOrder(
   batches: readonly Bound[][],
   perform: (batch: readonly Bound[]) => Promise<Outcome>,
 ): Promise<Outcome> {
+  let outcome = done
   for (const batch of batches) {
-    const outcome = await perform(batch)
+    outcome = await perform(batch)
     if (!outcome.ok) return failed(`${batch.map(({ resource }) => resource).join(' ')}: ${outcome.why}`)
   }
-  return done
+  return outcome
 }
 
 function startBatch(batch: readonly Bound[], holdUntilMs: number | undefined, host: Host): Promise<Outcome> {

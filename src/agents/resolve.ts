@@ -148,7 +148,15 @@ export const bindContext = (
   hasSource: group.resources.some(({ agent, args }) =>
     /(^|:)IPsrcaddr$/.test(agent === 'ocf' ? (args[0] ?? '') : agent),
   ),
+  movingFolders: group.resources.flatMap(resource => movingFolder(resource) ?? []),
 })
+
+function movingFolder({ agent, args }: Resource): string | undefined {
+  if (agent === 'Filesystem') return args[1]
+  if (agent === 'keep') return args[0]
+  const isOcfMount = agent === 'ocf' && args[0]?.endsWith(':Filesystem')
+  return isOcfMount ? args.find(arg => arg.startsWith('directory='))?.replace('directory=', '') : undefined
+}
 
 /** A `BindContext` for use while haresources is being read. The group, ha.cf and agents.ini are not known yet and left empty. */
 export const earlyContext = ({ name }: Resource, node: NodeId, configDir: string): BindContext => ({

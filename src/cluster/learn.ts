@@ -196,7 +196,11 @@ function finished(c: Cluster, id: number, outcome: Outcome): Next<Cluster, Effec
     group.resources.map(resource => resource.name),
   )
   const told: Effect[] = [
-    note(outcome.ok ? { code: 'job-done', job, resources } : { code: 'job-failed', job, resources, why: outcome.why }),
+    note(
+      outcome.ok
+        ? { code: 'job-done', job, resources, ...(outcome.drainMs ? { drainMs: outcome.drainMs } : {}) }
+        : { code: 'job-failed', job, resources, why: outcome.why },
+    ),
   ]
   if (run.failed !== undefined && state.run.failed === undefined)
     told.push(note({ code: 'group-failed', group: name, why: run.failed }))

@@ -143,6 +143,7 @@ export function startNode(options: NodeOptions): Node {
   }
 
   function settled(state: Cluster): void {
+    resources.setCutOff(state.standing.isolated !== false)
     history.look(state, nowMs())
     recorder.look(state, nowMs())
     orders.look(state)

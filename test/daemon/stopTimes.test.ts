@@ -29,6 +29,13 @@ test('a stop that takes longer than the timing allows is reported with a better 
   ])
 })
 
+test('a drain does not count, because a node that is cut off leaves it out', () => {
+  const times = newStopTimes()
+  const record = stopped(20_000, 'web')
+  times.add({ ...record, job: { ...record.job!, drainMs: 19_000 } })
+  expect(times.problems(settings)).toEqual([])
+})
+
 test('nothing is reported if the node need not stop its groups when it is alone, and old stops are forgotten', () => {
   const times = newStopTimes()
   times.add(stopped(20_000, 'web'))

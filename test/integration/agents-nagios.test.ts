@@ -102,7 +102,7 @@ define service {
     rmSync(dir, { recursive: true, force: true })
   })
 
-  const config = readMainConfig(text)!
+  const config = readMainConfig(text, join(dir, 'nagios.cfg'))!
   const check = (): Promise<Seen> => checkHealth(host, { resource: 'nagios', action: 'monitor' }, config)
 
   test('reports a healthy Nagios as running', async () => expect(await check()).toEqual({ status: 'running' }))

@@ -1,4 +1,5 @@
 /** Finds and reads the main configuration file (nagios.cfg) of the daemon that a resource names. */
+import { dirname, resolve } from 'node:path'
 import { type Host, runPerl } from '../agent.ts'
 import { explain, isProblem, type ResourceProblem } from '../results.ts'
 import { unitExists } from '../systemd.ts'
@@ -45,10 +46,46 @@ export async function findFile(
   return { found, failure: hasEnded ? undefined : explain({ ...ran, command: `looking for ${paths.join(', ')}` }) }
 }
 
+/** Perl program that prints where each path leads. Unlike realpath, it also follows a link whose target is missing. */
+const followProgram = String.raw`
+for my $path (@ARGV) {
+  my ($done, @rest) = ('', split m{/}, $path);
+  for (my $links = 0; @rest and $links < 40;) {
+    my $name = shift @rest;
+    if ($name eq '..') { $done =~ s{/[^/]*$}{} }
+    elsif ($name eq '' or $name eq '.') { next }
+    elsif (defined(my $target = readlink "$done/$name")) { $links++; $done = '' if $target =~ m{^/}; unshift @rest, split m{/}, $target }
+    else { $done .= "/$name" }
+  }
+  print "leads $done\n";
+}
+`
+
+/** Returns the paths with their symbolic links resolved; undefined if the disk does not answer. */
+export async function followLinks(
+  paths: readonly string[],
+  resource: string,
+  host: Host,
+): Promise<readonly string[] | undefined> {
+  const ran = await runPerl(host, { resource, action: 'monitor' }, followProgram, paths, 5_000)
+  const found = ran.output.match(/(?<=^leads ).*$/gm)
+  return found?.length === paths.length ? found : undefined
+}
+
+export const isInside = (path: string, folders: readonly string[]): boolean =>
+  folders.some(folder => `${path}/`.startsWith(`${folder}/`))
+
+/** The paths at which the main configuration file may be. */
+export function configPaths(args: Arguments, host: Host): readonly string[] {
+  if (args.config !== undefined) return [args.config]
+  const base = baseOf(args, host)
+  return Object.hasOwn(defaultConfigs, base) ? defaultConfigs[base]! : []
+}
+
 export async function findConfig(args: Arguments, resource: string, host: Host): Promise<string | ResourceProblem> {
   if (args.config !== undefined) return args.config
   const base = baseOf(args, host)
-  const paths = Object.hasOwn(defaultConfigs, base) ? defaultConfigs[base]! : []
+  const paths = configPaths(args, host)
   const advice = `write ${args.name}::${base}::/path/to/nagios.cfg in haresources`
   if (paths.length === 0) return { problem: `the main configuration file of ${base} is unknown; ${advice}` }
   const { found, failure } = await findFile(paths, resource, host)
@@ -66,20 +103,34 @@ export async function loadMainConfig(
 ): Promise<MainConfig | ResourceProblem> {
   const path = await findConfig(args, resource, host)
   if (isProblem(path)) return path
-  const words = [
-    '-E',
-    '^\\s*(status_file|status_update_interval|query_socket|command_file|check_external_commands)\\s*=',
-    path,
-  ]
+  const words = ['-E', `^\\s*(${settingNames.join('|')})\\s*=`, path]
   const ran = await host.run({ resource, action: 'monitor', file: 'grep', args: words, timeoutMs: 5_000 })
-  const config = ran.ok ? readMainConfig(ran.output) : undefined
+  const config = ran.ok ? readMainConfig(ran.output, path) : undefined
   return (
     config ?? { problem: `cannot find a line with status_file in ${path}: ${explain({ ...ran, command: 'grep' })}` }
   )
 }
 
-/** The settings of nagios.cfg that are needed to check whether the daemon works. */
+/** The settings that `readMainConfig` reads. */
+const settingNames = [
+  'check_external_commands',
+  'command_file',
+  'notification_timeout',
+  'object_cache_file',
+  'query_socket',
+  'retain_state_information',
+  'retained_scheduling_randomize_window',
+  'retention_update_interval',
+  'state_retention_file',
+  'status_file',
+  'status_update_interval',
+  'temp_file',
+] as const
+
+/** The settings of nagios.cfg that the agent needs. All paths are absolute. */
 export interface MainConfig {
+  /** The main configuration file itself. */
+  readonly path: string
   readonly statusFile: string
   /** How often the daemon writes the status file. */
   readonly statusEveryMs: number
@@ -87,27 +138,51 @@ export interface MainConfig {
   readonly querySockets: readonly string[]
   /** The pipe for external commands; undefined: the daemon accepts none. */
   readonly commandFile: string | undefined
+  /** The file in which the daemon saves its state (retention.dat); undefined: it saves none. */
+  readonly stateFile: string | undefined
+  /** How often it saves its state, in minutes; 0: only when it stops. */
+  readonly saveEveryMin: number
+  /** The daemon writes a new state to a file beside this one, and then renames it. */
+  readonly tempFile: string
+  /** The file in which the running daemon lists the objects that it has loaded. */
+  readonly objectCache: string | undefined
+  /** The daemon kills a notification command after this time. */
+  readonly notificationTimeoutMs: number
+  /** Naemon spreads the checks that are overdue at its start over this time. */
+  readonly randomizeWindowS: number
 }
 
-const defaultStatusEveryS = 10
-
-/** Parses nagios.cfg; undefined if status_file is missing. If a setting occurs twice, the last line counts, as in Nagios. */
-export function readMainConfig(text: string): MainConfig | undefined {
+/**
+ * Parses nagios.cfg; undefined if status_file is missing. As in Nagios, the last line of a setting counts, and a relative path
+ * begins at the folder of the file. The defaults are those of Nagios 4 and Naemon.
+ */
+export function readMainConfig(text: string, path: string): MainConfig | undefined {
   const values = new Map<string, string>()
   for (const line of text.split('\n')) {
     const found = /^\s*([a-z_]+)\s*=\s*(.*?)\s*$/.exec(line)
     if (found !== null) values.set(found[1]!, found[2]!)
   }
-  const statusFile = values.get('status_file')
-  if (statusFile === undefined || statusFile === '') return undefined
-  const commandFile = values.get('command_file')
-  const socket = values.get('query_socket')
-  const everyS = Number(values.get('status_update_interval') ?? defaultStatusEveryS)
+  type Name = (typeof settingNames)[number]
+  const file = (name: Name): string | undefined =>
+    values.get(name) ? resolve(dirname(path), values.get(name)!) : undefined
+  const number = (name: Name, usual: number): number => {
+    const value = Number.parseInt(values.get(name) ?? '', 10)
+    return value >= 0 ? value : usual
+  }
+  const [statusFile, commandFile, socket] = [file('status_file'), file('command_file'), file('query_socket')]
+  if (statusFile === undefined) return undefined
   return {
+    path,
     statusFile,
-    statusEveryMs: (everyS > 0 ? everyS : defaultStatusEveryS) * 1_000,
+    statusEveryMs: (number('status_update_interval', 0) || 10) * 1_000,
     querySockets: socket === undefined ? defaultSockets(commandFile) : [socket],
-    commandFile: values.get('check_external_commands') === '0' ? undefined : commandFile,
+    commandFile: number('check_external_commands', 1) > 0 ? commandFile : undefined,
+    stateFile: number('retain_state_information', 0) > 0 ? file('state_retention_file') : undefined,
+    saveEveryMin: number('retention_update_interval', 60),
+    tempFile: file('temp_file') ?? '/tmp/nagios.tmp',
+    objectCache: file('object_cache_file'),
+    notificationTimeoutMs: (number('notification_timeout', 0) || 30) * 1_000,
+    randomizeWindowS: number('retained_scheduling_randomize_window', 60),
   }
 }
 

@@ -1,22 +1,50 @@
 /**
- * The agent for Nagios, Naemon and Icinga 1, which run as systemd units. It checks their configuration before a start, and
- * whether the running daemon answers.
+ * The agent for Nagios, Naemon and Icinga 1, which run as systemd units. It checks their configuration before a start and
+ * whether the running daemon answers, and lets the daemon finish its notifications before a stop.
  */
-import { type Agent, type BindContext, type Bound, type Host, runPerl } from '../agent.ts'
+import { usualOperations } from '../../config/operations.ts'
+import type { Outcome } from '../../types.ts'
+import {
+  type Agent,
+  type BindContext,
+  type Bound,
+  type Host,
+  type ResourceTrouble,
+  runPerl,
+  timeoutsFor,
+} from '../agent.ts'
 import { done, explain, failed, type Hindrance, isProblem, might, type Ran } from '../results.ts'
 import { systemd, unitName, unitTimeouts } from '../systemd.ts'
+import { drain, resumeChecks } from './drain.ts'
 import { checkHealth } from './health.ts'
-import { type Arguments, baseOf, findConfig, findFile, loadMainConfig, unitOf } from './mainConfig.ts'
+import {
+  type Arguments,
+  baseOf,
+  configPaths,
+  findConfig,
+  findFile,
+  followLinks,
+  isInside,
+  loadMainConfig,
+  type MainConfig,
+  unitOf,
+} from './mainConfig.ts'
+import { findWarnings } from './warnings.ts'
 
 const usage = 'nagios[::UNIT[::MAIN-CONFIG-FILE]]'
+
+/** The part of the time limit of a stop that the drain may use. */
+const drainShare = 1 / 4
+/** After the longest drain, the stop of the unit still has as much time as that of any other unit. */
+const usualTimeouts = { ...unitTimeouts, stopMs: 140_000 }
 
 export const nagios: Agent = {
   meta: {
     name: 'nagios',
     summary:
-      'Nagios 4, Naemon or Icinga 1: Tandem checks the configuration before a start, and then regularly whether the daemon answers',
+      'Nagios 4, Naemon or Icinga 1: Tandem checks the configuration before a start and whether the daemon answers, and waits for its notifications before a stop',
     usage,
-    timeouts: unitTimeouts,
+    timeouts: usualTimeouts,
     aliases: ['naemon', 'icinga'],
     yieldsToScript: true,
   },
@@ -31,41 +59,111 @@ export const nagios: Agent = {
 
 function bound(args: Arguments, context: BindContext): Bound {
   const { resource } = context
+  const timeouts = timeoutsFor(usualTimeouts, context)
   const service = (host: Host): Bound => systemd(unitOf(args, host), context)
-  const plain = systemd(`${args.name}.service`, context)
+  const warningsOf = (host: Host, config: MainConfig, objects: 'loaded' | 'written') => {
+    const isNaemon = /^naemon|\/naemon\.cfg$/.test(`${baseOf(args, host)} ${config.path}`)
+    return findWarnings(host, context, config, { isNaemon, objects })
+  }
+  let troubles: readonly ResourceTrouble[] = []
   return {
-    ...plain,
-    lastStop: host => ({ by: 'unit', unit: unitOf(args, host), limitMs: plain.timeouts.stopMs }),
+    ...systemd(`${args.name}.service`, context),
+    timeouts,
+    lastStop: host => ({ by: 'unit', unit: unitOf(args, host), limitMs: timeouts.stopMs }),
+    // The last manager may have died between a drain and its stop.
+    prepare: async host =>
+      (await service(host).monitor(host)).status === 'running' ? resumeRunning(args, resource, host) : done,
     async start(host, options) {
       const before = await service(host).monitor(host)
-      if (before.status === 'running') return done
+      if (before.status === 'running') return resumeRunning(args, resource, host)
       const failure = await prepareStart(args, resource, host)
       return failure === undefined ? service(host).start(host, options) : failed(failure)
     },
-    stop: host => service(host).stop(host),
-    ready: host => readiness(service(host), args, resource, host),
+    async stop(host) {
+      const outcome = await drainAndStop(args, context, timeouts.stopMs, host)
+      troubles = []
+      return outcome
+    },
+    ready: host => readiness(service(host), args, context, host),
     async monitor(host) {
       const seen = await service(host).monitor(host)
+      if (seen.status === 'stopped') troubles = []
       if (seen.status !== 'running') return seen
       const config = await loadMainConfig(args, resource, host)
-      return isProblem(config)
-        ? { status: 'unknown', why: config.problem }
-        : checkHealth(host, { resource, action: 'monitor' }, config)
+      if (isProblem(config)) return { status: 'unknown', why: config.problem }
+      const health = await checkHealth(host, { resource, action: 'monitor' }, config)
+      if (health.status !== 'running') return health
+      const found = await warningsOf(host, config, 'loaded')
+      troubles = found.map(({ text, fix }) => ({ level: 'warning', code: 'NAGIOS', text: `${resource}: ${text}`, fix }))
+      return health
+    },
+    troubles: () => troubles,
+    async advice(host) {
+      const config = await loadMainConfig(args, resource, host)
+      if (isProblem(config)) return [] // `ready` and `monitor` report that
+      return (await warningsOf(host, config, 'written')).map(({ text, fix }) => might(`${text}; ${fix}`))
     },
   }
 }
 
+/** Drains the daemon and stops its unit, both together within `limitMs`. A node that is cut off does not drain. */
+async function drainAndStop(args: Arguments, context: BindContext, limitMs: number, host: Host): Promise<Outcome> {
+  const { resource, operations = usualOperations } = context
+  const beganMs = host.clock.nowMs()
+  const cancel = host.cutOff()
+  // Icinga 1 needs no drain: its main process waits for each notification.
+  const config =
+    cancel.aborted || baseOf(args, host) === 'icinga' ? undefined : await loadMainConfig(args, resource, host)
+  const request = { resource, action: 'stop' } as const
+  const isPaused =
+    config !== undefined &&
+    !isProblem(config) &&
+    (await drain(host, { ...request, withinMs: limitMs * drainShare, cancel }, config))
+  const drainMs = Math.round(host.clock.nowMs() - beganMs)
+  const stopTimeoutMs = Math.max(limitMs - drainMs, limitMs * drainShare)
+  const unit = systemd(unitOf(args, host), { ...context, operations: { ...operations, stopTimeoutMs } })
+  const outcome = await unit.stop(host)
+  if (!isPaused) return outcome
+  // Only now: a check between the drain and the stop could cause another notification.
+  const failure = await resumeChecks(host, request, config, outcome.ok ? 'stopped' : 'running')
+  if (failure !== undefined) host.note(`${resource}: ${failure}; the next start tries again`)
+  return outcome.ok ? { ok: true, drainMs } : outcome
+}
+
+/** Switches the checks of the running daemon on, if a drain has left them off. */
+async function resumeRunning(args: Arguments, resource: string, host: Host): Promise<Outcome> {
+  const config = await loadMainConfig(args, resource, host)
+  if (isProblem(config)) return done // `monitor` reports that
+  const failure = await resumeChecks(host, { resource, action: 'start' }, config, 'running')
+  return failure === undefined ? done : failed(failure)
+}
+
 /**
  * Checks whether the daemon could start here. A missing configuration file is only a warning, because the file might be on a shared
- * disk that is now mounted on the other node.
+ * disk that is now mounted on the other node. It is no problem at all if that disk belongs to the group.
  */
-async function readiness(unit: Bound, args: Arguments, resource: string, host: Host): Promise<readonly Hindrance[]> {
+async function readiness(
+  unit: Bound,
+  args: Arguments,
+  context: BindContext,
+  host: Host,
+): Promise<readonly Hindrance[]> {
+  const { resource } = context
   const path = await findConfig(args, resource, host)
   const isMissing = isProblem(path) || (await findFile([path], resource, host)).found === undefined
   const text = isProblem(path)
     ? path.problem
     : `${path} is missing; ignore this if the file is on a disk that is mounted only on the active node`
-  return [...((await unit.ready?.(host)) ?? []), ...(isMissing ? [might(text)] : [])]
+  const warns = isMissing && !(await movesWithGroup(configPaths(args, host), context, host))
+  return [...((await unit.ready?.(host)) ?? []), ...(warns ? [might(text)] : [])]
+}
+
+/** Whether one of the paths leads into a folder that moves with the group. */
+async function movesWithGroup(paths: readonly string[], context: BindContext, host: Host): Promise<boolean> {
+  const { resource, movingFolders = [] } = context
+  if (movingFolders.length === 0) return false
+  const real = (await followLinks([...paths, ...movingFolders], resource, host)) ?? []
+  return real.slice(0, paths.length).some(path => isInside(path, real.slice(paths.length)))
 }
 
 const removeProgram = String.raw`
@@ -77,7 +175,8 @@ if (lstat $command and -f _) { unlink $command or die "$command: $!\n"; print "r
  * Checks the configuration of the daemon before a start. Returns why the daemon cannot start, or undefined.
  *
  * Also removes the daemon's command file if it is a plain file instead of a named pipe. A program that writes a command while the
- * daemon is stopped creates such a plain file, and the daemon would never receive commands through it.
+ * daemon is stopped creates such a plain file, and the daemon would never receive commands through it. And switches
+ * the checks on in the state file, if a drain has left them off.
  */
 async function prepareStart(args: Arguments, resource: string, host: Host): Promise<string | undefined> {
   const path = await findConfig(args, resource, host)
@@ -89,7 +188,7 @@ async function prepareStart(args: Arguments, resource: string, host: Host): Prom
   const removed = await runPerl(host, { resource, action: 'start' }, removeProgram, [config.commandFile])
   if (/^removed$/m.test(removed.output))
     host.note(`${resource}: removed ${config.commandFile}, which was a plain file and not a pipe`)
-  return undefined
+  return resumeChecks(host, { resource, action: 'start' }, config, 'stopped')
 }
 
 async function checkConfig(host: Host, resource: string, base: string, path: string): Promise<string | undefined> {

@@ -40,6 +40,8 @@ export interface JobRecord {
   readonly beganAtMs: number
   readonly ok: boolean
   readonly why?: string
+  /** The part of a stop that a node leaves out when it is cut off: see `Outcome`. */
+  readonly drainMs?: number
   /** Set if `resources` contains service addresses. The duration of a start then includes announcing them on the network. */
   readonly addresses?: true
 }

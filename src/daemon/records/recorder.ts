@@ -148,6 +148,7 @@ function jobDraft(
       beganAtMs: Math.round(beganAtMs * 1000) / 1000,
       ok: note.code === 'job-done',
       ...(note.code === 'job-failed' ? { why: note.why } : {}),
+      ...(note.code === 'job-done' && note.drainMs ? { drainMs: note.drainMs } : {}),
       ...(addresses ? { addresses: true as const } : {}),
     },
   }

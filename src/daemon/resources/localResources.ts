@@ -50,6 +50,8 @@ export interface LocalResources {
   missingScripts(): readonly string[]
   /** The systemd units among the resources. */
   systemdUnits(): readonly string[]
+  /** Tells the agents whether this node is cut off. If so, they end all waiting that a stop does not need. */
+  setCutOff(is: boolean): void
   close(): void
 }
 
@@ -77,7 +79,8 @@ export function openLocalResources(
   } = {},
 ): LocalResources {
   const seconds = leaseSeconds(settings.timing)
-  const host = createHost({ ...dirs, leaseSeconds: seconds, report: passOn, ...more })
+  let cutOff = new AbortController()
+  const host = createHost({ ...dirs, leaseSeconds: seconds, report: passOn, cutOff: () => cutOff.signal, ...more })
   const isHome = ({ homes }: Group): boolean => homes.includes(settings.self)
   const bind = (group: Group, resource: Resource): Bound =>
     bindHere(resource, bindContext(resource, group, settings, dirs.configDir), host, isHome(group))
@@ -192,6 +195,10 @@ export function openLocalResources(
       })),
     missingScripts: () => withoutAgent().flatMap(({ resource, why, mayRun }) => (mayRun ? `${resource}: ${why}` : [])),
     systemdUnits: () => [...bounds.keys()].flatMap(lastStops).flatMap(stop => (stop.by === 'unit' ? stop.unit : [])),
+    setCutOff(is) {
+      if (is) cutOff.abort()
+      else if (cutOff.signal.aborted) cutOff = new AbortController()
+    },
     close() {
       endPreparing()
       host.close()

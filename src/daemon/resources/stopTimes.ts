@@ -30,7 +30,7 @@ export function newStopTimes(): StopTimes {
       const note = (resource: string, tookMs: number): void => {
         lately.set(resource, [tookMs, ...(lately.get(resource) ?? [])].slice(0, countedStops))
       }
-      if (first !== undefined) note(first, atMs - job.beganAtMs)
+      if (first !== undefined) note(first, atMs - job.beganAtMs - (job.drainMs ?? 0))
       for (const other of others) note(other, 0)
     },
     problems({ groups, nodes, pings, timing }) {

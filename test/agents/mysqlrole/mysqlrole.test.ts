@@ -101,6 +101,7 @@ const newHost = (): Host =>
     clock: monotonicClock,
     openDatabase,
     livedUntilMs: () => undefined,
+    cutOff: () => new AbortController().signal,
     lasting: memoryOnly(),
     sinceBoot: memoryOnly(),
     note: (text: string) => void notes.push(text),

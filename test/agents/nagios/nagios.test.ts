@@ -8,7 +8,13 @@ import { isProblem, type Ran } from '../../../src/agents/results.ts'
 const ran = (output: string, code = 0): Ran =>
   ({ ok: code === 0, end: { by: 'exit', code }, output, command: 'perl' }) as unknown as Ran
 
+const path = '/etc/nagios4/nagios.cfg'
+
 describe('the main configuration', () => {
+  test('a relative path begins at the folder of the file', () => {
+    const text = 'status_file=../s\nretain_state_information=1\nstate_retention_file=var/r\n'
+    expect(readMainConfig(text, path)).toMatchObject({ statusFile: '/etc/s', stateFile: '/etc/nagios4/var/r' })
+  })
   test('has the paths; the last line of a setting counts', () => {
     const text = `status_file=/old
  # status_file=/no
@@ -16,7 +22,7 @@ describe('the main configuration', () => {
 status_update_interval=5
 command_file=/rw/nagios.cmd
 `
-    expect(readMainConfig(text)).toEqual({
+    expect(readMainConfig(text, path)).toMatchObject({
       statusFile: '/var/status.dat',
       statusEveryMs: 5_000,
       querySockets: ['/rw/nagios.qh', '/rw/naemon.qh'],
@@ -25,13 +31,17 @@ command_file=/rw/nagios.cmd
   })
   test('without external commands there is no command file', () => {
     const text = 'status_file=/s\ncheck_external_commands=0\ncommand_file=/rw/nagios.cmd\nquery_socket=/q\n'
-    expect(readMainConfig(text)).toMatchObject({ commandFile: undefined, querySockets: ['/q'], statusEveryMs: 10_000 })
+    expect(readMainConfig(text, path)).toMatchObject({
+      commandFile: undefined,
+      querySockets: ['/q'],
+      statusEveryMs: 10_000,
+    })
   })
-  test('without status_file it cannot be used', () => expect(readMainConfig('log_file=/l\n')).toBeUndefined())
+  test('without status_file it cannot be used', () => expect(readMainConfig('log_file=/l\n', path)).toBeUndefined())
 })
 
 describe('health', () => {
-  const config = readMainConfig('status_file=/s\ncommand_file=/rw/nagios.cmd\n')!
+  const config = readMainConfig('status_file=/s\ncommand_file=/rw/nagios.cmd\n', path)!
   const good = 'status 3\ncommand read\nsocket /rw/nagios.qh\necho heard\n'
   test('is good with an answer, a new status file, and a pipe that is read', () => {
     expect(judgeHealth(ran(good), config)).toEqual({ status: 'running' })
