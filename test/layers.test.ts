@@ -57,7 +57,11 @@ const layers: readonly Layer[] = [
   { part: 'src/cluster.ts', below: [...core, 'src/cluster/'], pure: true },
   // Runs the core in virtual time, for tests.
   { part: 'src/simulator/', below: [...core, 'src/noteText.ts', 'src/cluster/', 'src/cluster.ts'], pure: true },
-  { part: 'src/agents/', below: ['src/types.ts', 'src/lease.ts', 'src/config/'], pure: false },
+  {
+    part: 'src/agents/',
+    below: ['src/types.ts', 'src/lease.ts', 'src/config/', 'src/resources/keptCopy.ts'],
+    pure: false,
+  },
   { part: 'src/beat/', below: ['src/types.ts', 'src/noDebugger.ts', 'src/membership/', 'src/config/'], pure: false },
   {
     part: 'src/daemon/',

@@ -7,6 +7,7 @@ import type { GroupName, NodeId, Outcome } from '../types.ts'
 import type { AddressKeeper } from './address/keeper.ts'
 import type { ServiceAddress } from './address/serviceAddress.ts'
 import type { Clock } from './clock.ts'
+import type { ClusterView } from './clusterView.ts'
 import type { DrbdFollower } from './drbd/events.ts'
 import type { DrbdNames } from './drbd/state.ts'
 import type { TextFiles } from './durableFiles.ts'
@@ -101,6 +102,8 @@ export interface Host {
   livedUntilMs(node: string): number | undefined
   /** Aborted while this node is cut off from the others. Another node then starts its groups soon, so a stop must not wait. */
   cutOff(): AbortSignal
+  /** What the manager knows about the cluster. Undefined in a command that runs without the manager. */
+  readonly cluster?: ClusterView | undefined
   /** Files that survive a reboot. */
   readonly lasting: TextFiles
   /** Files that are lost at a reboot. If the folder is full, the text is kept in memory instead: see `keepUnsaved`. */
@@ -121,6 +124,8 @@ export interface BindContext {
   readonly resource: string
   readonly group: GroupName
   readonly node: NodeId
+  /** The nodes that may run the group. */
+  readonly homes?: readonly NodeId[]
   /** Normally `/etc/ha.d`. */
   readonly configDir: string
   /** The directives of ha.cf as written. Scripts that were made for Linux-HA Heartbeat get them as variables HA_*. */
@@ -153,7 +158,7 @@ export interface Bound {
   readonly from?: string
   readonly timeouts: Timeouts
   /** How the program bin/last-resort stops the resource after the manager has died. */
-  readonly lastStop?: (host: Pick<Host, 'exists' | 'addresses'>) => LastStop | undefined
+  readonly lastStop?: (host: Pick<Host, 'exists' | 'addresses' | 'sinceBoot'>) => LastStop | undefined
   /** Returns why the agent is unusable now, for example because its script was removed. Not set if it is always usable. */
   noAgent?(): NoAgent | undefined
   /** Set for a service address: consecutive addresses are added and removed in one batch. */
@@ -165,6 +170,8 @@ export interface Bound {
    * receive data. Called after the manager has started, and repeated until it succeeds.
    */
   prepare?(host: Host): Promise<Outcome>
+  /** Starts work that goes on while the manager runs, on each node that may run the group. Returns a function that ends it. */
+  serve?(host: Host): () => void
   /** For DRBD: marks this node's copy of the DRBD resource `name` as outdated, so that DRBD does not make it primary. */
   outdate?(host: Host, name: string): Promise<Outcome>
   /** Starts the resource. Also succeeds if the resource already runs. */

@@ -29,6 +29,7 @@ export interface HostOptions {
   readonly livedUntilMs?: (node: string) => number | undefined
   /** Says whether this node is cut off: see `Host`. Default: it never is. */
   readonly cutOff?: () => AbortSignal
+  readonly cluster?: Host['cluster']
   readonly clock?: Clock
   /** Replaces the function that starts child processes, so that tests can run them in a network namespace. */
   readonly spawnChild?: SpawnChild
@@ -76,6 +77,7 @@ export function createHost(options: HostOptions): Host & { close(): void } {
     openDatabase,
     livedUntilMs: options.livedUntilMs ?? (() => undefined),
     cutOff: options.cutOff ?? (() => new AbortController().signal),
+    cluster: options.cluster,
     lasting: textFiles(join(options.stateDir ?? options.runDir, 'agents')),
     sinceBoot: keepUnsaved(textFiles(logDir), note),
     ...filesHere,

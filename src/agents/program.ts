@@ -189,7 +189,10 @@ const programs: Readonly<Record<string, string>> = {
   mysqlbinlog: 'default-mysql-client',
   mysqldump: 'default-mysql-client',
   perl: 'perl',
+  rsync: 'rsync',
   ss: 'iproute2',
+  ssh: 'openssh-client',
+  'ssh-keygen': 'openssh-client',
   systemctl: 'systemd',
   umount: 'mount',
 }

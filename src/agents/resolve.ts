@@ -6,6 +6,7 @@ import { ipaddr } from './address/ipaddr.ts'
 import type { Agent, BindContext, Bound, Host } from './agent.ts'
 import { drbd } from './drbd/drbd.ts'
 import { filesystem } from './filesystem/filesystem.ts'
+import { keep } from './keep/keep.ts'
 import { mysqlrole } from './mysqlrole/mysqlrole.ts'
 import { mysqlwait } from './mysqlwait.ts'
 import { nagios } from './nagios/nagios.ts'
@@ -16,7 +17,7 @@ import { lacksStatus, lsb, resourceD } from './scripts.ts'
 import { runsSystemd, systemd, unitExists, unitName } from './systemd.ts'
 import { webui } from './webui.ts'
 
-export const builtins: readonly Agent[] = [ipaddr, drbd, filesystem, nagios, webui, mysqlrole, mysqlwait]
+export const builtins: readonly Agent[] = [ipaddr, drbd, filesystem, keep, nagios, webui, mysqlrole, mysqlwait]
 
 /** Finds a built-in agent by its name or an alias. */
 export function builtin(name: string): Agent | undefined {
@@ -140,6 +141,7 @@ export const bindContext = (
   resource: name,
   group: group.name,
   node: self,
+  homes: group.homes,
   configDir,
   directives,
   operations: operations.get(name),

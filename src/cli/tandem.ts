@@ -8,6 +8,7 @@ import { addCheck } from './check/commands.ts'
 import { ask, defaultRunDir, reloadCommand } from './client.ts'
 import { addFence } from './fenceCommands.ts'
 import { addHistory } from './history/commands.ts'
+import { addKeep } from './keep/commands.ts'
 import { addMysql } from './mysql/commands.ts'
 import { runOn, takeNode } from './onNode.ts'
 import { addOrders } from './orderCommands.ts'
@@ -190,6 +191,8 @@ export function commands(terminal: Terminal, finish: (code: number) => void): Co
   addAlerts(program, terminal, finish)
   addFence(program, terminal, finish)
   addAgents(program, terminal, finish)
+  program.commandsGroup('Kept folders:')
+  addKeep(program, terminal, finish)
   program.commandsGroup('Replicated databases:')
   addMysql(program, terminal, finish)
   program.commandsGroup('Help:')

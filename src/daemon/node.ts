@@ -21,6 +21,7 @@ import { switchWatchdog } from './host/service.ts'
 import { type Loop, loopClock, startLoop, turnsLast } from './loop.ts'
 import { openNetworkWatch } from './network/networkWatch.ts'
 import type { Node, NodeOptions } from './nodeOptions.ts'
+import { clusterView } from './resources/clusterView.ts'
 import { openLocalResources } from './resources/localResources.ts'
 import { startPeriodicChecks } from './resources/periodicChecks.ts'
 import { storedOf } from './savedState.ts'
@@ -44,6 +45,7 @@ export function startNode(options: NodeOptions): Node {
       onMonitor: line => network.monitorLine(line),
       onLapsed: (group, is) => loop.post({ type: 'lapsed', group, is }),
       onAddress: (group, change) => recorder.address(group, change, nowMs()),
+      cluster: clusterView(() => loop.state()),
       livedUntilMs(node) {
         const trace = loop.state().members.traces.get(node as NodeId)
         return trace && trace.heartbeatAtMs + settings.timing.keepaliveMs

@@ -16,7 +16,10 @@ export type SafetyClass = 'at-least-one' | 'at-most-one'
  */
 const harmless: readonly string[] = ['IPaddr', 'IPaddr2', 'IPv6addr', 'SendArp', 'MailTo']
 
-/** Agents of disks, file systems, DRBD and replicated databases: two nodes that write to them at the same time destroy the data. */
+/**
+ * Agents of disks, file systems, DRBD and replicated databases: two nodes that write to them at the same time destroy the data.
+ * `keep` is not among them: each node writes its own folder, and the copy that loses is saved.
+ */
 const storage: readonly string[] = [
   ...['Filesystem', 'drbddisk', 'drbd', 'mysqlrole'],
   ...['LVM', 'LVM-activate', 'ZFS', 'Raid1', 'LinuxSCSI', 'ICP', 'ServeRAID'],

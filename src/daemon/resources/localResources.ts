@@ -69,7 +69,7 @@ export function openLocalResources(
   settings: Settings,
   dirs: { readonly configDir: string; readonly runDir: string; readonly stateDir?: string },
   report: (report: AddressReport) => void,
-  more: Pick<HostOptions, 'onMonitor' | 'livedUntilMs'> & {
+  more: Pick<HostOptions, 'onMonitor' | 'livedUntilMs' | 'cluster'> & {
     /**
      * Called when an address of a running group has disappeared without a stop (`is` true), and when all are back (`is` false).
      */
@@ -111,10 +111,8 @@ export function openLocalResources(
   }
 
   const copies = drbdCopies(bounds, host)
-  const endPreparing = prepareAll(
-    settings.groups.filter(isHome).flatMap(({ name }) => bounds.get(name)!),
-    host,
-  )
+  const mayRunHere = settings.groups.filter(isHome).flatMap(({ name }) => bounds.get(name)!)
+  const ends = [prepareAll(mayRunHere, host), ...mayRunHere.flatMap(bound => bound.serve?.(host) ?? [])]
 
   const withoutAgent = (): readonly (NoAgent & { readonly resource: string })[] =>
     all.flatMap(({ resource, noAgent }) => {
@@ -200,7 +198,7 @@ export function openLocalResources(
       else if (cutOff.signal.aborted) cutOff = new AbortController()
     },
     close() {
-      endPreparing()
+      for (const end of ends) end()
       host.close()
     },
   }

@@ -52,7 +52,7 @@ describe('catalog', () => {
         'built in',
         undefined,
         'NAME::ARGUMENTS',
-        'IPaddr2 IPaddr IPv6addr drbddisk drbd nagios naemon icinga webui mysqlrole mysqlwait',
+        'IPaddr2 IPaddr IPv6addr drbddisk drbd keep nagios naemon icinga webui mysqlrole mysqlwait',
       ],
       ['resource.d', '/conf/resource.d', 'NAME[::ARGUMENT...]', 'Filesystem mine'],
       ['resource.d', '/etc/ha.d/resource.d', 'NAME[::ARGUMENT...]', 'old'],

@@ -1,0 +1,154 @@
+/** The agent keep: a small folder that follows its group to the other nodes. docs/keep.md says what it promises. */
+import type { NodeId, Outcome } from '../../types.ts'
+import { type Agent, type Bound, type DataReport, type Host, type Timeouts, timeoutsFor } from '../agent.ts'
+import { withTimeLimit } from '../clock.ts'
+import { done, failed, isProblem } from '../results.ts'
+import { type Folder, type Kept, readFolder, usage } from './folder.ts'
+import { newReceiver } from './receiver.ts'
+import { findHindrances, lastingFailure, receiverReport, senderReport } from './report.ts'
+import type { Answer } from './requests.ts'
+import { saveDue } from './savedCopies.ts'
+import { scan } from './scan.ts'
+import { type Sender, startSender } from './sender.ts'
+import { serveRequests } from './server.ts'
+import { copyLimitMs, deliver } from './ssh.ts'
+import { restore, takeFolder } from './start.ts'
+import { isRunning, locked, readHolding, recover, runningFile, stampFolder } from './store.ts'
+
+/** A start waits this long for a newer copy. A stop waits this long for its last copy, and then succeeds without it. */
+const timeouts: Timeouts = { startMs: 60_000, stopMs: 10_000, monitorMs: 20_000 }
+const closeLimitMs = 2_000
+
+export const keep: Agent = {
+  meta: {
+    name: 'keep',
+    summary:
+      'A small folder that is copied to the other nodes whenever it changes. If its node dies, the changes of the last seconds may be lost. Not for databases',
+    usage,
+    timeouts,
+    yieldsToScript: true,
+  },
+  bind(args, context) {
+    const folder = readFolder(args, context)
+    return isProblem(folder) ? folder : bound(folder, timeoutsFor(timeouts, context))
+  },
+}
+
+function bound(folder: Folder, limits: Timeouts): Bound {
+  const { resource } = folder
+  const on = (host: Host): Kept => ({ ...folder, host })
+  let isServing = false
+  /** Set while the resource runs under the daemon. */
+  let sender: Sender | undefined
+  /** What was doubtful at the start. `tandem status` shows it until all nodes have a copy from this node. */
+  let warnings: readonly string[] = []
+
+  async function start(kept: Kept): Promise<Outcome> {
+    if (!isRunning(kept)) {
+      warnings = await takeFolder(kept, limits.startMs)
+      for (const warning of warnings) kept.host.note(`${resource}: ${warning}`)
+    }
+    if (isServing) sender ??= startSender(kept)
+    return done
+  }
+
+  /** Always succeeds: a folder that stays behind endangers no other node, and the next start asks for it. */
+  async function stop(kept: Kept): Promise<Outcome> {
+    if (!isRunning(kept)) return done
+    const { host } = kept
+    const missed = (await sender?.push(limits.stopMs)) ?? []
+    for (const [peer, why] of missed) host.note(`${resource}: ${peer} did not get the last copy: ${why}`)
+    const last = sender?.refusal() === undefined ? sender?.stamp() : undefined
+    sender?.end()
+    ;[sender, warnings] = [undefined, []]
+    // Records that the folder has not changed since its last stamp. Without that record, `recover` gives it a newer one.
+    const closed = locked(kept, async () => last && stampFolder(kept, last, false))
+    await withTimeLimit(closed, closeLimitMs, 'the disk hangs').catch(() => {})
+    host.sinceBoot.remove(runningFile(kept))
+    return done
+  }
+
+  function serve(kept: Kept): () => void {
+    const receiver = newReceiver(kept)
+    isServing = true
+    if (isRunning(kept)) sender = startSender(kept)
+    const close = serveRequests(kept, async (request, transfer) => {
+      switch (request.verb) {
+        case 'state': {
+          const asker = sender?.peers.find(({ peer }) => peer === request.from)
+          const undelivered = sender?.refusal() ?? (asker && lastingFailure(kept, asker))
+          return { holding: await locked(kept, () => recover(kept)), undelivered }
+        }
+        case 'offer':
+          return receiver.offer(request.stamp, transfer)
+        case 'commit':
+          return receiver.commit(request.stamp)
+        case 'send':
+          return sendTo(kept, request.to)
+        case 'push':
+          return push(kept, sender)
+        case 'restore':
+          return restore(kept, request.copy, receiver)
+      }
+    })
+    return () => {
+      close()
+      sender?.end()
+      ;[sender, isServing] = [undefined, false]
+    }
+  }
+
+  async function tend(kept: Kept): Promise<DataReport> {
+    const unsaved = await locked(kept, async () => {
+      if ((await recover(kept)).stamp !== undefined && sender?.refusal() === undefined) await saveDue(kept)
+    }).then(
+      () => [],
+      (error: Error) => [error.message],
+    )
+    if (sender?.peers.every(({ holding }) => holding?.stamp?.writer === kept.self)) warnings = []
+    const report = sender ? senderReport(kept, sender) : receiverReport(kept, await readHolding(kept))
+    return { ...report, problems: [...report.problems, ...unsaved] }
+  }
+
+  return {
+    resource,
+    kind: 'filesystem',
+    timeouts: limits,
+    start: host => start(on(host)).catch((error: Error) => failed(error.message)),
+    stop: host => stop(on(host)),
+    monitor: async host => ({ status: isRunning(on(host)) ? 'running' : 'stopped' }),
+    serve: host => serve(on(host)),
+    ready: async host => (isRunning(on(host)) ? [] : findHindrances(on(host))),
+    advice: async host => (isRunning(on(host)) ? findHindrances(on(host)) : []),
+    troubles: () => warnings.map(text => ({ level: 'warning', code: 'KEEP', text: `${resource}: ${text}` })),
+    tending: { everyMs: 1_000, tend: host => tend(on(host)) },
+    lastStop: host => ({
+      by: 'program',
+      file: 'rm',
+      args: ['-f', host.sinceBoot.path(runningFile(folder))],
+      env: {},
+      limitMs: limits.stopMs,
+    }),
+  }
+}
+
+/** Delivers the copy of this node to a node that is about to start the group. The lock keeps the copy unchanged meanwhile. */
+async function sendTo(kept: Kept, peer: NodeId): Promise<Answer> {
+  if (!kept.peers.includes(peer)) return { why: `${peer} is not a node of ${kept.group} on ${kept.self}` }
+  return locked(kept, async () => {
+    const { stamp } = await recover(kept)
+    if (stamp === undefined) return { why: `${kept.self} has no copy` }
+    await scan(kept.path)
+    return deliver(kept, peer, stamp, true, { purpose: 'send', timeoutMs: copyLimitMs })
+  })
+}
+
+async function push({ path, self, peers }: Kept, sender: Sender | undefined): Promise<Answer> {
+  if (sender === undefined)
+    return { why: `the group of ${path} does not run on ${self}; type the command on the node that runs it` }
+  const missed = await sender.push(copyLimitMs)
+  return {
+    lines: peers.filter(peer => !missed.has(peer)).map(peer => `${path}: copied to ${peer}`),
+    why: [...missed].map(([peer, why]) => `${path}: not copied to ${peer}: ${why}`).join('\n') || undefined,
+  }
+}

@@ -1,0 +1,85 @@
+/** What `tandem status` and `tandem check --live` say about a kept folder. */
+import { type Holding, isNewer, type Stamp } from '../../resources/keptCopy.ts'
+import type { DataReport } from '../agent.ts'
+import { cannot, type Hindrance, might } from '../results.ts'
+import { type Kept, whyUnusable } from './folder.ts'
+import { foreignText } from './receiver.ts'
+import { scan } from './scan.ts'
+import { isAlive, type PeerCopy, type Sender } from './sender.ts'
+import { whyNoSsh } from './ssh.ts'
+import { askPeers } from './start.ts'
+import { isEmptyFolder, readHolding } from './store.ts'
+
+/** A failure counts as a problem after this time. Shorter ones are normal while a node starts or dies. */
+const patienceMs = 3_000
+
+/** The time since `atMs` (wall clock), such as `3 s`, `12 min` or `5 h`. */
+export function ageText(atMs: number): string {
+  const seconds = Math.max(0, Math.round((Date.now() - atMs) / 1_000))
+  if (seconds < 120) return `${seconds} s`
+  if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`
+  return seconds < 172_800 ? `${Math.floor(seconds / 3_600)} h` : `${Math.floor(seconds / 86_400)} days`
+}
+
+/** Why copies do not reach a living node; undefined if they do. */
+export const lastingFailure = (kept: Kept, { peer, failure }: PeerCopy): string | undefined =>
+  failure && isAlive(kept, peer) && kept.host.clock.nowMs() - failure.sinceMs >= patienceMs ? failure.why : undefined
+
+function copyText({ peer, holding }: PeerCopy, own: Stamp | undefined): string {
+  if (holding === undefined) return `${peer} has not answered`
+  if (holding.stamp === undefined) return `${peer} has no copy`
+  const state = isNewer(own, holding.stamp) ? 'lacks later changes' : 'current'
+  return `the copy on ${peer} is ${ageText(holding.stamp.madeAtMs)} old (${state})`
+}
+
+/** The report of the node that runs the group. */
+export function senderReport(kept: Kept, sender: Sender): DataReport {
+  const refusal = sender.refusal()
+  const failures = sender.peers.flatMap(one => {
+    const why = lastingFailure(kept, one)
+    return why === undefined ? [] : `copying to ${one.peer} fails: ${why}`
+  })
+  const problems = refusal === undefined ? failures : [`no copies are made: ${refusal}`]
+  const copies = sender.peers.map(one => copyText(one, sender.stamp())).join(', ')
+  return {
+    lines: [`${kept.path}: ${refusal === undefined ? copies || 'no other node can run the group' : 'not copied'}`],
+    problems,
+    ifDies: `changes in ${kept.path} ${problems.length > 0 ? 'since the last copy' : 'of the last seconds'} may be lost`,
+  }
+}
+
+/** The report of the other nodes. */
+export const receiverReport = (kept: Kept, { stamp, isForeign }: Holding): DataReport => ({
+  lines: [
+    stamp === undefined
+      ? `${kept.path}: ${kept.self} has no copy`
+      : `${kept.path}: the copy on ${kept.self} is ${ageText(stamp.madeAtMs)} old (made by ${stamp.writer})`,
+  ],
+  problems: isForeign && kept.host.cluster?.ownEpoch(kept.group) === undefined ? [foreignText(kept, kept.self)] : [],
+})
+
+/** Checks the folder, the keys and the other nodes. An error makes this node the last choice for the group. */
+export async function findHindrances(kept: Kept): Promise<readonly Hindrance[]> {
+  const unusable = (await whyUnusable(kept)) ?? (await whyRefused(kept))
+  if (unusable !== undefined) return [cannot(unusable)]
+  const noSsh = kept.peers.length > 0 ? whyNoSsh(kept) : undefined
+  if (noSsh !== undefined) return [might(`${kept.path} cannot be copied to other nodes: ${noSsh}`)]
+  const states = await askPeers(kept, 'check')
+  const own = await readHolding(kept)
+  if (own.isForeign && states.some(({ holding }) => holding?.stamp)) return [cannot(foreignText(kept, kept.self))]
+  return states.flatMap(({ peer, why, holding, undelivered }) => {
+    if (holding === undefined) return might(`copies cannot reach ${peer}: ${why}`)
+    if (holding.isForeign && own.stamp !== undefined) return might(foreignText(kept, peer))
+    return undelivered !== undefined && isNewer(holding.stamp, own.stamp)
+      ? cannot(`${peer} has a newer copy of ${kept.path}, and cannot deliver it to ${kept.self}: ${undelivered}`)
+      : []
+  })
+}
+
+async function whyRefused({ path }: Kept): Promise<string | undefined> {
+  if (await isEmptyFolder(path)) return undefined
+  return scan(path).then(
+    () => undefined,
+    (error: Error) => error.message,
+  )
+}

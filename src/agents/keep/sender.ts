@@ -1,0 +1,191 @@
+/** On the node that runs the group: gives each change of the folder a new stamp, and delivers it to the other nodes. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Holding, isNewer, nextStamp, type Stamp, stampAbove } from '../../resources/keptCopy.ts'
+import type { NodeId } from '../../types.ts'
+import type { Kept } from './folder.ts'
+import type { Answer } from './requests.ts'
+import { scan } from './scan.ts'
+import { ask, askLimitMs, copyLimitMs, deliver } from './ssh.ts'
+import { locked, readRecord, stampFolder } from './store.ts'
+import { newWatcher } from './watcher.ts'
+
+/** The least time between two copies to one node. */
+const gapMs = 1_000
+/** The folder is also scanned this often, because inotify misses some writes, such as those through mmap(2). */
+const scanEveryMs = 2_000
+/** A node that has the current copy is asked this often whether it still has it. */
+const askEveryMs = 10_000
+/** The time between two attempts after the first few have failed. */
+const retryMs = 5_000
+const quickAttempts = 5
+/** A node that has lost the group learns that from the next heartbeat. So a node that is refused for this long is the real owner. */
+const overruleMs = 10_000
+
+/** What the sender knows about another node. */
+export interface PeerCopy {
+  readonly peer: NodeId
+  /** From its last answer. */
+  holding?: Holding | undefined
+  /** Why the last attempt failed, since when attempts fail (monotonic clock), and how many did. */
+  failure?: { readonly why: string; readonly sinceMs: number; readonly count: number } | undefined
+}
+
+export interface Sender {
+  readonly peers: readonly Readonly<PeerCopy>[]
+  /** The stamp of the folder. */
+  stamp(): Stamp | undefined
+  /** Why no copies are made at all, for example because the folder is too large. */
+  refusal(): string | undefined
+  /** Makes a copy now, and waits at most `limitMs` for the living nodes. Returns why a node lacks it, by node. */
+  push(limitMs: number): Promise<ReadonlyMap<NodeId, string>>
+  end(): void
+}
+
+interface Lane extends PeerCopy {
+  /** The running attempt. Each node has its own, so that a slow node delays no other. */
+  work?: Promise<void> | undefined
+  triedAtMs: number
+}
+
+export const isAlive = ({ host }: Kept, peer: NodeId): boolean => host.cluster?.isAlive(peer) ?? true
+
+export function startSender(kept: Kept): Sender {
+  const { clock } = kept.host
+  const lanes: Lane[] = kept.peers.map(peer => ({ peer, triedAtMs: -Infinity }))
+  const ending = new AbortController()
+  const { signal: cancel } = ending
+  let stamp: Stamp | undefined
+  let refusal: string | undefined
+  let fingerprint: string | undefined
+  let isTouched = true
+  let scannedAtMs = -Infinity
+  let scanning: Promise<void> | undefined
+  const watcher = newWatcher(() => {
+    isTouched = true
+  })
+
+  /** Gives the folder a new stamp if it has changed, or if `restamp` says how. */
+  const look = (restamp?: (last: Stamp) => Stamp): Promise<void> =>
+    locked(kept, async () => {
+      if (cancel.aborted) return
+      isTouched = false
+      scannedAtMs = clock.nowMs()
+      const found = await scan(kept.path)
+      if (!cancel.aborted && watcher.cover(found.folders)) isTouched = true
+      if (restamp !== undefined || found.fingerprint !== fingerprint) {
+        const last = stamp ?? (await readRecord(kept))?.stamp ?? stampAbove(undefined, kept.self, Date.now())
+        const next = restamp?.(last) ?? nextStamp(last, Date.now())
+        await stampFolder(kept, next, true)
+        ;[stamp, fingerprint] = [next, found.fingerprint]
+      }
+      refusal = undefined
+    }).catch((error: Error) => {
+      refusal = error.message
+    })
+
+  const lacksCopy = ({ holding }: Lane): boolean => isNewer(stamp, holding?.stamp)
+
+  function attempt(lane: Lane, byContent: boolean): Promise<void> {
+    const { peer, failure, holding } = lane
+    lane.triedAtMs = clock.nowMs()
+    // After a failure the peer may have lost its power, so sizes and times of its files prove nothing.
+    const answer = lacksCopy(lane)
+      ? deliver(kept, peer, stamp!, byContent || !holding || !!failure, {
+          purpose: 'copy',
+          timeoutMs: copyLimitMs,
+          cancel,
+        })
+      : ask(kept, peer, { verb: 'state', from: kept.self }, { purpose: 'copy', timeoutMs: askLimitMs, cancel })
+    lane.work = answer.then(found => {
+      learn(lane, found)
+      lane.work = undefined
+    })
+    return lane.work
+  }
+
+  function learn(lane: Lane, { holding, why = whyAhead(holding) }: Answer): void {
+    const isOtherRefusal = holding !== undefined && lane.failure?.why !== why
+    const { sinceMs = clock.nowMs(), count = 0 } = (isOtherRefusal ? undefined : lane.failure) ?? {}
+    lane.holding = holding ?? lane.holding
+    lane.failure = why === undefined ? undefined : { why, sinceMs, count: count + 1 }
+  }
+
+  const whyAhead = (holding: Holding | undefined): string | undefined =>
+    isNewer(holding?.stamp, stamp) ? hasNewerCopy : undefined
+
+  /**
+   * The group may have started here while the node with the newest copy was off. That node refuses our copies when it returns,
+   * and its old state would win at the next start. So the owner begins a higher epoch. The other node saves what it had.
+   */
+  function overrule(): Promise<void> | undefined {
+    const ahead = lanes.find(
+      ({ peer, failure }) =>
+        failure?.why === hasNewerCopy && clock.nowMs() - failure.sinceMs > overruleMs && isAlive(kept, peer),
+    )
+    const runsElsewhere = lanes.some(({ peer, holding }) => holding?.isRunning && isAlive(kept, peer))
+    if (ahead === undefined || runsElsewhere || kept.host.cluster?.ownEpoch(kept.group) === undefined) return undefined
+    kept.host.note(
+      `${kept.resource}: ${ahead.peer} has changes that this node lacked when it started the group; they are replaced now; to see them, type on ${ahead.peer}: tandem keep list`,
+    )
+    ahead.failure = undefined
+    return look(() => stampAbove(ahead.holding?.stamp, kept.self, Date.now()))
+  }
+
+  function isDue(lane: Lane): boolean {
+    const { failure, triedAtMs } = lane
+    const waitMs = failure && failure.count > quickAttempts ? retryMs : failure || lacksCopy(lane) ? gapMs : askEveryMs
+    return clock.nowMs() - triedAtMs >= waitMs
+  }
+
+  function tick(): void {
+    if (scanning === undefined && clock.nowMs() - scannedAtMs >= (isTouched ? gapMs : scanEveryMs))
+      scanning = (overrule() ?? look()).then(() => {
+        scanning = undefined
+        sendDue()
+      })
+    sendDue()
+  }
+
+  function sendDue(): void {
+    if (stamp === undefined || refusal !== undefined || cancel.aborted) return
+    for (const lane of lanes) {
+      if (!isAlive(kept, lane.peer)) lane.failure = undefined
+      else if (lane.work === undefined && isDue(lane)) void attempt(lane, false)
+    }
+  }
+
+  async function push(limitMs: number): Promise<ReadonlyMap<NodeId, string>> {
+    const late = sleep(limitMs, undefined, { ref: false })
+    let wanted: Stamp | undefined
+    const has = ({ holding }: Lane): boolean => wanted !== undefined && !isNewer(wanted, holding?.stamp)
+    const send = async (lane: Lane): Promise<void> => {
+      while (lane.work !== undefined && !has(lane)) await lane.work
+      if (!has(lane) && isAlive(kept, lane.peer)) await attempt(lane, true)
+    }
+    const work = look(last => nextStamp(last, Date.now())).then(async () => {
+      if (refusal !== undefined) return
+      wanted = stamp
+      await Promise.all(lanes.filter(({ peer }) => isAlive(kept, peer)).map(send))
+    })
+    await Promise.race([work, late])
+    const whyNot = ({ peer, failure }: Lane): string =>
+      refusal ?? (isAlive(kept, peer) ? (failure?.why ?? `no answer within ${limitMs / 1_000} s`) : 'it is not up')
+    return new Map(lanes.filter(lane => !has(lane) || lane.failure).map(lane => [lane.peer, whyNot(lane)]))
+  }
+
+  const timer = setInterval(tick, 100).unref()
+  tick()
+  return {
+    peers: lanes,
+    stamp: () => stamp,
+    refusal: () => refusal,
+    push,
+    end() {
+      ending.abort()
+      clearInterval(timer)
+      watcher.cover(new Map())
+    },
+  }
+}
+
+export const hasNewerCopy = 'it has a newer copy'

@@ -1,0 +1,57 @@
+/** The socket on which the daemon answers requests about one kept folder. It exists only for folders in this node's haresources. */
+import { rmSync } from 'node:fs'
+import { createServer, type Socket } from 'node:net'
+import { type Kept, socketName } from './folder.ts'
+import type { Transfer } from './receiver.ts'
+import { type Answer, OperatorRequest, PeerRequest, parseLine } from './requests.ts'
+
+/** Returns undefined if it has begun the transfer, which then uses the connection. */
+export type Respond = (request: PeerRequest | OperatorRequest, transfer: Transfer) => Promise<Answer | undefined>
+
+const longestLine = 4_096
+
+/**
+ * A request is one line: `peer PID JSON` from bin/keep-receive, or `operator PID JSON` from `tandem keep`. Only root can reach the
+ * socket. Returns a function that closes it.
+ */
+export function serveRequests(kept: Kept, respond: Respond): () => void {
+  const path = kept.host.sinceBoot.path(socketName(kept))
+  const server = createServer(socket => {
+    let text = ''
+    socket.setEncoding('utf8').on('error', () => socket.destroy())
+    socket.on('data', function read(chunk: string) {
+      text += chunk
+      if (text.length > longestLine) return void socket.destroy()
+      if (!text.endsWith('\n')) return
+      socket.off('data', read)
+      void answer(text, socket, respond).then(found => found && socket.end(`${JSON.stringify(found)}\n`))
+    })
+  })
+  server.on('error', error => kept.host.note(`${kept.resource}: this node cannot receive copies: ${error.message}`))
+  rmSync(path, { force: true })
+  server.listen(path).unref()
+  return () => void server.close()
+}
+
+async function answer(line: string, socket: Socket, respond: Respond): Promise<Answer | undefined> {
+  const [, origin, pid, json] = /^(peer|operator) (\d+) (.*)\n$/.exec(line) ?? []
+  const request = origin === 'operator' ? parseLine(OperatorRequest, json) : parseLine(PeerRequest, json)
+  if (request === undefined) return { why: 'unknown request; this key can only deliver copies of kept folders' }
+  return respond(request, transferOn(socket, Number(pid))).catch((error: Error) => ({ why: error.message }))
+}
+
+/** rsync and its children inherit the connection, so it closes when the last of them has ended. They are one process group. */
+function transferOn(socket: Socket, pid: number): Transfer {
+  const closed = new Promise<void>(resolve => socket.once('close', () => resolve()))
+  return {
+    begin: config => void socket.write(`rsync ${config}\n`),
+    end() {
+      try {
+        if (!socket.closed && pid > 1) process.kill(-pid, 'SIGKILL')
+      } catch {
+        // It has just ended.
+      }
+      return closed
+    },
+  }
+}

@@ -1,0 +1,32 @@
+/** Watches a folder and its subfolders with inotify. */
+import { type FSWatcher, watch } from 'node:fs'
+import type { Scan } from './scan.ts'
+
+export interface Watcher {
+  /** Watches exactly these folders from now on. Returns true if one is new: it may have changed before its watch began. */
+  cover(folders: Scan['folders']): boolean
+}
+
+/** The option `recursive` of Node.js 20 is not used: on Linux it watches each file, and loses files that are replaced by a rename. */
+export function newWatcher(changed: () => void): Watcher {
+  const watched = new Map<string, { readonly inode: number; readonly watcher: FSWatcher }>()
+  return {
+    cover(folders) {
+      for (const [path, { inode, watcher }] of watched) {
+        if (folders.get(path) === inode) continue
+        watcher.close()
+        watched.delete(path)
+      }
+      const before = watched.size
+      for (const [path, inode] of folders) {
+        if (watched.has(path)) continue
+        try {
+          watched.set(path, { inode, watcher: watch(path, { persistent: false }, changed).on('error', changed) })
+        } catch {
+          // The folder is gone, or the host has no watches left. The regular scan finds its changes.
+        }
+      }
+      return watched.size > before
+    },
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * What simulated hosts need for `keep::/srv/NAME`: a /srv of their own, a real sshd, and the keys.
+ *
+ * Call `configure` for each node, then `setUpKeep` once, then start the daemons. After each `powerOn`, call `bootKeepHost`.
+ */
+import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { findProgram } from '../../src/agents/program.ts'
+import { run } from '../hosts/shell.ts'
+import { type NodeLab, runIn, type TestNode } from '../integration/nodeLab.ts'
+
+/** Why the tests of keep cannot run here; undefined if they can. */
+export const whyNoKeep = ['sshd', 'ssh', 'rsync'].every(findProgram)
+  ? undefined
+  : 'needs the packages openssh-server and rsync'
+
+/** The path outside of the host of a file below /srv. It survives a power loss. */
+export const onDisk = (node: TestNode, path: string): string => join(node.host.dir, path)
+
+const sshDir = (node: TestNode): string => join(node.host.dir, 'ssh')
+
+/** Runs the built `tandem` inside the host, and returns its output. Rejects unless it exits with 0. */
+export const tandemIn = (lab: NodeLab, node: TestNode, ...words: string[]): Promise<string> =>
+  runIn(node.host, [process.execPath, join(lab.dist, 'tandem.cjs'), '--run-dir', node.runDir, ...words], 60_000)
+
+/** Runs `tandem keep ...` inside the host. */
+export const keepIn = (lab: NodeLab, node: TestNode, ...words: string[]): Promise<string> =>
+  tandemIn(lab, node, 'keep', ...words, '--config-dir', node.configDir)
+
+/** The options of `tandem keep setup`, `key` and `trust` for the sshd of this host. */
+export const keyOptions = (node: TestNode): string[] => [
+  ...['--authorized-keys', join(sshDir(node), 'authorized_keys')],
+  ...['--host-key', join(sshDir(node), 'host_key.pub')],
+]
+
+/** Gives each host its sshd, but no keys for copies. */
+export async function installSshd(lab: NodeLab): Promise<void> {
+  // `tandem keep trust` looks for bin/keep-receive beside the folder of its bundle.
+  if (!existsSync(join(lab.dir, 'bin'))) symlinkSync(resolve('bin'), join(lab.dir, 'bin'))
+  const nodes = [...lab.nodes.values()]
+  const hosts = nodes.map(({ name, host }) => `${host.address} ${name}\n`).join('')
+  writeFileSync(join(lab.dir, 'hosts'), `127.0.0.1 localhost\n${hosts}`)
+  for (const node of nodes) {
+    const dir = sshDir(node)
+    for (const folder of [dir, onDisk(node, '/srv')]) mkdirSync(folder, { recursive: true })
+    await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', join(dir, 'host_key')])
+    // StrictModes refuses a file below /tmp.
+    const config = `HostKey ${dir}/host_key\nAuthorizedKeysFile ${dir}/authorized_keys\nStrictModes no\nPermitRootLogin prohibit-password\nSetEnv HOME=${dir}\n`
+    writeFileSync(join(dir, 'sshd_config'), config)
+    await bootKeepHost(lab, node)
+  }
+}
+
+/** Gives each host its sshd, and exchanges the keys with `tandem keep key` and `tandem keep trust`. */
+export async function setUpKeep(lab: NodeLab): Promise<void> {
+  await installSshd(lab)
+  const nodes = [...lab.nodes.values()]
+  const lines = await Promise.all(nodes.map(node => keepIn(lab, node, 'key', ...keyOptions(node))))
+  const file = join(lab.dir, 'keys')
+  writeFileSync(file, lines.join('\n'))
+  await Promise.all(nodes.map(node => keepIn(lab, node, 'trust', file, ...keyOptions(node))))
+}
+
+/** Mounts /srv and /etc/hosts of a host that has just booted, and starts its sshd. */
+export async function bootKeepHost(lab: NodeLab, node: TestNode): Promise<void> {
+  const script = [
+    `mount --bind ${onDisk(node, '/srv')} /srv`,
+    `mount --bind ${lab.dir}/hosts /etc/hosts`,
+    'mkdir -p /run/sshd',
+    `${findProgram('sshd')} -f ${sshDir(node)}/sshd_config -E ${sshDir(node)}/log`,
+  ]
+  await runIn(node.host, ['sh', '-ec', script.join('\n')])
+}
