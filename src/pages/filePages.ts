@@ -101,6 +101,12 @@ export function haResourcesPage(version: string, sample: string): string {
         return tagged(bold(meta.usage), `${meta.summary}.${also}`)
       }),
     ),
+    section(
+      'NOTIFICATIONS OF NAGIOS',
+      paragraph(
+        'Write "&& /usr/lib/tandem/told" at the end of each notification command of Nagios or Naemon. This program makes the daemon save its state, so that the next node does not repeat the notification after a crash. "tandem check --live" names the other settings that are needed.',
+      ),
+    ),
     example('haresources', sample),
     seeAlso('ha.cf(5)', 'agents.ini(5)', 'tandem(8)'),
   )
