@@ -53,6 +53,12 @@ const steps = [
     count: ofDatabases,
   },
   {
+    name: 'monitoring',
+    command: npm('test:monitoring', '--', '--short'),
+    limitSeconds: 300,
+    count: () => vitest('monitoring'),
+  },
+  {
     name: 'chaos',
     command: npm('chaos', '--', '--iterations', '10', '--timing', 'quick', '--nodes', '2'),
     limitSeconds: 180,
