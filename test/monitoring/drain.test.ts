@@ -151,7 +151,7 @@ describe.runIf(hasNagios)('a real Nagios under Tandem', { timeout: 120_000 }, ()
   })
 
   test.runIf(isLong)('a daemon that stands still is stopped within stop_timeout', async () => {
-    signal(Math.min(...pidsOf(/^\/usr\/sbin\/nagios4 \/etc/)), 'SIGSTOP')
+    await runIn(active.host, ['/usr/local/sbin/systemctl', 'freeze'])
     const [since, orderedAtMs] = [logMark(active), Date.now()]
     await move()
     expect(Date.now() - orderedAtMs).toBeLessThan(stopTimeoutMs)
@@ -162,7 +162,7 @@ describe.runIf(hasNagios)('a real Nagios under Tandem', { timeout: 120_000 }, ()
   test.runIf(isLong).each([
     ['tandemd', false],
     ['tandemd and its drain', true],
-  ])('if %s is killed in a drain, the daemon checks again', async (_, killsDrain) => {
+  ])('after a kill of %s in a drain, the daemon checks again', async (_, killsDrain) => {
     await beginDrain()
     const drains = killsDrain ? pidsOf(/^\S*perl .* drain /s) : []
     expect(drains).toHaveLength(killsDrain ? 1 : 0)

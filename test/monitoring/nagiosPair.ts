@@ -136,6 +136,8 @@ case " $* " in
   setsid unshare --pid --fork --mount-proc /usr/sbin/nagios4 /etc/nagios4/nagios.cfg >/dev/null 2>&1 &
   echo $! >/run/nagios.pid
   until [ -p $pipe ]; do kill -0 $! || exit 1; sleep 0.02; done ;;
+*" freeze "*)
+  kill -STOP $(main) ;;
 *" stop "*)
   date +%s%3N >${dir}/stopped
   [ ! -e ${dir}/stop-fails ] || exit 1
