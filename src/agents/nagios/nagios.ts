@@ -195,10 +195,13 @@ async function checkConfig(host: Host, resource: string, base: string, path: str
   const programs = [`/usr/sbin/${base}`, `/usr/bin/${base}`, `/usr/local/${base}/bin/${base}`]
   const file = programs.find(host.isExecutable)
   if (file === undefined) return undefined // Skip the check. If the configuration has errors, the start of the unit fails.
-  const ran = await host.run({ resource, action: 'start', file, args: ['-v', path], timeoutMs: 60_000 })
-  return ran.ok
-    ? undefined
-    : `${base} was not started, because its configuration has errors: ${firstError(ran)}; to see all, type: ${base} -v ${path}`
+  // Naemon refuses to run as root. If it has another user than naemon here, runuser fails, and the check is skipped too.
+  const asUser = base === 'naemon' ? ['runuser', '-u', 'naemon', '--'] : []
+  const [program, ...args] = [...asUser, file, '-v', path]
+  const ran = await host.run({ resource, action: 'start', file: program!, args, timeoutMs: 60_000 })
+  if (ran.ok || ran.output.startsWith('runuser:')) return undefined
+  const command = [...asUser, base, '-v', path].join(' ')
+  return `${base} was not started, because its configuration has errors: ${firstError(ran)}; to see all, type: ${command}`
 }
 
 const firstError = (ran: Ran): string => /^\s*Error:?\s*(.*)$/m.exec(ran.output)?.[1]?.trim() ?? explain(ran)

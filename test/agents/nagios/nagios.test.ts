@@ -140,6 +140,18 @@ describe('the resource', () => {
     expect(runs).not.toContain('systemctl start nagios4.service')
   })
 
+  test.each([
+    ['', 0, true],
+    ['Error: Could not find any host matching "web"\n', 1, false],
+    ['runuser: user naemon does not exist\n', 1, true],
+  ])('Naemon refuses root, so its own user checks the configuration: %j', async (output, code, ok) => {
+    const files = ['/lib/systemd/system/naemon.service', '/etc/naemon/naemon.cfg', '/usr/bin/naemon']
+    const refusal = ran('ERROR: do not start naemon as root user.\n', 1)
+    const { host, runs } = setUp(files, { ...fine, '/usr/bin/naemon': refusal, runuser: ran(output, code) })
+    expect(await bind([], 'naemon').start(host, { holdUntilMs: undefined })).toMatchObject({ ok })
+    expect(runs).toContain('runuser naemon /usr/bin/naemon /etc/naemon/naemon.cfg')
+  })
+
   test('removes a command file that is a plain file', async () => {
     const { host, notes } = setUp(debian, { ...fine, perl: ran('removed\n') })
     await bind([]).start(host, { holdUntilMs: undefined })
