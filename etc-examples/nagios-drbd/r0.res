@@ -4,6 +4,11 @@ resource r0 {
   device /dev/drbd0;
   disk /dev/vg0/shared;
   meta-disk internal;
+  disk {
+    # While Nagios writes, DRBD slows the copy to a returned node down to this rate. The default of 250k takes an hour per gigabyte,
+    # and no fail-over is possible in that time.
+    c-min-rate 20M;
+  }
   net {
     # After a split brain DRBD discards no changes by itself: an administrator decides.
     after-sb-0pri discard-zero-changes;
