@@ -57,22 +57,25 @@ systemd-update-utmp.service systemd-update-utmp-runlevel.service systemd-user-se
     /\s/,
   )
 
-const installScript = (checkout: string): string => `set -e
+/** A script that installs the programs and the systemd units of the package. @param checkout its folder on this machine */
+export const installPackage = (checkout: string): string => `set -e
 cd /lab/host${checkout}
 mkdir -p ${installed}/dist
 cp -r bin ${installed}
 cp dist/*.cjs ${installed}/dist
 cp debian/tandem.slice /etc/systemd/system
 for unit in debian/tandem.*.service; do cp $unit /etc/systemd/system/\${unit#debian/tandem.}; done
+systemctl stop systemd-logind dbus.socket dbus || :
+systemctl mask -q --no-reload ${unneeded.join(' ')}
+systemctl daemon-reload`
+
+const installScript = (checkout: string): string => `${installPackage(checkout)}
 rm -rf /etc/ha.d/agents.ini /var/lib/tandem
 echo options softdog nowayout=0 >/etc/modprobe.d/softdog.conf
 echo softdog >/etc/modules-load.d/softdog.conf
 modprobe softdog
 sed -i ${drbdEdits.join(' ')} /etc/drbd.d/r0.res
 drbdadm adjust r0
-systemctl stop systemd-logind dbus.socket dbus || :
-systemctl mask -q --no-reload ${unneeded.join(' ')}
-systemctl daemon-reload
 sync`
 
 /**

@@ -1,0 +1,153 @@
+/** The recipe `nagios-drbd` on two virtual machines with real DRBD, ext4, Nagios and nullmailer, while the active one loses power. */
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { type GuestName, type Laboratory, openLaboratory, other } from '../lab/laboratory.ts'
+import { sleep, until } from '../lab/pair.ts'
+import { type Mark, markedServices, setMark } from './drbd/marks.ts'
+import { failOver, installRecipe, labFolder, queued, untilHealthy, whyNoPair } from './drbd/pair.ts'
+import { openRelay, type Relay } from './drbd/relay.ts'
+import { checkEveryMs, objects, openServices, type Services, serviceCount } from './drbd/services.ts'
+import { isLong, rounds } from './size.ts'
+
+const powerLosses = rounds({ short: 0, long: 40 })
+const relayFailures = rounds({ short: 0, long: 20 })
+/** A mark of this age must survive a power loss. */
+const safeAgeMs = 120_000
+/** One further power loss without any notification comes before this many others. */
+const quietEvery = 15
+const quietLosses = Math.ceil(powerLosses / quietEvery)
+const roundLimitMs = 600_000
+
+const whyNot =
+  isLong || powerLosses > 0 ? whyNoPair() : 'it takes more than an hour; leave out --short, or add --rounds 2'
+if (whyNot !== undefined) console.warn(`*** SKIPPED: power losses with the recipe nagios-drbd: ${whyNot} ***`)
+
+/** Writes at once, so that a long run shows its progress. */
+const report = (line: string): boolean => process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${line}\n`)
+
+describe.skipIf(whyNot !== undefined)('the recipe nagios-drbd on virtual machines', () => {
+  let lab: Laboratory
+  let relay: Relay
+  let services: Services
+
+  beforeAll(async () => {
+    lab = await openLaboratory(labFolder)
+    relay = openRelay(lab)
+    services = openServices(lab)
+    await relay.start()
+    await installRecipe(lab, objects(powerLosses + quietLosses))
+  }, 900_000)
+  afterAll(() => lab?.close())
+
+  const mailsOf = (event: number) => relay.mails.filter(mail => mail.event === event)
+  const missingOf = (events: readonly number[]) => events.filter(event => mailsOf(event).length === 0)
+  const doubledOf = (events: readonly number[]) => events.flatMap(event => mailsOf(event).slice(1))
+
+  function counted(events: readonly number[]): string {
+    const doubled = doubledOf(events)
+    const byQueue = doubled.filter(mail => relay.mails.find(({ id }) => id === mail.id) !== mail)
+    const causes = doubled.length === 0 ? '' : ` (${byQueue.length} by the queue, the others by Nagios)`
+    return `${events.length} events, ${missingOf(events).length} missing, ${doubled.length} doubled${causes}`
+  }
+
+  /** Waits for the mails of these events, and for repeated ones. A mail that does not come is counted by the caller. */
+  async function untilDelivered(active: GuestName, events: readonly number[]): Promise<void> {
+    await until('all mails', 150_000, async () => missingOf(events).length === 0).catch(() => undefined)
+    await sleep(2 * checkEveryMs)
+    await until('an empty mail queue', 90_000, async () => (await queued(lab, active)).length === 0, 1_000)
+  }
+
+  /** One event a second. Ends at a random moment, when notifications already follow at the same rate. No service changes twice. */
+  async function causeEvents(): Promise<readonly number[]> {
+    const events: number[] = []
+    const leastMs = checkEveryMs + 2_000
+    for (let leftMs = leastMs + Math.random() * (serviceCount * 1_000 - leastMs); leftMs > 0; leftMs -= 1_000) {
+      events.push(services.change())
+      await sleep(Math.min(leftMs, 1_000))
+    }
+    return events
+  }
+
+  test(
+    `${powerLosses} power losses: no mail is missing, at most 2 are doubled, acknowledgements and downtimes stay`,
+    async () => {
+      const events: number[] = []
+      const lostMarks: string[] = []
+      let marks: readonly Mark[] = []
+      let marksSet = 0
+
+      /** Sets a mark, runs `meanwhile`, and cuts the power. `meanwhile` returns the events that it caused. */
+      async function round(name: string, meanwhile: () => Promise<readonly number[]>): Promise<void> {
+        const active = await untilHealthy(lab)
+        marks = [...marks, await setMark(lab, active, marksSet++)]
+        const caused = await meanwhile()
+        events.push(...caused)
+        const lossMs = Date.now()
+        await failOver(lab, active)
+        const marked = await markedServices(lab, other(active), lossMs)
+        const due = marks.filter(({ setMs }) => lossMs - setMs >= safeAgeMs)
+        const lost = due.filter(({ service }) => !marked.has(service))
+        expect(due, 'marks that are old enough to be checked').not.toEqual([])
+        lostMarks.push(...lost.map(({ service }) => `${service} in ${name}`))
+        // A younger mark may be lost. It is then not expected in later rounds.
+        marks = marks.filter(({ service }) => marked.has(service))
+        await untilDelivered(other(active), caused)
+        report(`${name}, ${active}: ${counted(caused)}; ${lost.length} of ${due.length} marks lost`)
+        for (const { event } of doubledOf(caused))
+          report(
+            `  event ${event} arrived at ${mailsOf(event)
+              .map(({ atMs }) => atMs - lossMs)
+              .join(' and ')} ms`,
+          )
+      }
+
+      /** Only `retention_update_interval` can save the mark of this round. */
+      async function stayQuiet(): Promise<readonly number[]> {
+        const before = relay.mails.length
+        await sleep(safeAgeMs + 100)
+        expect(relay.mails.slice(before), 'mails in a quiet round').toEqual([])
+        return []
+      }
+
+      for (let nth = 0; nth < powerLosses; nth += 1) {
+        if (nth % quietEvery === 0) await round(`quiet power loss ${nth / quietEvery + 1}`, stayQuiet)
+        await round(`power loss ${nth + 1}`, causeEvents)
+      }
+      report(
+        `${powerLosses} power losses and ${quietLosses} quiet ones: ${counted(events)}; ${lostMarks.length} marks lost`,
+      )
+      expect.soft(missingOf(events), 'events without a mail').toEqual([])
+      expect.soft(doubledOf(events).length, 'doubled mails').toBeLessThanOrEqual(2)
+      expect.soft(lostMarks, 'lost acknowledgements or downtimes').toEqual([])
+    },
+    (powerLosses + quietLosses) * roundLimitMs,
+  )
+
+  test(
+    `${relayFailures} power losses while the relay is down: the other node sends the waiting mail`,
+    async () => {
+      const failed: number[] = []
+      for (let nth = 1; nth <= relayFailures; nth += 1) {
+        const active = await untilHealthy(lab)
+        relay.stop()
+        const event = services.change()
+        const waiting = await until('a mail in the queue', 60_000, async () => (await queued(lab, active))[0])
+        // Once the state is saved, the next Nagios does not notify again: only the queue can bring the mail.
+        const isSaved = ['grep', '-qx', `plugin_output=event ${event}`, '/var/lib/nagios4/retention.dat']
+        await until('the saved state', 90_000, async () => (await lab.exec(active, isSaved)).code === 0)
+        await sleep(1_000)
+        // In every second round the relay returns only after the other node has taken over, so nullmailer must try again.
+        const isLate = nth % 2 === 0
+        await failOver(lab, active, isLate ? undefined : () => relay.start())
+        if (isLate) expect(await queued(lab, other(active))).toContain(waiting)
+        await relay.start()
+        await untilDelivered(other(active), [event])
+        const senders = mailsOf(event).map(({ from }) => from)
+        if (senders.join() !== other(active)) failed.push(nth)
+        report(`relay down ${nth}, ${active}: the mail came from ${senders.join(' and ') || 'no node'}`)
+      }
+      report(`relay down: one mail from the other node in ${relayFailures - failed.length} of ${relayFailures} rounds`)
+      expect(failed, 'failed rounds').toEqual([])
+    },
+    relayFailures * roundLimitMs,
+  )
+})
