@@ -12,7 +12,7 @@ import type { DrbdFollower } from './drbd/events.ts'
 import type { DrbdNames } from './drbd/state.ts'
 import type { TextFiles } from './durableFiles.ts'
 import type { OpenDatabase } from './mysqlrole/session.ts'
-import type { Advice, Hindrance, Ran, ResourceProblem, Seen } from './results.ts'
+import type { Advice, Hindrance, NeededProgram, Ran, ResourceProblem, Seen } from './results.ts'
 
 /** Time limits of the operations. A program that runs longer is killed, together with its child processes. */
 export interface Timeouts {
@@ -185,6 +185,8 @@ export interface Bound {
   ready?(host: Host): Promise<readonly Hindrance[]>
   /** Finds mistakes in the configuration of a running or stopped resource, for `tandem check --live`. */
   advice?(host: Host): Promise<readonly Advice[]>
+  /** The files that the resource runs or loads, as far as this node can read its configuration. Nodes compare them. */
+  programs?(host: Host): Promise<readonly NeededProgram[]>
   /** Subscribes to events of the host, and calls `failing` when one suggests a failure. Returns a function that unsubscribes. */
   follow?(host: Host, failing: () => void): () => void
   /** Regular checks and repairs that run on every node, even where the group does not run. Used for databases. */

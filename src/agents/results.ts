@@ -33,6 +33,19 @@ export interface Hindrance {
    * Set if the problem is that the host starts the resource at boot, without Tandem. This is reported for running resources too.
    */
   readonly atBoot?: true
+  /** Set if the resource would start, but would not do all of its work. */
+  readonly startsAnyway?: true
+}
+
+/** A program or module that a resource needs on each node that can run it. */
+export interface NeededProgram {
+  readonly path: string
+  /** Its state on this node. */
+  readonly state: 'present' | 'missing' | 'not-executable'
+  /** What needs it, as a clause: `14 services use it`. */
+  readonly use: string
+  /** True if the resource cannot start without it. */
+  readonly preventsStart: boolean
 }
 
 /** A finding of `tandem check --live`. A note is only information, not a problem. */

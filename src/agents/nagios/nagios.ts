@@ -2,6 +2,7 @@
  * The agent for Nagios, Naemon and Icinga 1, which run as systemd units. It checks their configuration before a start and
  * whether the running daemon answers, and lets the daemon finish its notifications before a stop.
  */
+import { basename } from 'node:path'
 import { usualOperations } from '../../config/operations.ts'
 import type { Outcome } from '../../types.ts'
 import {
@@ -29,6 +30,7 @@ import {
   type MainConfig,
   unitOf,
 } from './mainConfig.ts'
+import { lackingPrograms, neededPrograms } from './programs.ts'
 import { findWarnings } from './warnings.ts'
 
 const usage = 'nagios[::UNIT[::MAIN-CONFIG-FILE]]'
@@ -61,6 +63,10 @@ function bound(args: Arguments, context: BindContext): Bound {
   const { resource } = context
   const timeouts = timeoutsFor(usualTimeouts, context)
   const service = (host: Host): Bound => systemd(unitOf(args, host), context)
+  const programs = async (host: Host) => {
+    const path = await findConfig(args, resource, host)
+    return isProblem(path) ? [] : neededPrograms(host, context, path)
+  }
   const warningsOf = (host: Host, config: MainConfig, objects: 'loaded' | 'written') => {
     const isNaemon = /^naemon|\/naemon\.cfg$/.test(`${baseOf(args, host)} ${config.path}`)
     return findWarnings(host, context, config, { isNaemon, objects })
@@ -84,7 +90,11 @@ function bound(args: Arguments, context: BindContext): Bound {
       troubles = []
       return outcome
     },
-    ready: host => readiness(service(host), args, context, host),
+    ready: async host => [
+      ...(await readiness(service(host), args, context, host)),
+      ...lackingPrograms(await programs(host)),
+    ],
+    programs,
     async monitor(host) {
       const seen = await service(host).monitor(host)
       if (seen.status === 'stopped') troubles = []
@@ -183,6 +193,9 @@ async function prepareStart(args: Arguments, resource: string, host: Host): Prom
   if (isProblem(path)) return path.problem
   const failure = await checkConfig(host, resource, baseOf(args, host), path)
   if (failure !== undefined) return failure
+  // Without a module, the unit starts and the daemon ends a moment later. Failing now names the cause, and moves the group sooner.
+  const [module] = lackingPrograms(await neededPrograms(host, { resource }, path, 'modules'))
+  if (module !== undefined) return module.text
   const config = await loadMainConfig(args, resource, host)
   if (isProblem(config) || config.commandFile === undefined) return undefined
   const removed = await runPerl(host, { resource, action: 'start' }, removeProgram, [config.commandFile])
@@ -192,15 +205,18 @@ async function prepareStart(args: Arguments, resource: string, host: Host): Prom
 }
 
 async function checkConfig(host: Host, resource: string, base: string, path: string): Promise<string | undefined> {
-  const programs = [`/usr/sbin/${base}`, `/usr/bin/${base}`, `/usr/local/${base}/bin/${base}`]
+  // The program of a unit such as nagios@north is nagios, which Debian calls nagios4.
+  const names = base.startsWith('nagios@') ? ['nagios', 'nagios4'] : [base.replace(/@.*/, '')]
+  const programs = names.flatMap(name => [`/usr/sbin/${name}`, `/usr/bin/${name}`, `/usr/local/${name}/bin/${name}`])
   const file = programs.find(host.isExecutable)
   if (file === undefined) return undefined // Skip the check. If the configuration has errors, the start of the unit fails.
+  const name = basename(file)
   // Naemon refuses to run as root. If it has another user than naemon here, runuser fails, and the check is skipped too.
-  const asUser = base === 'naemon' ? ['runuser', '-u', 'naemon', '--'] : []
+  const asUser = name === 'naemon' ? ['runuser', '-u', 'naemon', '--'] : []
   const [program, ...args] = [...asUser, file, '-v', path]
   const ran = await host.run({ resource, action: 'start', file: program!, args, timeoutMs: 60_000 })
   if (ran.ok || ran.output.startsWith('runuser:')) return undefined
-  const command = [...asUser, base, '-v', path].join(' ')
+  const command = [...asUser, name, '-v', path].join(' ')
   return `${base} was not started, because its configuration has errors: ${firstError(ran)}; to see all, type: ${command}`
 }
 

@@ -79,6 +79,6 @@ export function addCheck(program: Command, terminal: Terminal, finish: (code: nu
           ),
         )
       const { factsHere } = await import('./live.ts')
-      terminal.out(`${JSON.stringify(await factsHere(settings, program.opts<Globals>().runDir))}\n`)
+      terminal.out(`${JSON.stringify(await factsHere(settings, configDir, program.opts<Globals>().runDir))}\n`)
     })
 }

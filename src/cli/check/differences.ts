@@ -1,6 +1,7 @@
 /** Finds the differences between two nodes that cause trouble when a group moves from one to the other. Does no I/O. */
 import { isShellSafe } from '../../config/untrustedText.ts'
 import type { Facts, Skew } from './facts.ts'
+import { missingProgram } from './programFacts.ts'
 
 /** One result of `tandem check --live`. */
 export interface Finding {
@@ -16,6 +17,7 @@ export function differences(mine: Facts, theirs: Facts, skew: Skew | undefined):
     ...accounts(pair),
     ...links(pair),
     ...packages(pair),
+    ...programs(pair),
     ...keys(pair),
     ...clocks(pair, skew),
   ]
@@ -99,6 +101,21 @@ function packages({ mine, theirs }: Pair): readonly Finding[] {
       text: `package ${name} is installed on ${one.node} but not on ${other.node}`,
     }))
   return [...versions, ...missing(mine, theirs), ...missing(theirs, mine)]
+}
+
+/** Compares the programs that the running resources of both nodes need. Another version is only a note: it usually works. */
+function programs({ mine, theirs }: Pair): readonly Finding[] {
+  const uses = { ...theirs.programUses, ...mine.programUses }
+  const differing = compare(mine.programs ?? {}, theirs.programs ?? {}, (path, here, there) => ({ path, here, there }))
+  const needed = differing.filter(({ path }) => Object.hasOwn(uses, path))
+  const missing = needed.flatMap(({ path, here, there }): readonly Finding[] => {
+    if (here !== missingProgram && there !== missingProgram) return []
+    const [has, lacks] = here === missingProgram ? [theirs.node, mine.node] : [mine.node, theirs.node]
+    return [{ level: 'warning', text: `${path} is installed on ${has} but not on ${lacks}; ${uses[path]}` }]
+  })
+  const others = needed.filter(({ here, there }) => ![here, there].includes(missingProgram)).map(({ path }) => path)
+  const text = `${mine.node} and ${theirs.node} have different versions of ${others.join(', ')}`
+  return others.length === 0 ? missing : [...missing, { level: 'note', text }]
 }
 
 /** Reports ssh keys that differ between the nodes. This is only a note, because many clusters run no service that uses ssh. */

@@ -10,6 +10,7 @@ import { explain } from '../../agents/results.ts'
 import type { Settings } from '../../config/settings.ts'
 import { isPrintable } from '../../config/untrustedText.ts'
 import type { NodeId } from '../../types.ts'
+import { programFacts } from './programFacts.ts'
 
 export const factsSchema = 'tandem/facts/v1'
 
@@ -38,6 +39,10 @@ export const Facts = v.object({
   links: Texts,
   /** Versions of packages. */
   packages: Texts,
+  /** The SHA256 sum of each program that a resource needs, or `missing`, by path. Older versions of tandem do not print it. */
+  programs: v.optional(Texts),
+  /** What needs each program, by path. Only for the resources that run on the node. */
+  programUses: v.optional(Texts),
 })
 export type Facts = v.InferOutput<typeof Facts>
 
@@ -131,8 +136,16 @@ const packageFormat = `${['db:Status-Abbrev', 'Package', 'Version'].map(field =>
 /** The folders that are searched for symbolic links to a shared disk. Administrators usually create such links here. */
 const linkFolders = ['/etc', '/usr/local', '/var/lib', '/var/log', '/var/www', '/srv', '/opt']
 
-/** Collects the user IDs, ssh keys, symbolic links and package versions of this node. Changes nothing on it. */
-export async function gatherFacts(host: Host, settings: Settings): Promise<Facts> {
+/**
+ * Collects the user IDs, ssh keys, symbolic links, package versions and programs of this node. Changes nothing on it.
+ * @param others the facts of other nodes. The result also says whether this node has the programs that they need.
+ */
+export async function gatherFacts(
+  host: Host,
+  settings: Settings,
+  configDir: string,
+  others: readonly Facts[] = [],
+): Promise<Facts> {
   const run = async (file: string, args: readonly string[]): Promise<readonly string[]> => {
     const ran = await host.run({ resource: 'facts', action: file, file, args, timeoutMs: 10_000 })
     return ran.output.split('\n')
@@ -140,6 +153,7 @@ export async function gatherFacts(host: Host, settings: Settings): Promise<Facts
   const passwd = (await run('getent', ['passwd', ...accounts])).map(line => line.split(':'))
   const group = (await run('getent', ['group', ...accounts])).map(line => line.split(':'))
   const users = passwd.filter(([name = '']) => accounts.includes(name))
+  const askedPaths = others.flatMap(({ programUses = {} }) => Object.keys(programUses))
   return {
     schema: factsSchema,
     node: settings.self,
@@ -158,6 +172,7 @@ export async function gatherFacts(host: Host, settings: Settings): Promise<Facts
     ),
     links: readLinks(await run('find', findArguments(settings))),
     packages: readVersions(await run('dpkg-query', ['-W', '-f', packageFormat, ...packages])),
+    ...(await programFacts(host, settings, configDir, askedPaths)),
   }
 }
 

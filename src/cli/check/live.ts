@@ -69,8 +69,8 @@ export async function addLiveChecks(checked: CheckResult, options: LiveOptions):
 }
 
 /** Collects what `tandem facts` prints about this node: user IDs, package versions and so on. */
-export const factsHere = (settings: Settings, runDir: string): Promise<Facts> =>
-  withHost(runDir, host => gatherFacts(host, settings))
+export const factsHere = (settings: Settings, configDir: string, runDir: string): Promise<Facts> =>
+  withHost(runDir, host => gatherFacts(host, settings, configDir))
 
 async function withHost<T>(runDir: string, use: (host: Host) => Promise<T>): Promise<T> {
   const host = createHost({ runDir, leaseSeconds: 0, report: () => {} })
@@ -86,21 +86,28 @@ function checkLive(settings: Settings, options: LiveOptions): Promise<LiveResult
   const { stateDir } = usualFolders
   return withHost(runDir, async host => {
     const resources = await checkResources(host, settings, configDir)
-    const mine = await gatherFacts(host, settings)
     const given = files.map(file => ({ file, found: factsFromFile(file) }))
-    const compared = await Promise.all(
-      settings.nodes
-        .filter(node => node !== settings.self && ![node, settings.self].includes(settings.witness!)) // the witness runs no resources
-        .map(async node => {
-          const own = given.find(({ found }) => 'facts' in found && found.facts.node === node)
-          return compareWith(node, mine, own?.found ?? (ssh ? await factsBySsh(host, node) : notAsked))
-        }),
+    const peers = await Promise.all(
+      nodesToCompare(settings).map(async node => {
+        const own = given.find(({ found }) => 'facts' in found && found.facts.node === node)
+        return { node, found: own?.found ?? (ssh ? await factsBySsh(host, node) : notAsked) }
+      }),
     )
+    const theirs = peers.flatMap(({ found }) => ('facts' in found ? [found.facts] : []))
+    const mine = await gatherFacts(host, settings, configDir, theirs)
+    const compared = peers.map(({ node, found }) => compareWith(node, mine, found))
     const wrongFiles = given.flatMap(({ file, found }) => wrongFile(file, found, settings))
     const lacks = await shortagesHere(host.read, stateDir)
     const slowStops = await findSlowStops(settings, stateDir)
     return { node: settings.self, resources, host: [...lacks, ...slowStops, ...wrongFiles], compared }
   })
+}
+
+/** A witness, or another node that only votes, needs none of the users, packages and programs of the services. */
+function nodesToCompare({ nodes, self, witness, groups }: Settings): readonly NodeId[] {
+  const onlyVotes = (node: NodeId): boolean =>
+    node === witness || (groups.length > 0 && !groups.some(({ homes }) => homes.includes(node)))
+  return onlyVotes(self) ? [] : nodes.filter(node => node !== self && !onlyVotes(node))
 }
 
 /** Checks each resource of the groups that may run on this node. */

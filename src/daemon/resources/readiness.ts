@@ -72,10 +72,12 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
       if (ended || !isIdle(group)) return
       const hindrances = await ready(group, at)
       problems.push(
-        ...hindrances.map(({ level, text }) => ({
+        ...hindrances.map(({ level, text, startsAnyway }) => ({
           level,
           code: 'READY',
-          text: `${group.name} might fail to start here: ${name}: ${text}`,
+          text: startsAnyway
+            ? `${group.name} could start here, but ${text}`
+            : `${group.name} might fail to start here: ${name}: ${text}`,
           resource: name,
         })),
       )

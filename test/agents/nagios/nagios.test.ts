@@ -98,6 +98,7 @@ describe('the resource', () => {
       note: (text: string) => notes.push(text),
       async run({ file, args }: RunRequest) {
         const words = args.filter(word => !word.startsWith('-')).join(' ')
+        if (file === 'perl' && args[1]!.includes('broker_module')) return answers['programs'] ?? ran('end\n')
         const places = file === 'perl' ? args.filter(arg => arg.endsWith('.cfg')) : []
         if (places.length > 0) {
           const found = places.find(path => files.includes(path))
@@ -150,6 +151,23 @@ describe('the resource', () => {
     const { host, runs } = setUp(files, { ...fine, '/usr/bin/naemon': refusal, runuser: ran(output, code) })
     expect(await bind([], 'naemon').start(host, { holdUntilMs: undefined })).toMatchObject({ ok })
     expect(runs).toContain('runuser naemon /usr/bin/naemon /etc/naemon/naemon.cfg')
+  })
+
+  test('an instance of nagios@.service is checked with the program of Debian', async () => {
+    const { host } = setUp(debian, { ...fine, '/usr/sbin/nagios4': ran('Error: no hosts\n', 1) })
+    expect(await bind(['nagios@north', '/srv/north.cfg']).start(host, { holdUntilMs: undefined })).toEqual({
+      ok: false,
+      why: expect.stringContaining('no hosts; to see all, type: nagios4 -v /srv/north.cfg'),
+    })
+  })
+
+  test('is not started without its broker module', async () => {
+    const { host, runs } = setUp(debian, { ...fine, programs: ran('module\t/lib/a.o\t/lib/a.o\tmissing\nend\n') })
+    expect(await bind([]).start(host, { holdUntilMs: undefined })).toEqual({
+      ok: false,
+      why: expect.stringMatching(/^\/lib\/a\.o is not installed; .* broker module/),
+    })
+    expect(runs).not.toContain('systemctl start nagios4.service')
   })
 
   test('removes a command file that is a plain file', async () => {

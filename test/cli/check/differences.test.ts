@@ -108,3 +108,23 @@ test('less than 5 % of free memory is reported, an unreadable /proc/meminfo is n
   expect(memoryShortage('MemTotal: 1000 kB\nMemAvailable: 60 kB\n')).toEqual([])
   expect(memoryShortage('')).toEqual([])
 })
+
+describe('the programs of resources', () => {
+  const [programs, programUses] = [
+    { '/p/a': '1', '/p/b': '2', '/p/c': '3' },
+    { '/p/a': '2 services use it', '/p/b': '' },
+  ]
+  const texts = (mine: Facts, theirs: Facts) =>
+    differences(mine, theirs, undefined).map(one => `${one.level}: ${one.text}`)
+
+  test('both nodes name a missing program, and another version is a note', () => {
+    const active = { ...alpha, programs, programUses }
+    const spare = beta({ programs: { '/p/a': 'missing', '/p/b': '9', '/p/c': 'missing' } })
+    const missing = 'warning: /p/a is installed on alpha but not on beta; 2 services use it'
+    expect(texts(active, spare)).toEqual([missing, 'note: alpha and beta have different versions of /p/b'])
+    expect(texts(spare, active)[0]).toBe(missing)
+  })
+
+  test('a node that says nothing about a program does not lack it', () =>
+    expect(texts({ ...alpha, programs, programUses }, beta())).toEqual([]))
+})

@@ -54,6 +54,22 @@ describe('tandem check --live', () => {
     expect(code).toBe(1)
   })
 
+  test('looks here for the programs that the other node needs', async () => {
+    const facts = await factsOf('beta', one => {
+      one['programs'] = { [`${dir}/check_own`]: '1', [`${dir}/nodeinfo`]: '2' }
+      one['programUses'] = { [`${dir}/check_own`]: '3 services use it', [`${dir}/nodeinfo`]: '1 host uses it' }
+    })
+    const { out } = await tandem('check', '--live', '--facts', facts)
+    expect(out).toContain(`warning: ${dir}/check_own is installed on beta but not on alpha; 3 services use it\n`)
+    expect(out).toContain(`note: alpha and beta have different versions of ${dir}/nodeinfo\n`)
+  })
+
+  test('does not compare with a node that only votes', async () => {
+    write('ha.cf', `${goodHaCf.replace('eth0 eth1', 'lo')}node voter\nspare beta\n`)
+    const { out } = await tandem('check', '--live', '--no-ssh')
+    expect(out.match(/not compared with \w+/g)).toEqual(['not compared with beta'])
+  })
+
   test('JSON has the results of both checks', async () => {
     const { out } = await tandem('check', '--live', '--facts', await factsOf('beta'), '--format', 'json')
     expect(JSON.parse(out)).toMatchObject({

@@ -1,0 +1,56 @@
+/** The facts about the programs that resources run or load, such as the check programs of Nagios. */
+import type { Host } from '../../agents/agent.ts'
+import { filesHere } from '../../agents/program.ts'
+import { bindContext, resolve } from '../../agents/resolve.ts'
+import { isProblem } from '../../agents/results.ts'
+import type { Settings } from '../../config/settings.ts'
+import { isPrintable } from '../../config/untrustedText.ts'
+
+/** Stands in place of the checksum of a program that a node does not have. */
+export const missingProgram = 'missing'
+
+/**
+ * The fields `programs` and `programUses` of `Facts`.
+ * @param askedPaths the programs that other nodes need. This node may be unable to read the configuration that names them.
+ */
+export async function programFacts(
+  host: Host,
+  settings: Settings,
+  configDir: string,
+  askedPaths: readonly string[],
+): Promise<Record<'programs' | 'programUses', Record<string, string>>> {
+  const paths = new Set(askedPaths.filter(path => path.startsWith('/')))
+  const programUses: Record<string, string> = {}
+  for (const group of settings.groups.filter(({ homes }) => homes.includes(settings.self)))
+    for (const resource of group.resources) {
+      const bound = resolve(resource, bindContext(resource, group, settings, configDir), filesHere)
+      if (isProblem(bound) || bound.programs === undefined) continue
+      const isRunning = (await bound.monitor(host)).status !== 'stopped'
+      for (const { path, use } of await bound.programs(host)) {
+        if (!isPrintable(path)) continue
+        paths.add(path)
+        if (isRunning) programUses[path] ??= `in group ${group.name}, ${use}`
+      }
+    }
+  return { programs: await checksums(host, [...paths]), programUses }
+}
+
+/** Leaves out a file that exists but cannot be read. */
+async function checksums(host: Host, paths: readonly string[]): Promise<Record<string, string>> {
+  if (paths.length === 0) return {}
+  const args = ['--', ...paths]
+  const { output } = await host.run({
+    resource: 'facts',
+    action: 'sha256sum',
+    file: 'sha256sum',
+    args,
+    timeoutMs: 10_000,
+  })
+  const sums = new Map([...output.matchAll(/^([0-9a-f]{64}) {2}(.+)$/gm)].map(([, sum, path]) => [path!, sum!]))
+  return Object.fromEntries(
+    paths.flatMap(path => {
+      const sum = sums.get(path) ?? (host.exists(path) ? undefined : missingProgram)
+      return sum === undefined ? [] : [[path, sum]]
+    }),
+  )
+}
