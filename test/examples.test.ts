@@ -17,6 +17,7 @@ const recipes = [
   'address-only',
   'four-nodes/application',
   'four-nodes/database',
+  'monitoring-spare',
   'mysql-pair',
   'naemon-workers',
   'nagios-drbd',

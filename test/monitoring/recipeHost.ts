@@ -16,7 +16,7 @@ export const put = (node: TestNode, path: string, text: string, mode = '644'): P
 
 /**
  * Gives the host its own /etc, /usr and /var until its next boot, so that its changes do not reach this machine. Also installs the
- * command `tandem`, and adds the address 10.0.0.N, where N is the number of the host.
+ * command `tandem` with its usual folders, and adds the address 10.0.0.N, where N is the number of the host.
  */
 export async function ownSystem(lab: NodeLab, node: TestNode): Promise<void> {
   const script = `
@@ -25,13 +25,14 @@ export async function ownSystem(lab: NodeLab, node: TestNode): Promise<void> {
       mkdir -p /run/own/$top /run/own/$top.work
       mount -t overlay overlay -o lowerdir=/$top,upperdir=/run/own/$top,workdir=/run/own/$top.work /$top
     done
-    mkdir /run/tandem
+    mkdir -p /run/tandem /etc/ha.d
+    mount --bind "$5" /etc/ha.d
     mount --bind "$2" /run/tandem
     # The Node.js of the test may be in a home folder that the users of the recipe cannot read.
     touch /run/own/node
     mount --bind "$3" /run/own/node
     ip addr add 10.0.0.$4/24 brd + dev eth0`
-  await shell(node, script, lab.dir, node.runDir, process.execPath, node.host.address.split('.')[3]!)
+  await shell(node, script, lab.dir, node.runDir, process.execPath, node.host.address.split('.')[3]!, node.configDir)
   await put(node, '/usr/bin/tandem', `#!/bin/sh\nexec /run/own/node ${lab.dist}/tandem.cjs "$@"\n`, '755')
 }
 

@@ -1,0 +1,227 @@
+/**
+ * The recipe monitoring-spare with Debian's nagios4, sshd and rsync. The test types the commands of the README; the short form
+ * shortens the times in ha.cf. A script takes the place of systemd, and another one writes the mails to a file.
+ */
+import { appendFileSync, chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import { afterAll, afterEach, describe, expect, test } from 'vitest'
+import { nowMs, peek } from '../hosts/shell.ts'
+import { spread } from '../hosts/stats.ts'
+import {
+  configure,
+  group,
+  hasAddress,
+  type NodeLab,
+  openNodes,
+  powerLoss,
+  runs,
+  sleep,
+  startDaemon,
+  status,
+  type TestNode,
+  type,
+  until,
+  untilStatus,
+} from '../integration/nodeLab.ts'
+import { onDisk, setUpKeep, whyNoKeep } from './keepHosts.ts'
+import { commandsOfStep, ownSystem, put, recipeFolder, shell } from './recipeHost.ts'
+import { isLong, rounds } from './size.ts'
+
+const whyNot = existsSync('/usr/sbin/nagios4') ? whyNoKeep : 'needs the package nagios4-core'
+const folder = recipeFolder('monitoring-spare')
+const recipe = (name: string): string => readFileSync(`${folder}/${name}`, 'utf8')
+const haCf = isLong
+  ? recipe('ha.cf')
+  : recipe('ha.cf').replace('keepalive 1\nwarntime 5\ndeadtime 10', 'keepalive 250ms\nwarntime 2\ndeadtime 4')
+const deadtimeS = Number(/^deadtime (\d+)/m.exec(haCf)![1])
+
+const cores = [
+  { core: 'north', home: 'alpha', address: '10.0.0.101' },
+  { core: 'south', home: 'beta', address: '10.0.0.102' },
+] as const
+type Core = (typeof cores)[number]
+
+/** Starts and stops an instance as the lines of the installed nagios@.service say. The process namespace acts as its cgroup. */
+const systemctl = String.raw`#!/bin/sh
+for word; do case $word in nagios@*) name=$(echo "$word" | sed 's/^nagios@//; s/.service$//') ;; esac; done
+value() { sed -n "s/%i/$name/g; s/^$1=//p" /etc/systemd/system/nagios@.service; }
+main() { { read -r pid <"/run/$name.pid" && cat "/proc/$pid/task/$pid/children"; } 2>/dev/null | grep .; }
+case " $* " in
+*" show "*)
+  if main >/dev/null; then state=active; else state=inactive; fi
+  printf 'LoadState=loaded\nActiveState=%s\nSubState=-\nResult=success\n' $state ;;
+*" start "*)
+  user=$(value User)
+  install -d -o "$user" -g "$user" "/run/$(value RuntimeDirectory)" "/var/log/$(value LogsDirectory)"
+  setsid unshare --pid --fork --mount-proc setpriv --reuid="$user" --regid="$user" --init-groups $(value ExecStart) >/dev/null 2>&1 &
+  echo $! >"/run/$name.pid"
+  until main >/dev/null; do kill -0 $! || exit 1; sleep 0.02; done ;;
+*" stop "*)
+  pid=$(main) && kill -TERM $pid
+  while main >/dev/null; do sleep 0.02; done
+  rm -rf "/run/$(value RuntimeDirectory)" ;;
+esac
+`
+
+/** Gamma lacks this program from the beginning to the end. */
+const ownCheck = '/usr/local/lib/nagios/check_snmp_int.pl'
+
+/** Fails while the file CORE-fails exists in its folder, and leaves a file CORE-on-NODE there. */
+const checkFlag = '#!/bin/sh\ncd "$(dirname "$0")"\n: >"$1-on-$(uname -n)"\necho checked\ntest ! -e "$1-fails"\n'
+
+/** The service `web` is checked every second. */
+const objects = (core: string, share: string): string => {
+  const define = (kind: string, ...lines: string[]): string => `define ${kind} {\n${lines.join('\n')}\n}\n`
+  const service = (name: string, ...lines: string[]): string =>
+    define('service', 'use generic-service', `host_name ${core}`, `service_description ${name}`, ...lines)
+  const quick = ['check_interval 0.017', 'max_check_attempts 1', 'notification_interval 0', 'flap_detection_enabled 0']
+  return [
+    define('host', 'use generic-host', `host_name ${core}`, 'max_check_attempts 1', 'contact_groups admins'),
+    define('command', 'command_name own', `command_line ${ownCheck} -H $HOSTADDRESS$`),
+    define('command', 'command_name flag', `command_line ${share}/check_flag ${core}`),
+    service('web', 'check_command flag', ...quick),
+    ...['eth0', 'eth1'].map(name => service(name, 'check_command own', 'notifications_enabled 0')),
+  ].join('')
+}
+
+const share = (lab: NodeLab): string => `${lab.dir}/share`
+/** The node and the subject of each mail. */
+const mails = (lab: NodeLab): string[] => (peek(`${share(lab)}/mails`) ?? '').split('\n').slice(0, -1)
+const follow = (node: TestNode, step: number, core = ''): Promise<string> =>
+  shell(node, `cd "$1"; core=$2\n${commandsOfStep('monitoring-spare', step)}`, folder, core)
+
+async function install(lab: NodeLab, node: TestNode): Promise<void> {
+  const told = readFileSync(fileURLToPath(new URL('../../bin/told', import.meta.url)), 'utf8')
+  await put(node, '/usr/lib/tandem/told', told, '755')
+  await put(node, '/usr/local/sbin/systemctl', systemctl, '755')
+  await put(node, '/usr/bin/mail', `#!/bin/sh\ncat >/dev/null\necho "${node.name} $2" >>${share(lab)}/mails\n`, '755')
+  if (node.name !== 'gamma') await put(node, ownCheck, '#!/bin/sh\necho OK\n', '755')
+  await follow(node, 2)
+}
+
+/** Sets up the recipe on five new hosts. Returns when both cores have told that `web` fails, and gamma has that state. */
+async function setUp(lab: NodeLab): Promise<void> {
+  const nodes = [...lab.nodes.values()]
+  mkdirSync(share(lab))
+  chmodSync(share(lab), 0o777)
+  writeFileSync(`${share(lab)}/check_flag`, checkFlag, { mode: 0o755 })
+  for (const node of nodes) configure(node, { haCf, haresources: recipe('haresources') })
+  await Promise.all(nodes.map(node => ownSystem(lab, node)))
+  const withCores = new Map([...lab.nodes].filter(([name]) => !name.startsWith('vote')))
+  await Promise.all([
+    setUpKeep({ ...lab, nodes: withCores }),
+    ...[...withCores.values()].map(node => install(lab, node)),
+  ])
+  for (const { core, home } of cores) {
+    await follow(lab.node(home), 3, core)
+    writeFileSync(onDisk(lab.node(home), `/srv/${core}/etc/conf.d/own.cfg`), objects(core, share(lab)))
+    await follow(lab.node(home), 4, core)
+    writeFileSync(`${share(lab)}/${core}-fails`, '')
+  }
+  for (const node of nodes) startDaemon(lab, node)
+  for (const { core, home } of cores) {
+    await untilStatus(lab.node('gamma'), `${core} on ${home}`, runs(core, home), 40_000)
+    const state = (): string => peek(onDisk(lab.node('gamma'), `/srv/${core}/var/retention.dat`)) ?? ''
+    await until(`the state of ${core} on gamma`, 40_000, () => /^current_notification_number=1$/m.test(state()))
+  }
+}
+
+/** Returns the seconds from the power loss until gamma has the address, and its core has run a check. */
+async function kill(lab: NodeLab, { core, home, address }: Core): Promise<number> {
+  const gamma = lab.node('gamma')
+  rmSync(`${share(lab)}/${core}-on-gamma`, { force: true })
+  const atMs = nowMs()
+  await powerLoss(lab, lab.node(home))
+  await untilStatus(gamma, `${core} on gamma`, runs(core, 'gamma'), 40_000)
+  await until(`a check of ${core} on gamma`, 40_000, () => existsSync(`${share(lab)}/${core}-on-gamma`))
+  const seconds = Math.round((nowMs() - atMs) / 100) / 10
+  expect(await hasAddress(gamma, address)).toBe(true)
+  return seconds
+}
+
+describe.skipIf(whyNot)(`recipe monitoring-spare${whyNot ? ` (skipped: ${whyNot})` : ''}`, () => {
+  let current: NodeLab | undefined
+  async function cluster(): Promise<NodeLab> {
+    if (current !== undefined) return current
+    current = await openNodes(['alpha', 'beta', 'gamma', 'vote1', 'vote2'])
+    await setUp(current)
+    return current
+  }
+  async function close(): Promise<void> {
+    await current?.close()
+    current = undefined
+  }
+  afterAll(close)
+  afterEach(({ task }) => {
+    if (task.result?.state !== 'fail') return
+    for (const name of ['alpha', 'beta', 'gamma']) console.error(peek(`${current?.dir}/${name}/tandemd.log`))
+  })
+
+  test('the spare names a missing check program and a missing module', { timeout: 180_000 }, async () => {
+    const lab = await cluster()
+    const [alpha, gamma] = [lab.node('alpha'), lab.node('gamma')]
+    const module = '/usr/local/lib/nagios/livestatus.o'
+    const config = (node: TestNode): string => onDisk(node, '/srv/north/etc/nagios.cfg')
+    const original = readFileSync(config(alpha), 'utf8')
+    await put(alpha, module, '')
+    appendFileSync(config(alpha), `broker_module=${module} /run/nagios/north/live\n`)
+    await until('the copy on gamma', 20_000, () => peek(config(gamma))?.includes(module) === true)
+
+    await shell(alpha, 'tandem facts >"$1"', `${lab.dir}/alpha.json`)
+    const checked = await shell(gamma, 'tandem check --live --no-ssh --facts "$1" || true', `${lab.dir}/alpha.json`)
+    expect(checked).toContain(
+      `error: ${module} is not installed; /srv/north/etc/nagios.cfg loads it as a broker module`,
+    )
+    expect(checked).toContain(`warning: ${ownCheck} is not installed; 2 services use it`)
+    expect(checked).toContain(`${ownCheck} is installed on alpha but not on gamma; in group north, 2 services use it`)
+
+    // An order makes the daemon check now what it otherwise checks every five minutes.
+    expect((await type(gamma, 'move', 'north', '--to', 'gamma')).code).toBe(4)
+    const shown = (await type(gamma, 'status')).out.replace(/\s+/g, ' ')
+    expect(shown).toContain(`north could start here, but ${ownCheck} is not installed; 2 services use it`)
+    expect(shown).toContain(`${module} is not installed`)
+    await untilStatus(
+      alpha,
+      'north without gamma',
+      now => !group(now, 'north').couldStartOn.some(node => node === 'gamma'),
+    )
+
+    // The missing check program alone does not prevent a move.
+    writeFileSync(config(alpha), original)
+    await until('the copy on gamma', 20_000, () => peek(config(gamma)) === original)
+    expect(await type(gamma, 'move', 'north', '--to', 'gamma')).toMatchObject({ code: 0 })
+    expect(await type(alpha, 'move', 'north', '--to', 'alpha')).toMatchObject({ code: 0 })
+  })
+
+  const count = rounds({ short: 1, long: 10 })
+  test('both cores run on the spare after their nodes die one after the other', {
+    timeout: count * 180_000,
+  }, async () => {
+    const [first, second]: [number[], number[]] = [[], []]
+    for (let round = 0; round < count; round++) {
+      const lab = await cluster()
+      const gamma = lab.node('gamma')
+      const [one, other] = round % 2 === 0 ? cores : [cores[1], cores[0]]
+      await sleep((round * 370) % 1_000) // another point between two heartbeats in each round
+      first.push(await kill(lab, one))
+      second.push(await kill(lab, other))
+      console.log(`round ${round + 1}: ${one.core} after ${first.at(-1)} s, ${other.core} after ${second.at(-1)} s`)
+      expect(runs(one.core, 'gamma')((await status(gamma))!)).toBe(true)
+
+      // Gamma knows that the problems were told: it sends only the recoveries.
+      for (const { core } of cores) rmSync(`${share(lab)}/${core}-fails`)
+      await until('the recoveries', 20_000, () => mails(lab).filter(mail => mail.includes('RECOVERY')).length >= 2)
+      expect(mails(lab).sort()).toEqual([
+        'alpha ** PROBLEM Service Alert: north/web is WARNING **',
+        'beta ** PROBLEM Service Alert: south/web is WARNING **',
+        'gamma ** RECOVERY Service Alert: north/web is OK **',
+        'gamma ** RECOVERY Service Alert: south/web is OK **',
+      ])
+      await close()
+    }
+    console.log(
+      `deadtime ${deadtimeS} s; first: ${JSON.stringify(spread(first))}; second: ${JSON.stringify(spread(second))}`,
+    )
+    expect(Math.max(...first, ...second)).toBeLessThanOrEqual(deadtimeS + 5)
+  })
+})
