@@ -1,6 +1,6 @@
 /** Reads the `node`, `witness` and `spare` lines of ha.cf, and finds the node that is this host. */
 
-import { mostNodes, type NodeId } from '../types.ts'
+import { type Group, mostNodes, type NodeId } from '../types.ts'
 import { allOf, type Entry, lastOf } from './entries.ts'
 import type { Word } from './lines.ts'
 import { closestWord, type Diagnostics, wholeFile } from './problem.ts'
@@ -174,3 +174,13 @@ export function takeoverNodes(
 ): NodeId[] {
   return [...spares, ...nodes.filter(node => !spares.includes(node) && (nodes.length < 3 || homes.has(node)))]
 }
+
+interface Placement {
+  readonly nodes: readonly NodeId[]
+  readonly witness?: NodeId | undefined
+  readonly groups: readonly Pick<Group, 'homes'>[]
+}
+
+/** The nodes that can run a group; the others only vote. Without any group, only the witness is known to run none. */
+export const nodesWithGroups = ({ nodes, witness, groups }: Placement): readonly NodeId[] =>
+  nodes.filter(node => node !== witness && (groups.length === 0 || groups.some(({ homes }) => homes.includes(node))))

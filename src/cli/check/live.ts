@@ -6,6 +6,7 @@ import { filesHere } from '../../agents/program.ts'
 import { bindContext, resolve } from '../../agents/resolve.ts'
 import { isProblem } from '../../agents/results.ts'
 import { isScript, statusRemedy } from '../../agents/scriptStatus.ts'
+import { nodesWithGroups } from '../../config/nodes.ts'
 import type { Settings } from '../../config/settings.ts'
 import { usualFolders } from '../../daemon/control/protocol.ts'
 import { readRecords } from '../../daemon/records/recordFiles.ts'
@@ -104,10 +105,9 @@ function checkLive(settings: Settings, options: LiveOptions): Promise<LiveResult
 }
 
 /** A witness, or another node that only votes, needs none of the users, packages and programs of the services. */
-function nodesToCompare({ nodes, self, witness, groups }: Settings): readonly NodeId[] {
-  const onlyVotes = (node: NodeId): boolean =>
-    node === witness || (groups.length > 0 && !groups.some(({ homes }) => homes.includes(node)))
-  return onlyVotes(self) ? [] : nodes.filter(node => node !== self && !onlyVotes(node))
+function nodesToCompare(settings: Settings): readonly NodeId[] {
+  const nodes = nodesWithGroups(settings)
+  return nodes.includes(settings.self) ? nodes.filter(node => node !== settings.self) : []
 }
 
 /** Checks each resource of the groups that may run on this node. */

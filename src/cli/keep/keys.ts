@@ -7,6 +7,7 @@ import { keyDirIn } from '../../agents/keep/folder.ts'
 import { keyFile, knownHostsFile } from '../../agents/keep/ssh.ts'
 import { findProgram, notInstalled } from '../../agents/program.ts'
 import { lastLine } from '../../agents/results.ts'
+import { nodesWithGroups } from '../../config/nodes.ts'
 import type { Settings } from '../../config/settings.ts'
 
 export interface KeyPlaces {
@@ -19,7 +20,6 @@ export interface KeyPlaces {
 
 const textOf = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '')
 const publicKey = (path: string): string => textOf(path).trim().split(' ').slice(0, 2).join(' ')
-const nodesOf = ({ nodes, witness }: Settings): readonly string[] => nodes.filter(node => node !== witness)
 
 /** Creates the key of this node if it has none. Returns one line: the node, its public key, and its host key. */
 export async function keyLine({ self }: Settings, { configDir, hostKey }: KeyPlaces): Promise<string> {
@@ -42,7 +42,8 @@ export async function trust(text: string, settings: Settings, places: KeyPlaces)
   const keys = lines.map(line => {
     const [, node = '', key, hostKey] = linePattern.exec(line.trim()) ?? []
     if (key === undefined) throw new Error(`"${line.slice(0, 40)}" is not a line that "tandem keep key" prints`)
-    if (!nodesOf(settings).includes(node)) throw new Error(`${node} is not a node in ha.cf that can run groups`)
+    if (!nodesWithGroups(settings).some(one => one === node))
+      throw new Error(`${node} is not a node in ha.cf that can run groups`)
     return { node, key, hostKey }
   })
   if (keys.length === 0) throw new Error('no keys given; give the lines that "tandem keep key" prints on the nodes')
@@ -70,7 +71,7 @@ async function replaceLines(path: string, isOld: (line: string) => boolean, adde
 
 /** Exchanges the keys of all nodes, with the operator's own ssh login. Returns the nodes. */
 export async function setUp(settings: Settings, places: KeyPlaces): Promise<readonly string[]> {
-  const others = nodesOf(settings).filter(node => node !== settings.self)
+  const others = nodesWithGroups(settings).filter(node => node !== settings.self)
   const lines = [await keyLine(settings, places)]
   for (const node of others) {
     const line = (await runThere(node, 'key', '')).split('\n').findLast(one => one.startsWith(`${node} `))
