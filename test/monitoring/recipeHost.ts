@@ -15,13 +15,13 @@ export const put = (node: TestNode, path: string, text: string, mode = '644'): P
   shell(node, 'printf %s "$1" | install -D -m "$2" /dev/stdin "$3"', text, mode, path)
 
 /**
- * Gives the host its own /etc, /usr and /var until its next boot, so that its changes do not reach this machine. Also installs the
+ * Gives the host its own /etc, /root, /usr and /var until its next boot, so that its changes do not reach this machine. Also installs the
  * command `tandem` with its usual folders, and adds the address 10.0.0.N, where N is the number of the host.
  */
 export async function ownSystem(lab: NodeLab, node: TestNode): Promise<void> {
   const script = `
     chmod 755 "$1"
-    for top in etc usr var; do
+    for top in etc root usr var; do
       mkdir -p /run/own/$top /run/own/$top.work
       mount -t overlay overlay -o lowerdir=/$top,upperdir=/run/own/$top,workdir=/run/own/$top.work /$top
     done
@@ -35,6 +35,16 @@ export async function ownSystem(lab: NodeLab, node: TestNode): Promise<void> {
   await shell(node, script, lab.dir, node.runDir, process.execPath, node.host.address.split('.')[3]!, node.configDir)
   await put(node, '/usr/bin/tandem', `#!/bin/sh\nexec /run/own/node ${lab.dist}/tandem.cjs "$@"\n`, '755')
 }
+
+/** Starts Debian's sshd with its usual configuration and a new host key. Call `ownSystem` first. */
+export const startSshd = (node: TestNode): Promise<string> =>
+  shell(
+    node,
+    `rm -f /etc/ssh/ssh_host_*
+    ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key
+    mkdir /run/sshd
+    /usr/sbin/sshd`,
+  )
 
 /** The commands that the README shows as an indented block in the step with this number. */
 export function commandsOfStep(recipe: string, step: number): string {

@@ -2,10 +2,19 @@
  * The recipe monitoring-spare with Debian's nagios4, sshd and rsync. The test types the commands of the README; the short form
  * shortens the times in ha.cf. A script takes the place of systemd, and another one writes the mails to a file.
  */
-import { appendFileSync, chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { afterAll, afterEach, describe, expect, test } from 'vitest'
-import { nowMs, peek } from '../hosts/shell.ts'
+import { nowMs, peek, run } from '../hosts/shell.ts'
 import { spread } from '../hosts/stats.ts'
 import {
   configure,
@@ -23,11 +32,12 @@ import {
   until,
   untilStatus,
 } from '../integration/nodeLab.ts'
-import { onDisk, setUpKeep, whyNoKeep } from './keepHosts.ts'
-import { commandsOfStep, ownSystem, put, recipeFolder, shell } from './recipeHost.ts'
+import { onDisk, whyNoKeep } from './keepHosts.ts'
+import { commandsOfStep, ownSystem, put, recipeFolder, shell, startSshd } from './recipeHost.ts'
 import { isLong, rounds } from './size.ts'
 
 const whyNot = existsSync('/usr/sbin/nagios4') ? whyNoKeep : 'needs the package nagios4-core'
+const bin = fileURLToPath(new URL('../../bin', import.meta.url))
 const folder = recipeFolder('monitoring-spare')
 const recipe = (name: string): string => readFileSync(`${folder}/${name}`, 'utf8')
 const haCf = isLong
@@ -90,9 +100,19 @@ const mails = (lab: NodeLab): string[] => (peek(`${share(lab)}/mails`) ?? '').sp
 const follow = (node: TestNode, step: number, core = ''): Promise<string> =>
   shell(node, `cd "$1"; core=$2\n${commandsOfStep('monitoring-spare', step)}`, folder, core)
 
+/** Gives the host its own /srv and the program told, and lets root log in from the other hosts. */
+const prepare = `
+  mkdir "$2"; mount --bind "$2" /srv
+  install -D "$1/bin/told" /usr/lib/tandem/told
+  mkdir -p /root/.ssh; mount -t tmpfs -o mode=700 tmpfs /root/.ssh
+  cp "$1/operator.pub" /root/.ssh/authorized_keys
+  printf 'IdentityFile %s/operator\\nStrictHostKeyChecking accept-new\\n' "$1" >/root/.ssh/config`
+
 async function install(lab: NodeLab, node: TestNode): Promise<void> {
-  const told = readFileSync(fileURLToPath(new URL('../../bin/told', import.meta.url)), 'utf8')
-  await put(node, '/usr/lib/tandem/told', told, '755')
+  const hosts = [...lab.nodes.keys()].map((name, i) => `10.0.0.${i + 1} ${name}\n`)
+  await put(node, '/etc/hosts', hosts.join(''))
+  await shell(node, prepare, lab.dir, onDisk(node, '/srv'))
+  await startSshd(node)
   await put(node, '/usr/local/sbin/systemctl', systemctl, '755')
   await put(node, '/usr/bin/mail', `#!/bin/sh\ncat >/dev/null\necho "${node.name} $2" >>${share(lab)}/mails\n`, '755')
   if (node.name !== 'gamma') await put(node, ownCheck, '#!/bin/sh\necho OK\n', '755')
@@ -107,11 +127,11 @@ async function setUp(lab: NodeLab): Promise<void> {
   writeFileSync(`${share(lab)}/check_flag`, checkFlag, { mode: 0o755 })
   for (const node of nodes) configure(node, { haCf, haresources: recipe('haresources') })
   await Promise.all(nodes.map(node => ownSystem(lab, node)))
-  const withCores = new Map([...lab.nodes].filter(([name]) => !name.startsWith('vote')))
-  await Promise.all([
-    setUpKeep({ ...lab, nodes: withCores }),
-    ...[...withCores.values()].map(node => install(lab, node)),
-  ])
+  // `tandem keep setup` looks for bin/keep-receive beside the folder of its bundle.
+  symlinkSync(bin, `${lab.dir}/bin`)
+  await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', `${lab.dir}/operator`])
+  await Promise.all(['alpha', 'beta', 'gamma'].map(name => install(lab, lab.node(name))))
+  await follow(lab.node('alpha'), 6)
   for (const { core, home } of cores) {
     await follow(lab.node(home), 3, core)
     writeFileSync(onDisk(lab.node(home), `/srv/${core}/etc/conf.d/own.cfg`), objects(core, share(lab)))
@@ -120,9 +140,9 @@ async function setUp(lab: NodeLab): Promise<void> {
   }
   for (const node of nodes) startDaemon(lab, node)
   for (const { core, home } of cores) {
-    await untilStatus(lab.node('gamma'), `${core} on ${home}`, runs(core, home), 40_000)
+    await untilStatus(lab.node('gamma'), `${core} on ${home}`, runs(core, home), 120_000)
     const state = (): string => peek(onDisk(lab.node('gamma'), `/srv/${core}/var/retention.dat`)) ?? ''
-    await until(`the state of ${core} on gamma`, 40_000, () => /^current_notification_number=1$/m.test(state()))
+    await until(`the state of ${core} on gamma`, 120_000, () => /^current_notification_number=1$/m.test(state()))
   }
 }
 
@@ -153,11 +173,11 @@ describe.skipIf(whyNot)(`recipe monitoring-spare${whyNot ? ` (skipped: ${whyNot}
   }
   afterAll(close)
   afterEach(({ task }) => {
-    if (task.result?.state !== 'fail') return
-    for (const name of ['alpha', 'beta', 'gamma']) console.error(peek(`${current?.dir}/${name}/tandemd.log`))
+    if (task.result?.state !== 'fail' || current === undefined) return
+    for (const name of ['alpha', 'beta', 'gamma']) console.error(peek(`${current.dir}/${name}/tandemd.log`))
   })
 
-  test('the spare names a missing check program and a missing module', { timeout: 180_000 }, async () => {
+  test('the spare names a missing check program and a missing module', { timeout: 400_000 }, async () => {
     const lab = await cluster()
     const [alpha, gamma] = [lab.node('alpha'), lab.node('gamma')]
     const module = '/usr/local/lib/nagios/livestatus.o'
@@ -195,7 +215,7 @@ describe.skipIf(whyNot)(`recipe monitoring-spare${whyNot ? ` (skipped: ${whyNot}
 
   const count = rounds({ short: 1, long: 10 })
   test('both cores run on the spare after their nodes die one after the other', {
-    timeout: count * 180_000,
+    timeout: count * 400_000,
   }, async () => {
     const [first, second]: [number[], number[]] = [[], []]
     for (let round = 0; round < count; round++) {

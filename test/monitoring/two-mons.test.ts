@@ -19,7 +19,7 @@ import {
   type,
   until,
 } from '../integration/nodeLab.ts'
-import { commandsOfStep, ownSystem, put, recipeFolder, shell } from './recipeHost.ts'
+import { commandsOfStep, ownSystem, put, recipeFolder, shell, startSshd } from './recipeHost.ts'
 import { isLong, rounds } from './size.ts'
 
 const missing = ['/usr/sbin/mon', '/usr/sbin/sshd', '/usr/bin/curl', '/usr/bin/openssl'].find(path => !existsSync(path))
@@ -78,8 +78,7 @@ const follow = (node: TestNode, step: number): Promise<string> =>
   shell(node, `cd "$1"\n${commandsOfStep('two-mons', step)}`, folder)
 
 async function prepareNode(node: TestNode): Promise<void> {
-  const hostKey = "rm -f /etc/ssh/ssh_host_*; ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key"
-  await shell(node, `${hostKey}; mkdir /run/sshd; /usr/sbin/sshd`)
+  await startSshd(node)
   spawnIn(node.host, ['perl', '-e', webServer], 'web.log')
 }
 
