@@ -47,9 +47,12 @@ export function judgeCopy(own: Holding, offered: Version): Verdict {
   return isNewer(own.stamp, offered) ? 'older' : 'same'
 }
 
-/** True if the copy `own` may have changes that the writer of the newer copy `offered` never received. */
-export const hasDiverged = (own: Version | undefined, offered: Stamp): boolean =>
-  own !== undefined && !sameEpoch(own.epoch, offered.epoch) && isNewer(own, offered.base)
+/** True if the copy `own` of the node `self` may have changes that the writer of the newer copy `offered` never received. */
+export function hasDiverged(own: Stamp | undefined, { epoch, base }: Stamp, self: NodeId): boolean {
+  if (own === undefined || sameEpoch(own.epoch, epoch)) return false
+  // If several epochs lie between the two copies, the stamps do not tell. Then the node that wrote the copy assumes the worst.
+  return base === undefined || isNewer(own, base) || (own.writer === self && !sameEpoch(own.epoch, base.epoch))
+}
 
 /** The stamp of the next copy by the same writer. */
 export const nextStamp = (last: Stamp, madeAtMs: number): Stamp => ({ ...last, number: last.number + 1, madeAtMs })

@@ -142,7 +142,6 @@ describe.skipIf(whyNoKeep)(`keep ${whyNoKeep ?? 'on three nodes'}`, { timeout: 1
     )
     expect(group(now, 'app').data?.join()).toMatch(/the copy on beta is \d+ s old .*gamma has no copy/)
     expect(readdirSync(onDisk(gamma, folder))).toEqual(['foreign'])
-    if (process.env.SHOW) console.log((await type(alpha, 'status')).out)
     await shell(gamma, `mv ${folder} ${folder}.old`)
     await settled()
     expect(inFolder(gamma, 'leases')).toBe('precious\n')
@@ -226,7 +225,6 @@ describe.skipIf(whyNoKeep)(`keep ${whyNoKeep ?? 'on three nodes'}`, { timeout: 1
     await expect(keepIn(lab, helper, 'restore', folder, 'hourly')).rejects.toThrow('first type: tandem stop app')
     expect((await type(holder, 'stop', 'app')).code).toBe(0)
     const list = await keepIn(lab, helper, 'list')
-    if (process.env.SHOW) console.log(list)
     expect(list).toMatch(/\n {2}hourly +\d+ (s|min) +\d .*\n( {2}hourly.1 .*\n)? {2}daily /)
     await keepIn(lab, helper, 'restore', folder, 'hourly')
     expect((await type(holder, 'start', 'app')).code).toBe(0)
@@ -265,7 +263,8 @@ describe.skipIf(whyNoKeep)(`keep ${whyNoKeep ?? 'on three nodes'}`, { timeout: 1
 
     // These offers are accepted, so rsync runs on the target.
     expect(await withKey(from, offer(stamp, `${name}::copy/ /srv/loot/`))).toContain('module is write only')
-    expect(await withKey(from, offer(stamp, `-D /dev/null ${name}::copy/`))).toContain('configured to refuse')
+    for (const option of ['-D', '-X'])
+      expect(await withKey(from, offer(stamp, `${option} /dev/null ${name}::copy/`))).toContain('configured to refuse')
     const escapes = [`/srv/evil/ ${name}::copy/`, `/srv/x ${name}::copy/door/`, `/srv/x ${name}::copy/../../outside/`]
     await withKey(from, escapes.map(words => `${offer(stamp, words)} || true`).join('; '))
     expect(await shell(target, 'cd /srv/.state.keep/incoming; readlink door; stat -c %a suid')).toBe(

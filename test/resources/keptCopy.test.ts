@@ -51,7 +51,8 @@ describe('the stamp at a start', () => {
 
 test('a copy has diverged if the next writer began without its last changes', () => {
   const offered = stamp(4, 20, beta, stamp(3, 7))
-  expect([6, 7, 8].map(number => hasDiverged(stamp(3, number), offered))).toEqual([false, false, true])
-  expect(hasDiverged(stamp(4, 19, beta), offered)).toBe(false)
-  expect(hasDiverged(stamp(3, 1), stampAbove(stamp(3, 1), beta, 0))).toBe(true)
+  expect([6, 7, 8].map(number => hasDiverged(stamp(3, number), offered, alpha))).toEqual([false, false, true])
+  expect(hasDiverged(stamp(4, 19, beta), offered, alpha)).toBe(false)
+  expect(hasDiverged(stamp(3, 1), stampAbove(stamp(3, 1), beta, 0), beta)).toBe(true)
+  expect([alpha, beta].map(self => hasDiverged(stamp(2, 1), offered, self))).toEqual([true, false])
 })

@@ -56,7 +56,7 @@ function bound(folder: Folder, limits: Timeouts): Bound {
   async function stop(kept: Kept): Promise<Outcome> {
     if (!isRunning(kept)) return done
     const { host } = kept
-    const missed = (await sender?.push(limits.stopMs)) ?? []
+    const missed = (await sender?.push(limits.stopMs, host.cutOff())) ?? []
     for (const [peer, why] of missed) host.note(`${resource}: ${peer} did not get the last copy: ${why}`)
     const last = sender?.refusal() === undefined ? sender?.stamp() : undefined
     sender?.end()

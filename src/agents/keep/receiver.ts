@@ -93,7 +93,7 @@ export function newReceiver(kept: Kept): Receiver {
         if (current === undefined || isNewer(stamp, current.stamp) || isNewer(current.stamp, stamp))
           return { why: 'the copy was interrupted' }
         await abort()
-        const saveOld = hasDiverged(own, stamp)
+        const saveOld = hasDiverged(own, stamp, kept.self)
         await exchange(kept, stamp, saveOld)
         if (saveOld)
           kept.host.note(

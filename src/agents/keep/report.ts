@@ -60,8 +60,10 @@ export const receiverReport = (kept: Kept, { stamp, isForeign }: Holding): DataR
 
 /** Checks the folder, the keys and the other nodes. An error makes this node the last choice for the group. */
 export async function findHindrances(kept: Kept): Promise<readonly Hindrance[]> {
-  const unusable = (await whyUnusable(kept)) ?? (await whyRefused(kept))
+  const unusable = await whyUnusable(kept)
   if (unusable !== undefined) return [cannot(unusable)]
+  const refused = await whyRefused(kept)
+  if (refused !== undefined) return [(await readHolding(kept)).isForeign ? cannot(refused) : might(refused)]
   const noSsh = kept.peers.length > 0 ? whyNoSsh(kept) : undefined
   if (noSsh !== undefined) return [might(`${kept.path} cannot be copied to other nodes: ${noSsh}`)]
   const states = await askPeers(kept, 'check')

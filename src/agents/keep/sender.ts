@@ -12,7 +12,7 @@ import { newWatcher } from './watcher.ts'
 /** The least time between two copies to one node. */
 const gapMs = 1_000
 /** The folder is also scanned this often, because inotify misses some writes, such as those through mmap(2). */
-const scanEveryMs = 2_000
+const scanEveryMs = (files: number): number => 2_000 + 3 * files
 /** A node that has the current copy is asked this often whether it still has it. */
 const askEveryMs = 10_000
 /** The time between two attempts after the first few have failed. */
@@ -36,8 +36,8 @@ export interface Sender {
   stamp(): Stamp | undefined
   /** Why no copies are made at all, for example because the folder is too large. */
   refusal(): string | undefined
-  /** Makes a copy now, and waits at most `limitMs` for the living nodes. Returns why a node lacks it, by node. */
-  push(limitMs: number): Promise<ReadonlyMap<NodeId, string>>
+  /** Makes a copy now, and waits for the living nodes until `limitMs` or `giveUp`. Returns why a node lacks it, by node. */
+  push(limitMs: number, giveUp?: AbortSignal): Promise<ReadonlyMap<NodeId, string>>
   end(): void
 }
 
@@ -57,6 +57,7 @@ export function startSender(kept: Kept): Sender {
   let stamp: Stamp | undefined
   let refusal: string | undefined
   let fingerprint: string | undefined
+  let files = 0
   let isTouched = true
   let scannedAtMs = -Infinity
   let scanning: Promise<void> | undefined
@@ -71,6 +72,7 @@ export function startSender(kept: Kept): Sender {
       isTouched = false
       scannedAtMs = clock.nowMs()
       const found = await scan(kept.path)
+      files = found.files
       if (!cancel.aborted && watcher.cover(found.folders)) isTouched = true
       if (restamp !== undefined || found.fingerprint !== fingerprint) {
         const last = stamp ?? (await readRecord(kept))?.stamp ?? stampAbove(undefined, kept.self, Date.now())
@@ -138,7 +140,7 @@ export function startSender(kept: Kept): Sender {
   }
 
   function tick(): void {
-    if (scanning === undefined && clock.nowMs() - scannedAtMs >= (isTouched ? gapMs : scanEveryMs))
+    if (scanning === undefined && clock.nowMs() - scannedAtMs >= (isTouched ? gapMs : scanEveryMs(files)))
       scanning = (overrule() ?? look()).then(() => {
         scanning = undefined
         sendDue()
@@ -154,8 +156,8 @@ export function startSender(kept: Kept): Sender {
     }
   }
 
-  async function push(limitMs: number): Promise<ReadonlyMap<NodeId, string>> {
-    const late = sleep(limitMs, undefined, { ref: false })
+  async function push(limitMs: number, giveUp?: AbortSignal): Promise<ReadonlyMap<NodeId, string>> {
+    const late = sleep(limitMs, undefined, { ref: false, signal: giveUp }).catch(() => {})
     let wanted: Stamp | undefined
     const has = ({ holding }: Lane): boolean => wanted !== undefined && !isNewer(wanted, holding?.stamp)
     const send = async (lane: Lane): Promise<void> => {
@@ -169,7 +171,7 @@ export function startSender(kept: Kept): Sender {
     })
     await Promise.race([work, late])
     const whyNot = ({ peer, failure }: Lane): string =>
-      refusal ?? (isAlive(kept, peer) ? (failure?.why ?? `no answer within ${limitMs / 1_000} s`) : 'it is not up')
+      refusal ?? (isAlive(kept, peer) ? (failure?.why ?? 'it did not answer in time') : 'it is not up')
     return new Map(lanes.filter(lane => !has(lane) || lane.failure).map(lane => [lane.peer, whyNot(lane)]))
   }
 

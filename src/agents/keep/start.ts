@@ -47,7 +47,7 @@ export async function takeFolder(kept: Kept, limitMs: number): Promise<readonly 
         `${source} has a newer copy of ${path}, and cannot deliver it to ${self}: ${fetched?.why ?? 'no reason given'}; to start with the older copy, type on ${self}: tandem keep restore ${path} current`,
       )
     await mkdir(path, { recursive: true, mode: 0o755 })
-    await scan(path)
+    // Only this first start refuses unsuitable content. If later starts did, a folder that has grown would start on no node.
     if (own.isForeign) await saveCopy(kept, 'original')
     const last = (await readRecord(kept))?.stamp
     const stamp = stampAtStart(last, host.cluster?.ownEpoch(kept.group), self, Date.now())
