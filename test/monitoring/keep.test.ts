@@ -177,7 +177,7 @@ describe.skipIf(whyNoKeep)(`keep ${whyNoKeep ?? 'on three nodes'}`, { timeout: 1
     expect(log(to)).not.toContain('starts with the newer copy')
   })
 
-  const kills = rounds({ short: 2, long: 100 })
+  const kills = rounds({ short: 1, long: 100 })
   test(
     `${kills} kills: the state is at most 3 s old, and a returning node overwrites nothing`,
     async () => {

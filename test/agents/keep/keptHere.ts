@@ -1,0 +1,29 @@
+/** A kept folder in a temporary folder, on a host without other nodes. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { onTestFinished } from 'vitest'
+import type { BindContext, Host } from '../../../src/agents/agent.ts'
+import { textFiles } from '../../../src/agents/durableFiles.ts'
+import { type Folder, type Kept, readFolder } from '../../../src/agents/keep/folder.ts'
+import type { GroupName, NodeId } from '../../../src/types.ts'
+
+export const context: BindContext = {
+  resource: 'keep',
+  group: 'app' as GroupName,
+  node: 'alpha' as NodeId,
+  configDir: '/opt/cluster/ha.d',
+  directives: new Map(),
+}
+
+export function keptHere(): Kept {
+  const dir = mkdtempSync(join(tmpdir(), 'tandem-keep-'))
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }))
+  const host = { sinceBoot: textFiles(join(dir, 'run')) } as Host
+  return { ...(readFolder([join(dir, 'state')], context) as Folder), host }
+}
+
+export function put(path: string, text = ''): void {
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, text)
+}
