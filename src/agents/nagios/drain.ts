@@ -49,6 +49,15 @@ sub set_checks {
   obey(sub { !grep { switch($_[0], $_) != $on } @kinds }, map { ($on ? 'START_' : 'STOP_') . $command{$_} } @kinds);
 }
 
+# If an external worker such as tandem-gearman dies, Nagios adds its open jobs to the counts of its own workers for ever. A worker
+# that sleeps and has no child runs no job, whatever its count says: a new job would have woken it.
+sub is_idle {
+  my ($pid) = @_;
+  beginning("/proc/$pid/stat") =~ /^$pid \((?:nagios|naemon)[^)]*\) S / or return 0;
+  open my $children, '<', "/proc/$pid/task/$pid/children" or return 0;
+  eof $children;
+}
+
 # The number of checks and notifications that run, or undef if no daemon listens.
 sub jobs {
   my ($path) = grep { -S $_ } @sockets or return undef;
@@ -59,7 +68,7 @@ sub jobs {
   my $answer = do { local $/; <$query> };
   alarm 0;
   my $sum = 0;
-  $sum += $_ for $answer =~ /jobs_running=(\d+)/g;
+  while ($answer =~ /pid=(\d+);jobs_running=(\d+)/g) { my ($pid, $count) = ($1, $2); $sum += $count if $count and !is_idle($pid) }
   $sum;
 }
 
