@@ -23,6 +23,7 @@ export function dispatcher({ host, port, key, resultQueue, local, stop }: Settin
   const sent = new Map<string, { program: string; resolve(result: Result): void; alsoRunHere(): void }>()
   const warnedAtMs = new Map<string, number>()
   let problem: string | undefined = 'not connected yet'
+  let areBusy = false
 
   function warn(line: string): void {
     if (performance.now() < (warnedAtMs.get(line) ?? -Infinity) + repeatWarningMs) return
@@ -36,7 +37,9 @@ export function dispatcher({ host, port, key, resultQueue, local, stop }: Settin
   stop.addEventListener('abort', allRunHere)
 
   const submit = openQueue(host, port, resultQueue, {
-    state(now) {
+    state(now, busy = false) {
+      areBusy = busy
+      if (areBusy) warn('all workers are busy, so new checks run on this host until the queue is empty; add workers')
       if (now === problem) return
       problem = now
       log(`${host}:${port}: ${now === undefined ? 'checks go to the workers' : `${now}; checks run on this host`}`)
@@ -56,7 +59,7 @@ export function dispatcher({ host, port, key, resultQueue, local, stop }: Settin
   return (job: Job, cancel: AbortSignal): Promise<Result> => {
     // A job of Mod-Gearman has no way to write a line break.
     const staysHere = !job.isCheck || ['\n', ...local].some(text => job.command.includes(text))
-    if (staysHere || stop.aborted || problem !== undefined) return runHere(job, cancel)
+    if (staysHere || stop.aborted || areBusy || problem !== undefined) return runHere(job, cancel)
     return new Promise(resolve => {
       const [id, program] = [randomUUID(), job.command.split(' ')[0]!]
       let runsHere = false

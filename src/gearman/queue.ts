@@ -11,19 +11,23 @@ const jobQueue = 'service'
 const askEveryMs = 500
 /** Silence is counted in questions, not in time: a pause of this process then does not count against gearmand. */
 const mostUnanswered = 6
-/** Limits the memory of gearmand if the workers are connected but take no jobs. */
-const mostWaiting = 1_000
+/**
+ * The workers count as busy if checks wait in this many answers in a row. Otherwise the queue would grow, until the workers run
+ * only checks that this host has already answered.
+ */
+const busyAfterAnswers = 3
 
 interface Handlers {
   result(data: string): void
   /** Called about twice a second. `problem` says why workers cannot take checks now; undefined: they can. */
-  state(problem: string | undefined): void
+  state(problem: string | undefined, areBusy?: boolean): void
 }
 
 /** Connects, and connects again after each failure. Returns the function that submits a job. */
 export function openQueue(host: string, port: number, resultQueue: string, handlers: Handlers): (job: string) => void {
   let socket: Socket | undefined
   let unanswered = 0
+  let answersWithWaiting = busyAfterAnswers // checks that wait at the start are those of the previous bridge
 
   function send(type: number, ...args: readonly string[]): void {
     const [header, body] = [Buffer.alloc(headerBytes), Buffer.from(args.join('\0'))]
@@ -47,8 +51,9 @@ export function openQueue(host: string, port: number, resultQueue: string, handl
     const line = text.split('\n').find(one => one.startsWith(`${jobQueue}\t`)) ?? ''
     const [, jobs = 0, running = 0, workers = 0] = line.split('\t').map(Number)
     unanswered = 0
+    answersWithWaiting = jobs > running ? answersWithWaiting + 1 : 0
     if (workers === 0) handlers.state(`no worker serves the queue "${jobQueue}"`)
-    else handlers.state(jobs - running < mostWaiting ? undefined : `${mostWaiting} checks wait for a worker`)
+    else handlers.state(undefined, answersWithWaiting >= busyAfterAnswers)
   }
 
   /** Handles the first message. Returns its length, or 0 if it is not complete yet. */

@@ -15,7 +15,7 @@ export function gearmanPage(version: string): string {
         'tandem-gearman lets other machines run the checks of an unchanged Nagios 4. It takes the checks from the query socket of Nagios, and puts them into the queue "service" of gearmand, in the format of Mod-Gearman. Run it on the host of Nagios, as the user of Nagios.',
       ),
       paragraph(
-        'A check runs on this host if gearmand does not answer, if no worker is connected, or if the worker lacks the program. If a check has no result after half of its time limit, it also runs on this host, and the first result counts.',
+        'A check runs on this host if gearmand does not answer, if no worker is connected, if all workers are busy, or if the worker lacks the program. If a check has no result after half of its time limit, it also runs on this host, and the first result counts.',
       ),
       paragraph(
         `Nagios itself runs notifications and event handlers, and the programs that examine their own host: ${hostPrograms.join(', ')}. It runs all checks while tandem-gearman is stopped.`,

@@ -1,6 +1,11 @@
 /** What tandem-gearman does with a real Nagios, gearmand and workers. The tests follow each other on one site. */
 import { rmSync, writeFileSync } from 'node:fs'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import type { Host } from '../../src/agents/agent.ts'
+import { monotonicClock } from '../../src/agents/clock.ts'
+import { drain, resumeChecks } from '../../src/agents/nagios/drain.ts'
+import { readMainConfig } from '../../src/agents/nagios/mainConfig.ts'
+import { runner } from '../../src/agents/runner.ts'
 import { signal, until } from '../hosts/shell.ts'
 import { missingPackages, objects, openSite, type Seen, type Site } from './gearman/site.ts'
 
@@ -85,6 +90,26 @@ describe.runIf(missingPackages.length === 0)('tandem-gearman', () => {
     site.startBridge()
   })
 
+  test('the drain of Nagios does not wait for the checks of a killed bridge', async () => {
+    await next('plain', 'worker')
+    rmSync(`${site.dir}/is-slow`)
+    writeFileSync(`${site.dir}/be-slow`, '')
+    await until('the slow check', 20_000, () => site.read('is-slow') !== '')
+    await site.end('bridge')
+    rmSync(`${site.dir}/be-slow`)
+    site.startBridge()
+    const note = vi.fn()
+    const host = { run: runner(`${site.dir}/agents`, monotonicClock), note } as unknown as Host
+    const request = { resource: 'nagios', action: 'stop' } as const
+    const config = readMainConfig(site.read('nagios.cfg'), `${site.dir}/nagios.cfg`)!
+    expect(await drain(host, request, config)).toBe(true)
+    const counted = await site.onCore()
+    await resumeChecks(host, request, config, 'running')
+    expect(note.mock.calls).toEqual([])
+    expect(counted).toBeGreaterThan(0) // Nagios still counts the lost checks
+    await next('plain', 'worker')
+  })
+
   test('a check program that a reload of Nagios adds goes to the workers', async () => {
     reload({ added: "$USER1$/check_4 'printenv WHERE'" })
     await next('added', 'worker')
@@ -98,11 +123,25 @@ describe.runIf(missingPackages.length === 0)('tandem-gearman', () => {
     await next('plain', 'worker')
   })
 
+  test('workers that take no checks get no more of them', async () => {
+    signal(-site.pid('worker'), 'SIGSTOP')
+    try {
+      await until('the report', 20_000, () => site.read('bridge.out').includes('all workers are busy'))
+      await next('plain', 'bridge')
+      const waiting = await site.inQueue()
+      for (let round = 0; round < 3; round++) await next('plain', 'bridge')
+      expect(await site.inQueue()).toBe(waiting)
+    } finally {
+      signal(-site.pid('worker'), 'SIGCONT')
+    }
+    await next('plain', 'worker')
+  })
+
   test('a worker with another key runs nothing, and no check times out', async () => {
     await site.end('worker')
     site.startWorker('stranger', 'other-key')
-    await until('the report', 20_000, () => site.read('bridge.out').includes('no worker has answered'))
     await until('a refused job', 20_000, () => site.read('stranger.out').includes('a job cannot be read'))
+    await next('plain', 'bridge')
     await next('plain', 'bridge')
     expect(site.read('results')).not.toMatch(/stranger|timed out/i)
   })

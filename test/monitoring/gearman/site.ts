@@ -71,6 +71,11 @@ export async function openSite(plan: Plan) {
     return child.exitCode
   }
 
+  async function queueColumn(column: number): Promise<number> {
+    const status = await run(inNetwork(place, ['gearadmin', '--host', '127.0.0.1', '--status'])).catch(() => '')
+    return Number(/^service\t(\d+)\t(\d+)/m.exec(status)?.[column] ?? 0)
+  }
+
   return {
     dir,
     end,
@@ -88,11 +93,10 @@ export async function openSite(plan: Plan) {
       const loop = 'for n in 1 2 3 4 5 6 7 8; do check-worker & done; wait'
       start(name, ['sh', '-c', loop], { QUEUE_HOST: '127.0.0.1', KEY_FILE: keyFile })
     },
+    /** The number of checks in gearmand, waiting or running. */
+    inQueue: () => queueColumn(1),
     /** The number of checks that run on workers now. */
-    async onWorkers(): Promise<number> {
-      const status = await run(inNetwork(place, ['gearadmin', '--host', '127.0.0.1', '--status'])).catch(() => '')
-      return Number(/^service\t\d+\t(\d+)/m.exec(status)?.[1] ?? 0)
-    },
+    onWorkers: () => queueColumn(2),
     /** The number of jobs that Nagios counts as running on its own workers. */
     async onCore(): Promise<number> {
       const socket = createConnection(`${dir}/nagios.qh`)
@@ -137,6 +141,7 @@ async function writeFiles(dir: string, plan: Plan): Promise<void> {
     resource_file: 'resource.cfg',
     object_cache_file: 'objects.cache',
     status_file: 'status.dat',
+    state_retention_file: 'retention.dat',
     log_file: 'nagios.log',
     lock_file: 'nagios.pid',
     temp_file: 'nagios.tmp',
@@ -154,7 +159,8 @@ nagios_user=nagios
 nagios_group=nagios
 use_syslog=0
 check_for_updates=0
-retain_state_information=0
+retain_state_information=1
+notification_timeout=15
 interval_length=1
 status_update_interval=10
 cached_host_check_horizon=0
