@@ -1,14 +1,30 @@
 /** Runs a job of Nagios on this host, as Nagios' own workers do. */
 import { spawn } from 'node:child_process'
 import { constants } from 'node:os'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { fieldsOf, type Job, mostOutputLength, type Result } from './querySocket.ts'
 
 /** A program that the command left in the background may keep the output open. Wait this long for the rest of the output. */
 const afterExitMs = 1_000
 
-/** The time limit of the job starts now. At the limit, or on `cancel`, the whole process group is killed. Never rejects. */
-export const runHere = (job: Job, cancel: AbortSignal): Promise<Result> =>
-  new Promise<Result>((resolve, reject) => {
+let lastStart: Promise<void> = Promise.resolve()
+
+/** The time limit starts with the command. At the limit, or on `cancel`, the whole process group is killed. Never rejects. */
+export function runHere(job: Job, cancel: AbortSignal): Promise<Result> {
+  // `spawn` blocks until the child runs. With one start in each turn of the event loop, results still pass during a burst.
+  lastStart = lastStart.then(() => nextTurn())
+  return lastStart
+    .then(() => run(job, cancel))
+    .catch((error: Error) => ({
+      waitStatus: 3 << 8,
+      stdout: `UNKNOWN: tandem-gearman cannot start the check: ${error.message}`,
+      stderr: '',
+    }))
+}
+
+const run = (job: Job, cancel: AbortSignal): Promise<Result> =>
+  new Promise((resolve, reject) => {
+    cancel.throwIfAborted()
     const env = { ...process.env, ...fieldsOf(job.environment.split('\n')) }
     const child = spawn('/bin/sh', ['-c', job.command], { detached: true, env, stdio: ['ignore', 'pipe', 'pipe'] })
     child.on('error', reject)
@@ -35,11 +51,7 @@ export const runHere = (job: Job, cancel: AbortSignal): Promise<Result> =>
       clearTimeout(timer)
       timer = setTimeout(finish, afterExitMs, false)
     })
-  }).catch((error: Error) => ({
-    waitStatus: 3 << 8,
-    stdout: `UNKNOWN: tandem-gearman cannot start the check: ${error.message}`,
-    stderr: '',
-  }))
+  })
 
 function killGroup(pid: number): void {
   try {
