@@ -7,10 +7,11 @@ import { expect, onTestFinished, test } from 'vitest'
 import { inNetwork, newPlace } from '../hosts/place.ts'
 import { nowMs, run } from '../hosts/shell.ts'
 import {
+  configure,
   openNodes,
   powerLoss,
   runs,
-  startNodes,
+  startDaemon,
   type TestNode,
   type,
   until,
@@ -74,6 +75,7 @@ async function play({ name, core, workerSteps, nodesAreWorkers }: Recipe): Promi
   await follow(nag1, [2])
   for (const node of [nag1, nag2]) {
     await follow(node, [1, 3])
+    await shell(node, 'printf "10.0.0.1 nag1\\n10.0.0.2 nag2\\n" >>/etc/hosts')
     await put(node, `${core.folder}/conf.d/where.cfg`, services)
     await shell(node, 'printf "%s\\n" status_update_interval=2 cached_service_check_horizon=0 >>"$1"', core.config)
   }
@@ -95,7 +97,10 @@ async function play({ name, core, workerSteps, nodesAreWorkers }: Recipe): Promi
 
   if (nodesAreWorkers) for (const node of [nag1, nag2]) await follow(node, workerSteps)
   const files = { haCf: fileOf(name, 'ha.cf'), haresources: fileOf(name, 'haresources') }
-  await startNodes(lab, [nag1, nag2], files, () => true)
+  for (const node of [nag1, nag2]) {
+    configure(node, files)
+    startDaemon(lab, node)
+  }
   await untilStatus(nag1, 'the group runs', runs('monitoring', 'nag1'), 60_000)
   await untilChecksRun(nag1, nag1)
   await follow(worker, workerSteps)
