@@ -95,7 +95,7 @@ describe.runIf(hasNagios)('a real Nagios under Tandem', { timeout: 120_000 }, ()
     appendFileSync(path, 'retention_update_interval=60\n')
     const fix = 'write retention_update_interval=1 in /etc/nagios4/nagios.cfg'
     await untilStatus(active, 'the warning', ({ problems }) => problems.some(one => one.fix === fix), 20_000)
-    expect((await type(active, 'status')).out).toContain('only every 60 minutes')
+    expect((await type(active, 'status')).out).toContain(`fix: ${fix}`)
     if (isLong) expect(JSON.stringify(await checkLive(active))).toContain(fix)
     writeFileSync(path, good)
     await untilStatus(active, 'no warning', ({ problems }) => !problems.some(one => one.fix === fix), 20_000)

@@ -14,7 +14,7 @@ import {
   runIn,
   runs,
   startDaemon,
-  startNodes,
+  configure,
   type TestNode,
   until,
   untilStatus,
@@ -74,7 +74,8 @@ export async function openNagiosPair(files = async (_: NodeLab): Promise<Files> 
     for (const node of lab.nodes.values()) await install(node)
     const haresources = `alpha name=mon Filesystem::${disk}::/srv/mon::none::bind nagios\n`
     const all = { haCf: pairHaCf, haresources, ...(await files(lab)) }
-    await startNodes(lab, lab.nodes.values(), all, () => true)
+    for (const node of lab.nodes.values()) configure(node, all)
+    for (const node of lab.nodes.values()) startDaemon(lab, node)
     const pair: NagiosPair = {
       lab,
       events,
