@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { peek, run } from '../hosts/shell.ts'
 import {
+  configure,
   type Files,
   type NodeLab,
   openNodes,
@@ -14,7 +15,6 @@ import {
   runIn,
   runs,
   startDaemon,
-  configure,
   type TestNode,
   until,
   untilStatus,

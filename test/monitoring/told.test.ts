@@ -5,7 +5,7 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { peek, run, sleep, until } from '../hosts/shell.ts'
+import { peek, run, signal, sleep, until } from '../hosts/shell.ts'
 import { ended } from '../integration/nodeLab.ts'
 import { contact, define, quickChecks } from './events.ts'
 import { debianConfig, hasNagios, makeFolders, toldProgram } from './nagiosPair.ts'
@@ -48,6 +48,8 @@ async function startNagios(services: number) {
   return {
     top,
     read,
+    /** Sends a signal to the main process. */
+    signal: (name: NodeJS.Signals): void => signal(Number(peek(`/proc/${child.pid}/task/${child.pid}/children`)), name),
     fail(service: number, mailS: number): void {
       const result = `PROCESS_SERVICE_CHECK_RESULT;server;s${service};2;${mailS}`
       appendFileSync(`${top}/var/rw/nagios.cmd`, `[${Math.floor(Date.now() / 1_000)}] ${result}\n`)
@@ -64,6 +66,24 @@ describe.runIf(hasNagios)('told', () => {
     nagios.fail(1, 0.2)
     await until('a saved state', 20_000, () => nagios.saved() > 0)
     expect([nagios.saved(), nagios.read('sent'), nagios.read('errors')]).toEqual([2, 's1\ns0\n', ''])
+  })
+
+  test('takes a save back if a mail has begun just before it', async () => {
+    const nagios = await startNagios(3)
+    nagios.fail(2, 0)
+    await until('a first saved state', 20_000, () => nagios.saved() === 1 && sleepingTold(nagios.top).length === 0)
+    nagios.fail(0, 1)
+    await until('the first mail', 20_000, () => nagios.read('nagios.log').includes('ALERT: server;s0;'))
+    nagios.signal('SIGSTOP')
+    nagios.fail(1, 600)
+    await until('told', 20_000, () => sleepingTold(nagios.top).length === 1)
+    await sleep(500) // its command now waits behind the result that causes the second mail
+    nagios.signal('SIGCONT')
+    await until('the save', 20_000, () => nagios.read('nagios.log').match(/SAVE_STATE/g)?.length === 2)
+    await sleep(800)
+    expect(nagios.saved()).toBe(1)
+    // The second mail does not end, so told gives up waiting for it.
+    await until('the last save', 20_000, () => nagios.saved() === 3)
   })
 
   test('does not block, fail or create a file if no Nagios reads the pipe', async () => {
