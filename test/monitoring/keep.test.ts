@@ -179,14 +179,17 @@ describe.skipIf(whyNoKeep)(`keep ${whyNoKeep ?? 'on three nodes'}`, { timeout: 1
 
   const kills = rounds({ short: 1, long: 100 })
   test(
-    `${kills} kills: the state is at most 3 s old, and a returning node overwrites nothing`,
+    `after each kill (${kills}) the state is at most 3 s old, and a returning node overwrites nothing`,
     async () => {
       const agesS: number[] = []
       for (let round = 0; round < kills; round++) {
         const victim = await settled()
         const term = termOn(victim)
         await sleep(Math.random() * (isLong ? 3_000 : 1_000))
+        // The time is read between the cut and the kill: on a busy machine, cutting the cables takes a while.
+        await lab.cut(victim.name)
         const diedAtS = Number.parseFloat(readFileSync('/proc/uptime', 'utf8'))
+        signal(victim.host.power!.init, 'SIGKILL')
         await powerLoss(lab, victim)
         const heir = await holderAmong(others(victim))
         const found = parse(note(heir, 'found'))
