@@ -6,7 +6,8 @@ import { isLong, rounds } from './size.ts'
 
 const kills = rounds({ short: 6, long: 30 })
 const checksPerKill = isLong ? 334 : 30
-const [intervalS, timeoutS, serviceCount] = [isLong ? 4 : 2, 10, isLong ? 100 : 40]
+// 30 s is the shorter of Debian's two time limits. Nagios itself repeats a lost check only after ten minutes.
+const [intervalS, timeoutS, serviceCount] = [isLong ? 4 : 2, 30, isLong ? 100 : 40]
 const limitS = intervalS + timeoutS
 
 test(`each check has a result in time while the parts are killed ${kills} times`, { timeout: 3_600_000 }, async ({
