@@ -24,7 +24,7 @@ export default defineConfig({
         test: {
           name: 'unit',
           include: ['test/**/*.test.ts'],
-          exclude: ['test/integration/**', 'test/lab/**', 'test/monitoring/**'],
+          exclude: ['test/integration/**', 'test/lab/**', 'test/monitoring/**', 'test/changes/**'],
           pool: 'forks',
           isolate: false,
           maxWorkers: 2, // also on two cores, where one would be the default
@@ -33,8 +33,9 @@ export default defineConfig({
       },
       { test: { name: 'integration', include: quick, ...realTime } },
       { test: { name: 'long', include: ['test/integration/**/*.test.ts'], exclude: quick, ...realTime } },
-      // These tests count lost and doubled messages, so a second attempt would hide a fault.
+      // These tests count lost answers and doubled messages, so a second attempt would hide a fault.
       { test: { name: 'monitoring', include: ['test/monitoring/*.test.ts'], ...realTime, retry: 0 } },
+      { test: { name: 'changes', include: ['test/changes/*.test.ts'], ...realTime, retry: 0 } },
     ],
   },
 })

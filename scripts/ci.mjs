@@ -59,6 +59,12 @@ const steps = [
     count: () => vitest('monitoring'),
   },
   {
+    name: 'changes',
+    command: npm('test:changes', '--', '--short'),
+    limitSeconds: 240,
+    count: () => vitest('changes'),
+  },
+  {
     name: 'chaos',
     command: npm('chaos', '--', '--iterations', '10', '--timing', 'quick', '--nodes', '2'),
     limitSeconds: 180,

@@ -16,8 +16,8 @@ import {
   until,
   untilStatus,
 } from '../integration/nodeLab.ts'
+import { isLong } from '../size.ts'
 import { hasNagios, type NagiosPair, openNagiosPair, pairHaCf } from './nagiosPair.ts'
-import { isLong } from './size.ts'
 
 const stopTimeoutMs = 24_000
 const longestDrainMs = stopTimeoutMs / 4

@@ -1,8 +1,8 @@
 /** Nagios gets each result in time while workers, gearmand and tandem-gearman are killed in the middle of checks. */
 import { expect, onTestFinished, test } from 'vitest'
 import { sleep, until } from '../hosts/shell.ts'
+import { isLong, rounds } from '../size.ts'
 import { missingPackages, openSite, programCount } from './gearman/site.ts'
-import { isLong, rounds } from './size.ts'
 
 const kills = rounds({ short: 6, long: 30 })
 const checksPerKill = isLong ? 334 : 30

@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
+import { ownSystem, put, shell } from '../hosts/ownSystem.ts'
 import { inNetwork, newPlace } from '../hosts/place.ts'
 import { nowMs, run } from '../hosts/shell.ts'
 import {
@@ -17,9 +18,9 @@ import {
   until,
   untilStatus,
 } from '../integration/nodeLab.ts'
+import { isLong } from '../size.ts'
 import { missingPackages } from './gearman/site.ts'
-import { commandsOfStep, ownSystem, put, recipeFolder, shell } from './recipeHost.ts'
-import { isLong } from './size.ts'
+import { commandsOfStep, recipeFolder } from './recipeHost.ts'
 
 const fileOf = (recipe: string, name: string): string => readFileSync(`${recipeFolder(recipe)}/${name}`, 'utf8')
 const missing = `type: apt-get install ${missingPackages.join(' ')}`

@@ -26,8 +26,8 @@ import {
   until,
   untilStatus,
 } from '../integration/nodeLab.ts'
+import { isLong, rounds } from '../size.ts'
 import { bootKeepHost, keepIn, onDisk, setUpKeep, whyNoKeep } from './keepHosts.ts'
-import { isLong, rounds } from './size.ts'
 
 const folder = '/srv/state'
 const files = {

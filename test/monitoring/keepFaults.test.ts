@@ -18,8 +18,8 @@ import {
   until,
   untilStatus,
 } from '../integration/nodeLab.ts'
+import { isLong } from '../size.ts'
 import { bootKeepHost, installSshd, keepIn, keyOptions, onDisk, whyNoKeep } from './keepHosts.ts'
-import { isLong } from './size.ts'
 
 const folder = '/srv/state'
 const haCf =

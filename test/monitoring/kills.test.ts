@@ -1,8 +1,8 @@
 /** The node with a real Nagios is killed again and again while services fail and recover. */
 import { expect, onTestFinished, test } from 'vitest'
 import { powerLoss, sleep } from '../integration/nodeLab.ts'
+import { rounds } from '../size.ts'
 import { hasNagios, openNagiosPair } from './nagiosPair.ts'
-import { rounds } from './size.ts'
 
 const kills = rounds({ short: 2, long: 100 })
 /** A kill between a mail and the save after it doubles that mail, so a few are allowed. */

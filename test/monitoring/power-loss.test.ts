@@ -2,11 +2,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type GuestName, type Laboratory, openLaboratory, other } from '../lab/laboratory.ts'
 import { sleep, until } from '../lab/pair.ts'
+import { isLong, rounds } from '../size.ts'
 import { type Mark, markedServices, setMark } from './drbd/marks.ts'
 import { failOver, installRecipe, labFolder, queued, untilHealthy, whyNoPair } from './drbd/pair.ts'
 import { openRelay, type Relay } from './drbd/relay.ts'
 import { checkEveryMs, objects, openServices, type Services, serviceCount } from './drbd/services.ts'
-import { isLong, rounds } from './size.ts'
 
 const powerLosses = rounds({ short: 0, long: 40 })
 const relayFailures = rounds({ short: 0, long: 20 })

@@ -14,6 +14,7 @@ import {
 } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { afterAll, afterEach, describe, expect, test } from 'vitest'
+import { ownSystem, put, shell, startSshd } from '../hosts/ownSystem.ts'
 import { nowMs, peek, run } from '../hosts/shell.ts'
 import { spread } from '../hosts/stats.ts'
 import {
@@ -32,9 +33,9 @@ import {
   until,
   untilStatus,
 } from '../integration/nodeLab.ts'
+import { isLong, rounds } from '../size.ts'
 import { onDisk, whyNoKeep } from './keepHosts.ts'
-import { commandsOfStep, ownSystem, put, recipeFolder, shell, startSshd } from './recipeHost.ts'
-import { isLong, rounds } from './size.ts'
+import { commandsOfStep, recipeFolder } from './recipeHost.ts'
 
 const whyNot = existsSync('/usr/sbin/nagios4') ? whyNoKeep : 'needs the package nagios4-core'
 const bin = fileURLToPath(new URL('../../bin', import.meta.url))

@@ -1,8 +1,8 @@
 /** Planned moves of a real Nagios while services fail and recover. */
 import { expect, onTestFinished, test } from 'vitest'
 import { sleep, type } from '../integration/nodeLab.ts'
+import { rounds } from '../size.ts'
 import { hasNagios, openNagiosPair } from './nagiosPair.ts'
-import { rounds } from './size.ts'
 
 const switches = rounds({ short: 3, long: 100 })
 

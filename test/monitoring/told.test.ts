@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { peek, run, signal, sleep, until } from '../hosts/shell.ts'
 import { ended } from '../integration/nodeLab.ts'
+import { isLong } from '../size.ts'
 import { contact, define, quickChecks } from './events.ts'
 import { debianConfig, hasNagios, makeFolders, toldProgram } from './nagiosPair.ts'
-import { isLong } from './size.ts'
 
 /** Files for a Nagios with passive services. A mail takes as many seconds as the output of its service says. */
 async function prepare(services: number): Promise<string> {

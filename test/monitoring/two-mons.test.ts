@@ -5,6 +5,7 @@
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { processesOf, spawnIn } from '../hosts/host.ts'
+import { ownSystem, put, shell, startSshd } from '../hosts/ownSystem.ts'
 import { nowMs, peek, signal, wake } from '../hosts/shell.ts'
 import { spread } from '../hosts/stats.ts'
 import {
@@ -19,8 +20,8 @@ import {
   type,
   until,
 } from '../integration/nodeLab.ts'
-import { commandsOfStep, ownSystem, put, recipeFolder, shell, startSshd } from './recipeHost.ts'
-import { isLong, rounds } from './size.ts'
+import { isLong, rounds } from '../size.ts'
+import { commandsOfStep, recipeFolder } from './recipeHost.ts'
 
 const missing = ['/usr/sbin/mon', '/usr/sbin/sshd', '/usr/bin/curl', '/usr/bin/openssl'].find(path => !existsSync(path))
 const count = rounds({ short: 1, long: 10 })

@@ -1,6 +1,6 @@
 /**
- * `npm run test:monitoring [-- --short] [--rounds N] [FILE...]`: builds, and plays the monitoring recipes with Debian's own programs.
- * FILE is part of the name of a file in test/monitoring/.
+ * `npm run test:monitoring` and `npm run test:changes`, each with `[-- --short] [--rounds N] [FILE...]`: builds, and runs the vitest
+ * project that the first argument names. FILE is part of the name of a file in test/monitoring/ or test/changes/.
  */
 import { parseArgs } from 'node:util'
 import { node, results, runStep, vitest } from './steps.mjs'
@@ -9,17 +9,18 @@ const { values, positionals } = parseArgs({
   options: { short: { type: 'boolean' }, rounds: { type: 'string' } },
   allowPositionals: true,
 })
+const [project, ...files] = positionals
 if (process.getuid?.() !== 0) {
-  console.error('test:monitoring creates network namespaces, which requires root; type: sudo npm run test:monitoring')
+  console.error(`test:${project} creates network namespaces, which requires root; type: sudo npm run test:${project}`)
   process.exit(1)
 }
 
-const report = ['--reporter=verbose', '--reporter=json', `--outputFile.json=${results}/monitoring.json`]
+const report = ['--reporter=verbose', '--reporter=json', `--outputFile.json=${results}/${project}.json`]
 const steps = [
   { name: 'build', command: node('scripts/build.mjs'), limitSeconds: 120 },
   {
-    name: 'monitoring',
-    command: vitest('--project', 'monitoring', ...report, ...positionals),
+    name: project,
+    command: vitest('--project', project, '--passWithNoTests', ...report, ...files),
     limitSeconds: values.short ? 600 : 4 * 3600,
     env: { TANDEM_FORM: values.short ? 'short' : 'long', ...(values.rounds && { TANDEM_ROUNDS: values.rounds }) },
   },
