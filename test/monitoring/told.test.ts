@@ -80,7 +80,7 @@ describe.runIf(hasNagios)('told', () => {
     await sleep(500) // its command now waits behind the result that causes the second mail
     nagios.signal('SIGCONT')
     await until('the save', 20_000, () => nagios.read('nagios.log').match(/SAVE_STATE/g)?.length === 2)
-    await sleep(800)
+    await sleep(1_000)
     expect(nagios.saved()).toBe(1)
     // The second mail does not end, so told gives up waiting for it.
     await until('the last save', 20_000, () => nagios.saved() === 3)
