@@ -1,4 +1,4 @@
-/** Bundles the programs and the MySQL driver into dist/, with source maps. dist/meta.json lists what each bundle contains. */
+/** Bundles the programs, the MySQL driver and the ssh library into dist/, with source maps. dist/meta.json lists what each bundle contains. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { build } from 'esbuild'
 import { nextVersion } from './nextVersion.mjs'
@@ -23,7 +23,10 @@ const result = await build({
     tandem: 'src/cli/main.ts',
     'tandem-gearman': 'src/gearman/main.ts',
     'tandem-mysql2': 'mysql2',
+    'tandem-ssh': 'src/cli/remote/sshLibrary.ts',
   },
+  // Optional native parts of ssh2. It works without them, and the package must run on every architecture.
+  external: ['cpu-features', '*.node'],
   outdir: 'dist',
   outExtension: { '.js': '.cjs' },
   bundle: true,

@@ -1,5 +1,6 @@
 /** The entry point of bin/tandem, also under its other names (hb_takeover, cl_status, ...). */
 import '../noDebugger.ts'
+import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { run } from './run.ts'
 import { safeForTerminal, type Terminal } from './terminal.ts'
@@ -21,14 +22,21 @@ const terminal: Terminal = {
   question: process.stdin.isTTY ? question : undefined,
 }
 
-function question(text: string): Promise<string> {
+function question(text: string, how?: { readonly hidden: boolean }): Promise<string> {
+  // stty leaves line editing and Ctrl-C to the terminal. Node.js restores the settings if a signal ends it.
+  const echo = (mode: string): unknown =>
+    how?.hidden && spawnSync('stty', [mode], { stdio: ['inherit', 'ignore', 'ignore'] })
+  echo('-echo')
   terminal.err(text)
   return new Promise(resolve => {
-    const end = (line: unknown): void => {
-      process.stdin.pause()
+    const end = (line?: unknown): void => {
+      process.stdin.off('data', end).off('end', end).pause()
+      echo('echo')
+      if (how?.hidden || line === undefined) terminal.err('\n')
       resolve(String(line ?? ''))
     }
-    process.stdin.once('data', end).once('end', end)
+    if (process.stdin.readableEnded) end()
+    else process.stdin.on('data', end).on('end', end).resume()
   })
 }
 

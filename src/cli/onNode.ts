@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process'
 import { hostname } from 'node:os'
 import { exit } from '../daemon/control/protocol.ts'
+import { quoted } from './remote/remote.ts'
 import { failureCode } from './status/plugin.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -53,6 +54,3 @@ function ssh(args: readonly string[], terminal: Terminal): Promise<number> {
     child.on('close', code => resolve(code ?? sshFailed))
   })
 }
-
-/** Quotes a word for a shell. */
-const quoted = (word: string): string => (/^[\w./:=@%+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)

@@ -16,7 +16,7 @@ export interface Terminal {
   /** Calls back once, on SIGINT (Ctrl-C) or SIGTERM. */
   readonly whenInterrupted: (then: () => void) => void
   /** Asks the operator, and returns the line that they type. Missing if standard input is no terminal. */
-  readonly question?: ((text: string) => Promise<string>) | undefined
+  readonly question?: ((text: string, how?: { readonly hidden: boolean }) => Promise<string>) | undefined
 }
 
 /** The control sequences that our commands print: clear the page or the line, colours, and line ends. */

@@ -66,7 +66,7 @@ export function bundledFolders(metafile: Metafile): readonly string[] {
 }
 
 /** Licences that allow distribution in our packages. Check the text of any other licence before you add it here. */
-const allowed = new Set(['MIT', 'ISC', 'Apache-2.0', 'BSD-2-Clause', 'BSD-3-Clause'])
+const allowed = new Set(['MIT', 'ISC', 'Apache-2.0', 'BSD-2-Clause', 'BSD-3-Clause', 'Unlicense'])
 const holderIn = /^\s*(?:copyright\s*)?(?:\(c\)|©|copyright)\s*(.*\S)/i
 
 interface Licence {
@@ -79,12 +79,19 @@ interface Licence {
 
 /** The licence of a package. Throws if the package must not be distributed like this. */
 export function licenceOf(folder: string): Licence {
-  const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  const about = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  const { name, version, license = about.licenses?.[0]?.type } = about
+  // shell-escape names its authors and the MIT licence in package.json, but has no file with the text.
+  if (name === 'shell-escape' && license === 'MIT') {
+    const mit = licenceOf(join(folder, '../node-ssh')).text
+    return { name, version, license, text: mit.slice(mit.indexOf('Permission')), holders: about.author }
+  }
   const file = readdirSync(folder).find(entry => /^licen[cs]e(\.(md|txt))?$/i.test(entry))
   if (!allowed.has(license))
     throw new Error(`${folder}: the licence "${license}" is not in the list of allowed licences in src/pages/pages.ts`)
   if (file === undefined) throw new Error(`${folder}: no LICENSE file, which must be distributed with the package`)
   const text = readFileSync(join(folder, file), 'utf8').replaceAll('\r', '').trim()
+  if (license === 'Unlicense') return { name, version, license, text, holders: ['none, public domain'] }
   const holders = text.split('\n').flatMap(line => holderIn.exec(line)?.[1] ?? [])
   if (holders.length === 0) throw new Error(`${folder}/${file}: no copyright holder found`)
   if (license === 'Apache-2.0' && readdirSync(folder).some(entry => /^notice/i.test(entry)))

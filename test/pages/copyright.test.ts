@@ -9,7 +9,8 @@ import { bundledFolders, copyright, licenceOf } from '../../src/pages/pages.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const { metafile } = await build({
-  entryPoints: ['src/daemon/main.ts', 'src/beat/main.ts', 'src/cli/main.ts', 'mysql2'],
+  entryPoints: ['src/daemon/main.ts', 'src/beat/main.ts', 'src/cli/main.ts', 'mysql2', 'src/cli/remote/sshLibrary.ts'],
+  external: ['cpu-features', '*.node'],
   absWorkingDir: root,
   bundle: true,
   platform: 'node',

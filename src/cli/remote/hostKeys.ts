@@ -1,0 +1,73 @@
+/** Decides whether the machine that answers is the node that was meant. Nothing is written to known_hosts. */
+import { createHash } from 'node:crypto'
+import type { Terminal } from '../terminal.ts'
+import { confirm } from './questions.ts'
+import { quoted, runProgram } from './remote.ts'
+import type { SshSettings } from './sshSettings.ts'
+
+export interface KnownKey {
+  readonly file: string
+  /** As in `ssh-ed25519`. */
+  readonly type: string
+  readonly base64: string
+  readonly isRevoked: boolean
+  readonly knownAs: string
+}
+
+/** The keys that the known_hosts files have for a host. ssh-keygen searches them, because the names may be hashed. */
+export async function knownKeys(settings: readonly SshSettings[]): Promise<KnownKey[]> {
+  const searches = settings.flatMap(({ knownAs, knownHostsFiles }) =>
+    knownHostsFiles.map(async file => {
+      const { stdout } = await runProgram(['ssh-keygen', '-F', knownAs, '-f', file])
+      return [...stdout.matchAll(/^(@revoked\s+)?[^@#\s]\S*[ \t]+(\S+)[ \t]+(\S+)/gm)].map(
+        ([, revoked, type = '', base64 = '']) => ({ file, type, base64, isRevoked: revoked !== undefined, knownAs }),
+      )
+    }),
+  )
+  return (await Promise.all(searches)).flat()
+}
+
+/** The fingerprint of a public key in the wire format of ssh, as `ssh-keygen -l` prints it. */
+export const fingerprintOf = (key: Buffer): string =>
+  `SHA256:${createHash('sha256').update(key).digest('base64').replace(/=+$/, '')}`
+
+function showCommand(key: Buffer): string {
+  const kind = /ed25519|ecdsa|rsa/.exec(key.toString('latin1', 4, 24))?.[0] ?? 'ed25519'
+  return `ssh-keygen -lf /etc/ssh/ssh_host_${kind}_key.pub`
+}
+
+/**
+ * Returns why the key is refused, or undefined if it is accepted. A key that differs from known_hosts is always refused. An
+ * unknown key needs its fingerprint in `given`, or a yes on the terminal.
+ */
+export async function refusalOf(
+  node: string,
+  key: Buffer,
+  { known, given }: { readonly known: readonly KnownKey[]; readonly given: readonly string[] },
+  terminal: Terminal,
+): Promise<string | undefined> {
+  const fingerprint = fingerprintOf(key)
+  const same = known.filter(one => one.base64 === key.toString('base64'))
+  const revoked = same.find(one => one.isRevoked)
+  if (revoked) return `the host key of ${node} is marked as revoked in ${revoked.file}; give ${node} a new host key`
+  if (same.length > 0) return undefined
+  const compare = `To see the true fingerprint, type on the console of ${node}: ${showCommand(key)}`
+  const other = known.find(one => !one.isRevoked)
+  if (other)
+    return [
+      `the host key of ${node} has changed: it is not the one in ${other.file}`,
+      `Either ${node} was installed again, or another machine answers in its place.`,
+      `The machine that answers has the fingerprint ${fingerprint}`,
+      compare,
+      `If both are equal, type here: ssh-keygen -R ${quoted(other.knownAs)} -f ${quoted(other.file)}`,
+    ].join('\n')
+  if (given.includes(fingerprint)) return undefined
+  const shown = `Its fingerprint is ${fingerprint}\n${compare}`
+  if (given.length > 0) return `the host key of ${node} is not the one that --host-key names\n${shown}`
+  if (terminal.question === undefined)
+    return `the host key of ${node} is not in known_hosts\n${shown}\nIf both are equal, add the option: --host-key ${fingerprint}`
+  terminal.err(`The host key of ${node} is not in known_hosts.\n${shown}\n`)
+  return (await confirm(terminal, 'Are both fingerprints equal?'))
+    ? undefined
+    : `the host key of ${node} was not accepted, so no password was sent to it`
+}

@@ -1,0 +1,107 @@
+/** The ssh settings of the administrator for a node. OpenSSH itself reads them (`ssh -G`), so every option of ssh_config counts. */
+import { readFileSync } from 'node:fs'
+import { userInfo } from 'node:os'
+import { notInstalled } from '../../agents/program.ts'
+import { failureOf, quoted, runProgram } from './remote.ts'
+
+/** A user of this host, in the form that `spawn` takes. */
+export interface Account {
+  readonly name: string
+  readonly home: string
+  readonly uid: number
+  readonly gid: number
+  readonly env: NodeJS.ProcessEnv
+}
+
+export interface SshSettings {
+  readonly account: Account
+  readonly host: string
+  readonly port: number
+  readonly user: string
+  readonly keyFiles: readonly string[]
+  /** The socket of ssh-agent. */
+  readonly agent: string | undefined
+  /** The name of the host in known_hosts: `beta`, `[beta]:2222`, or a HostKeyAlias. */
+  readonly knownAs: string
+  readonly knownHostsFiles: readonly string[]
+  /** A shell command that connects its standard input and output to the node, for ProxyJump and ProxyCommand. */
+  readonly proxy: string | undefined
+}
+
+/** The users whose ssh settings are tried: under sudo first the one who typed the command, then root. */
+export async function accounts(env: NodeJS.ProcessEnv): Promise<Account[]> {
+  const { username, homedir, uid, gid } = userInfo()
+  const own = { name: username, home: homedir, uid, gid, env }
+  const sudoUid = env['SUDO_UID']
+  if (uid !== 0 || sudoUid === undefined || sudoUid === '0') return [own]
+  const [name, , id, group, , home] = (await runProgram(['getent', 'passwd', sudoUid])).stdout.split(':')
+  if (name === undefined || home === undefined) return [own]
+  const theirs = { ...env, HOME: home, SSH_AUTH_SOCK: env['SSH_AUTH_SOCK'] ?? agentOfParents(process.ppid) }
+  return [{ name, home, uid: Number(id), gid: Number(group), env: theirs }, own]
+}
+
+/** sudo removes SSH_AUTH_SOCK from the environment of its command, but has it in its own. */
+function agentOfParents(pid: number): string | undefined {
+  try {
+    const socket = /(?:^|\0)SSH_AUTH_SOCK=([^\0]+)/.exec(readFileSync(`/proc/${pid}/environ`, 'utf8'))?.[1]
+    const parent = Number(/^PPid:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1])
+    return socket ?? (parent > 1 ? agentOfParents(parent) : undefined)
+  } catch {
+    return undefined
+  }
+}
+
+/** Returns the settings of `account` for `node`, or the problem. */
+export async function readSshSettings(
+  node: string,
+  account: Account,
+  { user, sshConfig }: { readonly user?: string | undefined; readonly sshConfig?: string | undefined },
+): Promise<SshSettings | string> {
+  const ssh = ['ssh', ...(sshConfig === undefined ? [] : ['-F', sshConfig])]
+  const result = await runProgram([...ssh, '-G', ...(user === undefined ? [] : ['-l', user]), '--', node], '', account)
+  if (result.code === 127) return notInstalled('ssh')
+  if (result.code !== 0) return `ssh cannot read the settings of ${account.name} for ${node}: ${failureOf(result)}`
+  return parseSshSettings(result.stdout, { node, account, ssh })
+}
+
+/** Parses the output of `ssh -G`. `ssh` is the command for a jump host. */
+export function parseSshSettings(
+  text: string,
+  { node, account, ssh }: { readonly node: string; readonly account: Account; readonly ssh: readonly string[] },
+): SshSettings {
+  const all = (key: string): string[] =>
+    text.split('\n').flatMap(line => (line.startsWith(`${key} `) ? [line.slice(key.length + 1)] : []))
+  const one = (key: string): string | undefined => all(key).find(value => value !== 'none')
+  const [host, port, user] = [one('hostname') ?? node, one('port') ?? '22', one('user') ?? account.name]
+  const tokens: Record<string, string> = { '%': '%', d: account.home, h: host, n: node, p: port, r: user }
+  const expand = (value: string): string =>
+    value.replace(/%(.)/g, (token, letter: string) => (letter === 'u' ? account.name : (tokens[letter] ?? token)))
+  const path = (value: string): string => expand(value).replace(/^~(?=\/)/, account.home)
+  const agent = all('identityagent')[0] ?? 'SSH_AUTH_SOCK'
+  const [jump, command] = [one('proxyjump'), one('proxycommand')]
+  return {
+    account,
+    host,
+    port: Number(port),
+    user,
+    keyFiles: all('identityfile').map(path),
+    agent:
+      agent === 'none'
+        ? undefined
+        : /^(\$|SSH_AUTH_SOCK$)/.test(agent)
+          ? account.env[agent.replace('$', '')]
+          : path(agent),
+    knownAs: one('hostkeyalias') ?? (port === '22' ? host : `[${host}]:${port}`),
+    knownHostsFiles: ['userknownhostsfile', 'globalknownhostsfile']
+      .flatMap(key => one(key)?.split(' ') ?? [])
+      .map(path),
+    proxy: jump === undefined ? command && expand(command) : jumpCommand(ssh, jump, `[${host}]:${port}`),
+  }
+}
+
+/** The command that OpenSSH runs for ProxyJump: it logs in to the last jump host, through the others. */
+function jumpCommand(ssh: readonly string[], jump: string, target: string): string {
+  const hops = jump.split(',')
+  const before = hops.length > 1 ? ['-J', hops.slice(0, -1).join(',')] : []
+  return [...ssh, ...before, '-W', target, `ssh://${hops.at(-1)}`].map(quoted).join(' ')
+}
