@@ -1,0 +1,98 @@
+/** What a machine is and has before it becomes a node, and why it cannot become one. Nothing here changes the machine. */
+import { type Interface, readInterfaces } from '../../agents/address/ipOutput.ts'
+import { usualFolders } from '../../daemon/control/protocol.ts'
+import { gatewaysIn } from '../../daemon/files/readFiles.ts'
+import { failureOf, type Remote } from '../remote/remote.ts'
+import type { Problem } from './steps.ts'
+
+export interface Machine {
+  /** Has the name that the machine needs in ha.cf, also if ssh has reached it by another name. */
+  readonly remote: Remote
+  readonly name: string
+  /** ID and VERSION_ID of os-release(5), as in `debian 13`. */
+  readonly release: string
+  /** Whether it has apt and runs systemd. */
+  readonly isSupported: boolean
+  /** The version of the package tandem; empty if that is not installed. */
+  readonly version: string
+  /** The cluster managers that run, by their units. */
+  readonly managers: readonly string[]
+  /** The nodes that its ha.cf lists; undefined if it has no ha.cf. */
+  readonly nodes: readonly string[] | undefined
+  /** The text of ha.cf and haresources. */
+  readonly configuration: string
+  readonly hosts: string
+  readonly interfaces: readonly Interface[]
+  readonly gateways: readonly string[]
+}
+
+const { configDir } = usualFolders
+
+/** Shell commands that print one fact each. They run in one call, because each call over ssh and sudo takes time. */
+const questions = {
+  name: 'uname -n',
+  release: `. /etc/os-release; echo "$ID \${VERSION_ID:-$VERSION_CODENAME}"`,
+  isSupported: 'test -d /run/systemd/system && command -v apt-get',
+  version: `dpkg-query -W -f '\${db:Status-Status} \${Version}' tandem | sed -n 's/^installed //p'`,
+  managers: 'for unit in tandemd heartbeat pacemaker corosync; do systemctl -q is-active $unit && echo $unit; done',
+  haCf: `cat ${configDir}/ha.cf`,
+  haResources: `cat ${configDir}/haresources`,
+  hosts: 'cat /etc/hosts',
+  interfaces: 'ip -j addr show',
+  routes: 'ip -4 route show default; ip -6 route show default',
+}
+
+/** Returns the facts, or the problem. */
+export async function inspect(remote: Remote): Promise<Machine | string> {
+  const commands = Object.values(questions).map(command => `(${command}) 2>/dev/null; printf '\\0'`)
+  const result = await remote.run(['sh', '-c', commands.join('\n')])
+  if (result.code !== 0) return `cannot run commands on ${remote.name}: ${failureOf(result)}`
+  const texts = result.stdout.split('\0')
+  const told = (key: keyof typeof questions): string => texts[Object.keys(questions).indexOf(key)] ?? ''
+  const words = (text: string): string[] => text.toLowerCase().match(/\S+/g) ?? []
+  if (told('interfaces') === '') return `${remote.name} lacks the program ip; type there: apt-get install iproute2`
+  const name = told('name').trim().toLowerCase()
+  const nodeLines = [...told('haCf').matchAll(/^[ \t]*node[ \t]([^#\n]*)/gim)]
+  return {
+    remote: { ...remote, name },
+    name,
+    release: told('release').trim(),
+    isSupported: told('isSupported') !== '',
+    version: told('version').trim(),
+    managers: words(told('managers')),
+    nodes: told('haCf') === '' ? undefined : nodeLines.flatMap(([, names = '']) => words(names)),
+    configuration: told('haCf') + told('haResources'),
+    hosts: told('hosts'),
+    interfaces: readInterfaces(told('interfaces')),
+    gateways: gatewaysIn(told('routes')),
+  }
+}
+
+/** Why the machine cannot join any cluster. */
+export function whyNotFree({ name, isSupported, managers, nodes }: Machine): Problem {
+  if (!isSupported)
+    return `${name} is not a Debian with systemd; install Tandem there by hand, as docs/install.md describes`
+  const other = managers.find(unit => unit !== 'tandemd')
+  if (other === 'heartbeat') return `Heartbeat runs on ${name}; docs/from-heartbeat.md shows how to change to Tandem`
+  if (other !== undefined)
+    return `${name} is already in a cluster: ${other} runs there\nTo take it out, type on ${name}: systemctl disable --now pacemaker corosync`
+  if (nodes === undefined && managers.length === 0) return undefined
+  const stop = managers.length > 0 ? 'systemctl disable --now tandemd && ' : ''
+  return [
+    `${name} is already in a cluster: ${nodes?.length ? `its ha.cf lists ${nodes.join(', ')}` : `it has ${configDir}/ha.cf, or runs tandemd`}`,
+    `To take it out of that cluster${stop && ' and stop its services'}, type on ${name}:`,
+    `  ${stop}mv ${configDir}/ha.cf ${configDir}/ha.cf.old`,
+  ].join('\n')
+}
+
+/** Why `there` is no partner for `here`. */
+export function whyUnlike(here: Machine, there: Machine, allowOtherRelease: boolean): Problem {
+  if (there.name === here.name)
+    return `the other machine is called ${here.name} too\nName a machine that is not this one, or type there: hostnamectl set-hostname NAME`
+  if (there.release === here.release || allowOtherRelease) return undefined
+  return [
+    `${there.name} runs ${there.release}, but ${here.name} runs ${here.release}`,
+    'After a fail-over, another version of a service would have to read the same settings and data.',
+    'Install the same release on both, or add the option: --allow-other-release',
+  ].join('\n')
+}

@@ -1,0 +1,38 @@
+/** Prepares a new machine for a cluster: checks that it fits, and plans the installation of Tandem. */
+import type { Command } from 'commander'
+import { installSteps } from './install.ts'
+import { type Machine, whyNotFree, whyUnlike } from './machine.ts'
+import { findPackage } from './ownPackage.ts'
+import type { Step } from './steps.ts'
+
+export interface PrepareFlags {
+  readonly package?: string | undefined
+  readonly allowOtherRelease?: boolean | undefined
+  readonly dryRun?: boolean | undefined
+}
+
+export const addPrepareOptions = (command: Command): Command =>
+  command
+    .option('--package <file>', 'the Debian package of Tandem; default: the one that is installed on this host')
+    .option('--allow-other-release', 'accept a machine that runs another release of Debian', false)
+
+/** Why `there` cannot join the cluster of `here`; undefined if it can. `inspect` gives both. */
+export const whyUnfit = (here: Machine, there: Machine, flags: PrepareFlags): string | undefined =>
+  whyUnlike(here, there, flags.allowOtherRelease === true) ?? whyNotFree(there)
+
+/**
+ * Returns the steps that give `machine` the Tandem of `here` and the `others` packages, or the problem. Nothing is installed
+ * until `carryOut` runs the steps.
+ */
+export async function planInstall(
+  here: Machine,
+  machine: Machine,
+  flags: PrepareFlags,
+  others: readonly string[] = [],
+): Promise<Step[] | string> {
+  const isInstalled = flags.package === undefined && here.version !== '' && machine.version === here.version
+  const own = isInstalled ? undefined : await findPackage(flags.package)
+  if (typeof own === 'string') return own
+  const wanted = { own: own?.version === machine.version ? undefined : own, others }
+  return installSteps(machine.remote, wanted, flags.dryRun === true)
+}
