@@ -226,9 +226,13 @@ function checkScript(at: Word, resource: Resource, host: HostFacts, diagnostics:
   const meaning = host.meaning?.(resource)
   if (meaning !== undefined) diagnostics.note('HA224', at, meaning)
   if (text === undefined) return
-  const meant = closestWord(resource.agent, heartbeatScripts)
-  const fix = meant && meant !== resource.agent ? `did you mean "${meant}"?` : 'install it, or correct the name'
-  diagnostics.warning('HA210', at, { text, why: 'the group cannot start here', fix })
+  diagnostics.warning('HA210', at, { text, why: 'the group cannot start here', fix: remedyFor(resource, host) })
+}
+
+function remedyFor({ agent }: Resource, host: HaResourcesContext['host']): string {
+  if (host.hasScript(agent)) return `correct the arguments; to see what they mean, type: tandem agent describe ${agent}`
+  const meant = closestWord(agent, heartbeatScripts)
+  return meant && meant !== agent ? `did you mean "${meant}"?` : 'install it, or correct the name'
 }
 
 function readAddress(read: ResourceWord, diagnostics: Diagnostics): PlacedResource[] {

@@ -154,6 +154,13 @@ describe('warnings', () => {
     })
   })
 
+  test('an agent that exists and refuses its arguments is not called missing', () => {
+    const hindrance = ({ agent }: Resource) => (agent === 'keep' ? '/etc belongs to the host' : undefined)
+    expect(problemOf('alpha 10.0.0.1 keep::/etc\n', { hindrance, hasScript: () => true })).toMatchObject({
+      fix: 'correct the arguments; to see what they mean, type: tandem agent describe keep',
+    })
+  })
+
   test.each([
     ['a::b::', 'HA204 1:13-15', ['b']],
     ['x::::b', 'HA204 1:10-12', ['b']],

@@ -45,7 +45,7 @@ export async function runCheck({ configDir, node, format, color }: CheckOptions)
  * What the check of the configuration needs to know about this host, such as which agents exist. It finds them as the daemon does.
  */
 function factsFor(configDir: string, node: string | undefined): HostFacts {
-  const facts = hostFacts(configDir, () => undefined, node)
+  const facts = hostFacts(configDir, name => (builtin(name) ? true : undefined), node)
   const contextOf = (resource: Resource) => earlyContext(resource, facts.nodeName as NodeId, configDir)
   return {
     ...facts,
