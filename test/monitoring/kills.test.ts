@@ -26,6 +26,8 @@ test.runIf(hasNagios)(
     }
     const count = await events.finish()
     console.log(`${kills} nodes killed: ${JSON.stringify(count)}`)
+    for (const event of count.missing)
+      console.log(`event ${event}: its mail ${events.isBegun(event) ? 'was' : 'was not'} begun`)
     expect(count.missing).toEqual([])
     expect(count.doubled.length).toBeLessThanOrEqual(mostDoubled)
     expect(count.events).toBeGreaterThanOrEqual(3 * kills)

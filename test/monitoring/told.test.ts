@@ -62,7 +62,7 @@ async function startNagios(services: number) {
 describe.runIf(hasNagios)('told', () => {
   test('finds the Nagios that started it, and saves only when no other mail is still being sent', async () => {
     const nagios = await startNagios(2)
-    nagios.fail(0, 1.2)
+    nagios.fail(0, 0.6)
     nagios.fail(1, 0.2)
     await until('a saved state', 20_000, () => nagios.saved() > 0)
     expect([nagios.saved(), nagios.read('sent'), nagios.read('errors')]).toEqual([2, 's1\ns0\n', ''])
@@ -75,15 +75,15 @@ describe.runIf(hasNagios)('told', () => {
     nagios.fail(0, 1)
     await until('the first mail', 20_000, () => nagios.read('nagios.log').includes('ALERT: server;s0;'))
     nagios.signal('SIGSTOP')
-    nagios.fail(1, 600)
+    nagios.fail(1, 4)
     await until('told', 20_000, () => sleepingTold(nagios.top).length === 1)
     await sleep(500) // its command now waits behind the result that causes the second mail
     nagios.signal('SIGCONT')
     await until('the save', 20_000, () => nagios.read('nagios.log').match(/SAVE_STATE/g)?.length === 2)
     await sleep(1_000)
     expect(nagios.saved()).toBe(1)
-    // The second mail does not end, so told gives up waiting for it.
     await until('the last save', 20_000, () => nagios.saved() === 3)
+    expect([nagios.read('sent'), nagios.read('errors')]).toEqual(['s2\ns0\ns1\n', ''])
   })
 
   test('does not block, fail or create a file if no Nagios reads the pipe', async () => {
