@@ -6,6 +6,7 @@ import { alertTestMs, exit } from '../daemon/control/protocol.ts'
 import { addAgents } from './agent/commands.ts'
 import { addCheck } from './check/commands.ts'
 import { ask, defaultRunDir, reloadCommand } from './client.ts'
+import { addDrill } from './drill/command.ts'
 import { addFence } from './fenceCommands.ts'
 import { addHistory } from './history/commands.ts'
 import { addKeep } from './keep/commands.ts'
@@ -185,6 +186,7 @@ export function commands(terminal: Terminal, finish: (code: number) => void): Co
   addOrders(program, terminal, finish)
   program.commandsGroup('Planned work:')
   addSuspensions(program, terminal, finish)
+  addDrill(program, terminal, finish)
   program.commandsGroup('Configuration:')
   addCheck(program, terminal, finish)
   addFiles(program, terminal, finish)

@@ -132,7 +132,7 @@ async function main(): Promise<void> {
       case 'alert-test':
         return alerts.test()
       default:
-        return node.fence(request, note => tell({ note }))
+        return node.test(request, note => tell({ note }))
     }
   }).catch((error: Error) => fail(error.message, 1))
 

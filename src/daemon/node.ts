@@ -9,6 +9,7 @@ import type { GroupName, NodeId } from '../types.ts'
 import { Orders } from './control/orders.ts'
 import type { Status } from './control/protocol.ts'
 import { groupsArriving, orderWords, planOf, whenEpochReserved, whyNoData } from './control/submitOrder.ts'
+import { openDrills } from './drill/drills.ts'
 import { watchFailedStops } from './fencing/failedStops.ts'
 import { openFencer } from './fencing/fencer.ts'
 import { openOperatorFencing } from './fencing/operatorFencing.ts'
@@ -97,8 +98,10 @@ export function startNode(options: NodeOptions): Node {
   })
 
   const lacking = (group: GroupName): string | undefined => resources.copies.lacking(group) ?? checks.lacking(group)
-  const fencing = { fencer, noted, say: journal.say, clock: monotonicClock }
-  const operatorFencing = openOperatorFencing({ ...fencing, node: () => node, clocks })
+  const busy = (): string | undefined => operatorFencing.underWay() ?? drills.underWay()
+  const fencing = { fencer, noted, say: journal.say, clock: monotonicClock, clocks, node: () => node, busy }
+  const operatorFencing = openOperatorFencing(fencing)
+  const drills = openDrills({ ...fencing, settings, dirs, publish: heartbeat.publish })
   const fenceFailedStops = watchFailedStops({ ...fencing, lacking, underWay: operatorFencing.underWay })
 
   const tellHeldGroups = watchHeldGroups(
@@ -109,7 +112,7 @@ export function startNode(options: NodeOptions): Node {
   function perform(effect: Effect): void {
     switch (effect.type) {
       case 'publish':
-        return heartbeat.publish(effect.report)
+        return drills.publish(effect.report)
       case 'run':
         void resources.perform(effect.job).then(outcome => loop.post({ type: 'done', job: effect.job.id, outcome }))
         return
@@ -224,8 +227,8 @@ export function startNode(options: NodeOptions): Node {
         ? planOf(loop.state(), order, nowMs())
         : { code: 4, text: `would be refused: ${why}`, moved: [] }
     },
-    fence: operatorFencing.answer,
-    fencingUnderWay: operatorFencing.underWay,
+    test: (asked, tell) => (asked.verb === 'drill' ? drills.answer(asked, tell) : operatorFencing.answer(asked, tell)),
+    fencingUnderWay: busy,
     leave: () => loop.post({ type: 'leave' }),
     poke: () => loop.post({ type: 'tick' }),
     state: () => loop.state(),
@@ -282,7 +285,7 @@ export function startNode(options: NodeOptions): Node {
       unwritable,
       notInForce: options.notInForce(),
     })
-    return { ...status, nodes: status.nodes.map(fencer.withTest) }
+    return drills.withDrills({ ...status, nodes: status.nodes.map(fencer.withTest) })
   }
 }
 

@@ -3,8 +3,8 @@ import type { ConfigProblem } from '../config/problem.ts'
 import type { Keys, Settings } from '../config/settings.ts'
 import type { Order, Saved } from '../events.ts'
 import type { Result } from './control/orders.ts'
-import type { Status, StatusProblem } from './control/protocol.ts'
-import type { OperatorFencing } from './fencing/operatorFencing.ts'
+import type { FenceRequest, Status, StatusProblem } from './control/protocol.ts'
+import type { DrillRequest } from './drill/record.ts'
 import type { ReloadableNode } from './files/reload.ts'
 import type { HeldGroups } from './host/held.ts'
 import type { Journal } from './host/journal.ts'
@@ -57,8 +57,8 @@ export interface Node extends ReloadableNode {
   order(order: Order, wait: boolean, timeoutMs: number, tell: (line: object) => void): Promise<Result>
   /** Describes what an operator's order would do now, without carrying it out (`--dry-run`). */
   plan(order: Order): Result
-  /** Carries out `tandem fence test`, `off` and `prove`. */
-  fence: OperatorFencing['answer']
+  /** Carries out `tandem drill`, and `tandem fence test`, `off` and `prove`. `tell` gets the lines about the progress. */
+  test(request: FenceRequest | DrillRequest, tell: (line: string) => void): Promise<object>
   leave(): void
   /** Runs the core once although nothing has happened. This shows the watchdog of systemd that the process still works. */
   poke(): void

@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Status } from '../../src/daemon/control/protocol.ts'
+import type { DrillRecord } from '../../src/daemon/drill/record.ts'
 import { newTakeovers } from '../../src/daemon/status/groupHistory.ts'
 import { keepMetricsFile, type MetricsFile, metrics, metricsText } from '../../src/daemon/status/metrics.ts'
 import { type Core, db, newCore, wellCore } from './cores.ts'
@@ -29,7 +30,17 @@ describe('the metrics', () => {
     const status = story('all-well')
     const fence = { switches: [], proven: { time: '2026-11-20T00:00:00Z', tookS: 3 }, problems: [] }
     const nodes = status.nodes.map(node => (node.here ? node : { ...node, fence }))
-    const text = metricsText({ ...status, nodes, groups: status.groups.filter(({ name }) => name !== 'db') })
+    const time = '2026-11-20T00:00:00Z'
+    const last = {
+      time,
+      kind: 'network',
+      node: 'alpha',
+      result: 'passed',
+      deadtimeS: 10,
+      groups: [],
+    } satisfies DrillRecord
+    const drills = { last, measured: [{ group: 'mail', from: 'beta', time, tookS: 10.6 }] }
+    const text = metricsText({ ...status, nodes, drills, groups: status.groups.filter(({ name }) => name !== 'db') })
     expect(text.replace(/^#.*\n/gm, '')).toBe(`tandem_build_info{cluster="shop",node="alpha",version="0.1.0"} 1
 tandem_updated_timestamp_seconds{cluster="shop",node="alpha"} 1795179731.204
 tandem_node_heard{cluster="shop",node="beta"} 1
@@ -46,6 +57,8 @@ tandem_takeover_seconds_sum{cluster="shop",group="10.0.0.9/24/eth0",node="alpha"
 tandem_takeover_seconds_count{cluster="shop",group="10.0.0.9/24/eth0",node="alpha"} 0
 tandem_takeover_seconds_sum{cluster="shop",group="mail",node="alpha"} 0
 tandem_takeover_seconds_count{cluster="shop",group="mail",node="alpha"} 0
+tandem_drill_timestamp_seconds{cluster="shop",node="alpha",kind="network",result="passed"} 1795132800
+tandem_drill_failover_seconds{cluster="shop",group="mail",node="beta"} 10.6
 tandem_maintenance{cluster="shop",group="10.0.0.9/24/eth0"} 0
 tandem_maintenance{cluster="shop",group="mail"} 0
 tandem_files_equal{cluster="shop"} 1

@@ -6,7 +6,15 @@ import { isWell } from '../../daemon/status/standing.ts'
 import { ask } from '../client.ts'
 import { clean, type Layout, layoutOf, painter, type Terminal, type Tone, type Toned, wrap } from '../terminal.ts'
 import { renderLinks } from './renderLinks.ts'
-import { type Detail, deathSentences, type GroupRow, groupRows, type NodeRow, nodeRows } from './statusSentences.ts'
+import {
+  type Detail,
+  deathSentences,
+  drillSentences,
+  type GroupRow,
+  groupRows,
+  type NodeRow,
+  nodeRows,
+} from './statusSentences.ts'
 
 export interface StatusOptions {
   readonly runDir: string
@@ -175,7 +183,9 @@ function page(status: Status, level: Detail, width: number): Line[] {
     [],
     ...groupTable(status, groups, width),
     ...(groups.length > 0 ? [[]] : []),
-    ...deathSentences(status).flatMap(tail => paragraph('', '  ', tail.text, tail.tone, width)),
+    ...[...deathSentences(status), ...drillSentences(status)].flatMap(tail =>
+      paragraph('', '  ', tail.text, tail.tone, width),
+    ),
   ]
 }
 

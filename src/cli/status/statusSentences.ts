@@ -9,6 +9,7 @@ import type {
   ResourceStatus,
   Status,
 } from '../../daemon/control/protocol.ts'
+import { lastDrillText, measuredText } from '../drill/render.ts'
 import { clean, clockOf, dayOf, list, span, type Tone, type Toned } from '../terminal.ts'
 
 /** Which resources of a group to show: all, those with a problem, or none. */
@@ -231,8 +232,25 @@ export function deathSentences(status: Status): Toned[] {
     .map(([lead, names]) => {
       const clauses = [...names].map(([rest, groups]) => clause(groups, rest)).filter(text => text !== '')
       const text = clauses.length === 0 ? lead : `${lead}: ${clauses.join('; ')}`
-      return { text, tone: /\bNOT\b/.test(text) ? 'bad' : 'plain' }
+      if (/\bNOT\b/.test(text)) return { text, tone: 'bad' }
+      return { text: text + measuredWords(status, lead, [...names.values()].flat()), tone: 'plain' }
     })
+}
+
+/** The slowest fail-over of these groups from the node in `lead`, if drills have measured all of them. */
+function measuredWords({ drills, time }: Status, lead: string, groups: readonly string[]): string {
+  const found = (drills?.measured ?? []).filter(one => lead === `if ${one.from} dies now` && groups.includes(one.group))
+  const [slowest] = found.toSorted((a, b) => b.tookS - a.tookS)
+  return slowest !== undefined && found.length === groups.length ? ` (${measuredText(slowest, time)})` : ''
+}
+
+/** The result of the last drill, unless `deathSentences` shows it already. */
+export function drillSentences(status: Status): Toned[] {
+  const last = status.drills?.last
+  if (last === undefined) return []
+  const isPassed = last.result === 'passed' && last.kind !== 'move'
+  if (isPassed && deathSentences(status).some(({ text }) => text.includes('(measured '))) return []
+  return [{ text: lastDrillText(last, status.time), tone: last.result === 'failed' ? 'warn' : 'plain' }]
 }
 
 function clause(groups: readonly string[], rest: string): string {

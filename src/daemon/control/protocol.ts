@@ -1,6 +1,7 @@
 /** What the `tandem` command and the manager send each other over RUN_DIR/control.sock, one JSON value per line. */
 import type { DrbdReport } from '../../agents/drbd/report.ts'
 import type { Order } from '../../events.ts'
+import type { DrillRequest, DrillStatus } from '../drill/record.ts'
 import type { HistoryRecord, RecordQuery } from '../records/record.ts'
 
 export { damages, type Order, type Risk, type Scope, scopes } from '../../events.ts'
@@ -19,6 +20,7 @@ export type ControlRequest =
   /** Sends a test message through each `alert` line of ha.cf. */
   | { readonly verb: 'alert-test' }
   | FenceRequest
+  | DrillRequest
   | { readonly verb: 'parameter'; readonly name: string }
   | { readonly verb: 'records'; readonly query: RecordQuery }
 
@@ -275,6 +277,7 @@ export interface Status {
   readonly drbd?: readonly (DrbdReport & { readonly group: string })[]
   /** Which node hears which; absent if the heartbeat process gave no answer. */
   readonly hearing?: HearingStatus
+  readonly drills?: DrillStatus
   readonly beat: {
     readonly pid?: number
     readonly state: 'up' | 'down'

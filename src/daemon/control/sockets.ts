@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import * as v from 'valibot'
 import { damages, scopes } from '../../events.ts'
+import { DrillRequestSchema, drillMs } from '../drill/record.ts'
 import { readJsonLines, writeJsonLine } from '../jsonLines.ts'
 import { recordsMax } from '../records/record.ts'
 import { alertTestMs, type ControlRequest, fenceMs, reloadMs } from './protocol.ts'
@@ -66,6 +67,7 @@ const RequestSchema = v.variant('verb', [
     accept: v.optional(v.literal('outage')),
   }),
   v.object({ verb: v.literal('fence-prove'), node: v.string() }),
+  DrillRequestSchema,
   v.object({
     verb: v.literal('records'),
     query: v.object({
@@ -136,6 +138,7 @@ export async function openControl(
 function waitOf(request: ControlRequest): number {
   if (request.verb === 'alert-test') return alertTestMs
   if (request.verb in fenceMs) return fenceMs[request.verb as keyof typeof fenceMs]
+  if (request.verb === 'drill') return drillMs
   if (request.verb === 'reload') return reloadMs
   return request.verb === 'order' ? request.timeoutMs : 0
 }

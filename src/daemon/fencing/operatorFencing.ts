@@ -19,6 +19,8 @@ export interface OperatorFencing {
 }
 
 export interface OperatorFencingOptions extends ProofOptions {
+  /** Why no test may begin now, such as a running drill. */
+  readonly busy?: () => string | undefined
   readonly noted: (note: Note) => void
   readonly say: (level: 'ERROR' | 'info', text: string) => void
 }
@@ -73,7 +75,7 @@ export function openOperatorFencing(options: OperatorFencingOptions): OperatorFe
       if (request.verb === 'fence-test') return fencer.test(request.node, tell)
       const name = request.node.toLowerCase() as NodeId
       const words = request.verb === 'fence-off' ? `fence off ${name} (${request.reason})` : `fence prove ${name}`
-      const why = underWay ?? whyRefused(node().state(), node().quickStatus(), request, name)
+      const why = underWay ?? options.busy?.() ?? whyRefused(node().state(), node().quickStatus(), request, name)
       if (why !== undefined) {
         noted({ code: 'refused', words, why })
         return { code: 4, text: why }

@@ -51,7 +51,7 @@ const marginMs = 10_000
 const lateMs = 30_000
 const orderMs = 30_000
 /** Groups with a database can take minutes to stop or start. */
-const moveMs = 600_000
+export const moveMs = 600_000
 /** How long to wait until a restarted node can take a group back. Its copy of the data might have to catch up first. */
 const readyMs = 300_000
 /** Large servers need 10 minutes to boot. */
@@ -59,6 +59,8 @@ const returnMs = 15 * 60_000
 const switchOnAgainMs = 15_000
 /** An interrupted `tandem fence prove` is resumed only within this time. Later, a person may be working on the node that is off. */
 const resumeMs = 3_600_000
+
+export type Proofs = ReturnType<typeof openProofs>
 
 export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
   const pause = (ms: number) => new Promise<void>(resolve => void clock.after(ms, resolve))
@@ -240,7 +242,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     return { code: left === undefined ? 0 : 1, text: sentence(text, left ?? 'the cluster is as before') }
   }
 
-  return { until, switchOff, prove, resume }
+  return { until, obey, switchOff, switchOn, moveBack, prove, resume }
 }
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`

@@ -109,6 +109,23 @@ export const metrics: readonly Metric[] = [
       ]),
   },
   {
+    name: 'tandem_drill_timestamp_seconds',
+    type: 'gauge',
+    help: 'When the last "tandem drill" on this node began. The label "result" is passed, failed or interrupted.',
+    samples: ({ node, drills }) =>
+      (drills ? [drills.last] : []).map(({ kind, result, time }) => ({
+        labels: { node, kind, result },
+        value: Date.parse(time) / 1000,
+      })),
+  },
+  {
+    name: 'tandem_drill_failover_seconds',
+    type: 'gauge',
+    help: 'How long the fail-over of the group from the node in the label "node" took in the last drill that measured it.',
+    samples: ({ drills }) =>
+      (drills?.measured ?? []).map(({ group, from, tookS }) => ({ labels: { group, node: from }, value: tookS })),
+  },
+  {
     name: 'tandem_maintenance',
     type: 'gauge',
     help: 'Whether an operator has suspended take-overs of the group with "tandem maintenance" or "tandem disarm".',

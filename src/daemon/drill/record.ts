@@ -1,0 +1,99 @@
+/** The request and the result of `tandem drill`. A result is the schema of `tandem drill --json`; later releases may only add fields. */
+import * as v from 'valibot'
+
+/**
+ * network: this node stops its groups and goes silent, so that another node finds it dead. node: the power switch of another node
+ * switches it off. move: a planned move.
+ */
+export const drillKinds = ['network', 'node', 'move'] as const
+export type DrillKind = (typeof drillKinds)[number]
+
+/** The highest value of `--max`. */
+export const longestDrillMs = 600_000
+/** How long the command waits at most for the end of a drill: groups move three times, and a server may boot. */
+export const drillMs = 2 * 3_600_000
+
+export const DrillRequestSchema = v.object({
+  verb: v.literal('drill'),
+  /** `plan` describes the drill and changes nothing. `abort` ends a running drill early. */
+  step: v.picklist(['plan', 'run', 'abort', 'list']),
+  /** Missing: `network` if this cluster allows it, otherwise `move`. */
+  kind: v.optional(v.picklist(drillKinds)),
+  /** How long the other nodes have to begin the take-over. */
+  maxMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(longestDrillMs))),
+  /** The probe connects to this TCP port of the service addresses. Missing: it pings them. */
+  port: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535))),
+})
+export type DrillRequest = v.InferOutput<typeof DrillRequestSchema>
+
+const Phase = v.object({
+  name: v.picklist(['stop', 'fence', 'detect', 'decide', 'start', 'answer']),
+  what: v.string(),
+  tookS: v.number(),
+})
+export type DrillPhase = v.InferOutput<typeof Phase>
+
+const DrilledGroup = v.object({
+  group: v.string(),
+  from: v.string(),
+  /** The node that started the group; missing: none did. */
+  to: v.optional(v.string()),
+  /** In order, without gaps. */
+  phases: v.array(Phase),
+  /** From the failure, or from the order to move, until the group ran and the probe had an answer. Missing: that did not happen. */
+  tookS: v.optional(v.number()),
+  /** What the probe did, such as `ping 10.0.0.100`. Missing: the group has no address that answered before the drill. */
+  probe: v.optional(v.string()),
+  /** The longest time between two answers to the probe: during the fail-over, and while the group moved back. */
+  outageS: v.optional(v.number()),
+  outageBackS: v.optional(v.number()),
+})
+export type DrilledGroup = v.InferOutput<typeof DrilledGroup>
+
+export const DrillRecordSchema = v.object({
+  /** When the drill began, ISO 8601. */
+  time: v.string(),
+  kind: v.picklist(drillKinds),
+  /** The node that ran the drill. */
+  node: v.string(),
+  /** `interrupted`: an operator or a restart of tandemd ended it, so it proves nothing. */
+  result: v.picklist(['passed', 'failed', 'interrupted']),
+  /** Why the drill did not pass. */
+  why: v.optional(v.string()),
+  /** What the drill could not undo, with the commands to type. Missing: the cluster is as before. */
+  left: v.optional(v.string()),
+  deadtimeS: v.number(),
+  groups: v.array(DrilledGroup),
+})
+export type DrillRecord = v.InferOutput<typeof DrillRecordSchema>
+
+/** The answer to a `DrillRequest`. `text` is the plan, or the reason for a refusal. */
+export interface DrillAnswer {
+  readonly code: number
+  readonly text: string
+  readonly kind?: DrillKind
+  /** Oldest first. After `run`: the new record. */
+  readonly drills?: readonly DrillRecord[]
+}
+
+/** The drills that this node has run, for `tandem status`. */
+export interface DrillStatus {
+  readonly last: DrillRecord
+  /** For each group: its newest fail-over in a drill that passed with the present deadtime. */
+  readonly measured: readonly {
+    readonly group: string
+    readonly from: string
+    readonly time: string
+    readonly tookS: number
+  }[]
+}
+
+export function drillStatus(drills: readonly DrillRecord[], deadtimeS: number): DrillStatus | undefined {
+  const last = drills.at(-1)
+  const all = drills
+    .filter(one => one.kind !== 'move' && one.result === 'passed' && one.deadtimeS === deadtimeS)
+    .flatMap(({ time, groups }) =>
+      groups.flatMap(({ group, from, tookS }) => (tookS === undefined ? [] : { group, from, time, tookS })),
+    )
+  return last && { last, measured: [...new Map(all.map(one => [one.group, one])).values()] }
+}
