@@ -10,6 +10,7 @@ import { addDrill } from './drill/command.ts'
 import { addFence } from './fenceCommands.ts'
 import { addHistory } from './history/commands.ts'
 import { addKeep } from './keep/commands.ts'
+import { addMigrate } from './migrate/commands.ts'
 import { addMysql } from './mysql/commands.ts'
 import { runOn, takeNode } from './onNode.ts'
 import { addOrders } from './orderCommands.ts'
@@ -21,7 +22,6 @@ import { clean, type Terminal } from './terminal.ts'
 /** Command names of other cluster managers, each with the Tandem command that is suggested to an operator who types it. */
 const otherNames: Readonly<Record<string, string>> = {
   failover: 'tandem takeover (on the node that gets the groups)',
-  migrate: 'tandem move GROUP --to NODE',
   relocate: 'tandem move GROUP --to NODE',
   acquire: 'tandem takeover',
   release: 'tandem standby',
@@ -193,6 +193,7 @@ export function commands(terminal: Terminal, finish: (code: number) => void): Co
   addAlerts(program, terminal, finish)
   addFence(program, terminal, finish)
   addAgents(program, terminal, finish)
+  addMigrate(program, terminal, finish)
   program.commandsGroup('Kept folders:')
   addKeep(program, terminal, finish)
   program.commandsGroup('Replicated databases:')

@@ -73,7 +73,7 @@ export async function addLiveChecks(checked: CheckResult, options: LiveOptions):
 export const factsHere = (settings: Settings, configDir: string, runDir: string): Promise<Facts> =>
   withHost(runDir, host => gatherFacts(host, settings, configDir))
 
-async function withHost<T>(runDir: string, use: (host: Host) => Promise<T>): Promise<T> {
+export async function withHost<T>(runDir: string, use: (host: Host) => Promise<T>): Promise<T> {
   const host = createHost({ runDir, leaseSeconds: 0, report: () => {} })
   try {
     return await use(host)

@@ -1,0 +1,82 @@
+/**
+ * The order of the steps that replace Heartbeat by Tandem, and of the steps back.
+ *
+ * Heartbeat and Tandem cannot hear each other, so a node starts one of them only when the other node is known to run neither or the
+ * same. The first node is one without groups, if there is one: it can be without a manager for any time. The second node starts
+ * tandemd as soon as its Heartbeat has ended. So if the connection is lost at any point, the second node has a manager.
+ */
+import type { Helper } from './helperClient.ts'
+import type { Answer, Order } from './orders.ts'
+import type { Manager } from './tandemService.ts'
+
+export interface Outcome {
+  /** Why the change was given up; undefined if it is done. */
+  readonly failure?: string
+  /** What manages each node now. A node that has stopped answering is missing. */
+  readonly managers: ReadonlyMap<string, Manager>
+  readonly notes: readonly string[]
+}
+
+export interface Options {
+  readonly bothRunGroups: boolean
+  readonly isInterrupted: () => boolean
+  /** Gets a text for each step that is done, and for each failure. */
+  readonly say: (text: string, node?: string) => void
+}
+
+const doneTexts: Partial<Record<Order['step'], string>> = {
+  prepare: 'Heartbeat will not start at boot',
+  'end-heartbeat': 'Heartbeat has ended',
+  'start-tandem': 'tandemd runs',
+  'start-heartbeat': 'Heartbeat runs',
+}
+
+export async function changeOver(first: Helper, second: Helper, options: Options): Promise<Outcome> {
+  const { bothRunGroups, isInterrupted, say } = options
+  const last = new Map<Helper, Answer>()
+  const lost = new Set<Helper>()
+  const notes = new Set<string>()
+  let failure: string | undefined
+
+  /** Returns whether the step has succeeded. A node that has not answered once gets no more orders. */
+  async function step(node: Helper, order: Order): Promise<boolean> {
+    if (lost.has(node)) return false
+    const answer = await node.send(order)
+    if (answer === undefined) lost.add(node)
+    else last.set(node, answer)
+    for (const note of answer?.notes ?? []) notes.add(note)
+    const why = answer === undefined ? 'the node does not answer' : answer.failure
+    const text = why === undefined ? doneTexts[order.step] : `FAILED: ${why}`
+    if (text !== undefined) say(text, node.name)
+    if (why !== undefined) failure ??= `a step has failed on ${node.name}`
+    return why === undefined
+  }
+
+  const inTurn = async (a: Helper, b: Helper, order: Order) => (await step(a, order)) && (await step(b, order))
+  const onBoth = async (order: Order) => (await Promise.all([step(first, order), step(second, order)])).every(Boolean)
+
+  async function forward(): Promise<boolean> {
+    const start = { step: 'start-tandem' } as const
+    return (
+      (await inTurn(first, second, { step: 'end-heartbeat' })) &&
+      (await (bothRunGroups ? onBoth(start) : inTurn(second, first, start))) &&
+      (await onBoth({ step: 'verify' }))
+    )
+  }
+
+  async function back(): Promise<void> {
+    say('Going back to Heartbeat.')
+    if (!(await inTurn(first, second, { step: 'end-tandem' }))) return
+    // If Heartbeat starts on both nodes, it starts each group on its home. If it has kept running on one, it starts all groups there.
+    const groups = last.get(second)?.manager === 'Heartbeat' ? 'all' : 'foreign'
+    if (await onBoth({ step: 'release', groups })) await inTurn(second, first, { step: 'start-heartbeat' })
+  }
+
+  const isPrepared = await onBoth({ step: 'prepare' })
+  if (isPrepared && isInterrupted()) failure = 'the command was interrupted'
+  else if (isPrepared && !(await forward()) && lost.size === 0) await back()
+  const isPeerUnmanaged = !lost.has(second) && last.get(second)?.manager === 'none'
+  await Promise.all([step(first, { step: 'finish', isPeerUnmanaged }), step(second, { step: 'finish' })])
+  const managers = new Map([...last].flatMap(([node, { manager }]) => (lost.has(node) ? [] : [[node.name, manager]])))
+  return { ...(failure !== undefined && { failure }), managers, notes: [...notes] }
+}
