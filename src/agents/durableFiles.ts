@@ -6,19 +6,20 @@ import { dirname, join } from 'node:path'
 type Files = Pick<typeof promises, 'open' | 'rename' | 'rm'>
 
 /**
- * Writes a file that only root may read. After a crash or power failure it has either the old or the new content: the new file is
+ * Writes a file that only root may read, unless `mode` is given. After a crash or power failure it has either the old or the new content: the new file is
  * synced before it is renamed, and the folder afterwards. Rejects if the content is not on disk.
  *
  * @param next a temporary file in the same folder.
  */
 export async function writeDurably(
   path: string,
-  text: string,
+  text: string | Buffer,
   next = `${path}.new`,
   files: Files = promises,
+  mode?: number,
 ): Promise<void> {
   try {
-    await writeAndSync(files, next, text)
+    await writeAndSync(files, next, text, mode)
     await files.rename(next, path)
   } catch (error) {
     await files.rm(next, { force: true }).catch(() => undefined) // leave no temporary files on a full disk
@@ -28,10 +29,11 @@ export async function writeDurably(
   await folder.sync().finally(() => folder.close())
 }
 
-async function writeAndSync(files: Files, path: string, text: string): Promise<void> {
+async function writeAndSync(files: Files, path: string, text: string | Buffer, mode?: number): Promise<void> {
   const file = await files.open(path, 'w', 0o600)
   try {
     await file.writeFile(text)
+    if (mode !== undefined) await file.chmod(mode)
     await file.sync()
   } finally {
     await file.close()

@@ -1,9 +1,9 @@
 /** The command `tandem`: its tree of commands and options. */
-import { randomBytes } from 'node:crypto'
 import { Command, CommanderError, Help, Option } from 'commander'
 import about from '../../package.json' with { type: 'json' }
 import { alertTestMs, exit } from '../daemon/control/protocol.ts'
 import { addAgents } from './agent/commands.ts'
+import { addChanges } from './change/commands.ts'
 import { addCheck } from './check/commands.ts'
 import { ask, defaultRunDir, reloadCommand } from './client.ts'
 import { addDrill } from './drill/command.ts'
@@ -190,6 +190,7 @@ export function commands(terminal: Terminal, finish: (code: number) => void): Co
   program.commandsGroup('Configuration:')
   addCheck(program, terminal, finish)
   addFiles(program, terminal, finish)
+  addChanges(program, terminal, finish)
   addAlerts(program, terminal, finish)
   addFence(program, terminal, finish)
   addAgents(program, terminal, finish)
@@ -219,12 +220,6 @@ function addFiles(program: Command, terminal: Terminal, finish: (code: number) =
     .action(async ({ quiet }: { quiet: boolean }) =>
       finish(await reloadCommand(program.opts<GlobalFlags>().runDir, quiet, terminal)),
     )
-  program
-    .command('key')
-    .description('Create the key for authkeys')
-    .command('new')
-    .description('Print an authkeys file with a new random key')
-    .action(() => terminal.out(`auth 1\n1 sha256 ${randomBytes(32).toString('hex')}\n`))
 }
 
 const aboutAlertTest = `

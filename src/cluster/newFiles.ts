@@ -9,6 +9,7 @@
 
 import { identityOf } from '../config/digest.ts'
 import type { Saved } from '../events.ts'
+import type { Peer } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
 import type { Group, GroupName, NodeId, Resource } from '../types.ts'
 import type { Cluster } from './state.ts'
@@ -32,9 +33,10 @@ export function whyRefused(c: Cluster, next: NewFiles, atMs: number, gone: reado
     return `the name of this node has changed from ${c.config.self} to ${next.self}; restart the daemon to use the new name`
   if (c.leaving !== undefined) return 'this node is shutting down'
   if (gone.length > 0) return `${gone.join('; ')}; tandem status shows what to do`
-  for (const { node, health, left } of c.members.peers.values()) {
-    if (!next.nodes.includes(node) && health !== 'dead' && !left)
-      return `${node} is running, and the new ha.cf does not list it; to remove it from the cluster, type first on ${node}: systemctl disable --now tandemd`
+  for (const peer of c.members.peers.values()) {
+    const { node, health, left } = peer
+    if (!next.nodes.includes(node) && health !== 'dead' && !left && !standsAside(c, peer))
+      return `${node} is running, and the new ha.cf does not list it; to remove it from the cluster, type: tandem node remove ${node}`
   }
   for (const group of c.config.groups) {
     const { run } = c.groups.get(group.name)!
@@ -44,6 +46,17 @@ export function whyRefused(c: Cluster, next: NewFiles, atMs: number, gone: reado
   }
   return wouldStart(c.disk.saved, c.config.groups, next.groups, atMs)
 }
+
+/**
+ * True if that peer is in standby, and neither runs nor owns a group. It may be dropped from ha.cf while it runs: it starts nothing,
+ * and the nodes that still list it need it for their majority.
+ */
+const standsAside = ({ groups }: Cluster, { node, health, doubtful, report }: Peer): boolean =>
+  health === 'up' &&
+  !doubtful &&
+  report?.standby === true &&
+  [...report.claims.values()].every(({ state }) => state === 'stopped') &&
+  [...groups.values()].every(({ assignment }) => assignment.owner !== node)
 
 /**
  * Why this node refuses new files that drop resources of a group that runs here; undefined: it accepts them. If the whole line of

@@ -16,6 +16,7 @@ import {
   changedFilesProblem,
   filesCopy,
   lineOf,
+  notCopiedText,
   oldFilesProblem,
   problemLine,
   readPresent,
@@ -23,6 +24,7 @@ import {
 } from './files/configuration.ts'
 import { savedForNext, untilSaved, untilSettled, whyNotNow } from './files/reload.ts'
 import { parameterOf } from './files/settingsFor.ts'
+import { watchChanges } from './files/watchChanges.ts'
 import { heartbeatProgram } from './heartbeat/heartbeatProcess.ts'
 import { holdsResources, keepHeldFile } from './host/held.ts'
 import { openJournal } from './host/journal.ts'
@@ -144,17 +146,19 @@ async function main(): Promise<void> {
   }
   const respawned = keepRespawning(dirs.runDir, journal)
   const metrics = keepMetricsFile(() => node?.status(), journal.say)
+  const changes = watchChanges({
+    ...dirs,
+    settings: () => settings,
+    state: () => node?.state(),
+    reload: () => reload(node!, text => journal.say('info', text)),
+    say: journal.say,
+  })
 
   /** Copies the configuration files that are in use now. If the files have errors at a later start, tandemd uses this copy. */
-  const keepCopy = (files: ConfigFiles): void =>
-    void copy
-      .save(files, settings)
-      .catch((error: Error) =>
-        journal.say(
-          'WARN',
-          `the configuration files could not be copied to ${copy.folder} (${error.message}): if they have errors at the next start, tandemd uses an older copy or does not start; check that disk, then type: tandem reload`,
-        ),
-      )
+  const keepCopy = (files: ConfigFiles): void => {
+    changes.noteReload()
+    copy.save(files, settings).catch((error: Error) => journal.say('WARN', notCopiedText(copy.folder, error)))
+  }
 
   function start(fileWarnings: readonly ConfigProblem[], was: Settings, oldFiles = false): void {
     respawned.use(settings.respawn)
@@ -168,7 +172,10 @@ async function main(): Promise<void> {
       oldFiles,
       presentKeys,
       notInForce: () => notInForce,
-      otherProblems: () => [...stopTimes.problems(settings), ...metrics.problems(), ...alerts.problems()],
+      otherProblems: () => [
+        ...stopTimes.problems(settings),
+        ...[metrics, alerts, changes].flatMap(one => one.problems()),
+      ],
       stateFile,
       saved: savedForNext(savedOf(stateFile.kept, clocks()), was, settings),
       journal,
@@ -202,7 +209,7 @@ async function main(): Promise<void> {
    * Applies changed configuration files, or refuses them and keeps the old settings. On success a new `Node` object replaces `old`.
    * The new object first checks which resources are running, so that it does not start them again.
    */
-  async function reload(old: Node, tell: (text: string) => void): Promise<Reloaded> {
+  async function reload(old: Node, tell: (text: string) => void) {
     const { settings: next, problems, files } = read()
     const refuse = (code: number, why: string, then = 'the old settings stay') => {
       const text = `${why}; ${then}`
@@ -272,12 +279,6 @@ async function main(): Promise<void> {
 
 /** The history records that tandemd reads at its start: moves of groups, which nodes were up, durations of starts and stops. */
 const pastQuery = { codes: ['assigned', 'adopted', 'job-done', ...nodeCodes], debug: true, limit: 5_000 }
-
-interface Reloaded {
-  readonly code: number
-  readonly text: string
-  readonly problems: readonly ConfigProblem[]
-}
 
 /** Identifies the present boot of this host. History records carry it, because the monotonic clock restarts at each boot. */
 const bootId = (): string => attempt(() => clocks().boot).slice(0, 8)

@@ -10,7 +10,7 @@ import type { Cluster } from '../cluster.ts'
 import { leaseSeconds } from '../lease.ts'
 import type { Hearing } from '../membership/beatStats.ts'
 import type { Peer } from '../membership/membership.ts'
-import { differsText } from '../noteText.ts'
+import { differsText, pushAdvice } from '../noteText.ts'
 import { fencedText } from '../reasons.ts'
 import type { GroupName, NodeId } from '../types.ts'
 import type { GroupStatus, HearingStatus, LinkStatus, NodeStatus, Status, StatusProblem } from './control/protocol.ts'
@@ -259,8 +259,9 @@ function liveProblems(c: Cluster, around: Surroundings): StatusProblem[] {
   }
   for (const peer of c.members.peers.values()) {
     const what = peer.health === 'up' || peer.health === 'late' ? differing(c, peer.report) : undefined
-    if (what !== undefined)
-      found.push({ level: 'error', code: 'DIFFERS', text: differsText(peer.node, what, otherLines(c, peer)) })
+    if (what === undefined) continue
+    const text = differsText(peer.node, what, otherLines(c, peer))
+    found.push({ level: 'error', code: 'DIFFERS', text, ...(what !== 'nodes' && { fix: pushAdvice }) })
   }
   const silence = around.beat.state === 'up' ? noPeerHeard(c, around.nowMs, around.ears) : undefined
   if (silence !== undefined) found.push({ level: 'error', code: 'SILENCE', ...silence })

@@ -52,7 +52,7 @@ test('before a resource is removed, those after it in the line stop too, but an 
 test('a running node may not be removed from the list; one that was shut down or is dead may be', () => {
   const core = wellCore()
   expect(next(core, { nodes: [alpha] })).toMatch(
-    /^beta is running, and the new ha\.cf does not list it; to remove it from the cluster, type first on beta: /,
+    /^beta is running, and the new ha\.cf does not list it; to remove it from the cluster, type: tandem node remove beta$/,
   )
   core.hear({ db: { state: 'stopped' } }, { leaving: true, left: true })
   core.obey()

@@ -126,6 +126,9 @@ export function changedFilesProblem(why?: string): StatusProblem {
   }
 }
 
+export const notCopiedText = (folder: string, error: Error): string =>
+  `the configuration files could not be copied to ${folder} (${error.message}): if they have errors at the next start, tandemd uses an older copy or does not start; check that disk, then type: tandem reload`
+
 /** The place of a problem, such as `/etc/ha.d/ha.cf:3:1`. A problem of a whole file has no line. */
 export const problemPlace = ({ file, line, column }: Pick<ConfigProblem, 'file' | 'line' | 'column'>): string =>
   [file, ...(line > 0 ? [line, column] : [])].join(':')

@@ -174,7 +174,9 @@ export async function peersLostBy(
   // A silent peer may still be alive, and the trial would not notice that the new settings cut it off.
   while (hasLatePeer(state())) await sleep(20)
   const { members } = state()
-  const before = [...members.peers.values()].filter(({ health, doubtful }) => health === 'up' || doubtful)
+  const before = [...members.peers.values()].filter(
+    ({ node, health, doubtful }) => next.nodes.includes(node) && (health === 'up' || doubtful),
+  )
   const endMs = nowMs() + trialMs(holdingTimes(state()))
   const sinceMs = await heartbeat.tryOut(next)
   const lost = (): readonly NodeId[] =>

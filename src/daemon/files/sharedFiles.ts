@@ -1,0 +1,81 @@
+/** The files of the configuration folder that all nodes share, in a form that can be compared and sent to another node. */
+import { createHash } from 'node:crypto'
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { mkdir, rm } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
+import { writeDurably } from '../../agents/durableFiles.ts'
+
+export interface SharedFile {
+  readonly base64: string
+  /** Permission bits, such as 0o644. */
+  readonly mode: number
+}
+
+/** Files by their path in the configuration folder, such as `resource.d/web`. Null: the file does not exist. */
+export type FileSet = Readonly<Record<string, SharedFile | null>>
+/** The result of `versionOf` for each file. */
+export type Versions = Readonly<Record<string, string>>
+
+/** The files that tandemd reads at a start or reload. */
+export const settingsFiles = ['ha.cf', 'haresources', 'authkeys', 'agents.ini']
+
+export const isScript = (name: string): boolean => name.startsWith('resource.d/')
+export const textOf = (file: SharedFile | null | undefined): string =>
+  Buffer.from(file?.base64 ?? '', 'base64').toString()
+export const withText = (file: SharedFile, text: string): SharedFile => ({
+  ...file,
+  base64: Buffer.from(text).toString('base64'),
+})
+
+/** Two files have the same version if their contents are equal, and both or neither are executable. */
+export const versionOf = (file: SharedFile | null | undefined): string =>
+  file
+    ? createHash('sha256')
+        .update(`${file.mode & 0o100} ${file.base64}`)
+        .digest('hex')
+    : 'missing'
+
+export const versionsOf = (files: FileSet): Versions =>
+  Object.fromEntries(Object.entries(files).map(([name, file]) => [name, versionOf(file)]))
+
+/** Reads those of the settings files, the scripts and the files in `more` that exist. Skips the backups of editors and of dpkg. */
+export function readShared(configDir: string, more: readonly string[] = []): FileSet {
+  const folder = join(configDir, 'resource.d')
+  const scripts = (existsSync(folder) ? readdirSync(folder).sort() : []).filter(name => !/^[.#]|~$|\.dpkg-/.test(name))
+  const names = [...settingsFiles, ...scripts.map(name => `resource.d/${name}`), ...more]
+  return Object.fromEntries(
+    names.flatMap(name => {
+      const path = join(configDir, name)
+      const facts = statSync(path, { throwIfNoEntry: false })
+      return facts?.isFile() ? [[name, { base64: readFileSync(path, 'base64'), mode: facts.mode & 0o777 }]] : []
+    }),
+  )
+}
+
+/**
+ * Writes or removes the files, each so that it survives a power loss. Scripts come first and ha.cf last, so that no file is there
+ * before what it refers to. A symbolic link stays, and its target is replaced.
+ */
+export async function writeShared(configDir: string, files: FileSet): Promise<void> {
+  const rank = (name: string): number => ['haresources', 'ha.cf'].indexOf(name)
+  for (const [name, file] of Object.entries(files).sort(([a], [b]) => rank(a) - rank(b))) {
+    const path = join(configDir, name)
+    if (file === null) {
+      await rm(path, { force: true })
+      continue
+    }
+    await mkdir(dirname(path), { recursive: true, mode: 0o755 })
+    const target = existsSync(path) ? realpathSync(path) : path
+    const next = join(dirname(target), `.${basename(target)}.${process.pid}.new`)
+    await writeDurably(target, Buffer.from(file.base64, 'base64'), next, undefined, file.mode)
+  }
+}
+
+/** The name of a file that has neither the version in `from` nor that in `to`, because it was edited in the meantime. */
+export function editedSince(configDir: string, from: Versions, to: FileSet): string | undefined {
+  const present = readShared(configDir, Object.keys(from))
+  return Object.keys(from).find(name => {
+    const version = versionOf(present[name])
+    return version !== from[name] && !(name in to && version === versionOf(to[name]))
+  })
+}

@@ -1,0 +1,169 @@
+/** Each change of a running cluster takes one command, and no probe of a client is lost. The output is the one in docs/. */
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { calls, peer, powerLoss, runs, status, untilStatus } from '../integration/nodeLab.ts'
+import { isLong } from '../size.ts'
+import { canRun, haresources, openCluster, pair, type RunningCluster, three } from './runningCluster.ts'
+
+let cluster: RunningCluster
+const statusOf = async (name: string) => (await status(cluster.lab.node(name)))!
+const nodesOf = async (name: string) => (await statusOf(name)).nodes.map(node => node.name)
+const longerDeadtime = (text: string): string => text.replace('deadtime 4s', 'deadtime 5s')
+
+/** Types a command that must end with this exit code, and returns its output. */
+async function type(node: string, command: string, code = 0): Promise<string> {
+  const typed = await cluster.type(node, command)
+  expect(typed.code, typed.output).toBe(code)
+  expect(typed.output, 'a key was printed').not.toMatch(/[0-9a-f]{64}/)
+  return typed.output
+}
+
+/** The same, and the page must show the command with exactly this output. */
+async function typeAsIn(page: string, node: string, command: string, code = 0): Promise<void> {
+  const block = `${node}# ${command}\n${await type(node, command, code)}`.replace(/^(?=.)/gm, '    ')
+  const text = readFileSync(`docs/${page}`, 'utf8')
+  expect.soft(text.includes(`\n${block}\n`), `docs/${page} must show:\n${block}`).toBe(true)
+}
+
+async function expectNoOutage(what: string, ...nodes: string[]): Promise<void> {
+  await cluster.untilWell(...nodes)
+  await cluster.untilServed()
+  console.log(`${what}: ${cluster.lostProbes()} of ${cluster.observer.answers.length} probes lost`)
+  expect(cluster.lostProbes()).toBe(0)
+  expect(calls(cluster.lab.node('alpha'))).toEqual(['start web'])
+  for (const node of nodes) expect((await statusOf(node)).problems.map(({ code }) => code)).not.toContain('CHANGE')
+  cluster.observer.answers.splice(0, cluster.observer.answers.length - 1)
+}
+
+describe.runIf(canRun)('changes of a running cluster (needs openssh-server)', { timeout: 180_000 }, () => {
+  beforeAll(async () => {
+    cluster = await openCluster()
+    await cluster.reset(pair)
+  })
+  afterAll(() => cluster.close())
+
+  test('push changes deadtime', async () => {
+    cluster.edit('alpha', 'ha.cf', longerDeadtime)
+    await typeAsIn('push.md', 'alpha', 'tandem push --yes')
+    for (const node of ['alpha', 'beta']) expect((await statusOf(node)).timing.deadtimeS).toBe(5)
+    await expectNoOutage('change deadtime', 'alpha', 'beta')
+  })
+
+  test('key rotate', async () => {
+    await typeAsIn('rotate-key.md', 'beta', 'tandem key rotate --yes')
+    expect(cluster.read('alpha', 'authkeys')).toMatch(/^auth 2\n2 sha256 (?!5{64})[0-9a-f]{64}\n$/)
+    expect(cluster.read('beta', 'authkeys')).toBe(cluster.read('alpha', 'authkeys'))
+    await expectNoOutage('rotate the key', 'alpha', 'beta')
+  })
+
+  test('node add', async () => {
+    await typeAsIn('nodes.md', 'alpha', 'tandem node add gamma --yes')
+    for (const node of ['alpha', 'beta', 'gamma']) expect(cluster.read(node, 'ha.cf')).toBe(longerDeadtime(three))
+    await expectNoOutage('add a node', 'alpha', 'beta', 'gamma')
+  })
+
+  test('node remove', async () => {
+    await typeAsIn('nodes.md', 'alpha', 'tandem node remove gamma --yes')
+    for (const node of ['alpha', 'beta']) expect(cluster.read(node, 'ha.cf')).toBe(longerDeadtime(pair))
+    expect(await status(cluster.lab.node('gamma'))).toBeUndefined()
+    expect(existsSync(join(cluster.lab.node('gamma').configDir, 'authkeys'))).toBe(false)
+    await expectNoOutage('remove a node', 'alpha', 'beta')
+  })
+
+  test('node replace', async () => {
+    await cluster.exchange('beta')
+    await untilStatus(cluster.lab.node('alpha'), 'the death', now => peer(now, 'beta').state === 'dead', 30_000)
+    await typeAsIn('nodes.md', 'alpha', 'tandem node replace beta --yes')
+    await expectNoOutage('replace a node', 'alpha', 'beta')
+  })
+
+  describe.runIf(isLong)('from a fresh pair', () => {
+    test('push refuses to overwrite a change, also if the files were made equal by hand', async () => {
+      await cluster.reset(pair)
+      expect(await type('alpha', 'tandem push')).toBe('Nothing to do: alpha and beta use the same files.\n')
+      cluster.edit('alpha', 'ha.cf', longerDeadtime)
+      expect(await type('alpha', 'tandem push', 4)).toContain('confirm with --yes')
+      expect(await type('alpha', 'tandem push --dry-run')).toContain('+ deadtime 5s')
+      expect(await type('beta', 'tandem push --yes', 4)).toContain('ha.cf on alpha was changed')
+      cluster.edit('beta', 'ha.cf', text => `${text}logfacility local3\n`)
+      await typeAsIn('push.md', 'alpha', 'tandem push', 4)
+      expect(cluster.read('beta', 'ha.cf')).toContain('deadtime 4s')
+      await type('alpha', 'tandem push --yes --overwrite')
+      expect(cluster.read('beta', 'ha.cf')).toBe(longerDeadtime(pair))
+    })
+
+    test('scripts travel, and agents.ini only when it is named', async () => {
+      const file = (node: string, name: string): string => join(cluster.lab.node(node).configDir, name)
+      writeFileSync(file('beta', 'resource.d/mail'), '#!/bin/sh\n', { mode: 0o755 })
+      writeFileSync(file('beta', 'agents.ini'), '# password = hunter two\n', { mode: 0o600 })
+      cluster.edit('beta', 'resource.d/svc', text => `${text}# more\n`)
+      expect(await type('beta', 'tandem push --yes')).toContain('type: tandem push agents.ini')
+      expect(cluster.read('alpha', 'resource.d/svc')).toMatch(/# more\n$/)
+      await type('alpha', 'test -x /etc/ha.d/resource.d/mail -a ! -e /etc/ha.d/agents.ini')
+      await type('beta', 'tandem push agents.ini --yes')
+      cluster.edit('beta', 'agents.ini', text => text.replace('two', 'three'))
+      expect(await type('beta', 'tandem push agents.ini --yes')).not.toContain('hunter')
+      expect(cluster.read('alpha', 'agents.ini')).toContain('hunter three')
+    })
+
+    test('push refuses another key and another list of nodes', async () => {
+      await cluster.reset(pair)
+      cluster.edit('alpha', 'ha.cf', () => three)
+      expect(await type('alpha', 'tandem push --yes', 4)).toContain('type: tandem node add gamma')
+      cluster.edit('alpha', 'ha.cf', () => pair)
+      cluster.edit('alpha', 'authkeys', text => text.replace(/5{64}/, '6'.repeat(64)))
+      expect(await type('alpha', 'tandem push --yes', 4)).toContain('type: tandem key rotate')
+      expect(cluster.read('beta', 'authkeys')).toContain('5555')
+    })
+
+    test('if the last node refuses the reload, the others get their old files back', async () => {
+      await cluster.reset(three)
+      cluster.edit('alpha', 'haresources', () => 'alpha name=other svc::db\n')
+      expect(await type('alpha', 'tandem push --yes', 4)).toMatch(/tandem stop web\nAll steps were undone/)
+      for (const node of ['beta', 'gamma']) expect(cluster.read(node, 'haresources')).toBe(haresources)
+      await expectNoOutage('a refused push', 'alpha', 'beta', 'gamma')
+    })
+
+    test('a node whose heartbeats do not arrive is not added', async () => {
+      await cluster.reset(pair)
+      await cluster.type('gamma', 'ip route add blackhole 10.77.0.2/32')
+      const output = await type('alpha', 'tandem node add gamma --yes', 4)
+      await cluster.type('gamma', 'ip route del blackhole 10.77.0.2/32')
+      expect(output).toMatch(/no heartbeat of gamma is accepted.*\nAll steps were undone/)
+      expect(await status(cluster.lab.node('gamma'))).toBeUndefined()
+      expect(await nodesOf('beta')).toEqual(['alpha', 'beta'])
+      await expectNoOutage('a node that cannot be added', 'alpha', 'beta')
+    })
+
+    test('a witness is added and removed', async () => {
+      await type('beta', 'tandem node add gamma --witness --yes')
+      expect(peer(await statusOf('alpha'), 'gamma').witness).toBe(true)
+      await expectNoOutage('add a witness', 'alpha', 'beta', 'gamma')
+      await type('beta', 'tandem node remove gamma --yes')
+      expect(cluster.read('alpha', 'ha.cf')).toBe(pair)
+      await expectNoOutage('remove a witness', 'alpha', 'beta')
+    })
+
+    test('a node that runs a group removes itself, and comes back', async () => {
+      await cluster.reset(three)
+      await type('alpha', 'tandem node remove alpha --yes')
+      await untilStatus(cluster.lab.node('beta'), 'the move', runs('web', 'beta'))
+      expect(cluster.read('gamma', 'haresources')).toBe(haresources.replace('alpha', 'beta'))
+      await cluster.untilWell('beta', 'gamma')
+      console.log(`remove the node that runs the group: ${cluster.lostProbes()} probes lost`)
+      expect(await type('beta', 'tandem node remove gamma --yes', 4)).toContain('no node could take over')
+      await type('gamma', 'tandem node add alpha --yes')
+      await cluster.untilWell('alpha', 'beta', 'gamma')
+    })
+
+    test('a dead node is removed', async () => {
+      await cluster.reset(three)
+      await powerLoss(cluster.lab, cluster.lab.node('gamma'))
+      await untilStatus(cluster.lab.node('beta'), 'the death', now => peer(now, 'gamma').state === 'dead', 30_000)
+      expect(await type('beta', 'tandem node remove gamma --yes')).toContain('tandem key rotate')
+      expect(cluster.read('alpha', 'ha.cf')).toBe(pair)
+      await expectNoOutage('remove a dead node', 'alpha', 'beta')
+    })
+  })
+})
