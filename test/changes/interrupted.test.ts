@@ -148,7 +148,7 @@ const cases = changes
   .flatMap(change => change.victims.map(victim => ({ change, name: change.name, victim })))
   .filter(({ name, victim }) => isLong || (name === 'node remove gamma' && victim === 'alpha'))
 
-describe.runIf(canRun).concurrent('a node dies during a change (needs openssh-server)', () => {
+describe.runIf(canRun)('a node dies during a change (needs openssh-server)', () => {
   test.for(cases)('$name: $victim dies', { timeout: 3_600_000 }, async ({ change, victim }, { expect }) => {
     const cluster = await openCluster()
     try {

@@ -49,6 +49,19 @@ test('before a resource is removed, those after it in the line stop too, but an 
   expect(stops('10.0.0.9 disk web mail', 'disk mail')).toEqual([[3, 2, 0]])
 })
 
+test('a running node may be removed from the list if it is in standby, and its groups have moved', () => {
+  const core = wellCore()
+  core.hear({ db: { state: 'running' } }, { standby: true })
+  expect(next(core, { nodes: [alpha] })).toMatch(/^beta is running/)
+  core.order({ verb: 'takeover', scope: 'all' })
+  core.obey()
+  core.hear({ db: { state: 'stopped' } })
+  expect(next(core, { nodes: [alpha] })).toMatch(/^beta is running/)
+  core.hear({ db: { state: 'stopped' } }, { standby: true })
+  core.obey()
+  expect(next(core, { nodes: [alpha] })).toBeUndefined()
+})
+
 test('a running node may not be removed from the list; one that was shut down or is dead may be', () => {
   const core = wellCore()
   expect(next(core, { nodes: [alpha] })).toMatch(
@@ -207,7 +220,7 @@ test.each([
       },
       restore() {},
     }
-    const lost = peersLostBy({} as Settings, heartbeat, core.cluster)
+    const lost = peersLostBy({ nodes: [alpha, beta] } as unknown as Settings, heartbeat, core.cluster)
     setTimeout(() => (then === 'up' ? core.hear() : core.silence(6_000)), 50)
     expect(await lost).toEqual([])
     expect(atTrial).toEqual([then])
