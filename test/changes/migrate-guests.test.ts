@@ -117,7 +117,10 @@ describe.skipIf(typeof heartbeat === 'string')('tandem migrate on virtual machin
   test('starts Heartbeat again, without an outage, if tandemd fails on the waiting node', async () => {
     const fault = '/run/systemd/system/tandemd.service.d/fault.conf'
     await lab.write('n2', fault, '[Service]\nExecStart=\nExecStart=/bin/sh -c "exit 6"\n')
-    expect(await migrate('n1')).toEqual({ code: 1, stdout: expect.stringMatching(/n1: tandemd runs.*n2: FAILED/s) })
+    expect(await migrate('n1')).toEqual({
+      code: 1,
+      stdout: expect.stringMatching(/n2: FAILED.*n1 runs Heartbeat\n {2}n2 runs Heartbeat/s),
+    })
     await lab.sh('n2', `rm ${fault}`)
     await untilStable()
     await expectUndisturbed('active inactive enabled disabled heartbeat')

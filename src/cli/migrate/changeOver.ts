@@ -18,7 +18,6 @@ export interface Outcome {
 }
 
 export interface Options {
-  readonly bothRunGroups: boolean
   readonly isInterrupted: () => boolean
   /** Gets a text for each step that is done, and for each failure. */
   readonly say: (text: string, node?: string) => void
@@ -32,7 +31,7 @@ const doneTexts: Partial<Record<Order['step'], string>> = {
 }
 
 export async function changeOver(first: Helper, second: Helper, options: Options): Promise<Outcome> {
-  const { bothRunGroups, isInterrupted, say } = options
+  const { isInterrupted, say } = options
   const last = new Map<Helper, Answer>()
   const lost = new Set<Helper>()
   const notes = new Set<string>()
@@ -56,10 +55,10 @@ export async function changeOver(first: Helper, second: Helper, options: Options
   const onBoth = async (order: Order) => (await Promise.all([step(first, order), step(second, order)])).every(Boolean)
 
   async function forward(): Promise<boolean> {
-    const start = { step: 'start-tandem' } as const
     return (
       (await inTurn(first, second, { step: 'end-heartbeat' })) &&
-      (await (bothRunGroups ? onBoth(start) : inTurn(second, first, start))) &&
+      // At the same time: until a tandemd hears the other node, its addresses depend on the answers of the ping nodes.
+      (await onBoth({ step: 'start-tandem' })) &&
       (await onBoth({ step: 'verify' }))
     )
   }

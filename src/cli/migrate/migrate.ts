@@ -126,7 +126,7 @@ async function change(plan: Plan, nodes: readonly Node[], remote: Remote, sessio
   }
   const [first, second] = await Promise.all([helperOn(plan.first, true), helperOn(plan.second, false)])
   const say = (text: string, node?: string): void => terminal.out(item(node ? `  ${node}: ` : '', text, width))
-  const outcome = await changeOver(first, second, { bothRunGroups: plan.graceMs !== undefined, isInterrupted, say })
+  const outcome = await changeOver(first, second, { isInterrupted, say })
   terminal.out(`\n${outcome.notes.map(note => item('warning: ', note, width)).join('')}`)
   if (outcome.failure !== undefined) {
     terminal.err(failedText(outcome, nodes[0]!.files.nodes, width))

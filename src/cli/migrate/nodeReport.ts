@@ -12,6 +12,7 @@ import { runCheck } from '../check/check.ts'
 import { thisHost } from '../remote/remote.ts'
 import { ownDirectivesIn, unreadableLines } from './foreignLines.ts'
 import { heartbeatPid, processTree, watchdogOf } from './heartbeatProcesses.ts'
+import { succeeds } from './initSystem.ts'
 import { checkGroups, type GroupReport } from './localGroups.ts'
 import { type Manager, managerHere } from './tandemService.ts'
 import { within } from './within.ts'
@@ -45,6 +46,8 @@ export interface RunningReport {
   /** What `cl_status nodestatus` says about the other node: `active` if Heartbeat hears it. */
   readonly peerStatus: string
   readonly isMoving: boolean
+  /** ha.cf has ping nodes, and none of them answers this node. */
+  readonly lacksPingNode: boolean
   /** If this node falls silent, the other one does not take over before this time. */
   readonly graceMs: number
   readonly watchdog?: { readonly device: string; readonly cannotStop: boolean }
@@ -107,10 +110,14 @@ async function reportRunning(master: number, settings: Settings): Promise<Runnin
     timeOf('keepalive', timing.keepaliveMs),
     checkGroups(settings),
   ])
+  const answers = await Promise.all(
+    settings.pings.flatMap(({ addresses }) => addresses.map(one => succeeds('ping', '-n', '-c', '1', '-w', '3', one))),
+  )
   const device = watchdogOf(master)
   return {
     peerStatus,
     isMoving: !isStable,
+    lacksPingNode: answers.length > 0 && !answers.includes(true),
     graceMs: Math.min(...deadtimes) - Math.max(...keepalives),
     ...(device !== undefined && { watchdog: { device, cannotStop: watchdogFacts(device)?.cannotStop === true } }),
     groups,

@@ -78,13 +78,17 @@ function withoutHeartbeat(node: Node, other: Node): readonly string[] {
 }
 
 function nodeRefusals({ files, running }: Running): readonly string[] {
-  const { peerStatus, isMoving, watchdog } = running
+  const { peerStatus, isMoving, lacksPingNode, watchdog } = running
   const rules: readonly (readonly [boolean, string])[] = [
     [
       peerStatus !== 'active',
       `Heartbeat does not hear the other node (its status is "${peerStatus || 'unknown'}"); check the links in ha.cf, or wait until Heartbeat has started`,
     ],
     [isMoving, 'Heartbeat is moving resources; wait until "cl_status rscstatus" no longer prints "transition"'],
+    [
+      lacksPingNode,
+      'no ping node answers, so Tandem would give up the service addresses; correct the ping lines of ha.cf, and check that the program ping is installed',
+    ],
     [
       watchdog?.cannotStop === true,
       `the watchdog ${watchdog?.device} cannot be switched off, so it would reset the host; write "options DRIVER nowayout=0" in /etc/modprobe.d/watchdog.conf, and reboot`,

@@ -55,8 +55,10 @@ export function tandemService(): TandemService {
   async function start(limitMs: number): Promise<void> {
     permanent = (await addressesHere()).filter(({ validSeconds }) => validSeconds === undefined)
     forgetEarlierCluster()
-    if (hasSystemd()) await systemctl('start', '--no-block', 'tandemd.service')
-    else spawnDaemon()
+    if (hasSystemd()) {
+      await succeeds('systemctl', 'reset-failed', ...units) // an old failure would look like one of this start
+      await systemctl('start', '--no-block', 'tandemd.service')
+    } else spawnDaemon()
     const hasFailed = async () =>
       hasSystemd() ? succeeds('systemctl', '-q', 'is-failed', units[0]!) : !isAlive(childPid)
     const found = await within(limitMs, async () => (await statusHere()) ?? ((await hasFailed()) && 'failed'), 200)

@@ -13,7 +13,7 @@ interface Fault {
 }
 
 /** Plays the change on two model nodes. Throws if Heartbeat and Tandem ever run at the same time. */
-async function play(faults: readonly Fault[], bothRunGroups: boolean, isInterrupted = false) {
+async function play(faults: readonly Fault[], isInterrupted = false) {
   const managers: Record<Name, Manager> = { first: 'Heartbeat', second: 'Heartbeat' }
   const orders: string[] = []
   const faultAt = (on: Name, step: string) => faults.find(fault => fault.on === on && fault.step === step)?.how
@@ -37,7 +37,7 @@ async function play(faults: readonly Fault[], bothRunGroups: boolean, isInterrup
       return { manager: managers[name], notes: [], ...(how === 'fails' && { failure: 'no luck' }) }
     },
   })
-  const options = { bothRunGroups, isInterrupted: () => isInterrupted, say: () => {} }
+  const options = { isInterrupted: () => isInterrupted, say: () => {} }
   return { outcome: await changeOver(helper('first'), helper('second'), options), managers, orders }
 }
 
@@ -46,15 +46,15 @@ const faultsAt = (steps: readonly Order['step'][], hows: readonly Fault['how'][]
 const forward = ['prepare', 'end-heartbeat', 'start-tandem', 'verify'] as const
 const losses = ['order is lost', 'answer is lost'] as const
 
-describe.each([false, true])('both nodes run groups: %s', bothRunGroups => {
+describe('the change', () => {
   test('without a fault, both nodes run Tandem', async () => {
-    const { outcome, managers } = await play([], bothRunGroups)
+    const { outcome, managers } = await play([])
     expect([outcome.failure, managers]).toEqual([undefined, { first: 'Tandem', second: 'Tandem' }])
   })
 
   test('after any failed step, both nodes run Heartbeat', async () => {
     for (const fault of faultsAt(forward, ['fails'])) {
-      const { outcome, managers } = await play([fault], bothRunGroups)
+      const { outcome, managers } = await play([fault])
       expect(outcome.failure).toBe(`a step has failed on ${fault.on}`)
       expect(managers, JSON.stringify(fault)).toEqual({ first: 'Heartbeat', second: 'Heartbeat' })
     }
@@ -62,7 +62,7 @@ describe.each([false, true])('both nodes run groups: %s', bothRunGroups => {
 
   test('after any lost connection, the second node has a manager, and the lost node is reported as unknown', async () => {
     for (const fault of faultsAt(forward, losses)) {
-      const { outcome, managers } = await play([fault], bothRunGroups)
+      const { outcome, managers } = await play([fault])
       expect(managers.second, JSON.stringify(fault)).not.toBe('none')
       expect([outcome.failure !== undefined, outcome.managers.has(fault.on)]).toEqual([true, false])
     }
@@ -71,20 +71,20 @@ describe.each([false, true])('both nodes run groups: %s', bothRunGroups => {
   test('a further fault on the way back never mixes the two managers, and the result tells the truth', async () => {
     for (const one of faultsAt(forward, ['fails']))
       for (const two of faultsAt(['end-tandem', 'release', 'start-heartbeat'], ['fails', ...losses])) {
-        const { outcome, managers } = await play([one, two], bothRunGroups)
+        const { outcome, managers } = await play([one, two])
         expect(managers).toMatchObject(Object.fromEntries(outcome.managers))
       }
   })
 })
 
 test('the first node stops all its groups only if Heartbeat has kept running on the second one', async () => {
-  const ordersAfter = async (step: Order['step']) => (await play([{ on: 'second', step, how: 'fails' }], true)).orders
+  const ordersAfter = async (step: Order['step']) => (await play([{ on: 'second', step, how: 'fails' }])).orders
   expect(await ordersAfter('end-heartbeat')).toContain('first release all')
   expect(await ordersAfter('start-tandem')).toContain('first release foreign')
 })
 
 test('Ctrl-C before the end of Heartbeat leaves it running', async () => {
-  const { outcome, orders } = await play([], false, true)
+  const { outcome, orders } = await play([], true)
   expect(outcome.failure).toBe('the command was interrupted')
   expect(orders.map(order => order.split(' ')[1])).toEqual(['prepare', 'prepare', 'finish', 'finish'])
 })

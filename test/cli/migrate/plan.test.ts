@@ -35,6 +35,7 @@ function node(
     running: {
       peerStatus: 'active',
       isMoving: false,
+      lacksPingNode: false,
       graceMs: 9_000,
       groups: groups
         .split(' ')
@@ -63,6 +64,7 @@ test.each<[string, Node, Node]>([
   ['type there: systemctl enable --now tandemd', under('Tandem', alpha), under('none', beta)],
   ['does not hear the other node', alpha, node('beta', 'ss', { peerStatus: 'dead' })],
   ['is moving resources', alpha, node('beta', 'ss', { isMoving: true })],
+  ['no ping node answers', alpha, node('beta', 'ss', { lacksPingNode: true })],
   ['cannot be switched off', alpha, node('beta', 'ss', { watchdog: { device: '/dev/watchdog', cannotStop: true } })],
   ['runs on no node', node('alpha', 'ss'), beta],
   ['resource1 does not report that it runs', node('alpha', 'rs'), beta],
