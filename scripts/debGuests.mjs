@@ -18,7 +18,7 @@ while (1) {
   for (sort { $a <=> $b } keys %open) { last if time - $open{$_} < 1; delete $open{$_}; $lost++; print "lost $lost\\n" }
 }`
 
-export async function openGuests({ lab, disks, keep, tree, run, must, sleep, client }) {
+export async function openGuests({ lab, disks, keep, tree, run, must, sleep, client, networks = 1 }) {
   process.env.LAB_DIR = disks
   const program = join(lab, 'lab')
   run(program, [
@@ -26,6 +26,8 @@ export async function openGuests({ lab, disks, keep, tree, run, must, sleep, cli
     '2',
     '--names',
     'alpha,beta',
+    '--networks',
+    String(networks),
     '--root',
     tree,
     '--init',

@@ -11,20 +11,9 @@
  */
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  statfsSync,
-  statSync,
-} from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, dirname, join } from 'node:path'
+import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
@@ -37,8 +26,8 @@ import { mistakes } from './debScenes/mistakes.mjs'
 import { moving } from './debScenes/moving.mjs'
 import { protection } from './debScenes/protection.mjs'
 import { upgrading } from './debScenes/upgrading.mjs'
+import { diskFolder, has, inTree, labFolder, minimalDebian, must, notTested, run, seconds } from './debSystem.mjs'
 import { packRunningNode } from './nodePackage.mjs'
-import { root } from './steps.mjs'
 
 const { values: options } = parseArgs({
   options: {
@@ -56,16 +45,6 @@ let failed = 0
 let hasFailed = false
 let guests
 
-function run(file, args, { quiet = true, allow = false, ...more } = {}) {
-  const done = spawnSync(file, args, { encoding: 'utf8', cwd: root, stdio: ['ignore', 'pipe', 'pipe'], ...more })
-  if (!allow && done.status !== 0)
-    throw new Error(
-      `${file} ${args.join(' ')}: ${done.error?.message ?? `exit ${done.status}`}\n${done.stdout}${done.stderr}`,
-    )
-  return quiet ? `${done.stdout}${done.stderr}` : done
-}
-const has = program => spawnSync('sh', ['-c', 'command -v "$1"', 'sh', program], { encoding: 'utf8' }).stdout.trim()
-
 /** Runs one test. After the first failure all later tests are skipped, because they depend on the earlier ones. */
 async function check(name, work) {
   if (hasFailed) return
@@ -82,20 +61,6 @@ async function check(name, work) {
     if (journals !== undefined) console.log(journals)
   }
 }
-const seconds = startedMs => `${((performance.now() - startedMs) / 1000).toFixed(1).padStart(6)} s`
-function must(holds, why) {
-  if (!holds) throw new Error(why)
-}
-
-/** The folder of the programs that start virtual machines; undefined: this host does not have them. */
-function labFolder() {
-  const lab = process.env.TANDEM_LAB ?? (has('lab') && dirname(realpathSync(has('lab'))))
-  return lab && existsSync(join(lab, 'client.mjs')) ? lab : undefined
-}
-
-const stars = '*'.repeat(78)
-const notTested = (what, why) => console.log(`${stars}\n  NOT TESTED: ${what}. ${why}\n${stars}`)
-
 function whatIsMissing() {
   if (process.getuid?.() !== 0) return 'Run this test as root'
   const tools = ['mmdebstrap', 'lintian', 'dpkg-buildpackage', 'dh'].filter(tool => !has(tool))
@@ -109,35 +74,6 @@ const debsIn = folder =>
   readdirSync(folder)
     .filter(name => name.endsWith('.deb'))
     .sort()
-
-/** Creates the minimal Debian once, so that later runs do not depend on the package archive. */
-function minimalDebian() {
-  const tar = join(process.env.TANDEM_DEB_CACHE ?? tmpdir(), `tandem-base-${options.suite}.tar`)
-  if (!existsSync(tar)) {
-    const include = '--include=systemd,systemd-sysv,dbus,iproute2,procps,kmod,udev,ca-certificates'
-    run('mmdebstrap', ['--mode=root', '--format=tar', '--variant=minbase', include, options.suite, `${tar}.new`])
-    run('mv', [`${tar}.new`, tar])
-  }
-  return tar
-}
-
-function inTree(tree, command) {
-  run('mount', ['-t', 'proc', 'proc', join(tree, 'proc')])
-  try {
-    const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', DEBIAN_FRONTEND: 'noninteractive', LC_ALL: 'C.UTF-8' }
-    return run('chroot', [tree, 'sh', '-ec', command], { env })
-  } finally {
-    run('umount', [join(tree, 'proc')])
-  }
-}
-
-/** The folder for the disks of the machines: in memory if possible, because a slow fsync delays both machines. */
-function diskFolder() {
-  const memory = '/dev/shm'
-  if (!existsSync(memory)) return tmpdir()
-  const { bavail, bsize } = statfsSync(memory)
-  return bavail * bsize > 4e9 ? memory : tmpdir()
-}
 
 /** The Node.js package that apt installs. */
 function nodeFor(tree) {
@@ -196,7 +132,7 @@ async function main() {
     })
     await check(`a minimal Debian is unpacked (${options.suite})`, () => {
       mkdirSync(tree)
-      run('tar', ['-C', tree, '-xf', minimalDebian()])
+      run('tar', ['-C', tree, '-xf', minimalDebian(options.suite)])
       cpSync('/etc/resolv.conf', join(tree, 'etc/resolv.conf'), { dereference: true })
       for (const file of debs) cpSync(file, join(tree, 'root', basename(file)))
     })

@@ -31,12 +31,12 @@ function block(text: string, first: RegExp): string {
     .join('\n')
 }
 
-describe('the example files of the README, with agents.ini of docs/configure.md', () => {
-  const readme = read('README.md')
+describe('the example files of docs/install.md, with agents.ini of docs/configure.md', () => {
+  const page = read('docs/install.md')
   const { settings, problems } = readSettings(
     {
-      haCf: { name: 'ha.cf', text: block(readme, /^ {4}node alpha beta/) },
-      haResources: { name: 'haresources', text: block(readme, /^ {4}alpha name=/) },
+      haCf: { name: 'ha.cf', text: block(page, /^ {4}node alpha beta/) },
+      haResources: { name: 'haresources', text: block(page, /^ {4}alpha name=/) },
       authKeys: { name: 'authkeys', text: `auth 1\n1 sha256 ${'5c'.repeat(32)}\n`, mode: 0o600, uid: 0 },
       agentsIni: { name: 'agents.ini', text: block(read('docs/configure.md'), /^ {4}\[default\]/) },
     },
@@ -45,7 +45,7 @@ describe('the example files of the README, with agents.ini of docs/configure.md'
 
   test('have no problem', () => expect(problems).toEqual([]))
 
-  test('have the settings that the README describes', () => {
+  test('have the settings that the page describes', () => {
     expect(settings?.timing).toMatchObject({
       keepaliveMs: 1000,
       warntimeMs: 3000,

@@ -265,6 +265,12 @@ export function installService(unit: string): string {
     : `${command}, and write ${ours} in haresources: Debian calls this service ${ours}`
 }
 
+/** The Debian package of a service, by the name of its unit in Debian; undefined if it is not known. */
+export function packageOfService(name: string): string | undefined {
+  const found = lookUp(services, name)
+  return found === true ? name : found
+}
+
 export const knowsService = (name: string): boolean => lookUp(services, lookUp(elsewhere, name) ?? name) !== undefined
 
 /** Tells the operator how to install the OCF agents of a provider. */

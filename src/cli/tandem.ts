@@ -14,6 +14,7 @@ import { addMigrate } from './migrate/commands.ts'
 import { addMysql } from './mysql/commands.ts'
 import { runOn, takeNode } from './onNode.ts'
 import { addOrders } from './orderCommands.ts'
+import { addSetup } from './setup/command.ts'
 import { failureCode, pluginCommand } from './status/plugin.ts'
 import { namesCommand, statusCommand } from './status/statusCommand.ts'
 import { addSuspensions } from './suspensionCommands.ts'
@@ -188,6 +189,7 @@ export function commands(terminal: Terminal, finish: (code: number) => void): Co
   addSuspensions(program, terminal, finish)
   addDrill(program, terminal, finish)
   program.commandsGroup('Configuration:')
+  addSetup(program, terminal, finish)
   addCheck(program, terminal, finish)
   addFiles(program, terminal, finish)
   addChanges(program, terminal, finish)

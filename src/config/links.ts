@@ -11,7 +11,7 @@ import type { Link } from './settings.ts'
 import { wholeNumber } from './values.ts'
 
 /** The default UDP port for heartbeats: `ha-cluster` in /etc/services. */
-const heartbeatPort = 694
+export const heartbeatPort = 694
 /** The first port that programs can open without root privileges. */
 const firstUnprivilegedPort = 1024
 const portNumber = wholeNumber(1, 65_535)

@@ -12,6 +12,8 @@ export interface ConnectOptions extends RemoteFlags {
   readonly terminal: Terminal
   /** The name or address that ssh connects to, if it is not the name of the node. */
   readonly host?: string | undefined
+  /** The connection counts as lost if the node does not answer for about this time. Default: 10 s. */
+  readonly silenceMs?: number
 }
 
 /** Fingerprints that the administrator has accepted, by host. A command that connects twice asks only once. */
@@ -22,7 +24,7 @@ const accepted = new Map<string, string>()
  * after the other, because each may ask questions.
  */
 export async function connect(node: string, options: ConnectOptions): Promise<Remote | string> {
-  const { terminal, host = node, hostKey = [] } = options
+  const { terminal, host = node, hostKey = [], silenceMs = 10_000 } = options
   if (!/^[a-z\d][\w.:-]*$/i.test(host)) return `"${host}" is not the name of a host`
   const all: SshSettings[] = []
   for (const account of await accounts(terminal.env)) {
@@ -41,7 +43,7 @@ export async function connect(node: string, options: ConnectOptions): Promise<Re
   let user = ''
   const attempt = (settings: SshSettings, mayAsk: boolean): Promise<Login> => {
     user = settings.user
-    return logIn({ node, settings, mayAsk, keyTypes, refusalOf: check, terminal })
+    return logIn({ node, settings, mayAsk, keyTypes, silenceMs, refusalOf: check, terminal })
   }
   const first = all[0]!
   let login = await attempt(first, false)

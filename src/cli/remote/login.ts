@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path'
 import { Duplex } from 'node:stream'
 import type { NodeSSH } from 'node-ssh'
 import type { AnyAuthMethod, AuthHandlerMiddleware, ServerHostKeyAlgorithm } from 'ssh2'
+import { closestWord } from '../../config/problem.ts'
 import type { Terminal } from '../terminal.ts'
 import { askPassword, askText } from './questions.ts'
 import type { SshSettings } from './sshSettings.ts'
@@ -29,6 +30,8 @@ export interface Attempt {
   readonly keyTypes: readonly string[]
   /** Returns why a host key is refused. */
   readonly refusalOf: (key: Buffer) => Promise<string | undefined>
+  /** See `ConnectOptions`. */
+  readonly silenceMs: number
   readonly terminal: Terminal
 }
 
@@ -38,7 +41,6 @@ export type Login =
   | { readonly is: 'denied' }
   | { readonly is: 'failed'; readonly why: string }
 
-const connectMs = 20_000
 export const passwordTries = 3
 
 export async function logIn(attempt: Attempt): Promise<Login> {
@@ -49,13 +51,13 @@ export async function logIn(attempt: Attempt): Promise<Login> {
   const seen: { refusal?: string | undefined; password?: string | undefined } = {}
   // The limit ends when the node shows its key, because from then on the administrator may need time to answer. A jump host may
   // ask its own questions before that.
-  const limit = setTimeout(() => sock.destroy(new Error('ETIMEDOUT')), settings.proxy ? 10 * connectMs : connectMs)
+  const limit = setTimeout(() => sock.destroy(new Error('ETIMEDOUT')), (settings.proxy ? 20 : 2) * attempt.silenceMs)
   try {
     await ssh.connect({
       sock,
       username: settings.user,
       readyTimeout: 0,
-      keepaliveInterval: 2000,
+      keepaliveInterval: attempt.silenceMs / 5,
       keepaliveCountMax: 5,
       algorithms: { serverHostKey: hostKeyAlgorithms(attempt.keyTypes) },
       hostVerifier: (key: Buffer, decide: (accepted: boolean) => void) => {
@@ -91,10 +93,12 @@ function open({ host, port, proxy, account }: SshSettings): Duplex {
 }
 
 function unreachable(node: string, { host, port, proxy }: SshSettings, error: string): string {
-  if (/ENOTFOUND|EAI_AGAIN/.test(error))
-    return `this host does not know the name ${host}; check its spelling, or add it to DNS or /etc/hosts`
+  if (/ENOTFOUND|EAI_AGAIN/.test(error)) {
+    const meant = closestWord(host, readIfPresent('/etc/hosts').replace(/#.*/g, '').match(/\S+/g) ?? [])
+    return `this host does not know the name ${host}; ${meant ? `did you mean ${meant}?` : 'correct it, or add it to /etc/hosts'}`
+  }
   if (/ECONNREFUSED/.test(error))
-    return `${node} refuses connections to port ${port}, so sshd does not run there or a firewall rejects them; type on ${node}: apt-get install openssh-server && systemctl start ssh`
+    return `${node} refuses connections to port ${port}, so sshd does not run there or a firewall rejects them\nType on ${node}: apt-get install openssh-server && systemctl start ssh`
   if (/ETIMEDOUT|EHOSTUNREACH|ENETUNREACH/.test(error))
     return `${node} does not answer on port ${port}; check that it is switched on, and that no firewall blocks this TCP port`
   return `the ssh connection to ${node}${proxy ? ' through its jump host' : ''} has failed (${error}); to see why, type: ssh -v ${node}`
@@ -133,7 +137,7 @@ async function* keys({ settings, mayAsk, terminal }: Attempt, { parseKey }: Libr
   const { user: username, agent } = settings
   if (agent !== undefined && (await answers(agent))) yield { type: 'agent', username, agent }
   for (const file of settings.keyFiles) {
-    const text = readKeyFile(file)
+    const text = readIfPresent(file) // `ssh -G` also lists the default files that do not exist
     let key = parseKey(text)
     if (key instanceof Error && /passphrase/i.test(key.message) && mayAsk)
       key = parseKey(text, await askPassword(terminal, `Passphrase of ${file} (Enter skips this key)`))
@@ -141,11 +145,11 @@ async function* keys({ settings, mayAsk, terminal }: Attempt, { parseKey }: Libr
   }
 }
 
-function readKeyFile(file: string): string {
+function readIfPresent(file: string): string {
   try {
     return readFileSync(file, 'utf8')
   } catch {
-    return '' // `ssh -G` lists all default names, also those of missing files
+    return ''
   }
 }
 

@@ -9,13 +9,16 @@ export interface RemoteFlags {
   readonly yes?: boolean | undefined
 }
 
+/** For commander: collects the values of an option that can be given several times. */
+export const repeatable = (one: string, before: readonly string[]): string[] => [...before, one]
+
 export const addRemoteOptions = (command: Command): Command =>
   command
     .option('--user <name>', 'log in to other nodes as this user, who needs sudo; default: as your ssh would')
     .option(
       '--host-key <fingerprint>',
       'accept a node that is not in known_hosts if its host key has this fingerprint; can be repeated',
-      (one: string, before: string[]) => [...before, one],
+      repeatable,
       [],
     )
     .option('--ssh-config <file>', 'read this file instead of ~/.ssh/config')

@@ -38,7 +38,8 @@ function apt(
  * problem. The undo removes the packages that were added; it does not bring back older versions.
  */
 export async function installSteps(remote: Remote, wanted: Wanted, isDryRun: boolean): Promise<Step[] | string> {
-  const names = [...(wanted.own ? [`tandem ${wanted.own.version}`] : []), ...wanted.others]
+  const { own, others } = wanted
+  const names = [...(own ? [`tandem ${own.version}`] : []), ...others]
   if (names.length === 0) return []
   const problem = await apt(remote, wanted, ['--simulate'], !isDryRun)
   if (problem !== undefined) {

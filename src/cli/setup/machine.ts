@@ -73,7 +73,7 @@ export function whyNotFree({ name, isSupported, managers, nodes }: Machine): Pro
   if (!isSupported)
     return `${name} is not a Debian with systemd; install Tandem there by hand, as docs/install.md describes`
   const other = managers.find(unit => unit !== 'tandemd')
-  if (other === 'heartbeat') return `Heartbeat runs on ${name}; docs/from-heartbeat.md shows how to change to Tandem`
+  if (other === 'heartbeat') return `Heartbeat runs on ${name}; to replace it by Tandem, type there: tandem migrate`
   if (other !== undefined)
     return `${name} is already in a cluster: ${other} runs there\nTo take it out, type on ${name}: systemctl disable --now pacemaker corosync`
   if (nodes === undefined && managers.length === 0) return undefined

@@ -67,10 +67,12 @@ async function undo(steps: readonly Step[], terminal: Terminal): Promise<string>
   return left.length === 0 ? 'All changes were undone.' : `Undo these steps by hand:\n${left.join('\n')}`
 }
 
-/** The content of a file on the node; undefined if it cannot be read. */
-export async function readFile(remote: Remote, path: string): Promise<string | undefined> {
-  const { code, stdout } = await remote.run(['cat', '--', path])
-  return code === 0 ? stdout : undefined
+/** The content of each text file on the node, undefined for a missing one; or the problem. */
+export async function readTexts(remote: Remote, paths: readonly string[]): Promise<(string | undefined)[] | string> {
+  const each = `for path; do if [ -e "$path" ]; then printf +; cat -- "$path"; fi; printf '\\0'; done`
+  const result = await remote.run(['sh', '-ec', each, 'sh', ...paths])
+  if (result.code !== 0) return `cannot read files on ${remote.name}: ${failureOf(result)}`
+  return result.stdout.split('\0', paths.length).map(text => (text === '' ? undefined : text.slice(1)))
 }
 
 export interface NewFile {
@@ -80,28 +82,39 @@ export interface NewFile {
   readonly mode: string
 }
 
+/** Takes path, mode and size of each file as arguments, and their texts as input. A file appears whole, or not at all. */
+const writeAll = `umask 077
+while [ $# -gt 0 ]; do
+  head -c "$3" >"$1.new"; [ "$(wc -c <"$1.new")" = "$3" ] || { rm "$1.new"; exit 1; }
+  chmod "$2" "$1.new"; sync "$1.new"; mv "$1.new" "$1"; sync "\${1%/*}"; shift 3
+done`
+
+function write(remote: Remote, files: readonly NewFile[]): Promise<Problem> {
+  const args = files.flatMap(({ path, mode, text }) => [path, mode, `${Buffer.byteLength(text)}`])
+  return script(remote, writeAll, args, { input: files.map(({ text }) => text).join('') })
+}
+
 /** Writes files to disk. The undo brings back the files that were there. */
 export function writeStep(remote: Remote, says: string, files: readonly NewFile[]): Step {
-  const before = new Map<NewFile, string | undefined>()
-  const write = ({ path, mode }: NewFile, input: string): Promise<Problem> =>
-    script(remote, 'umask 077; cat >"$1"; chmod "$2" "$1"; sync "$1" "$(dirname "$1")"', [path, mode], { input })
+  let before: readonly (string | undefined)[] | undefined
   return {
     node: remote.name,
     says,
     async run() {
-      for (const file of files) {
-        const old = await remote.run(['sh', '-c', 'test -e "$1" || exit 3; cat "$1"', 'sh', file.path])
-        if (old.code !== 0 && old.code !== 3) return failureOf(old)
-        before.set(file, old.code === 0 ? old.stdout : undefined)
-        const problem = await write(file, file.text)
-        if (problem !== undefined) return problem
-      }
-      return undefined
+      const texts = await readTexts(
+        remote,
+        files.map(({ path }) => path),
+      )
+      if (typeof texts === 'string') return texts
+      before = texts
+      return write(remote, files)
     },
     async undo() {
-      const restore = ([file, text]: [NewFile, string | undefined]): Promise<Problem> =>
-        text === undefined ? script(remote, 'rm -f "$1"', [file.path]) : write(file, text)
-      return (await Promise.all([...before].map(restore))).find(Boolean)
+      const texts = before
+      if (texts === undefined) return undefined
+      const added = files.flatMap(({ path }, at) => (texts[at] === undefined ? path : []))
+      const replaced = files.flatMap((file, at) => (texts[at] === undefined ? [] : { ...file, text: texts[at] }))
+      return (await script(remote, 'rm -f -- "$@"', added)) ?? write(remote, replaced)
     },
   }
 }

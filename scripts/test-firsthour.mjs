@@ -1,0 +1,78 @@
+/**
+ * `npm run test:firsthour`: types the commands of "Your first pair" in the README on two fresh virtual machines, and answers their
+ * questions at a terminal. On two more machines it makes the mistakes of a beginner.
+ *   TANDEM_LAB=DIR          the folder of the programs that start virtual machines (default: that of `lab` in the PATH)
+ *   TANDEM_SHOW=1           print all that the terminal shows
+ *   --only readme|mistakes  run one of the two parts
+ *   --keep                  leave the machines of that part running
+ * It requires root and mmdebstrap. The package is built on this host, whose dependencies `npm ci` has installed before.
+ */
+import { spawn } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
+import { parseArgs } from 'node:util'
+import { openGuests } from './debGuests.mjs'
+import { diskFolder, has, labFolder, must, notTested, run, seconds } from './debSystem.mjs'
+import { freshDebian, personalize } from './firstHour/machines.mjs'
+import { plantMistakes } from './firstHour/mistakes.mjs'
+import { commandsOfReadme, firstHour } from './firstHour/readme.mjs'
+import { root } from './steps.mjs'
+
+const { values: options } = parseArgs({ options: { only: { type: 'string' }, keep: { type: 'boolean' } } })
+const parts = { readme: firstHour, mistakes: plantMistakes }
+const counts = { passed: 0, failed: 0 }
+
+/** Runs one test. A failure ends the part, because each test needs what the earlier ones have left. */
+async function check(name, work) {
+  const startedMs = performance.now()
+  try {
+    const note = await work()
+    counts.passed++
+    console.log(`ok     ${seconds(startedMs)}  ${name}${note ? `: ${note}` : ''}`)
+  } catch (error) {
+    throw new Error(`${seconds(startedMs)}  ${name}\n${error.message}`)
+  }
+}
+
+async function onFreshMachines(lab, deb, work) {
+  const tree = freshDebian(deb)
+  const disks = mkdtempSync(join(diskFolder(), 'tandem-first-hour-'))
+  const client = pathToFileURL(join(lab, 'client.mjs')).href
+  const guests = await openGuests({ lab, disks, keep: options.keep, tree, run, must, sleep, client, networks: 2 })
+  try {
+    // The management boards end with the machines.
+    spawn(guests.program, ['net', process.execPath, join(lab, 'redfish.mjs')], { stdio: 'ignore' }).unref()
+    await personalize(guests, deb)
+    await work(guests)
+  } catch (error) {
+    counts.failed++
+    console.log(`FAILED ${error.message}`)
+  } finally {
+    if (options.keep) console.log(`the virtual machines keep running; their folder: LAB_DIR=${disks}`)
+    else {
+      guests.down()
+      rmSync(disks, { recursive: true, force: true })
+    }
+  }
+}
+
+async function main() {
+  const lab = labFolder()
+  if (process.getuid?.() !== 0 || !has('mmdebstrap') || lab === undefined)
+    return notTested('the first hour', 'It needs root, mmdebstrap, and virtual machines (TANDEM_LAB)')
+  must(options.only === undefined || options.only in parts, `--only takes ${Object.keys(parts).join(' or ')}`)
+  const [build, ...commands] = commandsOfReadme()
+  const startedMs = performance.now()
+  await check(build, () => void run('sh', ['-c', build.replace('npm ci && ', '')]))
+  const buildS = (performance.now() - startedMs) / 1000
+  const deb = join(root, commands[0].split(' ').at(-1))
+  for (const [name, part] of Object.entries(parts))
+    if ((options.only ?? name) === name)
+      await onFreshMachines(lab, deb, guests => part(guests, { check, commands, buildS }))
+}
+
+await main()
+console.log(`\n${counts.passed} passed, ${counts.failed} failed`)
+process.exitCode = counts.failed > 0 ? 1 : 0
