@@ -6,9 +6,12 @@ import { findProgram } from '../../src/agents/program.ts'
 import { ask } from '../../src/cli/client.ts'
 import type { DrillRecord } from '../../src/daemon/drill/record.ts'
 import { metricsText } from '../../src/daemon/status/metrics.ts'
+import { type as typeWords } from '../cli/fake.ts'
+import { spawnIn } from '../hosts/host.ts'
 import {
   behave,
   clean,
+  configure,
   ended,
   type Files,
   log,
@@ -23,7 +26,6 @@ import {
   runs,
   serves,
   startDaemon,
-  startNodes,
   status,
   switchOn,
   type TestNode,
@@ -51,7 +53,9 @@ const haresources = 'alpha name=web 10.77.0.100/24/eth0 svc::web\n'
 async function start(files: Files): Promise<void> {
   await clean(lab)
   await switchOn(lab)
-  await startNodes(lab, [alpha, beta], { haresources, ...files })
+  for (const node of [alpha, beta]) configure(node, { haresources, ...files })
+  for (const node of [alpha, beta]) startDaemon(lab, node)
+  for (const node of [alpha, beta]) await untilStatus(node, 'the start', well, 30_000)
 }
 
 const lastDrill = async (node: TestNode): Promise<DrillRecord | undefined> => (await status(node))?.drills?.last
@@ -104,7 +108,6 @@ describe.skipIf(!hasNft)('tandem drill', () => {
     for (let round = 0; round < rounds({ short: 1, long: 20 }); round += 1) {
       const logged = logMark(beta)
       const said = await type(alpha, 'drill', '--yes')
-      if (process.env['SHOW']) console.log(said.out, said.err)
       expect(said, log(alpha) + logged()).toMatchObject({ code: 0, out: expect.stringContaining('drill passed') })
       const { out } = await type(beta, 'timeline', '--format', 'json', (await takeoverEvent())!)
       expect(JSON.parse(out).phases[0]).toMatchObject({ name: 'detect' })
@@ -136,7 +139,7 @@ describe.skipIf(!hasNft)('tandem drill', () => {
     await expectAsBefore()
   })
 
-  test('an abort undoes it, and a reload waits for that', async () => {
+  test.runIf(isLong)('an abort undoes it, and a reload waits for that', async () => {
     await untilSilent()
     expect(await type(alpha, 'reload')).toMatchObject({ code: 4, err: expect.stringContaining('a drill is running') })
     await type(alpha, 'drill', 'abort')
@@ -153,7 +156,7 @@ describe.skipIf(!hasNft)('tandem drill', () => {
     await expectAsBefore()
   })
 
-  test('a start that fails on the other node fails the drill, and the group comes back', async () => {
+  test.runIf(isLong)('a start that fails on the other node fails the drill, and the group comes back', async () => {
     misbehave(beta, 'web.start-fails')
     const said = await type(alpha, 'drill', '--yes')
     expect(said).toMatchObject({ code: 1, out: expect.stringContaining('FAILED: web failed to start on beta') })
@@ -171,6 +174,46 @@ describe.skipIf(!hasNft)('tandem drill', () => {
       expect(await type(alpha, 'drill', '--yes')).toMatchObject({ code: 0 })
       await expectAsBefore()
     })
+
+    test('Ctrl-C undoes it', async () => {
+      await start({ haCf: pair })
+      const onOut = (text: string, interrupt: () => void): void =>
+        void (text.endsWith('alpha: silent\n') && interrupt())
+      const said = await typeWords(['tandem', '--run-dir', alpha.runDir, 'drill', '--yes'], { onOut })
+      expect(said).toMatchObject({ code: 1, out: expect.stringContaining('drill interrupted') })
+      await expectAsBefore()
+    })
+
+    test('with --port it fails if the service does not answer on the other node', async () => {
+      await start({ haCf: pair })
+      const listen = (node: TestNode) => {
+        const program =
+          'require("net").createServer(s => s.on("error", () => {}).end()).listen(8080, () => console.log("up"))'
+        spawnIn(node.host, [process.execPath, '-e', program], 'port.log')
+        return until('the server', 20_000, () => readFileSync(join(node.host.dir, 'port.log'), 'utf8').includes('up'))
+      }
+      await listen(alpha)
+      const drill = () => type(alpha, 'drill', 'move', '--yes', '--port', '8080')
+      expect(await drill()).toMatchObject({ code: 1, out: expect.stringContaining('the probe has no answer') })
+      await expectAsBefore()
+      await listen(beta)
+      expect(await drill()).toMatchObject({ code: 0, out: expect.stringContaining('port 8080 of 10.77.0.100') })
+    }, 120_000)
+
+    test('with a witness, the majority finds the node dead', async () => {
+      await clean(lab)
+      const three = await openNodes(['alpha', 'beta', 'judge'])
+      try {
+        const haCf = `${times}bcast eth0\nnode alpha beta\nwitness judge\n`
+        for (const node of three.nodes.values()) configure(node, { haCf, haresources })
+        for (const node of three.nodes.values()) startDaemon(three, node)
+        await untilStatus(three.node('alpha'), 'the start', well, 40_000)
+        const said = await type(three.node('alpha'), 'drill', '--yes')
+        expect(said).toMatchObject({ code: 0, out: expect.stringContaining('the fail-over took') })
+      } finally {
+        await three.close()
+      }
+    }, 120_000)
 
     test('a stop that fails ends the drill before the silence', async () => {
       await start({ haCf: pair })
@@ -236,7 +279,6 @@ describe.skipIf(!hasNft)('tandem drill', () => {
         expect(await type(alpha, 'fence', 'prove', 'beta', '--yes')).toMatchObject({ code: 0 })
         await expectAsBefore()
         const said = await type(alpha, 'drill', 'node', '--yes')
-        if (process.env['SHOW']) console.log(said.out, said.err)
         expect(said).toMatchObject({ code: 0, out: expect.stringContaining('web: from beta to alpha') })
         await expectAsBefore()
       } finally {
