@@ -144,7 +144,8 @@ export function readMysqlSettings(
 
 const example = 'write, for example: databases = alpha=10.0.0.1:3306, beta=10.0.0.2:3306'
 
-function readAddresses(text: string): { readonly found: ReadonlyMap<string, HostPort> } | ResourceProblem {
+/** Reads the key `databases`, such as `alpha=10.0.0.1:3306, beta=10.0.0.2:3306`. */
+export function readAddresses(text: string): { readonly found: ReadonlyMap<string, HostPort> } | ResourceProblem {
   const found = new Map<string, HostPort>()
   for (const word of text.split(/[\s,]+/).filter(Boolean)) {
     const [, node, bracketed, plain, port] = /^([^=]+)=(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d+))?$/.exec(word) ?? []
