@@ -7,6 +7,7 @@ import { addChanges } from './change/commands.ts'
 import { addCheck } from './check/commands.ts'
 import { ask, defaultRunDir, reloadCommand } from './client.ts'
 import { addDrill } from './drill/command.ts'
+import { addExport } from './export/command.ts'
 import { addFence } from './fenceCommands.ts'
 import { addHistory } from './history/commands.ts'
 import { addKeep } from './keep/commands.ts'
@@ -19,6 +20,7 @@ import { failureCode, pluginCommand } from './status/plugin.ts'
 import { namesCommand, statusCommand } from './status/statusCommand.ts'
 import { addSuspensions } from './suspensionCommands.ts'
 import { clean, type Terminal } from './terminal.ts'
+import { addTiming } from './timingCommand.ts'
 
 /** Command names of other cluster managers, each with the Tandem command that is suggested to an operator who types it. */
 const otherNames: Readonly<Record<string, string>> = {
@@ -191,12 +193,14 @@ export function commands(terminal: Terminal, finish: (code: number) => void): Co
   program.commandsGroup('Configuration:')
   addSetup(program, terminal, finish)
   addCheck(program, terminal, finish)
+  addTiming(program, terminal, finish)
   addFiles(program, terminal, finish)
   addChanges(program, terminal, finish)
   addAlerts(program, terminal, finish)
   addFence(program, terminal, finish)
   addAgents(program, terminal, finish)
   addMigrate(program, terminal, finish)
+  addExport(program, terminal, finish)
   program.commandsGroup('Kept folders:')
   addKeep(program, terminal, finish)
   program.commandsGroup('Replicated databases:')

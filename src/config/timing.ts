@@ -21,7 +21,7 @@ interface Written {
  */
 const leaseNeedsMs = 2_600
 /** How long a node needs to remove all its service addresses, including the start of the program that removes them. */
-const deletionMs = 200
+export const deletionMs = 200
 /** A shorter keepalive is probably a typing error, such as `2ms` for two seconds. */
 const leastKeepaliveMs = 10
 /** A shorter deadtime is refused: a healthy host can pause for this long, and would then count as dead. */
@@ -93,9 +93,19 @@ function usableKeepalive({ keepalive, deadtime }: AllTimes, diagnostics: Diagnos
   return usual
 }
 
+/** The shortest deadtime with which service addresses have a lease. */
+export const deadtimeForLease = (keepaliveMs: number): number => 4 * keepaliveMs + leaseNeedsMs
+
+/** The shortest deadtime that is safe if the heartbeat process of a node was delayed by `delayMs`. */
+export const deadtimeForDelay = (keepaliveMs: number, delayMs: number): number => 5 * delayMs + keepaliveMs
+
+/** The shortest deadtime within which a node that is cut off notices that, and stops resources that need `stopMs`. */
+export const deadtimeForStop = (timing: Pick<Timing, 'keepaliveMs' | 'warntimeMs'>, stopMs: number): number =>
+  timing.warntimeMs + 2 * timing.keepaliveMs + stopMs
+
 /** The shortest deadtime in whole seconds that causes no warning. */
 const longEnough = (keepaliveMs: number, otherMs = 0): number =>
-  Math.ceil(Math.max(5 * keepaliveMs, 4 * keepaliveMs + leaseNeedsMs, otherMs) / 1_000) * 1_000
+  Math.ceil(Math.max(5 * keepaliveMs, deadtimeForLease(keepaliveMs), otherMs) / 1_000) * 1_000
 
 /**
  * Returns the warntime to use. A node that has heard no other node for warntime logs a warning and, if `stopsAlone`, removes its
@@ -139,7 +149,7 @@ function usableWarntime(
 function risksOf(deadtimeMs: number, keepaliveMs: number, stopsAlone: boolean): string[] {
   const crash = stopsAlone ? 'if tandemd is killed, or hangs on an isolated node' : 'if tandemd is killed'
   return [
-    ...(deadtimeMs < 4 * keepaliveMs + leaseNeedsMs ? [`${crash}, two nodes might have the same address`] : []),
+    ...(deadtimeMs < deadtimeForLease(keepaliveMs) ? [`${crash}, two nodes might have the same address`] : []),
     ...(deadtimeMs < 1_000 ? ['a busy host can pause for longer, and would then count as dead'] : []),
   ]
 }
@@ -196,7 +206,7 @@ export function lateStop(
   { keepaliveMs: k, warntimeMs: w, deadtimeMs: d }: Timing,
   stopMs: number,
 ): { readonly byMs: number; readonly fix: string } | undefined {
-  const sum = w + 2 * k + stopMs
+  const sum = deadtimeForStop({ keepaliveMs: k, warntimeMs: w }, stopMs)
   if (sum <= d) return undefined
   const latest = roundDown(d - 2 * k - stopMs, k)
   // The advice sets warntime too. Its default is half of deadtime, so raising only deadtime would make the node begin to stop

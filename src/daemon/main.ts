@@ -12,6 +12,7 @@ import { renderProblems } from '../config/render.ts'
 import type { Settings } from '../config/settings.ts'
 import { openAlerts } from './alerts/alerts.ts'
 import { openControl } from './control/sockets.ts'
+import { attempt, fail } from './fatal.ts'
 import {
   changedFilesProblem,
   filesCopy,
@@ -40,6 +41,8 @@ import { savedOf } from './savedState.ts'
 import { openStateFile } from './stateFile.ts'
 import { newGroupHistory } from './status/groupHistory.ts'
 import { keepMetricsFile } from './status/metrics.ts'
+import { timingReport } from './timing/advice.ts'
+import { openGapMeter } from './timing/gapMeter.ts'
 
 async function main(): Promise<void> {
   // Ignore write errors. Otherwise tandemd would crash if the program that reads its stdout or stderr has ended.
@@ -93,6 +96,7 @@ async function main(): Promise<void> {
           ),
   })
   const stopTimes = newStopTimes()
+  const gaps = openGapMeter(dirs.stateDir, nowMs, Date.now)
   const alerts = openAlerts({ ...dirs, say: text => journal.say('WARN', text) })
   const past = records.list(pastQuery).then(
     found => found.records,
@@ -131,6 +135,8 @@ async function main(): Promise<void> {
         return reload(node, note => tell({ note }))
       case 'records':
         return records.list(withGroupName(request.query, settings.groups))
+      case 'timing':
+        return { timing: timingReport(settings, gaps.days(request.days, settings.timing.keepaliveMs), stopTimes.of) }
       case 'alert-test':
         return alerts.test()
       default:
@@ -181,6 +187,7 @@ async function main(): Promise<void> {
       journal,
       history,
       recorder,
+      gaps,
       dirs,
       heartbeatProgram: program,
       version,
@@ -201,7 +208,7 @@ async function main(): Promise<void> {
     heldFile.close()
     sockets.close()
     journal.close()
-    void Promise.race([records.flushed(), sleep(1_000)]).then(() => process.exit())
+    void Promise.race([Promise.all([records.flushed(), gaps.save()]), sleep(1_000)]).then(() => process.exit())
   }
 
   let reloading = false
@@ -282,19 +289,5 @@ const pastQuery = { codes: ['assigned', 'adopted', 'job-done', ...nodeCodes], de
 
 /** Identifies the present boot of this host. History records carry it, because the monotonic clock restarts at each boot. */
 const bootId = (): string => attempt(() => clocks().boot).slice(0, 8)
-
-/** Runs an operation without which tandemd cannot start. If it fails, the process ends with an error message of one line. */
-function attempt<T>(work: () => T): T {
-  try {
-    return work()
-  } catch (error) {
-    return fail((error as Error).message, 1)
-  }
-}
-
-function fail(text: string, code: number): never {
-  process.stderr.write(`tandemd: ${text}\n`)
-  process.exit(code)
-}
 
 main().catch((error: Error) => fail(error.stack ?? error.message, 1))

@@ -64,6 +64,7 @@ export function startNode(options: NodeOptions): Node {
     runDir: dirs.heartbeatDir,
     program: options.heartbeatProgram,
     post: turnsLast(event => {
+      options.gaps.see(event, settings.timing, heartbeat.links)
       if (event.type === 'heard') fencer.heard(event.heard)
       loop.post(event)
     }),

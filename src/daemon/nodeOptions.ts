@@ -11,6 +11,7 @@ import type { Journal } from './host/journal.ts'
 import type { Recorder } from './records/recorder.ts'
 import type { StateFile } from './stateFile.ts'
 import type { GroupHistory } from './status/groupHistory.ts'
+import type { GapMeter } from './timing/gapMeter.ts'
 
 export interface NodeOptions {
   readonly settings: Settings
@@ -30,6 +31,7 @@ export interface NodeOptions {
   readonly journal: Journal
   readonly history: GroupHistory
   readonly recorder: Recorder
+  readonly gaps: GapMeter
   readonly dirs: {
     readonly configDir: string
     readonly stateDir: string

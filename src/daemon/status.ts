@@ -7,6 +7,7 @@ import { stoppedText } from '../cluster/operatorStops.ts'
 import { disarmText } from '../cluster/suspensionOrders.ts'
 import { isExempt } from '../cluster/votes.ts'
 import type { Cluster } from '../cluster.ts'
+import { deadtimeForDelay } from '../config/timing.ts'
 import { leaseSeconds } from '../lease.ts'
 import type { Hearing } from '../membership/beatStats.ts'
 import type { Peer } from '../membership/membership.ts'
@@ -232,7 +233,7 @@ const round = (value: number): number => Math.round(value * 10) / 10
  */
 function delayProblem(c: Cluster, { lateMaxMs, realtime }: Status['beat']): StatusProblem | undefined {
   const { keepaliveMs, deadtimeMs } = c.config.timing
-  const needMs = 5 * lateMaxMs + keepaliveMs
+  const needMs = deadtimeForDelay(keepaliveMs, lateMaxMs)
   if (needMs <= deadtimeMs) return undefined
   const text = `in the last hour, the heartbeat process of this node was delayed by up to ${lateMaxMs} ms: with a deadtime of ${deadtimeMs / 1000} s the other nodes might consider this node dead although it runs`
   const fix = `write deadtime ${Math.ceil(needMs / 1000)} or more in ha.cf${realtime ? '' : ', or allow the heartbeat process to use real-time priority'}`

@@ -12,6 +12,7 @@ import { damages, scopes } from '../../events.ts'
 import { DrillRequestSchema, drillMs } from '../drill/record.ts'
 import { readJsonLines, writeJsonLine } from '../jsonLines.ts'
 import { recordsMax } from '../records/record.ts'
+import { TimingRequestSchema } from '../timing/gaps.ts'
 import { alertTestMs, type ControlRequest, fenceMs, reloadMs } from './protocol.ts'
 
 const Reason = v.optional(v.pipe(v.string(), v.maxLength(300)))
@@ -68,6 +69,7 @@ const RequestSchema = v.variant('verb', [
   }),
   v.object({ verb: v.literal('fence-prove'), node: v.string() }),
   DrillRequestSchema,
+  TimingRequestSchema,
   v.object({
     verb: v.literal('records'),
     query: v.object({
@@ -83,7 +85,7 @@ const RequestSchema = v.variant('verb', [
 /** Answers one request; `tell` sends a line about the progress. Resolves to the last line of the response, without `done`. */
 export type Responder = (request: ControlRequest, tell: (line: object) => void) => Promise<object>
 
-const reading: readonly ControlRequest['verb'][] = ['status', 'parameter', 'records']
+const reading: readonly ControlRequest['verb'][] = ['status', 'parameter', 'records', 'timing']
 /** The maximum number of connections to each socket. When one more client connects, the oldest connection is closed. */
 const clientsMax = 32
 const chgrpLimitMs = 5_000

@@ -4,11 +4,14 @@
  */
 import type { Settings } from '../../config/settings.ts'
 import { lateStop, mustStopWhenIsolated } from '../../config/timing.ts'
+import type { Group } from '../../types.ts'
 import type { StatusProblem } from '../control/protocol.ts'
 import type { HistoryRecord, RecordQuery } from '../records/record.ts'
 
 export interface StopTimes {
   add(record: HistoryRecord): void
+  /** How long the group needs to stop, in milliseconds; undefined: one of its resources was never stopped here. */
+  of(group: Group): number | undefined
   /** Warnings about groups that stop too slowly for the present warntime and deadtime. */
   problems(settings: Pick<Settings, 'groups' | 'nodes' | 'pings' | 'timing'>): readonly StatusProblem[]
 }
@@ -21,7 +24,10 @@ const countedStops = 3
 
 export function newStopTimes(): StopTimes {
   const lately = new Map<string, readonly number[]>()
+  const knownMs = ({ resources }: Group): number =>
+    resources.reduce((sum, { name }) => sum + Math.max(0, ...(lately.get(name) ?? [])), 0)
   return {
+    of: group => (group.resources.every(({ name }) => lately.has(name)) ? knownMs(group) : undefined),
     add({ job, atMs }) {
       if (job?.op !== 'stop' || !job.ok) return
       // Only addresses are stopped several at a time. Count the duration for the first one only, so that the sum for the group is
@@ -35,8 +41,8 @@ export function newStopTimes(): StopTimes {
     },
     problems({ groups, nodes, pings, timing }) {
       if (!mustStopWhenIsolated(nodes, pings.length > 0)) return []
-      return groups.flatMap(({ name, resources }) => {
-        const stopMs = resources.reduce((sum, resource) => sum + Math.max(0, ...(lately.get(resource.name) ?? [])), 0)
+      return groups.flatMap(group => {
+        const [name, stopMs] = [group.name, knownMs(group)]
         const late = lateStop(timing, stopMs)
         if (late === undefined) return []
         const text = `${name} took ${seconds(stopMs)} to stop here: if this node is cut off, ${name} would still run here for ${seconds(late.byMs)} after another node has started it`
