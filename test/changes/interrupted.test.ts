@@ -5,7 +5,7 @@
 import { describe, type ExpectStatic, test } from 'vitest'
 import type { Status } from '../../src/daemon/control/protocol.ts'
 import { nowMs, sleep, until } from '../hosts/shell.ts'
-import { peer, powerLoss, status, untilStatus } from '../integration/nodeLab.ts'
+import { log, peer, powerLoss, status, untilStatus } from '../integration/nodeLab.ts'
 import { isLong, rounds } from '../size.ts'
 import { canRun, openCluster, pair, type RunningCluster, three } from './runningCluster.ts'
 
@@ -160,7 +160,7 @@ describe.runIf(canRun)('a node dies during a change (needs openssh-server)', () 
           const what = `${change.name}: ${victim} dies ${delayMs} ms after step ${afterSteps}`
           const result = await play(cluster, change, { victim, afterSteps, delayMs }, expect).catch((error: Error) => {
             expect.soft(error.stack, what).toBeUndefined()
-            return `FAILED: ${error.message}`
+            return `FAILED: ${error.message}\n${log(cluster.lab.node('alpha'))}`
           })
           console.log(`${what}: ${result}`)
         }
