@@ -6,7 +6,7 @@
  */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { execa } from 'execa'
 import { afterAll, describe, expect, test } from 'vitest'
 import { isLong } from '../size.ts'
@@ -44,7 +44,7 @@ const expected: Readonly<Record<string, Groups>> = {
 }
 
 async function exported(folder: string) {
-  const { exitCode, stdout, stderr } = await execa('bin/tandem', ['export', 'pcs', '--config-dir', folder], {
+  const { exitCode, stdout, stderr } = await execa(resolve('bin/tandem'), ['export', 'pcs', '--config-dir', folder], {
     reject: false,
   })
   return { code: exitCode, out: stdout, err: stderr }
