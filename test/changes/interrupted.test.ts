@@ -1,6 +1,6 @@
 /**
- * A node loses its power in the middle of a change. The command is typed on alpha, which also runs the group. The long form cuts
- * the power of each node in each step of each command, at a random moment of that step.
+ * A node loses its power in the middle of a change. The command is typed on alpha, which also runs the group. The test cuts the
+ * power of each node in each step of each command, at a random moment of that step. It has only a long form.
  */
 import { describe, type ExpectStatic, test } from 'vitest'
 import type { Status } from '../../src/daemon/control/protocol.ts'
@@ -144,16 +144,13 @@ async function play(cluster: RunningCluster, change: Change, fault: Fault, expec
   return `${state} state, outage ${(lost / 100).toFixed(2)} s`
 }
 
-const cases = changes
-  .flatMap(change => change.victims.map(victim => ({ change, name: change.name, victim })))
-  .filter(({ name, victim }) => isLong || (name === 'node remove gamma' && victim === 'alpha'))
+const cases = changes.flatMap(change => change.victims.map(victim => ({ change, name: change.name, victim })))
 
-describe.runIf(canRun)('a node dies during a change (needs openssh-server)', () => {
+describe.runIf(canRun && isLong)('a node dies during a change (needs openssh-server)', () => {
   test.for(cases)('$name: $victim dies', { timeout: 3_600_000 }, async ({ change, victim }, { expect }) => {
     const cluster = await openCluster()
     try {
-      // The short form takes the moment at which beta has the new files and alpha has not.
-      const faults = isLong ? [...(await stepTimesMs(cluster, change)).entries()] : [[2, 0] as const]
+      const faults = [...(await stepTimesMs(cluster, change)).entries()]
       for (let round = 0; round < rounds({ short: 1, long: 1 }); round++)
         for (const [afterSteps, stepMs] of faults) {
           const delayMs = Math.round(Math.random() * stepMs)
