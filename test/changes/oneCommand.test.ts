@@ -36,7 +36,8 @@ async function expectNoOutage(what: string, ...nodes: string[]): Promise<void> {
   cluster.observer.answers.splice(0, cluster.observer.answers.length - 1)
 }
 
-describe.runIf(canRun)('changes of a running cluster (needs openssh-server)', { timeout: 180_000 }, () => {
+// Only in the long form: `tandem node add` has hung here for minutes, and the cause is not found (docs/reliability.md).
+describe.runIf(canRun && isLong)('changes of a running cluster (needs openssh-server)', { timeout: 180_000 }, () => {
   beforeAll(async () => {
     cluster = await openCluster()
     await cluster.reset(pair)
@@ -78,7 +79,7 @@ describe.runIf(canRun)('changes of a running cluster (needs openssh-server)', { 
     await expectNoOutage('replace a node', 'alpha', 'beta')
   })
 
-  describe.runIf(isLong)('from a fresh pair', () => {
+  describe('from a fresh pair', () => {
     test('push refuses to overwrite a change, also if the files were made equal by hand', async () => {
       await cluster.reset(pair)
       expect(await type('alpha', 'tandem push')).toBe('Nothing to do: alpha and beta use the same files.\n')
