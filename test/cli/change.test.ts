@@ -67,6 +67,11 @@ test.each([
   ['ha.cf', 'fence a fence_x ip=1 passwd=SECRET'],
   ['agents.ini', 'password = two SECRET words'],
   ['resource.d/db', 'DB_PASSWORD="a SECRET"'],
+  ['resource.d/db', 'MYSQL_PWD=SECRET'],
+  ['resource.d/db', 'OPTIONS="--password=SECRET"'],
+  ['ha.cf', 'fence beta fence_ipmilan hexadecimal_kg=SECRET'],
+  ['agents.ini', 'community = a SECRET'],
+  ['agents.ini', 'options = user=ha password=a SECRET'],
 ])('the difference of %s shows no secret', async (name, line) => {
   const fileOf = (text: string) => withText({ base64: '', mode: 0o600 }, text)
   expect(await differenceOf(name, fileOf('old\n'), fileOf(`${line}\n`))).toMatch(/^(?!.*SECRET).+$/s)

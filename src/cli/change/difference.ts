@@ -2,17 +2,22 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { isPasswordName } from '../../config/untrustedText.ts'
 import { isScript, type SharedFile, textOf } from '../../daemon/files/sharedFiles.ts'
 import { runProgram } from '../remote/remote.ts'
 
 const mostLines = 40
 
-/** Replaces the values of settings whose names suggest a secret. A value `@FILE` only names a file, and stays. */
-export const withoutSecrets = (text: string): string =>
-  text.replace(/((?:pass|secret|token|key|community)[\w-]*[ \t]*=[ \t]*)(?![@\s])("[^\n]*"|'[^\n]*'|\S+)/gi, '$1***')
+/** Scripts often call a secret a key, so such a name counts too. */
+const isSecretName = (name: string): boolean => isPasswordName(name) || /key/i.test(name)
 
-/** In agents.ini a value goes on to the end of its line, and may contain blanks. */
-const withoutValues = (text: string): string => text.replace(/^(.*(?:pass|secret|token|key).*?=).*$/gim, '$1 ***')
+/** Replaces each secret by asterisks, up to the end of its line: a secret may contain blanks. `@/FILE` only names a file, and stays. */
+function hideInLine(line: string): string {
+  const setting = [...line.matchAll(/([\w-]+)[ \t]*=[ \t]*(?![ \t]|@\/)/g)].find(([, name]) => isSecretName(name!))
+  return setting === undefined ? line : `${line.slice(0, setting.index + setting[0].length)}***`
+}
+
+const withoutSecrets = (text: string): string => text.split('\n').map(hideInLine).join('\n')
 
 /** The lines that differ, indented: `-` marks those of `from`, `+` those of `to`. */
 export async function differenceOf(
@@ -25,9 +30,9 @@ export async function differenceOf(
   if (from.base64 === to.base64) return note('only one of the two is executable')
   const isShown = isScript(name) || ['ha.cf', 'haresources', 'agents.ini'].includes(name)
   if (!isShown) return note('the contents are not shown, because they may be secret')
-  const hide = name === 'agents.ini' ? withoutValues : withoutSecrets
-  const lines = await differingLines(hide(textOf(from)), hide(textOf(to)))
-  if (lines.length === 0) return note('the difference is not shown, because it is in a password or in binary data')
+  const lines = await differingLines(withoutSecrets(textOf(from)), withoutSecrets(textOf(to)))
+  if (lines.length === 0)
+    return note('the difference is not shown, because it is in or after a password, or in binary data')
   const shown = lines.slice(0, mostLines).map(line => `    ${line}\n`)
   return shown.join('') + (lines.length > mostLines ? note(`and ${lines.length - mostLines} more lines`) : '')
 }

@@ -5,12 +5,12 @@
  * of one would leave the other without a majority.
  */
 import { findNode } from '../../config/nodes.ts'
+import { withoutKeys } from '../../config/untrustedText.ts'
 import { exit } from '../../daemon/control/protocol.ts'
 import { type FileSet, textOf, versionOf, withText } from '../../daemon/files/sharedFiles.ts'
 import { quoted } from '../remote/remote.ts'
 import { list } from '../terminal.ts'
 import { type Delivery, installStep, prepareDeliveries, travelling } from './deliveries.ts'
-import { withoutSecrets } from './difference.ts'
 import { withAddresses, withNode, withoutAddresses } from './editNodes.ts'
 import { Failure, inSafeOrder, type Member } from './member.ts'
 import { type MachineFlags, meetNewMachine } from './newMachine.ts'
@@ -114,7 +114,7 @@ function changeOf(verb: string, node: string, flags: JoinFlags, { named }: Sessi
   const options = [
     host && ['--host', host],
     witness && '--witness',
-    fence && ['--fence', withoutSecrets(fence)],
+    fence && ['--fence', withoutKeys(fence)],
     allowOtherRelease && '--allow-other-release',
   ]
   const words = [verb, node, ...named, ...options.flat()].flatMap(word => (word ? quoted(word) : []))
