@@ -5,7 +5,7 @@
  *   TANDEM_SHOW=1           print all that the terminal shows
  *   --only readme|mistakes  run one of the two parts
  *   --keep                  leave the machines of that part running
- * It requires root and mmdebstrap. The package is built on this host, whose dependencies `npm ci` has installed before.
+ * It requires root and mmdebstrap. It builds the package on this host, so type `npm ci` first.
  */
 import { spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'

@@ -138,7 +138,7 @@ export interface BindContext {
   readonly hasMajority?: boolean
   /** True if the group uses the agent IPsrcaddr. Its addresses must then never expire: `lasts` in ServiceAddress says why. */
   readonly hasSource?: boolean
-  /** The folders whose files move with the group: the mount points of its file systems, and the folders of `keep`. */
+  /** The folders that move with the group: the mount points of its file systems, and the folders of `keep`. */
   readonly movingFolders?: readonly string[]
 }
 

@@ -133,7 +133,8 @@ function readPingAddress(at: Word, inside: string | undefined, diagnostics: Diag
   return text
 }
 
-const isAddress = (text: string): boolean => isIpv4(text) || isIpv6(bare(text))
+/** Whether the text is an IPv4 address, or an IPv6 address with or without `%INTERFACE`. */
+export const isAddress = (text: string): boolean => isIpv4(text) || isIpv6(bare(text))
 const bare = (text: string): string => text.split('%')[0]!
 const isLinkLocal = (text: string): boolean => (ipv6Words(text)?.[0] ?? 0) >>> 6 === 0x3fa
 

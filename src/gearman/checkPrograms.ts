@@ -1,4 +1,4 @@
-/** Finds the programs whose checks may run on workers. Nagios chooses the worker for a command by its first word. */
+/** Finds the check programs that may run on workers. Nagios chooses the worker for a command by its first word. */
 import { basename } from 'node:path'
 
 /** The programs of monitoring-plugins, and of Tandem, that examine the host on which they run. */

@@ -10,7 +10,7 @@ interface Settings {
   readonly port: number
   readonly key: Buffer | undefined
   readonly resultQueue: string
-  /** A check whose command line contains one of these texts runs on this host. */
+  /** A check runs on this host if its command line contains one of these texts. */
   readonly local: readonly string[]
   /** Aborted when the bridge stops. The workers may be cut off by then, so all checks run on this host. */
   readonly stop: AbortSignal

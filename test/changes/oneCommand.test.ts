@@ -126,7 +126,7 @@ describe.runIf(canRun && isLong)('changes of a running cluster (needs openssh-se
       await expectNoOutage('a refused push', 'alpha', 'beta', 'gamma')
     })
 
-    test('a node whose heartbeats do not arrive is not added', async () => {
+    test('a node is not added if its heartbeats do not arrive', async () => {
       await cluster.reset(pair)
       await cluster.type('gamma', 'ip route add blackhole 10.77.0.2/32')
       const output = await type('alpha', 'tandem node add gamma --yes', 4)

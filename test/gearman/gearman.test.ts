@@ -75,7 +75,7 @@ describe('after a loss at the time 1000', () => {
     ['a service that was due', 'service', { last_check: 939, next_check: 999 }, service],
     ['a service that is not due', 'service', { last_check: 950, next_check: 1010 }, []],
     ['a passive service', 'service', { last_check: 939, next_check: 999, active_checks_enabled: 0 }, []],
-    ['a host whose checks Nagios postpones', 'host', { last_check: 800, next_check: 1030 }, host],
+    ['a host with checks that Nagios postpones', 'host', { last_check: 800, next_check: 1030 }, host],
     ['a host outside of its check period', 'host', { last_check: 800, next_check: 9000 }, []],
     ['a host with an open check on demand', 'host', { last_check: 5, next_check: 999, should_be_scheduled: 0 }, host],
     ['a host with an answered one', 'host', { last_check: 999, next_check: 999, should_be_scheduled: 0 }, []],

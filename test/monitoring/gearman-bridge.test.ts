@@ -32,7 +32,7 @@ describe.runIf(missingPackages.length === 0)('tandem-gearman', () => {
   })
   afterAll(() => site?.close())
 
-  /** Waits for a new result of the service whose output contains the text. */
+  /** Waits for a new result of the service with this text in its output. */
   async function next(name: string, text: string): Promise<Seen> {
     const from = site.results().length
     const find = () => site.results().find((one, n) => n >= from && one.name === name && one.output.includes(text))

@@ -135,7 +135,7 @@ describe.skipIf(whyNoKeep || !isLong)(`keep ${whyNoKeep ?? 'on a pair (long form
     await type(alpha, 'unstandby')
   })
 
-  test('a peer whose sshd hangs delays neither a stop nor a start for long, and the start warns', async () => {
+  test('a hanging sshd on a peer delays neither a stop nor a start for long, and the start warns', async () => {
     await shell(
       alpha,
       'for name in /proc/[0-9]*/comm; do [ "$(cat $name)" != sshd ] || echo $name | cut -d/ -f3; done >/run/frozen; kill -STOP $(cat /run/frozen)',

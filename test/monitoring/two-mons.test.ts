@@ -190,7 +190,7 @@ describe.skipIf(missing)(`recipe two-mons${missing ? ` (skipped: ${missing} is n
     expect(worstS).toBeLessThanOrEqual(toldWithinS)
   })
 
-  test('a failure whose alerts fail is told by the partner, but not a failure to reach that partner', {
+  test('if the alerts of one mon fail, its partner reports the failure, but not a failure to reach the partner', {
     timeout: limitMs,
   }, async () => {
     const alertsOfMonb = (about: string): number =>

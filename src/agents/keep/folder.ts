@@ -54,7 +54,7 @@ export function readFolder(args: readonly string[], context: BindContext): Folde
   }
 }
 
-/** Folders of the host whose subfolders may be kept. */
+/** Folders of the host. `keep` refuses them, but accepts their subfolders. */
 const containers = /^\/([^/]*|home\/[^/]+|usr\/local|var\/(backups|cache|lib|local|log|mail|opt|spool|tmp))$/
 /** Folders of the host of which no part may be kept. */
 const systemFolders = [

@@ -88,8 +88,8 @@ export async function recover(kept: Kept): Promise<Holding> {
 }
 
 /**
- * Replaces the folder by `incoming`, whose files must be on disk. The write of the record decides: after a power loss before it,
- * the old copy stays; after it, `recover` completes the exchange.
+ * Replaces the folder by `incoming`. The caller must have synced `incoming` to disk. If the power fails before the record is
+ * written, the old copy stays. If it fails later, `recover` completes the exchange.
  * @param saveOld keep the old folder as the saved copy `replaced`.
  */
 export async function exchange(kept: Kept, stamp: Stamp, saveOld: boolean): Promise<void> {

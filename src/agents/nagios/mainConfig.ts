@@ -46,7 +46,7 @@ export async function findFile(
   return { found, failure: hasEnded ? undefined : explain({ ...ran, command: `looking for ${paths.join(', ')}` }) }
 }
 
-/** Perl program that prints where each path leads. Unlike realpath, it also follows a link whose target is missing. */
+/** Perl program that prints where each path leads. Unlike realpath, it also follows a link to a missing file. */
 const followProgram = String.raw`
 for my $path (@ARGV) {
   my ($done, @rest) = ('', split m{/}, $path);

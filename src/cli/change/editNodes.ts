@@ -2,9 +2,10 @@
  * Edits ha.cf and haresources for a node that joins or leaves. Comments and all other lines stay as they are. Each function changes
  * nothing in a text that it has edited before, so a command can be repeated.
  */
-import { comparable, isIpv4, isIpv6 } from '../../config/addresses.ts'
+import { comparable, isIpv4 } from '../../config/addresses.ts'
 import { type Word, wordsByLine } from '../../config/lines.ts'
 import { findNode, takeoverNodes } from '../../config/nodes.ts'
+import { isAddress } from '../../config/pings.ts'
 import type { NodeId } from '../../types.ts'
 
 /** The IP addresses of a host, by interface. */
@@ -113,7 +114,6 @@ export function withoutHome(haresources: string, name: string, haCf: string): st
     .reduce((text, word) => replaceWord(text, word, heir), haresources)
 }
 
-const isAddress = (word: Word): boolean => isIpv4(word.text) || isIpv6(word.text.split('%')[0]!)
 const isAmong = (word: Word, addresses: readonly string[]): boolean =>
   addresses.map(comparable).includes(comparable(word.text.split('%')[0]!))
 const kindOf = (address: string): string => (isIpv4(address) ? 'IPv4' : /^fe80:/i.test(address) ? 'link' : 'IPv6')
@@ -132,7 +132,7 @@ export function withAddresses(haCf: string, name: string, addresses: Addresses):
     const peers = lines.flatMap(words => words.slice(2))
     if (peers.some(word => isNode(word, name) || isAmong(word, own))) continue
     const last = lines.at(-1)!
-    const kind = isAddress(last[2]!) ? kindOf(last[2]!.text) : last[0]!.text.endsWith('6') ? 'IPv6' : 'IPv4'
+    const kind = isAddress(last[2]!.text) ? kindOf(last[2]!.text) : last[0]!.text.endsWith('6') ? 'IPv6' : 'IPv4'
     const address = own.find(one => kindOf(one) === kind)
     if (address) return withAddresses(addLine(haCf, last, `${last[0]!.text} ${device} ${address}`), name, addresses)
   }
@@ -148,7 +148,7 @@ export function withoutAddresses(haCf: string, remaining: readonly Addresses[]):
   for (const lines of ucastLines(haCf).values()) {
     const [value, ...more] = lines
       .flatMap(words => words.slice(2))
-      .filter(word => isAddress(word) && !isAmong(word, taken))
+      .filter(word => isAddress(word.text) && !isAmong(word, taken))
     if (value === undefined || more.length > 0) continue
     return withoutAddresses(removeValue(haCf, lines.find(words => words.includes(value))!, value, 2), remaining)
   }

@@ -82,7 +82,7 @@ export function addKeep(program: Command, terminal: Terminal, finish: (code: num
   addForKeys('key', 'Print the public keys of this node, for "tandem keep trust"').action((_, command: Command) =>
     run(command, async (settings, flags) => say(`${await keyLine(settings, flags)}\n`)),
   )
-  addForKeys('trust', 'Accept copies from the nodes whose keys are given')
+  addForKeys('trust', 'Accept copies from the nodes that have the given keys')
     .argument('[file]', 'the lines that "tandem keep key" has printed; default: standard input')
     .action((file: string | undefined, _, command: Command) =>
       run(command, async (settings, flags) => {
@@ -96,7 +96,7 @@ export function addKeep(program: Command, terminal: Terminal, finish: (code: num
       runOn(name, command, async all => say((await Promise.all(all.map(renderCopies))).join('\n'))),
     )
   add('push', 'Copy a folder to the other nodes now, and wait for the result')
-    .argument('[folder]', 'a kept folder; default: all whose groups run on this node')
+    .argument('[folder]', 'a kept folder; default: the folders of all groups that run on this node')
     .addHelpText('after', aboutPush)
     .action((name: string | undefined, _, command: Command) =>
       runOn(name, command, async (all, { runDir }) => {

@@ -24,7 +24,7 @@ export type Order =
   | { readonly step: 'verify' }
   /** The first step back: ends tandemd, and leaves the resources running. */
   | { readonly step: 'end-tandem' }
-  /** Stops the groups that Heartbeat would start on the other node: all, or those whose home is the other node. */
+  /** Stops the groups that Heartbeat would start on the other node: all, or those that have their home there. */
   | { readonly step: 'release'; readonly groups: 'all' | 'foreign' }
   | { readonly step: 'start-heartbeat' }
   /** `isPeerUnmanaged`: the other node is known to have no manager. */

@@ -5,7 +5,7 @@ import { advice } from './advice.ts'
 import type { GroupReport } from './localGroups.ts'
 import type { FilesReport, NodeReport, RunningReport } from './nodeReport.ts'
 
-/** A node whose files have no errors. */
+/** A node with no errors in its files. */
 export type Node = NodeReport & { readonly files: FilesReport }
 type Running = Node & { readonly running: RunningReport }
 

@@ -5,7 +5,7 @@ import type { Outcome } from './changeOver.ts'
 import { helperLog } from './orders.ts'
 import type { Node, Plan } from './plan.ts'
 
-/** A paragraph whose first line begins with `mark`. The other lines are indented as far. */
+/** A paragraph that begins with `mark`. Its other lines are indented by the width of `mark`. */
 export const item = (mark: string, text: string, width: number): string =>
   wrap(text, width - mark.length)
     .map((line, at) => `${at === 0 ? mark : ' '.repeat(mark.length)}${line}\n`)

@@ -28,7 +28,7 @@ export interface SshSettings {
   readonly proxy: string | undefined
 }
 
-/** The users whose ssh settings are tried: under sudo first the one who typed the command, then root. */
+/** Tandem tries the ssh settings of these users in order: under sudo the user who typed the command, then root. */
 export async function accounts(env: NodeJS.ProcessEnv): Promise<Account[]> {
   const { username, homedir, uid, gid } = userInfo()
   const own = { name: username, home: homedir, uid, gid, env }

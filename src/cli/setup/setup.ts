@@ -101,7 +101,7 @@ async function again(pair: Pair, flags: SetupFlags, terminal: Terminal): Promise
     .find(word => word !== 'none' && !present.includes(word))
   if (other !== undefined)
     return refuse(
-      `${already}, whose files do not have "${other}"\nEdit the files in ${usualFolders.configDir}, then type: tandem push`,
+      `${already}, and their files do not have "${other}"\nEdit the files in ${usualFolders.configDir}, then type: tandem push`,
     )
   const idle = pair.find(({ managers }) => !managers.includes('tandemd'))
   if (idle)

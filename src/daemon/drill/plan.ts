@@ -14,7 +14,7 @@ export interface Plan {
   readonly kind: DrillKind
   /** The node that goes silent or is switched off. Undefined in a planned move. */
   readonly target: NodeId | undefined
-  /** The groups whose fail-over or move is measured. */
+  /** The drill measures the fail-over or the move of these groups. */
   readonly groups: readonly Group[]
   /** The target runs no group, so the drill first moves `groups` there. */
   readonly movesFirst: boolean

@@ -1,8 +1,8 @@
 /**
  * The part of tandemd in a change of the files: it notes their versions, reports an unfinished change, and catches up with one.
  *
- * A command can end between the reloads of two nodes, because one of them dies. Each node has the checked files by then. So a node
- * whose peer already uses the new files installs them too, and the nodes do not keep different settings.
+ * A command can end between the reloads of two nodes, because one of them dies. Each node has the checked files by then. So if a
+ * peer already uses the new files, this node installs them too, and the nodes do not keep different settings.
  */
 import type { Cluster } from '../../cluster.ts'
 import type { Settings } from '../../config/settings.ts'

@@ -43,7 +43,7 @@ export interface TimingReport {
   readonly present: { readonly keepaliveS: number; readonly warntimeS: number; readonly deadtimeS: number }
   readonly peers: readonly PeerTiming[]
   readonly needs: readonly Need[]
-  /** Groups whose stop time counts, but which were never stopped on this node. */
+  /** The advice needs the stop time of these groups, but this node has never stopped them. */
   readonly unmeasuredGroups: readonly string[]
   /** `unknown`: nothing speaks against the present times, but there are too few measurements to call them safe. */
   readonly verdict: 'safe' | 'too-short' | 'unknown'

@@ -12,7 +12,7 @@ const stamp = (number: number): Stamp => ({
   madeAtMs: 0,
 })
 
-/** A folder whose file `f` has the text 1, as copy number 1. */
+/** Copy number 1: a folder with the text 1 in the file `f`. */
 async function withCopy(): Promise<Kept> {
   const kept = keptHere()
   await openStore(kept)
