@@ -20,6 +20,9 @@ const realTime = {
 /** The long forms count lost answers and doubled messages, so a second attempt would hide a fault. */
 const counting = { ...realTime, retry: process.env['TANDEM_FORM'] === 'long' ? 0 : realTime.retry }
 
+/** These measure the reactions of mon and told to within a second, so they run after the files that keep the processors busy. */
+const timed = ['two-mons', 'told'].map(name => `test/monitoring/${name}.test.ts`)
+
 export default defineConfig({
   test: {
     projects: [
@@ -36,7 +39,8 @@ export default defineConfig({
       },
       { test: { name: 'integration', include: quick, ...realTime } },
       { test: { name: 'long', include: ['test/integration/**/*.test.ts'], exclude: quick, ...realTime } },
-      { test: { name: 'monitoring', include: ['test/monitoring/*.test.ts'], ...counting } },
+      { test: { name: 'monitoring', include: ['test/monitoring/*.test.ts'], exclude: timed, ...counting } },
+      { test: { name: 'monitoring-timed', include: timed, sequence: { groupOrder: 1 }, ...counting } },
       { test: { name: 'changes', include: ['test/changes/*.test.ts'], ...counting } },
     ],
   },

@@ -20,7 +20,7 @@ const steps = [
   { name: 'build', command: node('scripts/build.mjs'), limitSeconds: 120 },
   {
     name: project,
-    command: vitest('--project', project, '--passWithNoTests', ...report, ...files),
+    command: vitest('--project', `${project}*`, '--passWithNoTests', ...report, ...files),
     limitSeconds: values.short ? 600 : 4 * 3600,
     env: { TANDEM_FORM: values.short ? 'short' : 'long', ...(values.rounds && { TANDEM_ROUNDS: values.rounds }) },
   },

@@ -121,11 +121,11 @@ function expecting(node: TestNode, channel: 'mail' | 'push' = 'mail'): (text: Re
 }
 
 /** Repeats a fault, each time at another point of mon's interval. `round` returns how long the message took, in ms. */
-async function measure(what: string, round: (isLast: boolean) => Promise<number>): Promise<number> {
+async function measure(what: string, round: () => Promise<number>): Promise<number> {
   const seconds: number[] = []
   for (let i = 0; i < count; i++) {
     await sleep((i / count) * intervalS * 1_000)
-    seconds.push(Math.round((await round(i === count - 1)) / 100) / 10)
+    seconds.push(Math.round((await round()) / 100) / 10)
   }
   console.log(`${what}: told after ${seconds.join(' ')} s; ${JSON.stringify(spread(seconds))}`)
   return Math.max(...seconds)
@@ -190,6 +190,8 @@ describe.skipIf(missing)(`recipe two-mons${missing ? ` (skipped: ${missing} is n
     expect(worstS).toBeLessThanOrEqual(toldWithinS)
   })
 
+  /** Counted at the first attempt: mon does not repeat its alert for a second one. */
+  let before: number | undefined
   test('if the alerts of one mon fail, its partner reports the failure, but not a failure to reach the partner', {
     timeout: limitMs,
   }, async () => {
@@ -199,17 +201,17 @@ describe.skipIf(missing)(`recipe two-mons${missing ? ` (skipped: ${missing} is n
         .filter(line => line.startsWith(`alert ${about} `)).length
     await shell(monb, 'touch /run/inbox/mail-fails /run/inbox/push-fails')
     // From now on monb looks for mona at an address where no mon runs, while mona still reaches monb.
-    const before = alertsOfMonb('mona mon')
+    before ??= alertsOfMonb('mona mon')
     await put(monb, '/etc/hosts', hosts.replace('10.0.0.3', '10.0.0.1'))
-    await until('the alert of monb about mona', 45_000, () => alertsOfMonb('mona mon') > before)
-    const worstS = await measure("the partner's alerts fail", async isLast => {
+    await until('the alert of monb about mona', 45_000, () => alertsOfMonb('mona mon') > before!)
+    const worstS = await measure("the partner's alerts fail", async () => {
       const [mail, sent] = [expecting(mona), alertsOfMonb('web http')]
       await shell(monb, 'ip route add unreachable 10.0.0.100')
       await until('the alert of monb', 45_000, () => alertsOfMonb('web http') > sent)
       const atMs = nowMs()
       const toldMs = await mail(/^ALERT monb\/mon: monb\.example\.com\(.*\[web:http\{10\.0\.0\.100\}\]/)
       await shell(monb, 'ip route del unreachable 10.0.0.100')
-      if (!isLast) await mail(/^UPALERT monb\/mon/)
+      await mail(/^UPALERT monb\/mon/)
       return toldMs - atMs
     })
     expect(worstS).toBeLessThanOrEqual(failureDurationS + intervalS + stepsS)
