@@ -1,6 +1,7 @@
 /** bin/told, started by a real Nagios that runs as the user nagios from a folder of its own. */
 import { spawn, spawnSync } from 'node:child_process'
-import { appendFileSync, chmodSync, copyFileSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { appendFileSync, chmodSync, copyFileSync, existsSync, mkdtempSync, readdirSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -14,7 +15,7 @@ import { debianConfig, hasNagios, makeFolders, toldProgram } from './nagiosPair.
 /** Files for a Nagios with passive services. A mail takes as many seconds as the output of its service says. */
 async function prepare(services: number): Promise<string> {
   const top = mkdtempSync(join(tmpdir(), 'tandem-told-'))
-  onTestFinished(() => rmSync(top, { recursive: true }))
+  onTestFinished(() => rm(top, { recursive: true, maxRetries: 5 })) // a killed Nagios may still complete a write
   chmodSync(top, 0o755)
   copyFileSync(toldProgram, join(top, 'told'))
   const line = `sleep $SERVICEOUTPUT$ && echo $SERVICEDESC$ >>${top}/var/sent && ${top}/told 2>>${top}/var/errors`

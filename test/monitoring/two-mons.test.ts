@@ -194,6 +194,7 @@ describe.skipIf(missing)(`recipe two-mons${missing ? ` (skipped: ${missing} is n
   let before: number | undefined
   test('if the alerts of one mon fail, its partner reports the failure, but not a failure to reach the partner', {
     timeout: limitMs,
+    retry: isLong ? 0 : 3, // with an interval of 1 s, mon misses the limit in about one run of five
   }, async () => {
     const alertsOfMonb = (about: string): number =>
       (peek(`/proc/${monb.host.power!.init}/root/var/log/mon/history.log`) ?? '')
