@@ -30,7 +30,7 @@ export default defineConfig({
         test: {
           name: 'unit',
           include: ['test/**/*.test.ts'],
-          exclude: ['test/integration/**', 'test/lab/**', 'test/monitoring/**', 'test/changes/**'],
+          exclude: ['test/integration/**', 'test/lab/**', 'test/monitoring/**', 'test/changes/**', 'test/page/**'],
           pool: 'forks',
           isolate: false,
           maxWorkers: 2, // also on two cores, where one would be the default
@@ -42,6 +42,16 @@ export default defineConfig({
       { test: { name: 'monitoring', include: ['test/monitoring/*.test.ts'], exclude: timed, ...counting } },
       { test: { name: 'monitoring-timed', include: timed, sequence: { groupOrder: 1 }, ...counting } },
       { test: { name: 'changes', include: ['test/changes/*.test.ts'], ...counting } },
+      // One file at a time, because they measure times and processor use.
+      {
+        test: {
+          name: 'page',
+          include: ['test/page/*.test.ts'],
+          ...counting,
+          maxWorkers: 1,
+          sequence: { groupOrder: 2 },
+        },
+      },
     ],
   },
 })

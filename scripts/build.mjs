@@ -1,6 +1,7 @@
-/** Bundles the programs, the MySQL driver and the ssh library into dist/, with source maps. dist/meta.json lists what each bundle contains. */
+/** Bundles the programs, the web page, the MySQL driver and the ssh library into dist/, with source maps. dist/meta.json lists what each bundle contains. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { build } from 'esbuild'
+import { buildPage } from './buildPage.mjs'
 import { nextVersion } from './nextVersion.mjs'
 import { root } from './steps.mjs'
 
@@ -42,4 +43,5 @@ if (isNext && next.missed().length > 0)
   throw new Error(
     `scripts/nextVersion.mjs no longer fits ${next.missed().join(', ')}: adapt its replacements to the new code`,
   )
-writeFileSync('dist/meta.json', JSON.stringify(result.metafile))
+const inputs = { ...result.metafile.inputs, ...(await buildPage()) }
+writeFileSync('dist/meta.json', JSON.stringify({ ...result.metafile, inputs }))

@@ -5,6 +5,7 @@ const ownSteps = ['test/layers.test.ts', 'test/stories.test.ts']
 
 const steps = [
   { name: 'types', command: tsc('-p', '.'), limitSeconds: 60 },
+  { name: 'browser types', command: tsc('-p', 'tsconfig.browser.json'), limitSeconds: 60 },
   { name: 'format', command: biome('format', '.'), limitSeconds: 60 },
   { name: 'lint', command: biome('check', '--formatter-enabled=false', '.'), limitSeconds: 60 },
   { name: 'dead code', command: knip(), limitSeconds: 60 },

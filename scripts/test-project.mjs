@@ -1,7 +1,8 @@
 /**
- * `npm run test:monitoring` and `npm run test:changes`, each with `[-- --short] [--rounds N] [FILE...]`: builds, and runs the vitest
- * project that the first argument names. FILE is part of the name of a file in test/monitoring/ or test/changes/.
+ * `npm run test:monitoring`, `test:changes` and `test:page`, each with `[-- --short] [--rounds N] [FILE...]`: builds, and runs the vitest
+ * project that the first argument names. FILE is part of the name of a file in the folder of that name in test/.
  */
+import { existsSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { node, results, runStep, vitest } from './steps.mjs'
 
@@ -14,6 +15,8 @@ if (process.getuid?.() !== 0) {
   console.error(`test:${project} creates network namespaces, which requires root; type: sudo npm run test:${project}`)
   process.exit(1)
 }
+if (project === 'page' && !existsSync(process.env.TANDEM_CHROMIUM ?? '/usr/bin/chromium'))
+  console.log('NOT TESTED: the page in a browser, because Chromium is missing; type: apt-get install chromium')
 
 const report = ['--reporter=verbose', '--reporter=json', `--outputFile.json=${results}/${project}.json`]
 const steps = [

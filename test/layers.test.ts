@@ -85,6 +85,12 @@ const layers: readonly Layer[] = [
   },
   // A program of its own, which knows nothing of the cluster.
   { part: 'src/gearman/', below: ['src/noDebugger.ts', 'package.json'], pure: false },
+  // The web page. It runs in a browser: the build fails if it imports a module of Node.js.
+  {
+    part: 'src/web/browser/',
+    below: [...core, 'src/noteText.ts', 'src/simulator/', 'src/daemon/', 'src/cli/', 'src/web/'],
+    pure: false,
+  },
   // Writes the manual pages and the shell completion from the tables that the programs use.
   {
     part: 'src/pages/',
@@ -114,7 +120,7 @@ const impure = [
 const root = fileURLToPath(new URL('..', import.meta.url))
 const sources = new Map(
   readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
-    .filter(path => path.endsWith('.ts'))
+    .filter(path => /\.tsx?$/.test(path))
     .map(path => `src/${path}`)
     .map(path => [path, readFileSync(join(root, path), 'utf8')] as const),
 )
@@ -289,6 +295,6 @@ function bundle(entryPoints: string[], options: { readonly packages?: 'external'
 }
 
 test('no source file has more than 300 lines', () => {
-  const files = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter(file => file.endsWith('.ts'))
+  const files = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter(file => /\.tsx?$/.test(file))
   expect(files.filter(file => readFileSync(`src/${file}`, 'utf8').trimEnd().split('\n').length > 300)).toEqual([])
 })
