@@ -27,6 +27,7 @@ const core = [
   'src/config/',
   'src/note.ts',
   'src/events.ts',
+  'src/model.ts',
 ]
 const layers: readonly Layer[] = [
   { part: 'src/reasons.ts', below: [], pure: true },
@@ -52,6 +53,8 @@ const layers: readonly Layer[] = [
     pure: true,
   },
   { part: 'src/noteText.ts', below: ['src/types.ts', 'src/reasons.ts', 'src/note.ts'], pure: true },
+  // What the simulator must know of a cluster. The daemon describes its cluster in this form.
+  { part: 'src/model.ts', below: ['src/types.ts'], pure: true },
   { part: 'src/events.ts', below: ['src/types.ts', 'src/membership/', 'src/note.ts'], pure: true },
   { part: 'src/cluster/', below: core, pure: true },
   { part: 'src/cluster.ts', below: [...core, 'src/cluster/'], pure: true },

@@ -1,0 +1,119 @@
+/**
+ * The model of a cluster: what the simulator must know to forecast its behaviour. It is plain JSON without any secret, because
+ * users without privileges and the browser read it. All times are in milliseconds.
+ */
+import type { FailureLimits, SplitPolicy, Timing } from './types.ts'
+
+export interface Model {
+  readonly schema: 'tandem/model/v1'
+  readonly cluster: string
+  /** Sorted by code point. The witness is one of them. */
+  readonly nodes: readonly string[]
+  readonly witness?: string
+  readonly timing: Timing
+  /** The networks with heartbeats or service addresses. The first one is a network of the clients. */
+  readonly networks: readonly ModelNetwork[]
+  /** The names of the ping nodes. They are on the first network. */
+  readonly pings: readonly string[]
+  readonly deadpingMs: number
+  readonly ipfail: boolean
+  readonly autoFailback: boolean
+  readonly splitPolicy: SplitPolicy
+  readonly unfencedTakeover: boolean
+  /** Empty if ha.cf has no `fence` lines. */
+  readonly fences: readonly ModelFence[]
+  /** ha.cf lists the two nodes against the alphabetical order. The order decides which one fences first. */
+  readonly reversed?: true
+  /** ha.cf has `failed_stop fence`. */
+  readonly fencesFailedStop?: true
+  /** ha.cf has a `watchdog` line. */
+  readonly watchdog?: true
+  readonly groups: readonly ModelGroup[]
+  /** The state of the running cluster. Missing: all nodes are up, and each group runs on its home. */
+  readonly present?: Present
+}
+
+/** A duration, and whether a daemon has measured it. If not, it is an assumption. */
+export interface Duration {
+  readonly ms: number
+  readonly measured: boolean
+}
+
+export interface ModelNetwork {
+  /** The name of the interface, such as `eth0`. */
+  readonly name: string
+  readonly nodes: readonly string[]
+  readonly heartbeats: boolean
+  /** Clients reach the services over this network. A network of two nodes without clients counts as a direct cable. */
+  readonly clients: boolean
+}
+
+/** The fence device that switches `node` off. */
+export interface ModelFence {
+  readonly node: string
+  /** How long the device needs to say whether the node is off. */
+  readonly ask: Duration
+  /** The time from the order "off" until the device has confirmed it. */
+  readonly off: Duration
+  /** The device is a management board of the node. Tandem asks such a board before deadtime whether the node is off. */
+  readonly isBoard: boolean
+}
+
+export interface ModelGroup {
+  readonly name: string
+  /** The nodes that may run the group, in the order of preference. */
+  readonly homes: readonly string[]
+  readonly resources: readonly ModelResource[]
+}
+
+export interface ModelResource {
+  /** As in haresources, with passwords hidden. Unique in the model. */
+  readonly name: string
+  readonly agent: string
+  /** Only for the agent `ocf`: the provider and the type, such as `heartbeat:Filesystem`. */
+  readonly ocfType?: string
+  /** Only for a service address: the name of its network. */
+  readonly network?: string
+  readonly drbd?: true
+  readonly start: Duration
+  readonly stop: Duration
+  /** The expected time from a failure until Tandem notices it. Missing: the resource is not checked. */
+  readonly noticeMs?: number
+  readonly failureLimits?: FailureLimits
+}
+
+/** The state of the running cluster, as one node sees it. Nodes and groups without an entry are well, and on their home. */
+export interface Present {
+  readonly seenBy: string
+  /** Nodes that do not answer, and nodes that were shut down in order. */
+  readonly dead: readonly string[]
+  readonly shutDown: readonly string[]
+  readonly standby: readonly string[]
+  /** Networks over which the heartbeats of a living node do not arrive. */
+  readonly silentLinks: readonly { readonly node: string; readonly network: string }[]
+  readonly deadPings: readonly string[]
+  /** Nodes with a fence device that failed its last test. */
+  readonly brokenFences: readonly string[]
+  /** The remaining time of `tandem disarm`. */
+  readonly disarmedMs?: number
+  readonly groups: readonly PresentGroup[]
+}
+
+export interface PresentGroup {
+  readonly name: string
+  /** The node to which the group is assigned. */
+  readonly owner: string
+  /** An operator has moved it there, so auto_failback leaves it there. */
+  readonly byOperator: boolean
+  readonly runs: boolean
+  /** An operator has typed `tandem stop`. */
+  readonly halted: boolean
+  /** The remaining time of `tandem maintenance`. */
+  readonly maintenanceMs?: number
+  /** The nodes on which the group failed, failed to stop, could not start now, has outdated data, or has no carrier. */
+  readonly failedOn: readonly string[]
+  readonly blockedOn: readonly string[]
+  readonly unreadyOn: readonly string[]
+  readonly outdatedOn: readonly string[]
+  readonly noCarrierOn: readonly string[]
+}
