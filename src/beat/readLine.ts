@@ -156,6 +156,7 @@ const isPathStats = hasFields<PathStats>({
   copies: isCounter,
   lost: isCounter,
   longestGapMs: isNumber,
+  recentGapMs: isMissingOr(isNumber),
   silentMs: isNullOr(isNumber),
 })
 

@@ -33,14 +33,15 @@ import { keepRespawning } from './host/respawn.ts'
 import { dropInFolder, openService, orderAtShutdown } from './host/service.ts'
 import { type Node, startNode } from './node.ts'
 import { readOptions, version } from './options.ts'
+import { openHistory } from './records/openHistory.ts'
+import { newRecentHistory } from './records/recentHistory.ts'
 import { newRecorder, newStamp } from './records/recorder.ts'
-import { openRecords } from './records/recordFiles.ts'
-import { nodeCodes, recordOnce } from './records/repeatedRecords.ts'
 import { newStopTimes } from './resources/stopTimes.ts'
 import { savedOf } from './savedState.ts'
 import { openStateFile } from './stateFile.ts'
 import { newGroupHistory } from './status/groupHistory.ts'
 import { keepMetricsFile } from './status/metrics.ts'
+import { newOverviews } from './status/overview.ts'
 import { timingReport } from './timing/advice.ts'
 import { openGapMeter } from './timing/gapMeter.ts'
 
@@ -86,36 +87,15 @@ async function main(): Promise<void> {
   if (stateFile.refused !== undefined) return fail(`not started: ${stateFile.refused}`, 6)
   if (stateFile.trouble !== undefined) journal.say('ERROR', stateFile.trouble)
   const history = newGroupHistory()
-  const records = await openRecords(dirs.stateDir, {
-    tell: why =>
-      why === undefined
-        ? journal.say('info', 'the history can be written again')
-        : journal.say(
-            'ERROR',
-            `the history in ${dirs.stateDir} cannot be written (${why}): new records are kept only in memory; check that disk`,
-          ),
-  })
   const stopTimes = newStopTimes()
   const gaps = openGapMeter(dirs.stateDir, nowMs, Date.now)
   const alerts = openAlerts({ ...dirs, say: text => journal.say('WARN', text) })
-  const past = records.list(pastQuery).then(
-    found => found.records,
-    () => [], // a history that cannot be read counts as empty
-  )
-  void past.then(found => found.forEach(stopTimes.add))
-  const once = recordOnce(past, record => {
-    records.add(record)
-    stopTimes.add(record)
-    alerts.add(record)
-  })
-  // This exit handler may log a line, so it must run before the exit handler that flushes the log.
-  process.prependListener('exit', () => {
-    once.flush()
-    const why = records.flushNow()
-    if (why !== undefined) journal.say('ERROR', `the last records of the history are lost: ${why}`)
-  })
+  const recent = newRecentHistory()
+  const status = async () => recent.withFailover(await node!.status())
+  const overviews = newOverviews({ status, state: () => node!.state(), recent, curves: gaps.curves })
+  const records = await openHistory(dirs.stateDir, journal.say, { ofAll: [stopTimes, recent], ofNew: [alerts] })
   const stamp = newStamp(settings.self, bootId(), () => new Date())
-  const recordManager = (code: string, text: string): void => once.add(stamp({ code, level: 'info', text }, nowMs()))
+  const recordManager = (code: string, text: string): void => records.add(stamp({ code, level: 'info', text }, nowMs()))
   recordManager('manager-started', `tandemd started on ${settings.self} (version ${version})`)
   if (initial.from === 'old') recordManager('old-files', notInForce!.text)
 
@@ -124,7 +104,9 @@ async function main(): Promise<void> {
     if (node === undefined) throw new Error('tandemd is still starting; try again')
     switch (request.verb) {
       case 'status':
-        return { status: await node.status() }
+        return { status: await status() }
+      case 'overview':
+        return { overview: await overviews.answer(request.after) }
       case 'parameter':
         return { value: parameterOf(settings, request.name) }
       case 'order': {
@@ -171,7 +153,7 @@ async function main(): Promise<void> {
     sockets.letRead(settings.statusGroup).catch((error: Error) => {
       journal.say('WARN', `only root can read the status: ${error.message}; correct status_group in ha.cf`)
     })
-    const recorder = newRecorder(stamp, once.add)
+    const recorder = newRecorder(stamp, records.add)
     node = startNode({
       settings,
       fileWarnings,
@@ -188,6 +170,7 @@ async function main(): Promise<void> {
       history,
       recorder,
       gaps,
+      overviews,
       dirs,
       heartbeatProgram: program,
       version,
@@ -283,9 +266,6 @@ async function main(): Promise<void> {
   })
   service.ready()
 }
-
-/** The history records that tandemd reads at its start: moves of groups, which nodes were up, durations of starts and stops. */
-const pastQuery = { codes: ['assigned', 'adopted', 'job-done', ...nodeCodes], debug: true, limit: 5_000 }
 
 /** Identifies the present boot of this host. History records carry it, because the monotonic clock restarts at each boot. */
 const bootId = (): string => attempt(() => clocks().boot).slice(0, 8)

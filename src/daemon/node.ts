@@ -152,6 +152,7 @@ export function startNode(options: NodeOptions): Node {
     resources.setCutOff(state.standing.isolated !== false)
     history.look(state, nowMs())
     recorder.look(state, nowMs())
+    options.overviews.look(state)
     orders.look(state)
     network.look(state.members.peers)
     fencer.look(state)
@@ -164,6 +165,7 @@ export function startNode(options: NodeOptions): Node {
 
   function noted(note: Note): void {
     journal.write(textOf(note))
+    options.overviews.changed()
     orders.noted(note)
     recorder.noted(note, loop.state(), nowMs())
   }

@@ -11,6 +11,7 @@ import type { Journal } from './host/journal.ts'
 import type { Recorder } from './records/recorder.ts'
 import type { StateFile } from './stateFile.ts'
 import type { GroupHistory } from './status/groupHistory.ts'
+import type { Overviews } from './status/overview.ts'
 import type { GapMeter } from './timing/gapMeter.ts'
 
 export interface NodeOptions {
@@ -32,6 +33,7 @@ export interface NodeOptions {
   readonly history: GroupHistory
   readonly recorder: Recorder
   readonly gaps: GapMeter
+  readonly overviews: Pick<Overviews, 'look' | 'changed'>
   readonly dirs: {
     readonly configDir: string
     readonly stateDir: string

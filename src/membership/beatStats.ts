@@ -15,6 +15,8 @@ export interface PathStats {
   readonly copies: number
   readonly lost: number
   readonly longestGapMs: number
+  /** The longest gap of the last ten seconds or so. A heartbeat process of an earlier version does not send it. */
+  readonly recentGapMs?: number
   /** The time since the last datagram. Null: there was none. */
   readonly silentMs: number | null
 }
@@ -44,9 +46,9 @@ function peerStats({ name, session, countedSentAtMs, paths }: BeatPeer, nowMs: n
     node: name,
     gen: session?.gen ?? null,
     countsMe: countedSentAtMs !== undefined,
-    paths: paths.map(({ link, up, received, copies, lost, longestGapMs, lastAtMs }) => {
+    paths: paths.map(({ link, up, received, copies, lost, longestGapMs, recentGapMs, lastAtMs }) => {
       const silentMs = lastAtMs === undefined ? null : nowMs - lastAtMs
-      return { link, up, received, copies, lost, longestGapMs, silentMs }
+      return { link, up, received, copies, lost, longestGapMs, recentGapMs, silentMs }
     }),
   }
 }

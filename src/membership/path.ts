@@ -14,6 +14,9 @@ export interface Path {
   readonly longestGapMs: number
   /** When the longest gap (`longestGapMs`) ended. */
   readonly gapAtMs: number
+  /** The same for the last `recentMs`. */
+  readonly recentGapMs: number
+  readonly recentAtMs: number
   readonly lastAtMs: number | undefined
   readonly window: Window | undefined
 }
@@ -26,12 +29,16 @@ export const newPath = (link: LinkName): Path => ({
   lost: 0,
   longestGapMs: 0,
   gapAtMs: 0,
+  recentGapMs: 0,
+  recentAtMs: 0,
   lastAtMs: undefined,
   window: undefined,
 })
 
 /** How long the longest gaps and delays are remembered. Older ones say nothing about the present state of links and hosts. */
 export const memoryMs = 3_600_000
+/** Longer than the time between two reports to tandemd, so that each gap, or a longer one, is in a report. */
+const recentMs = 10_000
 
 export function pass(path: Path, seq: number, nowMs: number): Path {
   const { link, received, longestGapMs, lastAtMs } = path
@@ -41,6 +48,7 @@ export function pass(path: Path, seq: number, nowMs: number): Path {
   // A copy may come from an attacker who replays old heartbeats, so it does not show that the link works.
   if (arrival === 'copy' || arrival === 'old') return { ...path, received: received + 1, copies: path.copies + 1 }
   const isLongest = gapMs > longestGapMs || nowMs - path.gapAtMs >= memoryMs
+  const isRecent = gapMs > path.recentGapMs || nowMs - path.recentAtMs >= recentMs
   const gone = path.window === undefined ? 0 : skipped(path.window, seq)
   return {
     link,
@@ -50,6 +58,8 @@ export function pass(path: Path, seq: number, nowMs: number): Path {
     lost: path.lost + gone - (arrival === 'late' ? 1 : 0),
     longestGapMs: isLongest ? gapMs : longestGapMs,
     gapAtMs: isLongest ? nowMs : path.gapAtMs,
+    recentGapMs: isRecent ? gapMs : path.recentGapMs,
+    recentAtMs: isRecent ? nowMs : path.recentAtMs,
     lastAtMs: nowMs,
     window,
   }

@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { Explanation } from '../../src/cli/history/explain.ts'
-import type { Timeline } from '../../src/cli/history/timeline.ts'
 import type { HistoryRecord } from '../../src/daemon/records/record.ts'
+import type { Timeline } from '../../src/daemon/records/timeline.ts'
 import { signal } from '../hosts/shell.ts'
 import {
   clean,

@@ -2,10 +2,10 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type ExitCode, exit, usualFolders } from '../../daemon/control/protocol.ts'
 import { recordsMax } from '../../daemon/records/record.ts'
+import { type Phase, type Timeline, timelineOf } from '../../daemon/records/timeline.ts'
 import { clean, clockOf, dayOf, failOn, fineSpan, layoutOf, type Terminal, wrap } from '../terminal.ts'
 import { explainCommand } from './explain.ts'
 import { asJson, type Found, findRecords, historyCommand, type ReadOptions, reportSource } from './records.ts'
-import { type Phase, type Timeline, timelineOf } from './timeline.ts'
 
 interface Flags {
   readonly format: 'text' | 'json'

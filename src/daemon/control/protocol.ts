@@ -19,6 +19,8 @@ export type ControlRequest =
       /** Only report what the order would do. */
       readonly dryRun?: boolean
     }
+  /** All that the web page shows: see `Overview`. */
+  | { readonly verb: 'overview'; readonly after?: number }
   | { readonly verb: 'reload' }
   /** Sends a test message through each `alert` line of ha.cf. */
   | { readonly verb: 'alert-test' }
@@ -108,7 +110,9 @@ export interface LinkStatus {
   readonly received: number
   readonly lost: number
   readonly lastS?: number
+  /** The longest time between two heartbeats: in the last hour, and in the last ten seconds or so. */
   readonly longestGapS: number
+  readonly recentGapS?: number
 }
 
 export interface NodeStatus {
@@ -209,6 +213,18 @@ export interface PingStatus {
   readonly lastS?: number
 }
 
+/** The last time that groups moved because of a failure, by the history of this node. */
+export interface FailoverStatus {
+  /** When the move was decided. With `earlier`, this node was away then, and this is when it learnt of the move. */
+  readonly time: string
+  readonly earlier?: true
+  readonly from: string
+  readonly because: string
+  readonly groups: readonly string[]
+  /** From the last heartbeat of a dead node, or else from the decision, until all groups ran. Absent: this node has not seen that. */
+  readonly tookS?: number
+}
+
 export interface StatusProblem {
   readonly level: 'error' | 'warning'
   readonly code: string
@@ -245,6 +261,7 @@ export interface Status {
   /** Which node hears which; absent if the heartbeat process gave no answer. */
   readonly hearing?: HearingStatus
   readonly drills?: DrillStatus
+  readonly lastFailover?: FailoverStatus
   readonly beat: {
     readonly pid?: number
     readonly state: 'up' | 'down'

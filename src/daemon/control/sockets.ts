@@ -1,6 +1,7 @@
 /**
  * The two sockets in the run folder: control.sock (mode 0600) takes all requests, monitor.sock (0660) only those that change
  * nothing. Only these file modes decide which users may send requests. Nothing that a client sends gives it more rights.
+ * The server of the web page has a monitor.sock of its own: see pageFolder.ts.
  */
 import { execFile } from 'node:child_process'
 import { chmodSync, rmSync } from 'node:fs'
@@ -13,6 +14,7 @@ import { DrillRequestSchema, drillMs } from '../drill/record.ts'
 import { readJsonLines, writeJsonLine } from '../jsonLines.ts'
 import { recordsMax } from '../records/record.ts'
 import { TimingRequestSchema } from '../timing/gaps.ts'
+import { makePageFolder } from './pageFolder.ts'
 import { alertTestMs, type ControlRequest, fenceMs, reloadMs } from './protocol.ts'
 
 const Reason = v.optional(v.pipe(v.string(), v.maxLength(300)))
@@ -49,6 +51,7 @@ const Order = v.variant('verb', [
 ])
 const RequestSchema = v.variant('verb', [
   v.object({ verb: v.literal('status') }),
+  v.object({ verb: v.literal('overview'), after: v.optional(v.number()) }),
   v.object({ verb: v.literal('parameter'), name: v.string() }),
   v.object({
     verb: v.literal('order'),
@@ -85,7 +88,7 @@ const RequestSchema = v.variant('verb', [
 /** Answers one request; `tell` sends a line about the progress. Resolves to the last line of the response, without `done`. */
 export type Responder = (request: ControlRequest, tell: (line: object) => void) => Promise<object>
 
-const reading: readonly ControlRequest['verb'][] = ['status', 'parameter', 'records', 'timing']
+const reading: readonly ControlRequest['verb'][] = ['status', 'overview', 'parameter', 'records', 'timing']
 /** The maximum number of connections to each socket. When one more client connects, the oldest connection is closed. */
 const clientsMax = 32
 const chgrpLimitMs = 5_000
@@ -105,17 +108,23 @@ export interface ControlSockets {
   close(): void
 }
 
-/** Opens both sockets. Throws an error if another tandemd answers on control.sock. */
+/** Opens the sockets. Throws an error if another tandemd answers on control.sock. */
 export async function openControl(
   runDir: string,
   respond: Responder,
   limits: Limits = usualLimits,
 ): Promise<ControlSockets> {
-  const paths = { control: join(runDir, 'control.sock'), monitor: join(runDir, 'monitor.sock') }
+  const paths = {
+    control: join(runDir, 'control.sock'),
+    monitor: join(runDir, 'monitor.sock'),
+    page: join(makePageFolder(runDir), 'monitor.sock'),
+  }
   if (await answers(paths.control)) throw new Error(`another tandemd runs already and answers on ${paths.control}`)
+  const serveReader = (socket: Socket): void => serve(socket, respond, limits, verb => reading.includes(verb))
   const servers = [
     await listen(paths.control, 0o600, socket => serve(socket, respond, limits, () => true)),
-    await listen(paths.monitor, 0o660, socket => serve(socket, respond, limits, verb => reading.includes(verb))),
+    await listen(paths.monitor, 0o660, serveReader),
+    await listen(paths.page, 0o666, serveReader),
   ]
   return {
     async letRead(group = 'root') {

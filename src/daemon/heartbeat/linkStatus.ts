@@ -40,9 +40,10 @@ export function linkStatus(settings: Settings, stats: BeatStats | undefined, pee
       if (kind === 'ucast' && leadsElsewhere(stats, name, peer)) return []
       return { name, state: 'unseen', received: 0, lost: 0, longestGapS: 0 }
     }
-    const { up, received, lost, longestGapMs, silentMs } = path
+    const { up, received, lost, longestGapMs, recentGapMs, silentMs } = path
     const s = (ms: number): number => Math.round(ms / 10) / 100
-    return { name, state: up ? 'up' : 'dead', received, lost, lastS: s(silentMs), longestGapS: s(longestGapMs) }
+    const gaps = { longestGapS: s(longestGapMs), ...(recentGapMs !== undefined && { recentGapS: s(recentGapMs) }) }
+    return { name, state: up ? 'up' : 'dead', received, lost, lastS: s(silentMs), ...gaps }
   })
 }
 

@@ -7,6 +7,7 @@ import type { Event } from '../../events.ts'
 import type { Heard } from '../../membership/membership.ts'
 import type { NodeId, Timing } from '../../types.ts'
 import type { LinkStatus } from '../control/protocol.ts'
+import { type GapCurves, newGapSamples } from './gapCurves.ts'
 import { type Day, DaySchema, dayAt, dayMs, keptDays, lastDays, type PeerGaps, rounded } from './gaps.ts'
 
 export interface GapMeter {
@@ -14,6 +15,7 @@ export interface GapMeter {
   see(event: Event, timing: Timing, linksOf: (peer: NodeId) => readonly LinkStatus[]): void
   /** The measurements of the last days that were made with this keepalive. */
   days(count: number, keepaliveMs: number): readonly Day[]
+  curves(): GapCurves
   /** Never rejects: `tandem status` reports a state folder that cannot be written. */
   save(): Promise<void>
 }
@@ -27,6 +29,7 @@ export function openGapMeter(stateDir: string, nowMs: () => number, wallMs: () =
   const path = join(stateDir, 'gaps.json')
   const beganMs = nowMs()
   const last = new Map<NodeId, Pick<Heard, 'boot' | 'atMs'>>()
+  const samples = newGapSamples(linksEveryMs / 1000)
   let all = readDays(path)
   let [savedMs, linksMs] = [beganMs, beganMs]
   let saving: Promise<void> | undefined
@@ -82,7 +85,9 @@ export function openGapMeter(stateDir: string, nowMs: () => number, wallMs: () =
       day.managerDelayMs = Math.max(day.managerDelayMs, Math.round(atMs - event.atMs))
       if (atMs - savedMs >= saveEveryMs) void save()
       if (atMs - linksMs < linksEveryMs) return
-      linksMs = atMs
+      // Keep the average interval, although turns come at other times.
+      linksMs = Math.max(linksMs + linksEveryMs, atMs - linksEveryMs)
+      samples.add([...last.keys()].map(node => [node, linksOf(node)]))
       for (const node of last.keys())
         for (const { name, longestGapS } of linksOf(node)) {
           const [{ links }, gapMs] = [gapsOf(day, node), Math.round(longestGapS * 1000)]
@@ -90,6 +95,7 @@ export function openGapMeter(stateDir: string, nowMs: () => number, wallMs: () =
         }
     },
     days: (count, keepaliveMs) => lastDays(all, count, wallMs()).filter(day => day.keepaliveMs === keepaliveMs),
+    curves: samples.curves,
     save,
   }
 }

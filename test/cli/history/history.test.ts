@@ -5,9 +5,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parseInstant, renderTimeline } from '../../../src/cli/history/commands.ts'
 import { explain, renderExplain } from '../../../src/cli/history/explain.ts'
 import { renderHistory } from '../../../src/cli/history/records.ts'
-import { timelineOf } from '../../../src/cli/history/timeline.ts'
 import type { GroupStatus } from '../../../src/daemon/control/protocol.ts'
 import type { HistoryRecord } from '../../../src/daemon/records/record.ts'
+import { timelineOf } from '../../../src/daemon/records/timeline.ts'
 import { says, type, withDaemon } from '../fake.ts'
 
 interface Story {

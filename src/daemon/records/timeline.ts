@@ -1,5 +1,5 @@
 /** Computes from the history of one node which phases the move of a group had, and how long each took by the monotonic clock. */
-import type { HistoryRecord } from '../../daemon/records/record.ts'
+import type { HistoryRecord } from './record.ts'
 
 /** The phases of a move, in the order in which they happen. `wait` is the time between two other phases. */
 export type PhaseName = 'order' | 'detect' | 'fence' | 'decide' | 'stop' | 'wait' | 'start'
@@ -99,7 +99,7 @@ const upToFirstEnd = (own: readonly HistoryRecord[]): readonly HistoryRecord[] =
 }
 
 /** Whether the record says how a move ended: the group runs, here or on another node, or it could not be started. */
-const isEnd = ({ code, claim }: HistoryRecord): boolean =>
+export const isEnd = ({ code, claim }: HistoryRecord): boolean =>
   code === 'group-running' ||
   code === 'group-failed' ||
   code === 'group-blocked' ||
