@@ -41,11 +41,7 @@ export async function firstHour(guests, { check, commands, buildS }) {
   for (const command of commands)
     await check(command, async () => {
       const typed = await typeOnAlpha(guests, command, answers)
-      mustShow(
-        typed,
-        0,
-        ...(command.includes(' setup ') ? [/all well/, /if alpha dies now: web starts on beta.*\n*$/] : []),
-      )
+      mustShow(typed, 0, ...(command.includes(' setup ') ? [/all well/, /if alpha dies now: web starts on beta/] : []))
     })
   const tookS = buildS + (performance.now() - startedMs) / 1000
   await check('a client gets the page, and beta has really been switched off', async () => {

@@ -12,7 +12,7 @@ const kindWords: Readonly<Record<DrillKind, string>> = {
 const tenths = (seconds: number): string => `${seconds.toFixed(1)} s`
 
 /** `12 Dec`, or `12 Dec 2025` if that is more than 300 days before `now`. Both are ISO 8601. */
-function shortDay(time: string, now: string): string {
+export function shortDay(time: string, now: string): string {
   const [, month, day, year] = new Date(time).toDateString().split(' ')
   return `${Number(day)} ${month}${Date.parse(now) - Date.parse(time) > 300 * 86_400_000 ? ` ${year}` : ''}`
 }

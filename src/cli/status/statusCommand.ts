@@ -5,16 +5,9 @@ import { type ExitCode, exit, type GroupStatus, type Status } from '../../daemon
 import { isWell } from '../../daemon/status/standing.ts'
 import { ask } from '../client.ts'
 import { clean, type Layout, layoutOf, painter, type Terminal, type Tone, type Toned, wrap } from '../terminal.ts'
+import { answersOf, answerText } from './answers.ts'
 import { renderLinks } from './renderLinks.ts'
-import {
-  type Detail,
-  deathSentences,
-  drillSentences,
-  type GroupRow,
-  groupRows,
-  type NodeRow,
-  nodeRows,
-} from './statusSentences.ts'
+import { type Detail, type GroupRow, groupRows, type NodeRow, nodeRows } from './statusSentences.ts'
 
 export interface StatusOptions {
   readonly runDir: string
@@ -155,7 +148,7 @@ type Line = readonly Piece[]
 
 const levels: readonly Detail[] = ['all', 'troubled', 'none']
 
-/** The status as text: problems first, then nodes and groups with the worst at the top, and last what happens if a node dies. */
+/** The status as text: problems first, then the answers, then nodes and groups with the worst at the top. */
 export function renderStatus(status: Status, options: RenderOptions): string {
   const shown = options.group === undefined ? status : { ...status, groups: onlyGroup(status, options.group) }
   let lines: readonly Line[] = []
@@ -179,13 +172,11 @@ function page(status: Status, level: Detail, width: number): Line[] {
     ...headline(status, width),
     ...problems(status, width),
     [],
+    ...answersOf(status).flatMap(one => paragraph('', '  ', answerText(one), one.trouble ? 'bad' : 'plain', width)),
+    [],
     ...nodeTable(nodes, width),
     [],
     ...groupTable(status, groups, width),
-    ...(groups.length > 0 ? [[]] : []),
-    ...[...deathSentences(status), ...drillSentences(status)].flatMap(tail =>
-      paragraph('', '  ', tail.text, tail.tone, width),
-    ),
   ]
 }
 

@@ -1,4 +1,4 @@
-/** The sentences of `tandem status` about nodes, groups, and what happens if a node dies. statusCommand.ts lays them out. */
+/** The sentences of `tandem status` about nodes and groups. statusCommand.ts lays them out. */
 import type {
   GroupState,
   GroupStatus,
@@ -9,7 +9,6 @@ import type {
   ResourceStatus,
   Status,
 } from '../../daemon/control/protocol.ts'
-import { lastDrillText, measuredText } from '../drill/render.ts'
 import { clean, clockOf, dayOf, list, span, type Tone, type Toned } from '../terminal.ts'
 
 /** Which resources of a group to show: all, those with a problem, or none. */
@@ -210,52 +209,4 @@ function resourceWords({ lease }: Status, group: GroupStatus, level: Detail): To
     return `${resource.name}${state}${left}${resource.note ? `: ${resource.note}` : ''}`
   })
   return { text: words.join(', '), tone: troubled.length > 0 ? 'warn' : 'dim' }
-}
-
-const ifDies = /^(if .+? dies now): (.+)$/
-
-/** What happens if a node dies. Groups with the same result share a sentence: "if alpha dies now: web and db start on beta". */
-export function deathSentences(status: Status): Toned[] {
-  const byLead = new Map<string, Map<string, string[]>>()
-  for (const group of status.groups) {
-    const text = clean(group.ifDies)
-    const [, lead = text, fate = ''] = ifDies.exec(text) ?? []
-    const [name, rest] = fate.startsWith(`${group.name} `)
-      ? [group.name, fate.slice(group.name.length + 1)]
-      : ['', fate]
-    const names = byLead.get(lead) ?? new Map<string, string[]>()
-    names.set(rest, [...(names.get(rest) ?? []), ...(name === '' ? [] : [name])])
-    byLead.set(lead, names)
-  }
-  return [...byLead]
-    .filter(([lead]) => lead !== '')
-    .map(([lead, names]) => {
-      const clauses = [...names].map(([rest, groups]) => clause(groups, rest)).filter(text => text !== '')
-      const text = clauses.length === 0 ? lead : `${lead}: ${clauses.join('; ')}`
-      if (/\bNOT\b/.test(text)) return { text, tone: 'bad' }
-      return { text: text + measuredWords(status, lead, [...names.values()].flat()), tone: 'plain' }
-    })
-}
-
-/** The slowest fail-over of these groups from the node in `lead`, if drills have measured all of them. */
-function measuredWords({ drills, time }: Status, lead: string, groups: readonly string[]): string {
-  const found = (drills?.measured ?? []).filter(one => lead === `if ${one.from} dies now` && groups.includes(one.group))
-  const [slowest] = found.toSorted((a, b) => b.tookS - a.tookS)
-  return slowest !== undefined && found.length === groups.length ? ` (${measuredText(slowest, time)})` : ''
-}
-
-/** The result of the last drill, unless `deathSentences` shows it already. */
-export function drillSentences(status: Status): Toned[] {
-  const last = status.drills?.last
-  if (last === undefined) return []
-  const isPassed = last.result === 'passed' && last.kind !== 'move'
-  if (isPassed && deathSentences(status).some(({ text }) => text.includes('(measured '))) return []
-  return [{ text: lastDrillText(last, status.time), tone: last.result === 'failed' ? 'warn' : 'plain' }]
-}
-
-function clause(groups: readonly string[], rest: string): string {
-  if (groups.length < 2) return [...groups, rest].join(' ').trim()
-  const names = groups.length > 4 ? `${groups.slice(0, 3).join(', ')} and ${groups.length - 3} more` : list(groups)
-  const many = rest.replace(/^(start|stay|stop|move|run)s\b/, '$1').replace(/^is\b/, 'are')
-  return `${names} ${many}`
 }

@@ -52,11 +52,13 @@ describe('the page', () => {
     expect(blocked.indexOf('db ')).toBeLessThan(blocked.indexOf('10.0.0.9/24/eth0'))
   })
 
-  test('ends with one sentence for the death of each node', () => {
-    const last = plainly(load('all-well')).trimEnd().split('\n').slice(-2)
-    expect(last).toEqual([
+  test('begins with the answers, and has one for the death of each node', () => {
+    expect(plainly(load('all-well')).split('\n').slice(2, 7)).toEqual([
+      'groups: 3 of 3 run (2 on alpha, 1 on beta)',
       'if alpha dies now: 10.0.0.9/24/eth0 and db start on beta about 10 s later',
       'if beta dies now: mail starts on alpha about 10 s later',
+      'fencing: none (ha.cf names no power switch)',
+      'last fail-over: none in the history of alpha',
     ])
   })
 
