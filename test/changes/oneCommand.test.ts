@@ -36,8 +36,7 @@ async function expectNoOutage(what: string, ...nodes: string[]): Promise<void> {
   cluster.observer.answers.splice(0, cluster.observer.answers.length - 1)
 }
 
-// Only in the long form: `tandem node add` has hung here for minutes, and the cause is not found (docs/reliability.md).
-describe.runIf(canRun && isLong)('changes of a running cluster (needs openssh-server)', { timeout: 180_000 }, () => {
+describe.runIf(canRun)('changes of a running cluster (needs openssh-server)', { timeout: 180_000 }, () => {
   beforeAll(async () => {
     cluster = await openCluster()
     await cluster.reset(pair)
@@ -79,7 +78,7 @@ describe.runIf(canRun && isLong)('changes of a running cluster (needs openssh-se
     await expectNoOutage('replace a node', 'alpha', 'beta')
   })
 
-  describe('from a fresh pair', () => {
+  describe.runIf(isLong)('from a fresh pair', () => {
     test('push refuses to overwrite a change, also if the files were made equal by hand', async () => {
       await cluster.reset(pair)
       expect(await type('alpha', 'tandem push')).toBe('Nothing to do: alpha and beta use the same files.\n')
@@ -137,7 +136,7 @@ describe.runIf(canRun && isLong)('changes of a running cluster (needs openssh-se
       await expectNoOutage('a node that cannot be added', 'alpha', 'beta')
     })
 
-    test('a witness is added and removed', async () => {
+    test('after that failure, the same machine is added as a witness, and removed', async () => {
       await type('beta', 'tandem node add gamma --witness --yes')
       expect(peer(await statusOf('alpha'), 'gamma').witness).toBe(true)
       await expectNoOutage('add a witness', 'alpha', 'beta', 'gamma')

@@ -20,6 +20,8 @@ export async function ownSystem(lab: NodeLab, node: TestNode): Promise<void> {
       mkdir -p /run/own/$top /run/own/$top.work
       mount -t overlay overlay -o lowerdir=/$top,upperdir=/run/own/$top,workdir=/run/own/$top.work /$top
     done
+    # Each command over ssh runs this file. On a developer's machine it can wait a minute for a lock, for example that of pyenv.
+    rm -f /root/.bashrc
     mkdir -p /run/tandem /etc/ha.d
     mount --bind "$5" /etc/ha.d
     mount --bind "$2" /run/tandem

@@ -69,7 +69,10 @@ async function refuseToOverwrite(all: readonly Compared[], { edit }: Wish, { her
   for (const { to, files } of all.filter(one => one.to !== here))
     for (const [name, file] of Object.entries(files)) {
       const lacksOnlyEdit = edit !== undefined && versionOf(edit(to.files)[name]) === versionOf(file)
-      const verdict = lacksOnlyEdit ? 'unchanged' : sinceLastEqual(fileOn(here, name), fileOn(to, name))
+      // An undone `tandem node add` has removed the files of the new machine again, but it remembers that it had them.
+      const isNewMachine = !to.files['ha.cf'] && !to.files[name]
+      if (lacksOnlyEdit || isNewMachine) continue
+      const verdict = sinceLastEqual(fileOn(here, name), fileOn(to, name))
       if (verdict === 'unchanged') continue
       const what =
         verdict === 'changed' ? 'was changed since it was last equal to' : 'is not known to have ever been equal to'
