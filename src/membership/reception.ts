@@ -44,7 +44,8 @@ function receiveFrom(step: Step, index: number, peer: BeatPeer, datagram: Datagr
         open(step, index, peer, datagram, link, verdict.echo)
         break
       }
-      count(step, verdict.reason === 'gen' ? 'gen' : 'sameName')
+      // A peer that has just started may still guess its generation. That is normal, and `tandem status` should not list it.
+      count(step, !isSettled(datagram) ? 'hello' : verdict.reason === 'gen' ? 'gen' : 'sameName')
       if (isRunning(step, peer, datagram, verdict.echo) && (verdict.reason === 'gen' || isSettled(datagram)))
         reportConflict(step, verdict.reason, peer, datagram)
       reply(step, index, datagram, peer.session?.gen)

@@ -290,6 +290,7 @@ describe('generations', () => {
     expect(world.lines('bob', 'gen')).toEqual([{ type: 'gen', gen: 8 }])
     expect(world.lastHeard('alice')).toMatchObject({ from: 'bob', gen: 8 })
     expect(world.lines('bob', 'trouble')).toEqual([])
+    expect(world.machine('alice').state.counts).toMatchObject({ gen: 0, sameName: 0 })
   })
 
   test('only the first peer can correct it', () => {
@@ -362,7 +363,7 @@ describe('generations', () => {
 
   test('an unproven heartbeat with the same generation is not reported', () => {
     const world = pair()
-    world.run(2000)
+    world.run(6000)
     const { datagram } = world.machine('bob').sent.at(-1)!
     world.post('alice', { type: 'datagram', datagram: { ...datagram, boot: '9'.repeat(32), echoes: [] }, link: eth0 })
     expect(world.lines('alice', 'trouble')).toEqual([])
@@ -371,7 +372,7 @@ describe('generations', () => {
 
   test('a recording with an old echo is not reported', () => {
     const world = pair()
-    world.run(2000)
+    world.run(6000)
     const { datagram } = world.machine('bob').sent.at(-1)!
     world.run(20_000)
     world.post('alice', { type: 'datagram', datagram: { ...datagram, boot: '9'.repeat(32) }, link: eth0 })

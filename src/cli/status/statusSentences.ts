@@ -109,6 +109,18 @@ function hereTroubles({ beat, lease }: Status): string {
   return texts.filter(text => text !== '').join('; ')
 }
 
+/** Reasons for a refused datagram that need more than their name. */
+const refusalWords: Readonly<Record<string, string>> = {
+  gen: 'from an earlier start',
+  sameName: 'from a second process with the name of a peer',
+  ownName: 'with the name of this node',
+  unknownNode: 'unknown node',
+  short: 'too short',
+  long: 'too long',
+  stale: 'too old',
+}
+const refusalText = (why: string): string => refusalWords[why] ?? clean(why).replaceAll('-', ' ')
+
 function hereFacts({ beat, lease, groups, node }: Status): string[] {
   const refused = Object.entries(beat.refused).filter(([, count]) => count > 0)
   const holds = groups.some(group => group.on.includes(node))
@@ -118,7 +130,7 @@ function hereFacts({ beat, lease, groups, node }: Status): string[] {
     beat.pauses > 0 ? `heartbeats paused ${times(beat.pauses)}, for up to ${span(beat.lateMaxMs / 1000)}` : '',
     leaseWords(lease, holds),
     refused.length > 0
-      ? `datagrams refused: ${refused.map(([why, count]) => `${count} ${clean(why)}`).join(', ')}`
+      ? `datagrams refused: ${refused.map(([why, count]) => `${count} ${refusalText(why)}`).join(', ')}`
       : '',
   ]
 }
