@@ -122,7 +122,6 @@ describe.skipIf(!hasTools)('Pacemaker accepts the script, with the same order an
       writeFileSync(join(folder, 'hosts'), nodes.map((node, at) => `192.0.2.${at + 1} ${node}\n`).join(''))
       writeFileSync(join(folder, 'empty.xml'), emptyCib(nodes, script))
       await shell(folder, `${withoutNodes}${script}`)
-      expect(await shell(folder, 'crm_verify --xml-file tandem.xml -V')).toBe('')
       const haCf = readFileSync(join(name, 'ha.cf'), 'utf8')
       expect(readFileSync(join(folder, 'corosync.conf'), 'utf8')).toContain(
         `token: ${/^deadtime (\d+)/m.exec(haCf)![1]}000`,
@@ -131,6 +130,8 @@ describe.skipIf(!hasTools)('Pacemaker accepts the script, with the same order an
       const simulate = (from: string, to: string, events: string) =>
         shell(folder, `crm_simulate --simulate --quorum true --xml-file ${from}.xml --save-output ${to}.xml ${events}`)
       const booted = await simulate('tandem', 'booted', nodes.map(node => `--node-up ${node}`).join(' '))
+      // With fence devices, crm_verify warns about each node that is not up. So it gets the configuration after the boot.
+      expect(await shell(folder, 'crm_verify --xml-file booted.xml -V')).toBe('')
       for (const [home, second, ...resources] of expected[name]!) {
         const on = (node: string) => resources.map(word => `${word} on ${node}`)
         expect(startsIn(booted, resources), booted).toEqual(on(home))
