@@ -114,7 +114,7 @@ const mistakes = [
   },
   {
     name: 'no mistake, but --dry-run, typed with sudo',
-    type: `su anna -c 'sudo -k ${setup('--dry-run')}'`,
+    type: `runuser -u anna -- sudo -k ${setup('--dry-run')}`,
     code: 0,
     shows: [/Password of anna on beta/, /On beta:\n.*install tandem/, /ucast eth1 10\.77\.1\.2/],
   },

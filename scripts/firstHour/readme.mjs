@@ -41,7 +41,12 @@ export async function firstHour(guests, { check, commands, buildS }) {
   for (const command of commands)
     await check(command, async () => {
       const typed = await typeOnAlpha(guests, command, answers)
-      mustShow(typed, 0, ...(command.includes(' setup ') ? [/all well/, /if alpha dies now: web starts on beta/] : []))
+      mustShow(
+        typed,
+        0,
+        ...(command.includes(' setup ') ? [/all well/, /if alpha dies now: web starts on beta/] : []),
+        ...(command.includes(' drill') ? [/drill passed: the fail-over took/] : []),
+      )
     })
   const tookS = buildS + (performance.now() - startedMs) / 1000
   await check('a client gets the page, and beta has really been switched off', async () => {
