@@ -44,7 +44,7 @@ const layers: readonly Layer[] = [
   { part: 'src/resources/', below: ['src/types.ts', 'src/lease.ts'], pure: true },
   {
     part: 'src/config/',
-    below: ['src/types.ts', 'src/lease.ts', 'src/resources/safetyClass.ts'], // which agents have data
+    below: ['src/types.ts', 'src/lease.ts', 'src/model.ts', 'src/resources/safetyClass.ts'], // which agents have data
     pure: true,
   },
   {
@@ -58,7 +58,20 @@ const layers: readonly Layer[] = [
   { part: 'src/events.ts', below: ['src/types.ts', 'src/membership/', 'src/note.ts'], pure: true },
   { part: 'src/cluster/', below: core, pure: true },
   { part: 'src/cluster.ts', below: [...core, 'src/cluster/'], pure: true },
-  // Runs the core in virtual time, for tests.
+  // Forecasts what a cluster does after a failure. It gives advice in the words of `tandem status`.
+  {
+    part: 'src/simulator/whatIf/',
+    below: [
+      ...core,
+      'src/noteText.ts',
+      'src/cluster/',
+      'src/cluster.ts',
+      'src/simulator/',
+      'src/daemon/status/groupStatus.ts',
+    ],
+    pure: true,
+  },
+  // Runs the core in virtual time.
   { part: 'src/simulator/', below: [...core, 'src/noteText.ts', 'src/cluster/', 'src/cluster.ts'], pure: true },
   {
     part: 'src/agents/',

@@ -7,7 +7,7 @@ import { type Fault, readFault, writeFault } from '../src/simulator/faults.ts'
 import { nothing, play, playSeed, ruleOf, shrink } from '../src/simulator/main.ts'
 import { type Schedule, scheduleOf, settingOf } from '../src/simulator/schedule.ts'
 import { storyOf } from '../src/simulator/story.ts'
-import { EventQueue } from '../src/simulator/world.ts'
+import { EventQueue } from '../src/simulator/virtualTime.ts'
 
 describe('seeds', () => {
   test('violate no rule, have at least three faults each, and at least one move on average', () => {

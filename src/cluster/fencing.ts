@@ -7,7 +7,7 @@ import type { Effect, Event, Order } from '../events.ts'
 import { deadtimeOf, markFenced, type Peer } from '../membership/membership.ts'
 import type { Fenced } from '../reasons.ts'
 import { sameEpoch } from '../resources/epoch.ts'
-import type { GroupName, Next, NodeId } from '../types.ts'
+import type { GroupName, Next, NodeId, Timing } from '../types.ts'
 import { refuse, type Verdict } from './refusals.ts'
 import { isUnproven, silence, silenceOf } from './silence.ts'
 import { type Cluster, fenceAgainMs, note, type Silence } from './state.ts'
@@ -135,6 +135,13 @@ export function confirmedOff(c: Cluster, node: NodeId, nowMs: number): Next<Clus
   const members = markFenced(c.members, node, how)
   return [{ ...c, members, fencing }, members === c.members ? [] : [note({ code: 'fenced', node, how })]]
 }
+
+/**
+ * After how much silence to ask the management board of a node whether the node is off. That is 2 s before warntime, because the
+ * fence program needs about 2 s to answer, but never before a heartbeat has been missed.
+ */
+export const askAfterMs = ({ keepaliveMs, warntimeMs }: Timing): number =>
+  Math.max(1_000, 1.5 * keepaliveMs, warntimeMs - 2_000)
 
 /** A power switch says that a late node is off. The node then counts as dead at once, before deadtime is over. */
 export function foundOff(

@@ -27,3 +27,13 @@ export const withoutKeys = (text: string): string =>
  * from another node may be part of a command only if it passes this check.
  */
 export const isShellSafe = (word: string): boolean => /^[\w/][\w@%+=:,./-]*$/.test(word)
+
+/**
+ * Hides the keys and passwords in the name of a resource, also their length: `db::password=***`. A password reaches to the end of
+ * the name, because it may contain `::` itself. The password of a URL is hidden too.
+ */
+export function withoutPasswords(name: string): string {
+  const hidden = name.replace(/[0-9a-f]{48,}/gi, '***').replace(/(:\/\/[^:/@]*):[^@]*@/g, '$1:***@')
+  const first = [...hidden.matchAll(/([\w-]+)=(?!@\/)/g)].find(([, key]) => isPasswordName(key!))
+  return first === undefined ? hidden : `${hidden.slice(0, first.index + first[0].length)}***`
+}

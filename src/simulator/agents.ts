@@ -19,7 +19,7 @@ export function runJob(host: Host, manager: Manager, job: Job): void {
   const instances = instancesOf(machine, group).slice(job.first, job.last + 1)
   const isAffected = agents.only === undefined || resources.some(({ name }) => name === agents.only)
   const behaviour = isAffected ? agents.behaviour : 'well'
-  const tookMs = durationMs(host, job, group)
+  const tookMs = world.jobMs?.(job) ?? durationMs(host, job, group)
   agents.jobs.set(job.group, job)
   const isOver = (): boolean => host.manager !== manager || agents.jobs.get(job.group) !== job
   const finish = (afterMs: number, outcomeOf: () => Outcome): void =>

@@ -26,6 +26,8 @@ export interface Setting extends Files {
   readonly autoFailback: boolean
   /** The value of `unfenced_takeover` in ha.cf. The default is true. */
   readonly unfencedTakeover?: boolean
+  /** ha.cf lists the two nodes against the alphabetical order. */
+  readonly reversed?: true
   readonly deadpingMs: number
   readonly ipfail: boolean
   /** The longest time that a well-behaved agent needs to start or stop a resource other than an address. */
@@ -99,7 +101,7 @@ function moved(groups: readonly Group[], name: string, line: string): readonly G
 
 /** The configuration of the manager of a node. */
 export const settingsOf = (
-  { autoFailback, unfencedTakeover = true, deadpingMs, ipfail }: Setting,
+  { autoFailback, unfencedTakeover = true, reversed, deadpingMs, ipfail }: Setting,
   files: Files,
   self: NodeId,
 ): ClusterConfig => ({
@@ -108,6 +110,7 @@ export const settingsOf = (
   autoFailback,
   fencing: files.fencing && self !== files.witness,
   unfencedTakeover,
+  ...(reversed && { reversed }),
   deadpingMs,
   ipfail,
   configDigest: digestOf([files.timing, files.splitPolicy, files.pings, files.fencing]),

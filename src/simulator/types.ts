@@ -32,6 +32,8 @@ export interface World {
   readonly rules: Observer
   /** The simulated power switches. `look` makes the host `by` ask them whether peers with late heartbeats are off. */
   readonly powerSwitches: { look(by: Host): void }
+  /** How long a job takes. Without this method, the time is random. */
+  jobMs?(job: Job): number
   host(node: NodeId): Host
   groupOf(name: GroupName): Group
   at(atMs: number, run: () => void): void

@@ -11,12 +11,12 @@ import { PowerSwitches } from './powerSwitches.ts'
 import { ServiceNetwork } from './serviceNetwork.ts'
 import { edited, type Files, filesOf, type Setting } from './setting.ts'
 import type { Host, OutsideEffect, SentDatagram, World } from './types.ts'
+import { VirtualTime } from './virtualTime.ts'
 
-export class SimulatedWorld implements World {
+export class SimulatedWorld extends VirtualTime implements World {
   readonly setting: Setting
   files: Files
   longestDeadtimeMs: number
-  nowMs = 0
   steps = 0
   /** Hash of all notes (log events of the nodes) so far. The same seed always gives the same hash. */
   hash = 0x811c9dc5
@@ -34,10 +34,10 @@ export class SimulatedWorld implements World {
   lastActionMs = 0
   /** True after a running resource has failed. Managers notice that only at their next check, so recovery takes longer. */
   resourcesFailed = false
-  protected readonly queue = new EventQueue()
   private readonly byName: Map<NodeId, SimulatedHost>
 
   constructor(setting: Setting) {
+    super()
     this.setting = setting
     this.files = filesOf(setting)
     this.longestDeadtimeMs = setting.timing.deadtimeMs
@@ -55,28 +55,6 @@ export class SimulatedWorld implements World {
       (to, link, sent) => receive(this.host(to as NodeId), link as LinkName, sent),
     )
     this.rules = new Law(this)
-  }
-
-  // --- time ---------------------------------------------------------------------------------------------------------
-
-  at(atMs: number, run: () => void): void {
-    this.queue.add(Math.max(atMs, this.nowMs), run)
-  }
-
-  after(delayMs: number, run: () => void): void {
-    this.queue.add(this.nowMs + delayMs, run)
-  }
-
-  /** Advances the time to `untilMs` and runs all events that are due. */
-  run(untilMs: number): void {
-    for (;;) {
-      const { next } = this.queue
-      if (next === undefined || next.atMs > untilMs) break
-      this.queue.take()
-      this.nowMs = next.atMs
-      next.run()
-    }
-    this.nowMs = untilMs
   }
 
   // --- hosts and files ----------------------------------------------------------------------------------------------
@@ -149,56 +127,5 @@ export class SimulatedWorld implements World {
 
   private write(from: string, text: string): void {
     this.transcript?.(`${(this.nowMs / 1000).toFixed(3).padStart(8)} ${from} ${text}`)
-  }
-}
-
-interface TimedEvent {
-  readonly atMs: number
-  readonly order: number
-  readonly run: () => void
-}
-
-const before = (a: TimedEvent, b: TimedEvent): boolean => a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order)
-
-/** A priority queue of events, ordered by time. Events with the same time keep the order in which they were added. */
-export class EventQueue {
-  private readonly heap: TimedEvent[] = []
-  private order = 0
-
-  get next(): TimedEvent | undefined {
-    return this.heap[0]
-  }
-
-  add(atMs: number, run: () => void): void {
-    const { heap } = this
-    const event = { atMs, order: this.order++, run }
-    let at = heap.length
-    heap.push(event)
-    while (at > 0) {
-      const parent = (at - 1) >> 1
-      if (!before(event, heap[parent]!)) break
-      heap[at] = heap[parent]!
-      at = parent
-    }
-    heap[at] = event
-  }
-
-  /** Removes and returns the next event. */
-  take(): TimedEvent {
-    const { heap } = this
-    const first = heap[0]!
-    const last = heap.pop()!
-    if (heap.length === 0) return first
-    let at = 0
-    for (;;) {
-      let child = 2 * at + 1
-      if (child >= heap.length) break
-      if (child + 1 < heap.length && before(heap[child + 1]!, heap[child]!)) child++
-      if (!before(heap[child]!, last)) break
-      heap[at] = heap[child]!
-      at = child
-    }
-    heap[at] = last
-    return first
   }
 }

@@ -3,9 +3,10 @@
  * (`watchLateNodes`), and avoids switching off a node that is booting (`watchReboots`).
  */
 import type { Clock } from '../../agents/clock.ts'
+import { askAfterMs } from '../../cluster/fencing.ts'
 import type { Cluster } from '../../cluster.ts'
 import type { Membership } from '../../membership/membership.ts'
-import type { NodeId, Timing } from '../../types.ts'
+import type { NodeId } from '../../types.ts'
 import type { PowerAnswer, PowerSwitch, ProvenFile } from './powerSwitch.ts'
 
 export interface AttemptOptions {
@@ -133,13 +134,6 @@ export interface FoundOff {
   readonly boot: string
   readonly askedAtMs: number
 }
-
-/**
- * After how much silence to ask the management board of a node whether the node is off. That is 2 s before warntime, because the
- * fence program needs about 2 s to answer, but never before a heartbeat has been missed.
- */
-const askAfterMs = ({ keepaliveMs, warntimeMs }: Timing): number =>
-  Math.max(1_000, 1.5 * keepaliveMs, warntimeMs - 2_000)
 
 /**
  * Asks the management board of a silent node whether the node is off, so that a takeover need not wait until deadtime. Calls `off`

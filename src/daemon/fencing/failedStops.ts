@@ -3,14 +3,10 @@
  * the node then stop, and its groups are taken over in the usual way, as from any dead node that is confirmed to be off.
  */
 import type { Clock } from '../../agents/clock.ts'
-import { claimOf } from '../../cluster/claims.ts'
-import { candidates } from '../../cluster/hosting.ts'
-import { isStoppedByOperator } from '../../cluster/operatorStops.ts'
-import { silenceOf } from '../../cluster/silence.ts'
+import { blockedOn, failedStopWords, nodeToFence } from '../../cluster/failedStops.ts'
 import type { Cluster } from '../../cluster.ts'
-import type { Peer } from '../../membership/membership.ts'
 import type { Note } from '../../note.ts'
-import type { Group, GroupName, NodeId } from '../../types.ts'
+import type { GroupName, NodeId } from '../../types.ts'
 import type { Fencer } from './fencer.ts'
 
 export interface FailedStopOptions {
@@ -46,7 +42,7 @@ export function watchFailedStops(options: FailedStopOptions): (c: Cluster) => vo
     const groups = blockedOn(c, plan.node).map(({ name }) => name)
     noted({
       code: 'ordered',
-      words: `fence off ${node}, because a stop failed there and ha.cf has "failed_stop fence"`,
+      words: failedStopWords(plan.node),
       groups,
       moves: [],
     })
@@ -55,34 +51,4 @@ export function watchFailedStops(options: FailedStopOptions): (c: Cluster) => vo
         say('ERROR', `${node} could not be switched off: ${done.why}; the next attempt is in 5 min`)
     })
   }
-}
-
-const blockedOn = (c: Cluster, node: NodeId): readonly Group[] =>
-  c.config.groups.filter(group => claimOf(c, group, node)?.state === 'blocked')
-
-/**
- * The node with a failed stop that this node should switch off. Undefined unless all groups of that node can then run elsewhere.
- */
-function nodeToFence(c: Cluster, lacking: FailedStopOptions['lacking'], nowMs: number): NodeId | undefined {
-  const { config, members, standing } = c
-  // Do nothing if stops have failed on two nodes, because each would switch off the other.
-  const [node, another] = config.nodes.filter(one => blockedOn(c, one).length > 0)
-  if (node === undefined || node === config.self || another !== undefined) return undefined
-  const agrees = ({ health, doubtful, sick, report }: Peer): boolean =>
-    health === 'up' &&
-    !doubtful &&
-    !sick &&
-    report?.configDigest === config.configDigest &&
-    report.groupsDigest === config.groupsDigest
-  if (![...members.peers.values()].every(agrees) || standing.isolated || standing.maintained.size > 0) return undefined
-  if (silenceOf(c, members.peers.get(node)!, nowMs) !== 'not-fenced') return undefined // e.g. fail-over is suspended
-  const successorOf = (group: Group): NodeId | undefined => {
-    const [best] = candidates(c, group, node)
-    const claim = best && claimOf(c, group, best)
-    return claim?.unready || claim?.noCarrier || (best === config.self && lacking(group.name)) ? undefined : best
-  }
-  const isWanted = ({ name }: Group): boolean => !isStoppedByOperator(c, name)
-  const held = config.groups.filter(group => isWanted(group) && claimOf(c, group, node)?.state !== 'stopped')
-  const first = blockedOn(c, node).find(isWanted)
-  return first !== undefined && successorOf(first) === config.self && held.every(successorOf) ? node : undefined
 }

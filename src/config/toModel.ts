@@ -1,0 +1,116 @@
+/** Describes the settings as a model for the simulator (`src/model.ts`). Each field is copied by name, so that no secret gets in. */
+import type { Duration, Model, ModelFence, ModelNetwork, ModelResource } from '../model.ts'
+import type { Resource } from '../types.ts'
+import { isForBoard } from './fencePrograms.ts'
+import { usualOperations } from './operations.ts'
+import type { Settings } from './settings.ts'
+import { withoutPasswords } from './untrustedText.ts'
+
+/** What a host knows beyond the files. Each function returns undefined if it does not know. Times are in milliseconds. */
+export interface Measurements {
+  jobMs?(resource: string, op: 'start' | 'stop'): number | undefined
+  fenceMs?(node: string, step: 'ask' | 'off'): number | undefined
+  /** The interface on which this host would add the service address. */
+  deviceOf?(address: string): string | undefined
+  /** False if the heartbeats of that node have never arrived on that interface. */
+  isOnNetwork?(node: string, device: string): boolean | undefined
+}
+
+/** The times that are assumed without a measurement. */
+const assumedMs = { address: 30, resource: 1_000, ask: 1_000, off: 3_000 }
+
+const duration = (ms: number | undefined, otherwiseMs: number): Duration => ({
+  ms: Math.round(ms ?? otherwiseMs),
+  measured: ms !== undefined,
+})
+
+/** The model of a cluster in which all is well. The groups have the order of `settings.groups`. */
+export function toModel(settings: Settings, measured: Measurements = {}): Model {
+  const { nodes, witness, timing, deadpingMs, ipfail, autoFailback, splitPolicy } = settings
+  const [groupName, resourceName] = [uniqueNames(), uniqueNames()]
+  const groups = settings.groups.map(({ name, homes, resources }) => ({
+    name: groupName(name),
+    homes,
+    resources: resources.map(one => ({ name: resourceName(one.name), ...resourceOf(settings, one, measured) })),
+  }))
+  const served = groups.flatMap(({ resources }) => resources.flatMap(({ network }) => network ?? []))
+  return {
+    schema: 'tandem/model/v1',
+    cluster: settings.clusterName,
+    nodes,
+    ...(witness && { witness }),
+    timing,
+    networks: networksOf(settings, served, measured),
+    pings: settings.pings.map(({ name }) => name),
+    deadpingMs,
+    ipfail,
+    autoFailback,
+    splitPolicy,
+    unfencedTakeover: settings.unfencedTakeover !== false,
+    fences: [...settings.fences].map(
+      ([node, ways]): ModelFence => ({
+        node,
+        ask: duration(measured.fenceMs?.(node, 'ask'), assumedMs.ask),
+        off: duration(measured.fenceMs?.(node, 'off'), assumedMs.off),
+        isBoard: ways.some(way => way.every(({ program }) => isForBoard(program))),
+      }),
+    ),
+    ...(settings.reversed && { reversed: true }),
+    ...(settings.fencesFailedStop && { fencesFailedStop: true }),
+    ...(settings.watchdog !== undefined && { watchdog: true }),
+    groups,
+  }
+}
+
+/** Returns a function that hides the passwords in a name. A name that it has returned before gets a number: `MailTo::root#2`. */
+function uniqueNames(): (name: string) => string {
+  const counts = new Map<string, number>()
+  return written => {
+    const name = withoutPasswords(written)
+    const count = (counts.get(name) ?? 0) + 1
+    counts.set(name, count)
+    return count === 1 ? name : `${name}#${count}`
+  }
+}
+
+function resourceOf(settings: Settings, resource: Resource, measured: Measurements): Omit<ModelResource, 'name'> {
+  const { name, agent, args, address, failureLimits } = resource
+  const { monitorIntervalMs } = settings.operations.get(name) ?? usualOperations
+  const time = (op: 'start' | 'stop'): Duration =>
+    duration(measured.jobMs?.(name, op), address ? assumedMs.address : assumedMs.resource)
+  const drbd = /^drbd/.test(agent) || (agent === 'ocf' && args[0] === 'linbit:drbd')
+  // The agent for DRBD learns of a failure from the kernel, and does not wait for the next check.
+  const noticeMs = monitorIntervalMs === 'off' ? undefined : /^drbd/.test(agent) ? 0 : monitorIntervalMs / 2
+  return {
+    agent,
+    ...(agent === 'ocf' && { ocfType: args[0] ?? '' }),
+    ...(address ? { network: deviceOf(settings, resource, measured) } : noticeMs !== undefined && { noticeMs }),
+    ...(drbd && { drbd }),
+    start: time('start'),
+    stop: time('stop'),
+    ...(failureLimits && { failureLimits }),
+  }
+}
+
+/** The interface of a service address. If neither haresources nor the host names one, it is that of the first heartbeat link. */
+function deviceOf({ links }: Settings, { args }: Resource, measured: Measurements): string {
+  const [address = '', ...rest] = args.join('::').replace(/[[\]]/g, '').split('/')
+  const written = rest.find(word => /^[a-z]/i.test(word))?.split(':')[0]
+  return written ?? measured.deviceOf?.(address) ?? links[0]?.device ?? 'eth0'
+}
+
+function networksOf({ nodes, witness, links }: Settings, served: readonly string[], measured: Measurements) {
+  const beating = links.map(({ device }) => device)
+  const clients = served.length > 0 ? served : [beating[0] ?? 'eth0']
+  // A witness is usually on the network of the clients only. A second link is then a cable between the two other nodes.
+  const witnessIsOn = (name: string): boolean =>
+    measured.isOnNetwork?.(witness!, name) ?? (clients.includes(name) || !clients.some(one => beating.includes(one)))
+  return [...new Set([...clients, ...beating])].map(
+    (name): ModelNetwork => ({
+      name,
+      nodes: nodes.filter(node => node !== witness || witnessIsOn(name)),
+      heartbeats: beating.includes(name),
+      clients: clients.includes(name),
+    }),
+  )
+}

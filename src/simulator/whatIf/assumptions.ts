@@ -1,0 +1,45 @@
+/** What a forecast assumes, because neither the files nor the records of the daemon say it. */
+import type { Model, ModelResource } from '../../model.ts'
+import { listed, seconds } from '../../note.ts'
+import type { Action } from './types.ts'
+
+/** From the moment at which a host is switched on until Tandem starts there. */
+export const bootMs = 20_000
+
+/** Lists at most three names. */
+const some = (names: readonly string[]): string =>
+  listed(names.length > 3 ? [...names.slice(0, 2), `${names.length - 2} more`] : names)
+
+/** One sentence for each assumption that can affect a forecast with these actions. */
+export function assumptionsOf(model: Model, actions: readonly Action[]): readonly string[] {
+  const { groups, fences, networks, present, watchdog } = model
+  const resources = groups.flatMap(group => group.resources)
+  const does = (...verbs: Action['verb'][]): boolean => actions.some(({ verb }) => verbs.includes(verb))
+  const [fence] = fences.filter(({ off }) => !off.measured)
+  const sentences = [
+    ...timesOf(resources, 'start'),
+    ...timesOf(resources, 'stop'),
+    does('fail', 'break', 'hang') &&
+      'The next check finds a failed resource after half its monitor_interval, on average.',
+    fence &&
+      `Fencing was never timed here: assumed ${seconds(fence.ask.ms + fence.off.ms)}. To measure it, type: tandem fence prove ${fence.node}`,
+    fences.length > 0 &&
+      `The fence devices are reached over ${networks[0]!.name}, and still answer when their node has no power.`,
+    resources.some(({ drbd }) => drbd) &&
+      'DRBD is in step whenever the nodes reach each other. Its own refusals are not simulated.',
+    watchdog && 'The reset of a host by its watchdog is not simulated.',
+    does('on') && `A host boots in ${seconds(bootMs)}.`,
+    present?.dead.length &&
+      `${listed(present.dead)} ${present.dead.length === 1 ? 'is' : 'are'} off, and not merely unreachable.`,
+  ]
+  return sentences.filter(text => typeof text === 'string')
+}
+
+/** Addresses are left out: they take a few milliseconds. */
+function timesOf(resources: readonly ModelResource[], op: 'start' | 'stop'): readonly string[] {
+  const assumed = resources.filter(one => !one[op].measured && one.network === undefined)
+  return [...new Set(assumed.map(one => one[op].ms))].map(ms => {
+    const names = assumed.filter(one => one[op].ms === ms).map(({ name }) => name)
+    return `No ${op} of ${some(names)} is on record: assumed ${seconds(ms)}${names.length > 1 ? ' each' : ''}.`
+  })
+}
