@@ -89,6 +89,8 @@ export interface Present {
   readonly dead: readonly string[]
   readonly shutDown: readonly string[]
   readonly standby: readonly string[]
+  /** A silent node is known to be alive, so the heartbeats do not pass. */
+  readonly heartbeatsBlocked?: true
   /** Networks over which the heartbeats of a living node do not arrive. */
   readonly silentLinks: readonly { readonly node: string; readonly network: string }[]
   readonly deadPings: readonly string[]

@@ -96,7 +96,15 @@ const layers: readonly Layer[] = [
   // `tandem check` lets the agents check the resources in haresources, so commands may import agents.
   {
     part: 'src/cli/',
-    below: [...core, 'src/noDebugger.ts', 'src/noteText.ts', 'src/agents/', 'src/daemon/', 'package.json'],
+    below: [
+      ...core,
+      'src/simulator/whatIf/',
+      'src/noDebugger.ts',
+      'src/noteText.ts',
+      'src/agents/',
+      'src/daemon/',
+      'package.json',
+    ],
     pure: false,
   },
   // A program of its own, which knows nothing of the cluster.

@@ -46,7 +46,7 @@ export async function ask(runDir: string, request: ControlRequest, options: AskO
 
 async function reach(runDir: string, request: ControlRequest, options: AskOptions): Promise<Reply> {
   const first = await talk(join(runDir, 'control.sock'), runDir, request, options)
-  const reading = ['status', 'parameter', 'records', 'timing'].includes(request.verb)
+  const reading = ['status', 'model', 'parameter', 'records', 'timing'].includes(request.verb)
   if (first.ok || first.code !== exit.refused || !reading) return first
   return talk(join(runDir, 'monitor.sock'), runDir, request, options)
 }

@@ -16,6 +16,7 @@ import { addMysql } from './mysql/commands.ts'
 import { runOn, takeNode } from './onNode.ts'
 import { addOrders } from './orderCommands.ts'
 import { addSetup } from './setup/command.ts'
+import { addSimulate } from './simulate/command.ts'
 import { failureCode, pluginCommand } from './status/plugin.ts'
 import { namesCommand, statusCommand } from './status/statusCommand.ts'
 import { addSuspensions } from './suspensionCommands.ts'
@@ -53,6 +54,7 @@ const otherNames: Readonly<Record<string, string>> = {
   describe: 'tandem agent describe NAME',
   agents: 'tandem agent list',
   why: 'tandem explain',
+  'what-if': 'tandem simulate',
   log: 'tandem history',
   events: 'tandem history',
 }
@@ -189,6 +191,7 @@ export function commands(terminal: Terminal, finish: (code: number) => void): Co
   addOrders(program, terminal, finish)
   program.commandsGroup('Planned work:')
   addSuspensions(program, terminal, finish)
+  addSimulate(program, terminal, finish)
   addDrill(program, terminal, finish)
   program.commandsGroup('Configuration:')
   addSetup(program, terminal, finish)

@@ -21,7 +21,7 @@ export function groupsMeant<G extends Named>(word: string, groups: readonly G[])
 }
 
 /** The words that can stand for this resource: all of it, its agent, each argument, and an address without mask and interface. */
-const wordsOf = (resource: string): readonly string[] => {
+export const wordsOf = (resource: string): readonly string[] => {
   const parts = resource.split('::')
   const [, inBrackets = resource] = /\[([^\]]*)\]/.exec(resource) ?? []
   return [

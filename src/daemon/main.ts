@@ -31,17 +31,20 @@ import { holdsResources, keepHeldFile } from './host/held.ts'
 import { openJournal } from './host/journal.ts'
 import { keepRespawning } from './host/respawn.ts'
 import { dropInFolder, openService, orderAtShutdown } from './host/service.ts'
+import { deviceFinder } from './network/interfaces.ts'
 import { type Node, startNode } from './node.ts'
 import { readOptions, version } from './options.ts'
 import { openHistory } from './records/openHistory.ts'
 import { newRecentHistory } from './records/recentHistory.ts'
 import { newRecorder, newStamp } from './records/recorder.ts'
+import { newJobTimes } from './resources/jobTimes.ts'
 import { newStopTimes } from './resources/stopTimes.ts'
 import { savedOf } from './savedState.ts'
 import { openStateFile } from './stateFile.ts'
 import { newGroupHistory } from './status/groupHistory.ts'
 import { keepMetricsFile } from './status/metrics.ts'
 import { newOverviews } from './status/overview.ts'
+import { presentModel } from './status/presentModel.ts'
 import { timingReport } from './timing/advice.ts'
 import { openGapMeter } from './timing/gapMeter.ts'
 
@@ -88,12 +91,16 @@ async function main(): Promise<void> {
   if (stateFile.trouble !== undefined) journal.say('ERROR', stateFile.trouble)
   const history = newGroupHistory()
   const stopTimes = newStopTimes()
+  const jobTimes = newJobTimes()
   const gaps = openGapMeter(dirs.stateDir, nowMs, Date.now)
   const alerts = openAlerts({ ...dirs, say: text => journal.say('WARN', text) })
   const recent = newRecentHistory()
   const status = async () => recent.withFailover(await node!.status())
   const overviews = newOverviews({ status, state: () => node!.state(), recent, curves: gaps.curves })
-  const records = await openHistory(dirs.stateDir, journal.say, { ofAll: [stopTimes, recent], ofNew: [alerts] })
+  const records = await openHistory(dirs.stateDir, journal.say, {
+    ofAll: [stopTimes, jobTimes, recent],
+    ofNew: [alerts],
+  })
   const stamp = newStamp(settings.self, bootId(), () => new Date())
   const recordManager = (code: string, text: string): void => records.add(stamp({ code, level: 'info', text }, nowMs()))
   recordManager('manager-started', `tandemd started on ${settings.self} (version ${version})`)
@@ -107,6 +114,11 @@ async function main(): Promise<void> {
         return { status: await status() }
       case 'overview':
         return { overview: await overviews.answer(request.after) }
+      case 'model': {
+        const measured = { jobMs: jobTimes.usualMs, fenceMs: node.fenceMs, deviceOf: deviceFinder() }
+        await node.status() // fetches new figures of the links; a reload may replace `node` and `settings` meanwhile
+        return { model: presentModel(settings, node.state(), node.quickStatus(), measured) }
+      }
       case 'parameter':
         return { value: parameterOf(settings, request.name) }
       case 'order': {

@@ -232,6 +232,7 @@ export function startNode(options: NodeOptions): Node {
     },
     test: (asked, tell) => (asked.verb === 'drill' ? drills.answer(asked, tell) : operatorFencing.answer(asked, tell)),
     fencingUnderWay: busy,
+    fenceMs: fencer.tookMs,
     leave: () => loop.post({ type: 'leave' }),
     poke: () => loop.post({ type: 'tick' }),
     state: () => loop.state(),

@@ -5,6 +5,7 @@ import type { Order, Saved } from '../events.ts'
 import type { Result } from './control/orders.ts'
 import type { FenceRequest, Status, StatusProblem } from './control/protocol.ts'
 import type { DrillRequest } from './drill/record.ts'
+import type { Fencer } from './fencing/fencer.ts'
 import type { ReloadableNode } from './files/reload.ts'
 import type { HeldGroups } from './host/held.ts'
 import type { Journal } from './host/journal.ts'
@@ -63,6 +64,7 @@ export interface Node extends ReloadableNode {
   plan(order: Order): Result
   /** Carries out `tandem drill`, and `tandem fence test`, `off` and `prove`. `tell` gets the lines about the progress. */
   test(request: FenceRequest | DrillRequest, tell: (line: string) => void): Promise<object>
+  readonly fenceMs: Fencer['tookMs']
   leave(): void
   /** Runs the core once although nothing has happened. This shows the watchdog of systemd that the process still works. */
   poke(): void

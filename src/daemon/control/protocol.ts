@@ -1,6 +1,7 @@
 /** What the `tandem` command and the manager send each other over RUN_DIR/control.sock, one JSON value per line. */
 import type { DrbdReport } from '../../agents/drbd/report.ts'
 import type { Order } from '../../events.ts'
+import type { Model } from '../../model.ts'
 import type { DrillRequest, DrillStatus } from '../drill/record.ts'
 import type { HistoryRecord, RecordQuery } from '../records/record.ts'
 import type { TimingRequest } from '../timing/gaps.ts'
@@ -21,6 +22,8 @@ export type ControlRequest =
     }
   /** All that the web page shows: see `Overview`. */
   | { readonly verb: 'overview'; readonly after?: number }
+  /** What the simulator must know of the running cluster, without any secret. */
+  | { readonly verb: 'model' }
   | { readonly verb: 'reload' }
   /** Sends a test message through each `alert` line of ha.cf. */
   | { readonly verb: 'alert-test' }
@@ -75,6 +78,7 @@ export interface FileProblem {
 export interface ControlResponse {
   readonly done: true
   readonly status?: Status
+  readonly model?: Model
   readonly code?: number
   readonly text?: string
   readonly moved?: readonly { readonly group: string; readonly owner: string; readonly ms: number }[]

@@ -61,6 +61,7 @@ const RequestSchema = v.variant('verb', [
     wait: v.boolean(),
     timeoutMs: v.pipe(v.number(), v.minValue(0), v.maxValue(86_400_000)),
   }),
+  v.object({ verb: v.literal('model') }),
   v.object({ verb: v.literal('reload') }),
   v.object({ verb: v.literal('alert-test') }),
   v.object({ verb: v.literal('fence-test'), node: v.optional(v.string()) }),
@@ -88,7 +89,7 @@ const RequestSchema = v.variant('verb', [
 /** Answers one request; `tell` sends a line about the progress. Resolves to the last line of the response, without `done`. */
 export type Responder = (request: ControlRequest, tell: (line: object) => void) => Promise<object>
 
-const reading: readonly ControlRequest['verb'][] = ['status', 'overview', 'parameter', 'records', 'timing']
+const reading: readonly ControlRequest['verb'][] = ['status', 'overview', 'model', 'parameter', 'records', 'timing']
 /** The maximum number of connections to each socket. When one more client connects, the oldest connection is closed. */
 const clientsMax = 32
 const chgrpLimitMs = 5_000

@@ -43,6 +43,8 @@ export interface Fencer {
   /** Switches the node on. Resolves with the error if one of its power switches reports a failure. */
   switchOn(node: NodeId): Promise<string | undefined>
   proofOf(node: NodeId): Proof
+  /** How long the power switches of the node took to answer in their last test (`ask`), or to switch it off; undefined: not known. */
+  tookMs(node: string, step: 'ask' | 'off'): number | undefined
   saveProof(node: NodeId, proof: Proof): Promise<void>
   /** The runs of `tandem fence prove` that have begun and not ended, each with the tested node and the step that it has reached. */
   unfinished(): Promise<readonly (readonly [NodeId, ProofProgress])[]>
@@ -221,6 +223,12 @@ export function openFencer(options: FencerOptions): Fencer {
       return failures.find(why => why !== undefined)
     },
     proofOf,
+    tookMs(node, step) {
+      if (step === 'off') return proofOf(node as NodeId).off?.tookMs
+      const answered = tests.lastTest(node as NodeId)?.answers.filter(({ power }) => power !== 'unknown') ?? []
+      const times = answered.map(({ devices }) => devices.reduce((sum, { tookMs }) => sum + tookMs, 0))
+      return times.length === 0 ? undefined : Math.min(...times)
+    },
     saveProof,
     async unfinished() {
       await tools.proven

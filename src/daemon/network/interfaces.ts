@@ -77,6 +77,12 @@ export function interfaceFor(address: string, interfaces: readonly LocalInterfac
     .sort((a, b) => b.own.prefix - a.own.prefix)[0]?.at
 }
 
+/** Returns a function that names the interface of this host for an address, by the interfaces that are active now. */
+export function deviceFinder(): (address: string) => string | undefined {
+  const interfaces = activeInterfaces()
+  return address => interfaceFor(address, interfaces)?.device
+}
+
 /** The source address for ARP requests on that interface; undefined: it has only service addresses, which may move away. */
 export function sourceAddress(
   device: string,

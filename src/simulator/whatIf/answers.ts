@@ -124,7 +124,7 @@ function adviceOf(
   const fix = statuses.find(one => one.fix !== undefined)?.fix
   if (active !== undefined && (standby !== undefined || group.homes.length === 1)) return fix && sentence(fix)
   const found = active === undefined ? {} : standbyOf(world, group, active)
-  if ('why' in found) return `No standby: ${found.why}.`
+  if ('why' in found) return `No standby: ${found.why}.${fix === undefined ? '' : ` ${sentence(fix)}`}`
   // The node that holds a part of the group knows most about it.
   const [teller] = statuses
     .filter(({ why }) => why)

@@ -146,8 +146,8 @@ function resourceOffers(
 ): readonly Offer[] {
   const { name, resources } = groupWith(model, resource)!
   const at = resources.findIndex(one => one.name === resource)
-  if (resources[at]!.network !== undefined) return [] // an address does not fail: Tandem adds a missing one again at once
   const runs = frame?.groups.find(one => one.name === name)?.on.some(one => one.resources[at] === 'running')
+  if (resources[at]!.network !== undefined) return [[{ verb: 'fail', resource }, runs]] // an address can only be removed
   return [
     ...(['fail', 'break', 'hang', 'stop-fails'] as const).map((verb): Offer => [{ verb, resource }, runs]),
     [{ verb: 'repair', resource }, isBroken],

@@ -45,7 +45,7 @@ export function forecast(model: Model, actions: readonly TimedAction[], sinceMs 
     decisions: recording.decisions,
     heartbeats: recording.heartbeats.filter(({ atMs }) => atMs <= endMs),
     answers: answersOf(world, recording, sinceMs),
-    assumptions: assumptionsOf(model, actions),
+    assumptions: assumptionsOf(model, actions, recording.frames[0]!),
   }
 }
 

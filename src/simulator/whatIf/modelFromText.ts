@@ -10,6 +10,9 @@ export interface ConfigTexts {
   readonly agentsIni?: string
 }
 
+/** The name of any node, to read the files as that node would. The model is the same for all nodes but a witness. */
+export const firstNodeOf = (haCf: string): string => /^\s*node\s+(\S+)/im.exec(haCf)?.[1] ?? ''
+
 /** @throws if the files have errors. The message names the first one. */
 export function modelFromText({ haCf, haResources, agentsIni }: ConfigTexts, measured: Measurements = {}): Model {
   const files = {
@@ -18,7 +21,7 @@ export function modelFromText({ haCf, haResources, agentsIni }: ConfigTexts, mea
     authKeys: { name: 'authkeys', text: undefined },
     ...(agentsIni !== undefined && { agentsIni: { name: 'agents.ini', text: agentsIni } }),
   }
-  const nodeName = /^\s*node\s+(\S+)/m.exec(haCf)?.[1] ?? ''
+  const nodeName = firstNodeOf(haCf)
   const { settings, problems } = readSettings(files, { nodeName, hasScript: () => undefined }, keysAsBefore)
   if (settings !== undefined) return toModel(settings, measured)
   const { file, line, text } = problems.find(({ level }) => level === 'error')!

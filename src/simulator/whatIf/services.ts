@@ -70,7 +70,9 @@ export class Services {
       const instance = instancesOf(host.machine, this.world.groupOf(group))[at]!
       if (verb === 'repair') {
         if (this.faultsOn(host, resource)?.has('dead')) end(instance)
-      } else if (this.statesOn(host, group)[at] === 'running') {
+      } else if (this.statesOn(host, group)[at] !== 'running') continue
+      else if (resources[at]!.network !== undefined) this.removeAddress(host, instance, resources[at]!.start.ms)
+      else {
         this.addFaults(host, resource, faultsOf[verb])
         if (verb === 'fail' || verb === 'break') end(instance)
         if (verb !== 'stop-fails') this.check(host, group, at, resources[at]!.noticeMs)
@@ -98,6 +100,16 @@ export class Services {
       return isDead && run?.known && run.up > at ? 'failed' : 'stopped'
     }
     return instancesOf(host.machine, group).map(stateOf)
+  }
+
+  /** The kernel reports a removed address at once, and the agent adds it again. The core takes no part in that. */
+  private removeAddress({ manager }: Host, instance: Instance, afterMs: number): void {
+    const { untilMs } = instance
+    instance.untilMs = this.world.nowMs
+    this.world.after(afterMs, () => {
+      if (manager?.paused === false && instance.renewed) instance.untilMs = Math.max(instance.untilMs, untilMs)
+      this.changed()
+    })
   }
 
   private faultsOn({ node }: Host, resource: string): Set<Fault> | undefined {

@@ -40,6 +40,8 @@ function fillDisks(world: ForecastWorld, { groups, standby }: Present): void {
       const failed = failedOn.includes(host.node) ? 'it has failed there before' : undefined
       const blocked = blockedOn.includes(host.node) ? 'its stop has failed there' : undefined
       if (failed ?? blocked) failures.set(name as GroupName, { failed, blocked, givenUp: undefined, failures: [] })
+      // The model does not say which resource has failed. Any one keeps the group from starting again here.
+      if (failed && !runs) world.services.addFaults(host, world.groupOf(name).resources.at(-1)!.name, ['start-fails'])
       if (runs && owner === host.node) for (const one of instancesOf(host.machine, world.groupOf(name))) begin(one, 0)
     }
     host.disk.saved = { ...nothingSaved, standby: standby.includes(host.node), failures }
@@ -64,6 +66,7 @@ function breakParts(world: ForecastWorld, present: Present): void {
   const { model, wiring } = world
   for (const node of present.shutDown) perform(world, { verb: 'shutdown', node })
   for (const node of present.dead) perform(world, { verb: 'off', node })
+  if (present.heartbeatsBlocked) perform(world, { verb: 'cut-heartbeats' })
   for (const ping of present.deadPings) perform(world, { verb: 'ping-off', ping })
   for (const { name, noCarrierOn } of present.groups) {
     const network = model.groups.find(group => group.name === name)?.resources.find(one => one.network)?.network

@@ -1,26 +1,36 @@
 /** Which node would take over a group if its node lost power now. This uses the true state of the world, not only what nodes know. */
-import { successors } from '../../cluster/hosting.ts'
+import { claimOf } from '../../cluster/claims.ts'
+import { successors, whyUnable } from '../../cluster/hosting.ts'
 import { isPair, majorityOf } from '../../cluster/votes.ts'
 import type { ModelGroup } from '../../model.ts'
-import type { GroupName } from '../../types.ts'
 import type { ForecastWorld } from './world.ts'
 
-/** `why` is missing if `tandem status` on the active node gives the reason. */
+/** `why` is missing if tandemd does not run on the active node, or an operator has suspended fail-over. */
 type Standby = { readonly node: string } | { readonly why?: string }
 
 export function standbyOf(world: ForecastWorld, group: ModelGroup, active: string): Standby {
-  const name = group.name as GroupName
+  const line = world.groupOf(group.name)
   const c = world.host(active).manager?.cluster
-  if (c === undefined || c.standing.disarmed || c.standing.maintained.has(name)) return {}
-  const able = successors(c, world.groupOf(name)).filter(node => {
-    const claim = c.members.peers.get(node)?.report?.claims.get(name)
-    return world.working.includes(world.host(node)) && !claim?.unready && !claim?.outdated
-  })
-  const reasons = able.map(node => whyNot(world, group, active, node))
-  const node = able[reasons.indexOf(undefined)]
-  return node !== undefined ? { node } : reasons[0] === undefined ? {} : { why: reasons[0] }
+  if (c === undefined || c.standing.disarmed || c.standing.maintained.has(line.name)) return {}
+  const able = successors(c, line)
+  const reasons: string[] = []
+  for (const node of new Set([...able, ...line.homes.filter(one => one !== active)])) {
+    const claim = claimOf(c, line, node)
+    const isUp = world.working.includes(world.host(node))
+    const isUnheard = isUp && c.members.peers.get(node)?.health !== 'up'
+    let why: string | undefined
+    if (isUnheard) why = `${active} does not hear ${node}`
+    else if (!isUp || !able.includes(node)) why = `${node} ${whyUnable(c, line, node, false) ?? 'does not answer'}`
+    else if (claim?.outdated || claim?.unready)
+      why = `${node} ${claim.outdated ? 'has outdated data' : 'could not start it'}`
+    else why = whyNot(world, group, active, node)
+    if (why === undefined) return { node }
+    reasons.push(why)
+  }
+  return { why: [...new Set(reasons)].join('; ') }
 }
 
+/** Why a node that seems able would still not serve the group after the loss of `active`. */
 function whyNot(world: ForecastWorld, group: ModelGroup, active: string, node: string): string | undefined {
   const { model, wiring } = world
   const { config, connectivity } = world.host(node).manager!.cluster
