@@ -1,7 +1,7 @@
 /** The table of failures: every single failure, and every further failure in each degraded state. */
 import { choicesOf } from './choices.ts'
 import { forecast } from './forecast.ts'
-import type { Choice, Forecast, MatrixRow, Model } from './types.ts'
+import type { Choice, Forecast, MatrixRow, Model, TimedAction } from './types.ts'
 
 /** The failures that are possible at the end of a forecast. `stop-fails` is left out, because it has no effect by itself. */
 const failuresAfter = (model: Model, { frames }: Forecast): readonly Choice[] =>
@@ -23,17 +23,26 @@ export function* matrixRows(model: Model, degraded = false): Generator<MatrixRow
     yield { id: first.id, title: first.title, actions, answers: result.answers }
   }
   for (const { first, result } of states) {
-    const { keepaliveMs, deadtimeMs } = model.timing
-    // The second failure comes when the first has settled, and again half an interval after a heartbeat.
-    const atMs = Math.ceil((result.endMs + deadtimeMs) / keepaliveMs) * keepaliveMs
     const after = { id: first.id, title: first.title }
-    for (const { id, title, action } of failuresAfter(model, result)) {
-      const actions = [
-        { ...first.action, atMs: 0 },
-        { ...action, atMs },
-      ]
-      yield { id: `${first.id}+${id}`, title, after, actions, answers: forecast(model, actions, atMs).answers }
-    }
+    for (const row of rowsAfter(model, [{ ...first.action, atMs: 0 }], result))
+      yield { ...row, id: `${first.id}+${row.id}`, after }
+  }
+}
+
+/** A time at which the cluster has settled after a forecast. It is again half an interval after a heartbeat. */
+export const settledMs = ({ timing: { keepaliveMs, deadtimeMs } }: Model, { endMs }: Forecast): number =>
+  Math.ceil((endMs + deadtimeMs) / keepaliveMs) * keepaliveMs
+
+/** Yields a row for each failure that can follow these actions. Its `id` and its answers are those of that last failure. */
+export function* rowsAfter(
+  model: Model,
+  before: readonly TimedAction[],
+  result: Forecast = forecast(model, before),
+): Generator<MatrixRow> {
+  const atMs = before.length === 0 ? 0 : settledMs(model, result)
+  for (const { id, title, action } of failuresAfter(model, result)) {
+    const actions = [...before, { ...action, atMs }]
+    yield { id, title, actions, answers: forecast(model, actions, atMs).answers }
   }
 }
 
