@@ -1,7 +1,28 @@
 /** Builds dist/page.html: one file with the styles, the script, and the source of the worker that runs the simulator. */
 import { createHash } from 'node:crypto'
 import { mkdirSync, writeFileSync } from 'node:fs'
+import { runInThisContext } from 'node:vm'
 import { build } from 'esbuild'
+
+/** Replaces lessonModels.ts by the value that it exports. That file says why. */
+const readLessons = {
+  name: 'lessons',
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /\/lessonModels\.ts$/ }, async ({ path }) => {
+      const { outputFiles } = await build({ entryPoints: [path], bundle: true, globalName: 'built', write: false })
+      const { lessonModels } = runInThisContext(`(() => { ${outputFiles[0].text}; return built })()`)
+      // The models have most of their fields in common, and the page is short of room.
+      const [first] = Object.values(lessonModels)
+      const differs = ([key, value]) => JSON.stringify(value) !== JSON.stringify(first[key])
+      const entries = Object.entries(lessonModels).map(([id, model]) => {
+        const missing = Object.keys(first).filter(key => !(key in model))
+        if (missing.length > 0)
+          throw new Error(`the first lesson has ${missing}, but the lesson ${id} has not: reorder them`)
+        return `'${id}': { ...first, ...${JSON.stringify(Object.fromEntries(Object.entries(model).filter(differs)))} }`
+      })
+      return { contents: `const first = ${JSON.stringify(first)}; export const lessonModels = { ${entries} }` }
+    }),
+}
 
 /** Returns the `inputs` of esbuild's metafile, from which the package takes its list of licences. */
 export async function buildPage() {
@@ -16,6 +37,7 @@ export async function buildPage() {
     target: 'es2023',
     tsconfig: 'tsconfig.browser.json',
     metafile: true,
+    plugins: [readLessons],
     logLevel: 'warning',
   })
   const [style, script, worker] = ['page.css', 'page.js', 'worker.js'].map(name => {

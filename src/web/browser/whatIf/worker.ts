@@ -1,2 +1,32 @@
-/** Computes forecasts outside the thread that draws the page. */
-self.onmessage = ({ data }) => self.postMessage(data)
+/** Runs the core and the simulator outside the thread that draws the page. */
+import { rowsAfter } from '../../../simulator/whatIf/matrix.ts'
+import type { MatrixRow, Model } from '../../../simulator/whatIf/types.ts'
+import { actionsOf, type Plan, planOf } from './plan.ts'
+import type { Step } from './route.ts'
+
+export type Question = { readonly model: Model } & (
+  | { readonly asks: 'plan'; readonly steps: readonly Step[]; readonly isWhole: boolean }
+  /** Every failure that can follow these steps. The rows are sent one by one. */
+  | { readonly asks: 'rows'; readonly steps: Plan['steps'] }
+)
+
+/** The last reply to a question has `isLast`. */
+export interface Reply {
+  readonly plan?: Plan
+  readonly row?: MatrixRow
+  readonly error?: string
+  readonly isLast?: true
+}
+
+const reply = (message: Reply): void => self.postMessage(message)
+
+self.onmessage = ({ data: question }: MessageEvent<Question>) => {
+  try {
+    if (question.asks === 'plan')
+      return reply({ plan: planOf(question.model, question.steps, question.isWhole), isLast: true })
+    for (const row of rowsAfter(question.model, actionsOf(question.steps))) reply({ row })
+    reply({ isLast: true })
+  } catch (error) {
+    reply({ error: (error as Error).message, isLast: true })
+  }
+}

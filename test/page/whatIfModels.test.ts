@@ -1,0 +1,89 @@
+/** The view "What if?" with the clusters of etc-examples/, and with clusters that are hard to draw. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import type { Model } from '../../src/model.ts'
+import { forecast } from '../../src/simulator/whatIf/forecast.ts'
+import { modelFromText } from '../../src/simulator/whatIf/modelFromText.ts'
+import { isLong } from '../size.ts'
+import { expectAccessible, hasChromium, looks, useChromium } from './chromium.ts'
+import { answered, seek, textOf, useModelServer } from './whatIf.ts'
+
+const examples = readdirSync('etc-examples', { recursive: true, encoding: 'utf8' })
+  .filter(path => path.endsWith('ha.cf'))
+  .map(path => join('etc-examples', dirname(path)))
+  .map(folder => {
+    const read = (name: string): string => readFileSync(join(folder, name), 'utf8')
+    // Without agents.ini: only the agents on a host know which keys it may have.
+    const model = modelFromText({ haCf: read('ha.cf'), haResources: read('haresources') })
+    return [folder.replaceAll('/', '-'), model] as const
+  })
+
+const times = 'keepalive 1\nwarntime 3\ndeadtime 10\nauto_failback off'
+const long = ['a', 'b'].map(end => `monitoring-frankfurt-${end}.datacenter.example.org`)
+const five = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
+const fenced = (nodes: readonly string[]): string =>
+  nodes.map((node, at) => `fence ${node} fence_apc_snmp ip=10.0.0.20 plug=${at + 1}`).join('\n')
+
+const hard = Object.entries({
+  'five-nodes': {
+    haCf: `node ${five.join(' ')}\n${times}\nbcast eth0 eth1\n${fenced(five)}`,
+    haResources: Array.from({ length: 12 }, (_, n) => `${five[n % 5]} name=shop${n} 10.0.0.${100 + n} shop${n}`).join(
+      '\n',
+    ),
+  },
+  'long-names': {
+    haCf: `node ${long.join(' ')}\n${times}\nbcast enp129s0f0np0 enp129s0f1np1 bond0\nping 10.0.0.254 2001:db8:1234:5678::254\n${fenced(long)}`,
+    haResources: `${long[0]} IPaddr2::10.0.0.9/24/enp129s0f0np0 Filesystem::/dev/disk/by-label/monitoring::/srv/monitoring::ext4 MailTo::<b>root</b>`,
+  },
+  witness: {
+    haCf: `node alpha gamma\nwitness beta\n${times}\nbcast eth0 eth1`,
+    haResources: 'alpha name=web 10.0.0.100/24/eth0 nginx',
+  },
+}).map(([name, files]) => [name, modelFromText(files)] as const)
+
+describe.skipIf(!hasChromium)('the view shows what the simulator says', () => {
+  const open = useChromium()
+  const serve = useModelServer()
+
+  /** Opens the link of the status view for the home of the first group. */
+  async function expectForecast(model: Model) {
+    const node = model.groups[0]!.homes[0]!
+    const url = serve(model)
+    const { page, requests, errors } = await open(`${url}#what-if/off-${node}`)
+    await answered(page, `What if ${node} loses power?`)
+    await seek(page, model.timing.deadtimeMs)
+    for (const { group, nodes, sentence } of forecast(model, [{ verb: 'off', node, atMs: 0 }]).answers) {
+      const row = `.outcome [data-group="${group}"][data-nodes="${nodes.join(' ')}"]`
+      expect(await textOf(page, `${row} [data-sentence]`)).toBe(sentence)
+    }
+    expect((await page.locator('.host .head b').allTextContents()).sort()).toEqual(model.nodes)
+    expect(requests.filter(one => !one.startsWith(url))).toEqual([])
+    expect(errors).toEqual([])
+    return page
+  }
+
+  test('etc-examples/ has clusters', () => expect(examples.length).toBeGreaterThan(8))
+
+  test.each(isLong ? examples : examples.filter(([name]) => name.endsWith('nagios-drbd')))(
+    '%s',
+    async (name, model) => {
+      const page = await expectForecast(model)
+      if (isLong) await expectAccessible(page, name, [looks[0]!, looks[3]!])
+      await page.close()
+    },
+  )
+
+  test.each(isLong ? hard : hard.slice(1, 2))('%s', { timeout: 180_000 }, async (name, model) => {
+    const page = await expectForecast(model)
+    await expectAccessible(page, name, isLong ? looks : [looks[2]!])
+    await page.close()
+  })
+
+  test('without a model it says why, and offers the lessons', async () => {
+    const { page } = await open(`${serve(undefined)}#what-if`)
+    expect(await textOf(page, 'main [role=alert]')).toMatch(/status 503.*tandem status/)
+    await page.getByRole('link', { name: 'Three nodes' }).click()
+    await answered(page, 'one of three nodes')
+  })
+})
