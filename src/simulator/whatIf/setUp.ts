@@ -8,7 +8,7 @@ import { isDirectCable, partId } from './parts.ts'
 import { order, perform } from './perform.ts'
 import { ForecastWorld } from './world.ts'
 
-/** A manager takes over nothing in its first deadtime. Each step of the set-up must also have taken effect on all nodes. */
+/** After this time every node has noticed a broken part, and has acted on that. */
 const settleMs = ({ timing, deadpingMs }: Model): number =>
   Math.max(timing.deadtimeMs, deadpingMs) + 4 * timing.keepaliveMs + 1_000
 
@@ -26,7 +26,7 @@ export function setUp(model: Model): ForecastWorld {
     breakParts(world, present)
   }
   // All nodes send their heartbeats at multiples of keepalive. A real failure comes half an interval after one, on average.
-  const beats = Math.ceil((world.nowMs + settleMs(model)) / timing.keepaliveMs)
+  const beats = Math.ceil((present ? world.nowMs + settleMs(model) : 1_000) / timing.keepaliveMs) + 3
   world.run((beats + 0.5) * timing.keepaliveMs)
   world.services.isInstant = false
   return world
