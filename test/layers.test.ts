@@ -232,7 +232,7 @@ test('the command starts without the heavy packages', async () => {
   expect(Object.keys(metafile.inputs).filter(path => path.startsWith('src/beat/'))).toEqual([])
 })
 
-test('only the commands that read metadata load the XML parser', async () => {
+test('only the commands that need them load the XML parser and the simulator', async () => {
   const programs = ['src/cli/main.ts', 'src/daemon/main.ts', 'src/beat/main.ts']
   const { metafile } = await bundle(programs, { packages: 'external' })
   const loadedBy = (file: string): Set<string> => {
@@ -243,6 +243,8 @@ test('only the commands that read metadata load the XML parser', async () => {
   }
   expect(loadedBy('src/cli/check/check.ts')).toContain('fast-xml-parser')
   for (const program of programs) expect(loadedBy(program)).not.toContain('fast-xml-parser')
+  expect(loadedBy('src/cli/simulate/simulate.ts')).toContain('src/simulator/host.ts')
+  for (const program of programs) expect(loadedBy(program)).not.toContain('src/simulator/host.ts')
 })
 
 /**

@@ -54,7 +54,7 @@ const otherNames: Readonly<Record<string, string>> = {
   describe: 'tandem agent describe NAME',
   agents: 'tandem agent list',
   why: 'tandem explain',
-  'what-if': 'tandem simulate',
+  'what-if': 'tandem simulate --matrix',
   log: 'tandem history',
   events: 'tandem history',
 }

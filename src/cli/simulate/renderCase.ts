@@ -53,14 +53,14 @@ function answerLines(answers: readonly Answer[], { width, color }: Layout): stri
 
 const tones: Readonly<Record<Decision['level'], Tone>> = { info: 'plain', warning: 'plain', error: 'bad' }
 /** A title that is longer than this gets its reason on the next line. */
-const titleWidthMax = 36
+const titleWidthMax = 44
 
 function timeLine(decisions: readonly Decision[], { width, color }: Layout): string[] {
   const paint = painter(color)
   const times = decisions.map(({ atMs }) => `${(atMs / 1000).toFixed(1)} s`)
   const timeWidth = Math.max(...times.map(({ length }) => length))
   const fitting = decisions.filter(
-    ({ title, reason }) => reason !== '' && title.length <= Math.min(titleWidthMax, width / 2 - 10),
+    ({ title, reason }) => reason !== '' && title.length <= Math.min(titleWidthMax, width - 45),
   )
   const titleWidth = Math.max(0, ...fitting.map(({ title }) => title.length))
   const margin = ' '.repeat(timeWidth + 4)
@@ -82,6 +82,6 @@ export function renderBasis({ text }: Basis, assumptions: readonly string[], { w
   const items = assumptions.flatMap(one =>
     indented('    ', one, width).map((line, at) => (at === 0 ? `  - ${line.trimStart()}` : line)),
   )
-  const lines = [...indented('', `${text}${items.length > 0 ? ' Assumptions:' : ''}`, width), ...items]
+  const lines = [...indented('', text, width), ...(items.length > 0 ? ['Assumed:'] : []), ...items]
   return lines.map(line => `${painter(color)({ text: line, tone: 'dim' })}\n`).join('')
 }

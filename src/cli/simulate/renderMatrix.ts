@@ -1,5 +1,5 @@
 /** The text of `tandem simulate --matrix`: one row for each failure, with the outage and the result. */
-import { briefName } from '../../config/groupNames.ts'
+import { briefName, wordsOf } from '../../config/groupNames.ts'
 import type { Model } from '../../model.ts'
 import { outageText } from '../../simulator/whatIf/answers.ts'
 import { choicesOf } from '../../simulator/whatIf/choices.ts'
@@ -15,24 +15,43 @@ interface Result {
 
 const outageWidth = 7
 
+/** Returns a function that shortens the name of a resource in a title to a word that no other resource has, such as its agent. */
+function shortener({ groups }: Model): (title: string) => string {
+  const names = groups.flatMap(({ resources }) => resources.map(({ name }) => name))
+  const isOwn = (word: string): boolean => names.filter(name => wordsOf(name).includes(word)).length === 1
+  return title => {
+    const [first = '', ...rest] = title.split(' ')
+    const words = names.includes(first) ? wordsOf(first).filter(isOwn) : []
+    // An address says more than the name of its agent.
+    const word = words.find(one => /^[\d.]+$/.test(one) && one.includes('.')) ?? words.find(one => !/[:/]/.test(one))
+    return [word ?? first, ...rest].join(' ')
+  }
+}
+
 /** Yields the lines of the table while the rows are computed, and a summary after them. */
 export function* matrixLines(model: Model, rows: Iterable<MatrixRow>, { width, color }: Layout): Generator<string> {
   const paint = painter(color)
+  const brief = shortener(model)
   const titles = choicesOf(model).flatMap(({ kind, title, action }) =>
-    kind === 'failure' && action.verb !== 'stop-fails' ? title.length : [],
+    kind === 'failure' && action.verb !== 'stop-fails' ? brief(title).length : [],
   )
-  const titleWidth = Math.min(Math.max(...titles), Math.floor(width * 0.4))
+  const titleWidth = Math.min(Math.max(...titles), Math.floor(width * 0.43))
   const resultWidth = width - titleWidth - outageWidth - 6
   const line = (title: string, outage: string, text: string, tone: Tone = 'plain'): string =>
     `  ${title.padEnd(titleWidth)}  ${paint({ text: `${outage.padStart(outageWidth)}  ${text}`, tone })}`.trimEnd()
-  const head = paint({ text: line('failure', 'outage', 'result'), tone: 'dim' })
+  const [only, second] = model.groups
+  const heading = `result for ${brief(only!.name)}`
+  const head = paint({
+    text: line('failure', 'outage', second || heading.length > resultWidth ? 'result' : heading),
+    tone: 'dim',
+  })
   const done: MatrixRow[] = []
   yield* ['Every single failure', '', head]
   for (const row of rows) {
     if (row.after !== undefined && row.after.id !== done.at(-1)?.after?.id)
-      yield* ['', ...indented('', `First ${row.after.title}, and later:`, width), '', head]
+      yield* ['', ...indented('', `First ${brief(row.after.title)}, and later:`, width), '', head]
     done.push(row)
-    const left = indented('', row.title, titleWidth)
+    const left = indented('', brief(row.title), titleWidth)
     const right = resultsOf(model, row.answers).flatMap(({ outage, text, tone }) =>
       indented('', text, resultWidth).map((part, at): Result => ({ outage: at === 0 ? outage : '', text: part, tone })),
     )
@@ -55,7 +74,9 @@ function resultsOf({ groups }: Model, answers: readonly Answer[]): readonly Resu
     const { outageMs, outcome } = answer
     const outage =
       outageMs === undefined ? (outcome === 'stopped' ? '-' : 'no end') : outageMs === 0 ? 'none' : outageText(outageMs)
-    return { outage, text: `${nameOf(answer)} ${answer.short}`, tone: isAffected(answer) ? toneOf(answer) : 'plain' }
+    const short = answer.short.replace('without a standby', 'no standby')
+    const text = groups.length === 1 ? short.replace(/^is /, '') : `${nameOf(answer)} ${short}`
+    return { outage, text, tone: isAffected(answer) ? toneOf(answer) : 'plain' }
   })
   const without = alone.length > 3 ? `${alone.length} groups` : list(alone.map(nameOf))
   if (alone.length > 0) return [...results, { outage: 'none', text: `no standby for ${without}`, tone: 'plain' }]

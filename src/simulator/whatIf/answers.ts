@@ -38,7 +38,7 @@ export function answersOf(world: ForecastWorld, { frames, moves }: Recording, si
       isServed,
       statuses.some(({ state }) => state === 'halted'),
     )
-    const move = moves.findLast(one => one.group === group.name && one.atMs >= sinceMs)
+    const move = moves.findLast(one => one.group === group.name && one.atMs >= sinceMs && one.now.because !== 'adopted')
     const facts = {
       group: group.name,
       outcome,

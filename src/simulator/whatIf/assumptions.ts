@@ -6,24 +6,21 @@ import type { Action, Frame } from './types.ts'
 /** From the moment at which a host is switched on until Tandem starts there. */
 export const bootMs = 20_000
 
-/** Lists at most three names. */
-const some = (names: readonly string[]): string =>
-  listed(names.length > 3 ? [...names.slice(0, 2), `${names.length - 2} more`] : names)
-
 /** One sentence for each assumption that can affect a forecast with these actions. */
 export function assumptionsOf(model: Model, actions: readonly Action[], first: Frame): readonly string[] {
   const { groups, fences, networks, present, watchdog } = model
   const resources = groups.flatMap(group => group.resources)
   const does = (...verbs: Action['verb'][]): boolean => actions.some(({ verb }) => verbs.includes(verb))
-  const [fence] = fences.filter(({ off }) => !off.measured)
+  const untimed = fences.filter(({ off }) => !off.measured)
+  const unasked = fences.find(({ ask }) => !ask.measured)
   const sentences = [
     ...differencesOf(model, first),
-    ...timesOf(resources, 'start'),
-    ...timesOf(resources, 'stop'),
-    does('fail', 'break', 'hang') &&
-      'The next check finds a failed resource after half its monitor_interval, on average.',
-    fence &&
-      `Fencing was never timed here: assumed ${seconds(fence.ask.ms + fence.off.ms)}. To measure it, type: tandem fence prove ${fence.node}`,
+    ...timesOf(resources),
+    does('fail', 'break', 'hang') && 'A check finds a failed resource after half its monitor_interval, the average.',
+    does('break', 'hang', 'stop-fails') && 'A start or stop that fails takes as long as one that succeeds.',
+    untimed.length > 0 &&
+      `No switch-off of ${listed(untimed.map(({ node }) => node))} is on record here, so each counts as ${seconds(untimed[0]!.off.ms)}.`,
+    unasked && `A fence device answers in ${seconds(unasked.ask.ms)}.`,
     fences.length > 0 &&
       `The fence devices are reached over ${networks[0]!.name}, and still answer when their node has no power.`,
     resources.some(({ drbd }) => drbd) &&
@@ -51,10 +48,19 @@ function differencesOf({ present }: Model, { groups }: Frame): readonly string[]
 }
 
 /** Addresses are left out: they take a few milliseconds. */
-function timesOf(resources: readonly ModelResource[], op: 'start' | 'stop'): readonly string[] {
-  const assumed = resources.filter(one => !one[op].measured && one.network === undefined)
-  return [...new Set(assumed.map(one => one[op].ms))].map(ms => {
-    const names = assumed.filter(one => one[op].ms === ms).map(({ name }) => name)
-    return `No ${op} of ${some(names)} is on record: assumed ${seconds(ms)}${names.length > 1 ? ' each' : ''}.`
-  })
+function timesOf(resources: readonly ModelResource[]): readonly string[] {
+  const services = resources.filter(({ network }) => network === undefined)
+  const lacking = (op: 'start' | 'stop'): readonly ModelResource[] => services.filter(one => !one[op].measured)
+  const [starts, stops] = [lacking('start'), lacking('stop')]
+  const sentence = (ops: string, op: 'start' | 'stop', which: readonly ModelResource[]): readonly string[] => {
+    if (which.length === 0) return []
+    const names = which.length > 2 ? `${which.length} resources` : listed(which.map(({ name }) => name))
+    const times = listed([...new Set(which.map(one => seconds(one[op].ms)))])
+    return [`No ${ops} of ${names} is on record here, so each counts as ${times}.`]
+  }
+  const isSame =
+    starts.length === stops.length && starts.every((one, at) => one === stops[at] && one.start.ms === one.stop.ms)
+  return isSame
+    ? sentence('start or stop', 'start', starts)
+    : [...sentence('start', 'start', starts), ...sentence('stop', 'stop', stops)]
 }

@@ -73,7 +73,7 @@ function wordsOf(node: string, note: Note): Words | undefined {
     case 'both-hold':
       return [`${node} finds ${note.group} on ${note.node} too`]
     case 'refused':
-      return [`${node} refuses "tandem ${note.words}"`, note.why]
+      return [`${node} refuses the order "${note.words}"`, note.why]
     case 'ordered':
       return note.words.startsWith('fence off') ? [`${node} orders a switch-off`, note.words] : undefined
     case 'maintenance':

@@ -36,12 +36,15 @@ export function setUp(model: Model): ForecastWorld {
 function fillDisks(world: ForecastWorld, { groups, standby }: Present): void {
   for (const host of world.hosts) {
     const failures = new Map<GroupName, GroupFailures>()
-    for (const { name, owner, runs, failedOn, blockedOn } of groups) {
+    for (const { name, owner, runs, failedOn, blockedOn, outdatedOn, unreadyOn } of groups) {
       const failed = failedOn.includes(host.node) ? 'it has failed there before' : undefined
       const blocked = blockedOn.includes(host.node) ? 'its stop has failed there' : undefined
       if (failed ?? blocked) failures.set(name as GroupName, { failed, blocked, givenUp: undefined, failures: [] })
-      // The model does not say which resource has failed. Any one keeps the group from starting again here.
-      if (failed && !runs) world.services.addFaults(host, world.groupOf(name).resources.at(-1)!.name, ['start-fails'])
+      // The model does not say which resource would fail to start. Take DRBD, which refuses outdated data, or else the last one.
+      if ((failed && !runs) || [...outdatedOn, ...unreadyOn].includes(host.node)) {
+        const { resources } = world.model.groups.find(group => group.name === name)!
+        world.services.addFaults(host, (resources.find(({ drbd }) => drbd) ?? resources.at(-1)!).name, ['start-fails'])
+      }
       if (runs && owner === host.node) for (const one of instancesOf(host.machine, world.groupOf(name))) begin(one, 0)
     }
     host.disk.saved = { ...nothingSaved, standby: standby.includes(host.node), failures }
