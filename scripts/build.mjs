@@ -23,6 +23,7 @@ const result = await build({
     'tandem-beat': 'src/beat/main.ts',
     tandem: 'src/cli/main.ts',
     'tandem-gearman': 'src/gearman/main.ts',
+    'tandem-page': 'src/web/server/main.ts',
     'tandem-mysql2': 'mysql2',
     'tandem-ssh': 'src/cli/remote/sshLibrary.ts',
   },

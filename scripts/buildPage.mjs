@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { runInThisContext } from 'node:vm'
+import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 
 /** Replaces lessonModels.ts by the value that it exports. That file says why. */
@@ -77,6 +78,7 @@ export async function buildPage() {
 `
   mkdirSync('dist', { recursive: true })
   writeFileSync('dist/page.html', html)
+  writeFileSync('dist/page.html.gz', gzipSync(html, { level: 9 }))
   return metafile.inputs
 }
 

@@ -93,6 +93,19 @@ const layers: readonly Layer[] = [
     ],
     pure: false,
   },
+  { part: 'src/web/update.ts', below: ['src/daemon/'], pure: false },
+  // Sees tandemd only through a socket. It shares the types, the text of the metrics, and the place of that socket.
+  {
+    part: 'src/web/server/',
+    below: [
+      'src/noDebugger.ts',
+      'src/daemon/control/',
+      'src/daemon/status/',
+      'src/daemon/jsonLines.ts',
+      'src/web/update.ts',
+    ],
+    pure: false,
+  },
   // `tandem check` lets the agents check the resources in haresources, so commands may import agents.
   {
     part: 'src/cli/',
@@ -103,6 +116,7 @@ const layers: readonly Layer[] = [
       'src/noteText.ts',
       'src/agents/',
       'src/daemon/',
+      'src/web/server/',
       'package.json',
     ],
     pure: false,
@@ -112,7 +126,7 @@ const layers: readonly Layer[] = [
   // The web page. It runs in a browser: the build fails if it imports a module of Node.js.
   {
     part: 'src/web/browser/',
-    below: [...core, 'src/noteText.ts', 'src/simulator/', 'src/daemon/', 'src/cli/', 'src/web/'],
+    below: [...core, 'src/noteText.ts', 'src/simulator/', 'src/daemon/', 'src/cli/', 'src/web/update.ts'],
     pure: false,
   },
   // Writes the manual pages and the shell completion from the tables that the programs use.

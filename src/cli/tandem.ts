@@ -15,6 +15,7 @@ import { addMigrate } from './migrate/commands.ts'
 import { addMysql } from './mysql/commands.ts'
 import { runOn, takeNode } from './onNode.ts'
 import { addOrders } from './orderCommands.ts'
+import { addPage } from './pageCommand.ts'
 import { addSetup } from './setup/command.ts'
 import { addSimulate } from './simulate/command.ts'
 import { failureCode, pluginCommand } from './status/plugin.ts'
@@ -50,6 +51,8 @@ const otherNames: Readonly<Record<string, string>> = {
   show: 'tandem status',
   list: 'tandem status, or tandem agent list',
   monitor: 'tandem status --watch',
+  web: 'tandem page',
+  gui: 'tandem page',
   notify: 'tandem alert test',
   describe: 'tandem agent describe NAME',
   agents: 'tandem agent list',
@@ -187,6 +190,7 @@ export function commands(terminal: Terminal, finish: (code: number) => void): Co
     .argument('<what>', 'groups or nodes')
     .action(async (what: string) => finish(await namesCommand(what, program.opts<GlobalFlags>().runDir, terminal)))
   addHistory(program, terminal, finish)
+  addPage(program, terminal, finish)
   program.commandsGroup('Groups:')
   addOrders(program, terminal, finish)
   program.commandsGroup('Planned work:')
