@@ -1,18 +1,32 @@
-/** The top line, and the view that the address names: `#what-if...` or the status. */
-import { useEffect, useState } from 'preact/hooks'
+/** The top line, the title and icon of the tab, and the view that the address names: `#what-if...` or the status. */
+import { useLayoutEffect, useState } from 'preact/hooks'
+import { clockOf } from '../../cli/terminal.ts'
+import type { Connection } from './connection.ts'
+import { type Sign, shapes } from './Mark.tsx'
+import { bandOf } from './status/band.ts'
+import { StatusView } from './status/StatusView.tsx'
 import { WhatIf } from './whatIf/WhatIf.tsx'
 
-/** False if the page was opened from a disk. Then there is no cluster to ask, and the page is a playground. */
-const isLive = location.protocol !== 'file:'
-
-export function Shell() {
+export function Shell({ connection }: { readonly connection: Connection }) {
   const hash = useHash()
+  const isLive = !connection.hasNoServer
   const isWhatIf = !isLive || /^#what-if(\/|$)/.test(hash)
+  const band = bandOf(connection)
+  const status = connection.overview?.status
+  const name = status?.cluster ?? 'Tandem'
+  // People leave the tab open in the background, so trouble shows in its title in both views. Otherwise "What if?" sets it.
+  useIcon(band?.sign)
+  useLayoutEffect(() => {
+    const title = `${band?.title} – ${name}`
+    if (band && (!isWhatIf || band.sign !== 'ok') && document.title !== title) document.title = title
+    else if (isWhatIf && band?.sign === 'ok' && !document.title.startsWith('What if'))
+      document.title = `What if? – ${name}`
+  })
   return (
     <>
       <header class="top">
         <div class="wide">
-          <b>Tandem</b>
+          <b>{name}</b>
           {isLive && (
             <nav aria-label="Views">
               <a href="#status" aria-current={isWhatIf ? undefined : 'page'}>
@@ -23,19 +37,50 @@ export function Shell() {
               </a>
             </nav>
           )}
+          {status && (
+            <span class="soft">
+              {connection.lost && 'last '}seen from {status.node} at <time>{clockOf(status.time).slice(0, 8)}</time>
+            </span>
+          )}
+          {/* Only the title, because it changes with the state and not with the time. */}
+          <span class="unseen" role="status">
+            {band?.title}
+          </span>
         </div>
       </header>
-      {isWhatIf ? <WhatIf route={hash.replace(/^#(what-if\/?)?/, '')} isLive={isLive} /> : <main />}
+      {isWhatIf ? (
+        <WhatIf route={hash.replace(/^#(what-if\/?)?/, '')} isLive={isLive} />
+      ) : (
+        <StatusView band={band} connection={connection} />
+      )}
     </>
   )
 }
 
 function useHash(): string {
   const [hash, setHash] = useState(location.hash)
-  useEffect(() => {
+  useLayoutEffect(() => {
     const update = (): void => setHash(location.hash)
     addEventListener('hashchange', update)
     return () => removeEventListener('hashchange', update)
   }, [])
   return hash
+}
+
+/** The colour of each sign, and of the lines on it. They are visible on light and on dark tabs. */
+const iconColours: Readonly<Record<Sign, readonly [string, string]>> = {
+  ok: ['#0a8a63', '#fff'],
+  soon: ['#f0ad00', '#000'],
+  now: ['#d92d20', '#fff'],
+  moving: ['#1570cd', '#fff'],
+  pause: ['#1570cd', '#fff'],
+}
+
+function useIcon(sign: Sign = 'moving'): void {
+  useLayoutEffect(() => {
+    const [[outline, lines], [fill, stroke]] = [shapes[sign], iconColours[sign]]
+    const paths = `<path d="${outline}" fill="${fill}"/><path d="${lines}" fill="none" stroke="${stroke}" stroke-width="2.6"/>`
+    const icon = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 24 24">${paths}</svg>`
+    document.querySelector('link')!.href = `data:image/svg+xml,${encodeURIComponent(icon)}`
+  }, [sign])
 }

@@ -1,0 +1,43 @@
+/** Sentences, each with a command and a button that copies it. */
+import { useRef, useState } from 'preact/hooks'
+import type { Step } from './advice.ts'
+import { bound, capital } from './Text.tsx'
+
+export const Commands = ({ steps }: { readonly steps: readonly Step[] }) => (
+  <ul class="commands">
+    {steps.map(({ text, command }) => (
+      <li key={command ?? text}>
+        {bound(capital(text))}
+        {command !== undefined && <Command command={command} />}
+      </li>
+    ))}
+  </ul>
+)
+
+const saidForMs = 2_000
+
+function Command({ command }: { readonly command: string }) {
+  const code = useRef<HTMLElement>(null)
+  const [label, setLabel] = useState('Copy')
+  async function copy(): Promise<void> {
+    try {
+      await navigator.clipboard.writeText(command)
+      setLabel('Copied')
+    } catch {
+      // Browsers offer navigator.clipboard only over https and on localhost.
+      getSelection()?.selectAllChildren(code.current!)
+      setLabel(document.execCommand('copy') ? 'Copied' : 'Selected')
+    }
+    setTimeout(() => setLabel('Copy'), saidForMs)
+  }
+  return (
+    <div>
+      <code ref={code}>
+        {command.split(/( )/).map(word => (word === ' ' ? word : <span key={undefined}>{word}</span>))}
+      </code>
+      <button type="button" aria-label={`${label}: ${command}`} onClick={copy}>
+        {label}
+      </button>
+    </div>
+  )
+}

@@ -1,0 +1,168 @@
+/** The status view, in the order of reading: the band, the answers, problems, the board, the past, and commands. */
+import './status.css'
+import { type Answer, answersOf, momentOf } from '../../../cli/status/answers.ts'
+import { clockOf, dayOf } from '../../../cli/terminal.ts'
+import type { StatusProblem } from '../../../daemon/control/protocol.ts'
+import type { Overview } from '../../../daemon/status/overview.ts'
+import type { Connection } from '../connection.ts'
+import { Mark } from '../Mark.tsx'
+import { nextSteps, stepsOf } from './advice.ts'
+import { Board, isLarge } from './Board.tsx'
+import type { Band } from './band.ts'
+import { Commands } from './Commands.tsx'
+import { barsOf, barsSoFar, Phases } from './Phases.tsx'
+import { bound, capital, Text } from './Text.tsx'
+
+export function StatusView({ band, connection }: { readonly band: Band | undefined; readonly connection: Connection }) {
+  const { overview, lost } = connection
+  if (band === undefined) return <main class="status" aria-busy="true" />
+  return (
+    <main class="status">
+      <TopBand band={band} overview={overview} />
+      {overview && (
+        <div class={lost ? 'old' : ''}>
+          <div class="wide">
+            <dl class="answers">{answersOf(overview.status).map(answerRow)}</dl>
+            <Problems problems={problemsOf(overview).filter(one => !band.problems?.includes(one))} />
+            <div class={isLarge(overview) ? 'parts large' : 'parts'}>
+              <Board overview={overview} />
+              <Past overview={overview} isMoving={band.sign === 'moving'} />
+              <section class="next-steps">
+                <h2>Commands</h2>
+                <Commands steps={nextSteps(overview)} />
+              </section>
+            </div>
+          </div>
+        </div>
+      )}
+    </main>
+  )
+}
+
+function TopBand({ band, overview }: { readonly band: Band; readonly overview: Overview | undefined }) {
+  const { sign, title, headline, reasons, fixes } = band
+  const bars = sign === 'moving' && overview ? barsSoFar(overview) : []
+  return (
+    <div class={`band ${sign}`}>
+      <div class="wide">
+        <div>
+          <h1>
+            <Mark sign={sign} /> {title}
+          </h1>
+          {sign !== 'ok' && <p class="headline">{bound(capital(headline))}</p>}
+          {reasons.map((reason, at) => (
+            <p key={at}>{bound(capital(reason.trim())).replace(/(?<![.?])$/, '.')}</p>
+          ))}
+        </div>
+        {bars.length > 0 ? <Phases bars={bars} /> : fixes.length > 0 && <Commands steps={fixes.flatMap(stepsOf)} />}
+      </div>
+    </div>
+  )
+}
+
+function answerRow({ question, answer, detail, trouble, dying }: Answer) {
+  const sign = trouble && (trouble === 'risk' ? 'soon' : 'now')
+  // Names keep their case, so the question about a single group stays as it is.
+  const shown = question.endsWith(':') || question === 'last drill' ? capital(question.replace(/:$/, '')) : question
+  return (
+    <div key={question || detail}>
+      <dt>{shown || 'Note'}</dt>
+      {answer !== '' && (
+        <dd class="answer">
+          <Text text={answer.replace(/[:,]$/, '')} sign={sign} />
+        </dd>
+      )}
+      <dd>
+        {bound(detail.replace(/^\(([^()]*)\)$/, '$1'))}{' '}
+        {dying !== undefined && (
+          <a href={`#what-if/off-${encodeURIComponent(dying)}`} aria-label={`Watch it: ${dying} dies`}>
+            Watch it
+          </a>
+        )}
+      </dd>
+    </div>
+  )
+}
+
+/** A group that runs, but has failed on another node, is no problem of the status. An operator must still clear it. */
+function problemsOf({ status }: Overview): readonly StatusProblem[] {
+  const failed = status.groups.filter(({ state, failedOn }) => state === 'running' && failedOn.length > 0)
+  return [
+    ...status.problems,
+    ...failed.map(({ name, failedOn, fix }): StatusProblem => {
+      return {
+        level: 'warning',
+        code: 'FAILED',
+        text: `${name} has failed on ${failedOn.join(' and ')}`,
+        ...(fix && { fix }),
+      }
+    }),
+  ]
+}
+
+const Problems = ({ problems }: { readonly problems: readonly StatusProblem[] }) =>
+  problems.length > 0 && (
+    <section class="problems">
+      <h2>{problems.some(({ level }) => level === 'error') ? 'Problems' : 'Warnings'}</h2>
+      <ul>
+        {problems.map(({ level, text, fix }, at) => (
+          <li key={at}>
+            <p>
+              <Text text={capital(text)} sign={level === 'error' ? 'soon' : undefined} />
+            </p>
+            {fix !== undefined && <Commands steps={stepsOf(fix)} />}
+          </li>
+        ))}
+      </ul>
+    </section>
+  )
+
+function Past({ overview, isMoving }: { readonly overview: Overview; readonly isMoving: boolean }) {
+  const { status, lastMove, records } = overview
+  const data = status.groups.flatMap(({ data = [] }) => data)
+  const when = (time: string): string =>
+    dayOf(time) === dayOf(status.time) ? clockOf(time).slice(0, 8) : momentOf(time, status.time)
+  return (
+    <div class="side">
+      {data.length > 0 && (
+        <section>
+          <h2>Databases</h2>
+          {data.map(line => (
+            <p key={line}>{bound(line)}</p>
+          ))}
+        </section>
+      )}
+      {lastMove && !(isMoving && lastMove.state === 'unfinished') && (
+        <section class="last-move">
+          <h2>Last move</h2>
+          <p class="soft">
+            {bound(
+              `${lastMove.group} from ${lastMove.from} to ${lastMove.to}, ${momentOf(lastMove.time, status.time)}: ${lastMove.because}`,
+            )}
+          </p>
+          {lastMove.phases.length > 0 && <Phases bars={barsOf(lastMove.phases)} />}
+          {lastMove.state === 'failed' && (
+            <p>
+              <Text text={lastMove.end} sign="now" />
+            </p>
+          )}
+        </section>
+      )}
+      {records.length > 0 && (
+        <section>
+          <h2>What happened</h2>
+          <ol class="records">
+            {records.map(({ time, level, text }, at) => (
+              <li key={at}>
+                <time dateTime={time}>{bound(when(time))}</time>
+                <span>
+                  <Text text={text} sign={level === 'ERROR' || level === 'CRIT' ? 'soon' : undefined} />
+                </span>
+              </li>
+            ))}
+          </ol>
+        </section>
+      )}
+    </div>
+  )
+}

@@ -1,0 +1,54 @@
+/** Commands to copy: those in the advice of tandemd, and those that make sense in the present state. */
+import { successorOf } from '../../../cli/status/answers.ts'
+import { briefName } from '../../../config/groupNames.ts'
+import type { Status } from '../../../daemon/control/protocol.ts'
+import type { Overview } from '../../../daemon/status/overview.ts'
+import { isWell } from '../../../daemon/status/standing.ts'
+
+export interface Step {
+  readonly text: string
+  readonly command?: string
+}
+
+const program = '(?:tandem|systemctl|journalctl|drbdadm|nft|tcpdump|modprobe|apt|ip|ss) '
+const one = `${program}(?:"[^"]*"|[^;,()".]|\\.(?=\\S))+`
+const commandIn = new RegExp(`: (${one}(?:; ${one})*)`)
+
+/** Splits advice such as `repair the cause, then type: tandem clear web` into sentences and their commands. */
+export function stepsOf(advice: string): readonly Step[] {
+  const parts = advice.split(commandIn)
+  return parts.flatMap((part, at) => {
+    if (at % 2 === 1) return []
+    const [text, command] = [part.replace(/^[\s;,.)]+/, ''), parts[at + 1]?.trim()]
+    return command === undefined ? (text === '' ? [] : { text }) : { text: `${text}:`, command }
+  })
+}
+
+/** Quotes a name for the shell if it needs that. */
+export const quoted = (name: string): string =>
+  /^[\w@%+=:,./-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`
+
+export function nextSteps({ status, lastMove }: Overview): readonly Step[] {
+  const { groups, nodes } = status
+  const group = groups.find(one => !isWell(one)) ?? groups[0]
+  const name = group && quoted(briefName(group, groups))
+  const isWellNow = status.state === 'ok'
+  const next = group && successorOf(group)?.node
+  const steps: readonly (readonly [applies: unknown, text: string, command: string])[] = [
+    [isWellNow && next, `Move ${group?.name} to ${next}`, `tandem move ${name} --to ${quoted(next ?? '')}`],
+    [isWellNow && isUnproven(status), 'Prove fencing: really switch a node off and on', 'tandem fence prove'],
+    [isWellNow && next, 'Rehearse a fail-over and measure it', 'tandem drill'],
+    [isWellNow && next, 'Before a switch is restarted', 'tandem disarm --for 30m --reason "new firmware"'],
+    [!isWellNow, 'What has happened, in order', 'tandem history --since 1h'],
+    [
+      nodes.some(({ links }) => links.some(({ state }) => state !== 'up')),
+      'Which node hears which?',
+      'tandem status --links',
+    ],
+    [group, `Why is ${group?.name} where it is?`, `tandem explain ${name}`],
+    [!isWellNow && lastMove, 'The parts of the last move', 'tandem timeline'],
+  ]
+  return steps.flatMap(([applies, text, command]) => (applies ? { text, command } : []))
+}
+
+const isUnproven = ({ nodes }: Status): boolean => nodes.some(({ here, fence }) => !here && fence && !fence.proven)

@@ -1,0 +1,193 @@
+/** The band at the top of the status view: whether an operator must act, why, and what helps. The first rule that applies decides. */
+import { momentOf, someOf } from '../../../cli/status/answers.ts'
+import { clockOf, list, span } from '../../../cli/terminal.ts'
+import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../../daemon/control/protocol.ts'
+import type { Overview } from '../../../daemon/status/overview.ts'
+import { isDown, isFailed, isServing } from '../../../daemon/status/standing.ts'
+import type { Connection } from '../connection.ts'
+import type { Sign } from '../Mark.tsx'
+import { quoted } from './advice.ts'
+
+export interface Band {
+  readonly sign: Sign
+  /** It contains no time, so it changes only when the state changes. */
+  readonly title: string
+  /** The first line of `tandem status`, or why there is none. */
+  readonly headline: string
+  readonly reasons: readonly string[]
+  /** Advice in the words of tandemd, with commands. */
+  readonly fixes: readonly string[]
+  /** The problems that `reasons` and `fixes` contain already. */
+  readonly problems?: readonly StatusProblem[]
+}
+
+type Rule = (overview: Overview) => Omit<Band, 'headline'> | undefined
+
+/** Undefined until the first update. */
+export function bandOf({ overview, lost }: Connection): Band | undefined {
+  if (lost !== undefined) return lostBand(lost, overview?.status)
+  if (overview === undefined) return undefined
+  const found = [twice, down, moving, suspended, late, noStandby, degraded].map(rule => rule(overview)).find(Boolean)
+  return { headline: overview.status.headline, ...(found ?? { sign: 'ok', title: 'All well', reasons: [], fixes: [] }) }
+}
+
+function lostBand(lost: NonNullable<Connection['lost']>, status: Status | undefined): Band {
+  const old = status && `Everything below is from ${clockOf(status.time).slice(0, 8)}, and can be wrong now.`
+  const reasons = [`${old ?? ''} The page of another node can show the cluster.`]
+  if (lost !== 'cut-off') {
+    const title = {
+      'not-running': 'Tandem does not run',
+      'no-answer': 'Tandem does not answer',
+      'no-permission': 'No permission',
+    }
+    return { sign: 'soon', title: title[lost.kind], headline: lost.text, reasons, fixes: [lost.fix] }
+  }
+  const node = status?.node ?? 'the node'
+  const fixes = [
+    `The page tries again by itself. Check your tunnel or network, and type on ${node}: systemctl status tandem-page.socket`,
+  ]
+  return { sign: 'soon', title: 'This page is cut off', headline: `${node} does not answer`, reasons, fixes }
+}
+
+/** A band names at most this many groups or problems. The board below it shows all. */
+const most = 3
+
+const subject = (groups: readonly GroupStatus[], one: string, many: string): string =>
+  groups.length === 1 ? `${groups[0]!.name} ${one}` : `${groups.length} groups ${many}`
+
+const unique = (texts: readonly (string | undefined | false)[]): readonly string[] =>
+  [...new Set(texts)].filter(text => typeof text === 'string').slice(0, most)
+
+/** Adds the first errors of the status to the reasons and fixes. */
+function withErrors({ problems, headline }: Status, band: Omit<Band, 'headline'>): Omit<Band, 'headline'> {
+  const errors = problems.filter(({ level }) => level === 'error').slice(0, most)
+  const texts = errors.map(({ text }) => text).filter(text => !headline.includes(text))
+  const reasons = [...band.reasons.filter(reason => !texts.some(text => reason.includes(text))), ...texts]
+  return {
+    ...band,
+    reasons,
+    fixes: [...new Set([...band.fixes, ...errors.flatMap(({ fix }) => fix ?? [])])],
+    problems: errors,
+  }
+}
+
+const twice: Rule = ({ status }) => {
+  const groups = status.groups.filter(({ on }) => on.length > 1)
+  if (groups.length === 0 || !groups.some(isServing)) return undefined
+  const reasons = unique(groups.map(({ name, on }) => `${name} runs, or might run, on ${list(on)}.`))
+  return withErrors(status, { sign: 'now', title: subject(groups, 'runs twice', 'run twice'), reasons, fixes: [] })
+}
+
+/** Between the stop on one node and the start on the next, a group runs nowhere for a moment. */
+const handOverS = 3
+
+/** The group is down, but Tandem is bringing it back, and no obstacle is known. */
+function isOnItsWay(group: GroupStatus, { status, checking }: Overview): boolean {
+  const { state, owner, why, sinceS } = group
+  if (state === 'starting' || state === 'stopping') return why === undefined && canHost(status, owner)
+  if (isFailed(group)) return false
+  const node = status.nodes.find(({ name }) => name === owner)
+  if (checking.includes(owner)) return (node?.fence?.problems.length ?? 0) === 0
+  return state === 'stopped' && canHost(status, owner) && (sinceS ?? handOverS) < handOverS
+}
+
+const canHost = ({ nodes, problems }: Status, name: string): boolean =>
+  !problems.some(({ code }) => code === 'ISOLATED') &&
+  nodes.some(node => node.name === name && node.state === 'up' && !node.standby && !node.leaving)
+
+const isMaintained = ({ suspended }: Status, { name }: GroupStatus): boolean =>
+  suspended?.maintenance?.groups.includes(name) === true
+
+const down: Rule = overview => {
+  const { status } = overview
+  const groups = status.groups.filter(one => isDown(one) && !isOnItsWay(one, overview) && !isMaintained(status, one))
+  if (groups.length === 0) return undefined
+  const isUnknown = groups.every(({ state }) => state === 'unknown')
+  const title = isUnknown
+    ? subject(groups, 'is out of reach', 'are out of reach')
+    : subject(groups, 'is down', 'are down')
+  const reasons = unique(groups.map(({ name, why }) => why && (groups.length > 1 ? `${name}: ${why}` : why)))
+  const fixes = unique(groups.map(({ fix }) => fix))
+  return withErrors(status, { sign: 'now', title, reasons, fixes })
+}
+
+const moving: Rule = overview => {
+  const { status, checking, lastMove } = overview
+  const groups = status.groups.filter(one => isDown(one) && isOnItsWay(one, overview))
+  if (groups.length === 0) return undefined
+  const isDeath =
+    checking.length > 0 || status.nodes.some(({ name, state }) => state === 'dead' && name === lastMove?.from)
+  const isMove = groups.some(({ name }) => name === lastMove?.group) && lastMove?.state === 'unfinished'
+  const steps = groups.map(({ name, owner, because }) => {
+    if (!checking.includes(owner)) return `${name} goes to ${owner}: ${because}.`
+    const hasFence = status.nodes.some(node => node.name === owner && node.fence !== undefined)
+    return `${owner} is dead. ${status.node} ${hasFence ? 'switches it off' : 'checks that it is really gone'} first.`
+  })
+  const title = isDeath ? 'Taking over' : isMove ? 'Moving' : 'Starting'
+  return { sign: 'moving', title, reasons: [...unique(steps), 'You need not do anything.'], fixes: [] }
+}
+
+const isTroubled = ({ state, standby, leaving }: NodeStatus): boolean => state !== 'up' || standby || leaving
+
+/** Each order is unconfirmed for a moment. If that lasts, a node is dead or sick, and another rule applies. */
+const plannedCodes = ['MAINTENANCE', 'DISARMED', 'UNCONFIRMED']
+
+/** Planned work. Any other trouble comes first, because it needs an operator. */
+const suspended: Rule = ({ status }) => {
+  const { maintenance, disarmed } = status.suspended ?? {}
+  const order = maintenance ?? disarmed
+  const halted = status.groups.filter(({ state }) => state === 'halted')
+  const errors = status.problems.filter(({ level }) => level === 'error')
+  const isAlone = (group: GroupStatus): boolean => group.state === 'alone' && !disarmed && !isMaintained(status, group)
+  if (errors.some(({ code }) => !plannedCodes.includes(code))) return undefined
+  if ((order === undefined && halted.length === 0) || status.nodes.some(isTroubled) || status.groups.some(isAlone))
+    return undefined
+  const end = order && `It ends by itself in ${span(order.remainingS)}, at ${momentOf(order.until, status.time)}.`
+  const title = maintenance
+    ? 'Maintenance'
+    : disarmed
+      ? 'Fail-over is disarmed'
+      : subject(halted, 'is stopped', 'are stopped')
+  const band = withErrors(status, { sign: 'pause', title, reasons: [], fixes: unique(halted.map(({ fix }) => fix)) })
+  return { ...band, reasons: [...band.reasons, ...(end ? [end] : [])] }
+}
+
+function nodeFix({ name, state, death, standby }: NodeStatus): string | false {
+  if (standby && state === 'up') return `to let ${name} run groups again, type: tandem --on ${quoted(name)} unstandby`
+  if (death === 'left') return `to bring ${name} back, type there: systemctl start tandemd`
+  if (death === 'fenced')
+    return `${name} is off. Switch it on; it joins by itself. To see what has happened, type: tandem history --since 1h`
+  const isSilent = state === 'dead' || state === 'unseen'
+  return (
+    isSilent &&
+    `bring ${name} back; it joins by itself. If it runs, find out which heartbeats arrive: tandem status --links`
+  )
+}
+
+const nodeReasons = ({ nodes }: Status): readonly string[] =>
+  unique(nodes.map(({ name, why }) => why && `${name}: ${why}`))
+
+const late: Rule = ({ status }) => {
+  const names = status.nodes.filter(({ state }) => state === 'late').map(({ name }) => name)
+  if (names.length === 0) return undefined
+  const title = `${someOf(names)} ${names.length > 1 ? 'are' : 'is'} late`
+  const fixes = ['to see which heartbeats arrive, type: tandem status --links']
+  return withErrors(status, { sign: 'soon', title, reasons: nodeReasons(status), fixes })
+}
+
+const noStandby: Rule = ({ status }) => {
+  const groups = status.groups.filter(({ state }) => state === 'alone')
+  if (groups.length === 0) return undefined
+  const hosts = [...new Set(groups.flatMap(({ on }) => on))]
+  const names = someOf(groups.map(({ name }) => name))
+  const risk = `If ${hosts.join(' or ')} dies now, no other node takes over ${names}.`
+  const causes = status.nodes.some(isTroubled) ? nodeReasons(status) : unique(groups.map(({ why }) => why))
+  const fixes = unique([...status.nodes.map(nodeFix), ...groups.map(one => !isMaintained(status, one) && one.fix)])
+  return withErrors(status, { sign: 'soon', title: 'No standby', reasons: [...causes, risk], fixes })
+}
+
+const degraded: Rule = ({ status }) => {
+  if (status.state === 'ok') return undefined
+  const fixes = unique([...status.nodes.map(nodeFix), ...status.groups.map(({ fix }) => fix)])
+  return withErrors(status, { sign: 'soon', title: 'Needs attention', reasons: nodeReasons(status), fixes })
+}

@@ -1,0 +1,118 @@
+/** What the board says in each cell. Nodes are its columns; groups, resources and checks are its rows. */
+import { successorOf } from '../../../cli/status/answers.ts'
+import { span } from '../../../cli/terminal.ts'
+import type { GroupStatus, NodeStatus, Status } from '../../../daemon/control/protocol.ts'
+import { isFailed, isHeard, isServing } from '../../../daemon/status/standing.ts'
+import type { Sign } from '../Mark.tsx'
+
+export interface Cell {
+  readonly text: string
+  /** run: a solid block. next: a dashed outline. fail: a red block. gone: hatched. */
+  readonly look?: 'run' | 'next' | 'fail' | 'gone' | undefined
+  readonly sign?: Sign | undefined
+}
+
+const risk = (text: string): Cell => ({ text, sign: 'soon' })
+const outage = (text: string): Cell => ({ text, sign: 'now' })
+
+export function nodeCell({ state, death, silentS, standby, leaving, here, witness }: NodeStatus): Cell {
+  const since = silentS === undefined ? '' : ` for ${span(Math.floor(silentS))}`
+  if (death === 'left') return risk('shut down')
+  if (death === 'fenced') return risk('switched off')
+  if (state === 'dead' || state === 'late') return risk(`${state}, silent${since}`)
+  if (state !== 'up') return risk(state === 'unseen' ? 'not heard yet' : 'sick')
+  if (standby || leaving) return risk(leaving ? 'shutting down' : 'in standby')
+  return { text: `up${witness ? ', witness' : ''}${here ? ', this node' : ''}` }
+}
+
+const holderCells: Partial<Record<GroupStatus['state'], Cell>> = {
+  running: { text: 'runs here', look: 'run' },
+  alone: { text: 'runs here', look: 'run' },
+  starting: { text: 'starts here', look: 'next' },
+  stopping: { text: 'stops here', look: 'next' },
+  stuck: { ...outage('stuck here'), look: 'fail' },
+  blocked: { ...outage('stop failed here'), look: 'fail' },
+}
+
+export function groupCell(group: GroupStatus, node: NodeStatus): Cell {
+  const { name } = node
+  if (group.on.includes(name)) return holderCells[group.state] ?? { text: 'might run here', look: 'next' }
+  if (node.witness) return { text: '' }
+  if (!isHeard(node)) {
+    const text = group.state === 'unknown' && group.owner === name ? 'might still run here' : 'cannot start here'
+    return { text, look: 'gone' }
+  }
+  if (group.failedOn.includes(name)) return (isServing(group) ? risk : outage)('failed here')
+  if (group.outdatedOn.includes(name)) return risk('data are outdated')
+  if (group.state === 'halted') return { text: group.owner === name ? 'stopped by order' : '' }
+  if (group.owner === name && !node.standby) return { text: 'should run here', look: 'next' }
+  if (group.state === 'unknown' && group.on.length === 0 && node.here) return { text: `waits for ${group.owner}` }
+  const next = successorOf(group)
+  if (next?.node === name) return { text: `next, after ${next.afterS} s`, look: 'next' }
+  if (group.couldStartOn.includes(name)) return { text: 'can start here' }
+  return { text: group.state === 'alone' ? 'will not start here' : '' }
+}
+
+/** A node knows the single resources only of its own groups. Of others it knows whether all of them run. */
+export function resourceCell(group: GroupStatus, at: number, node: NodeStatus): Cell {
+  const { look } = groupCell(group, node)
+  const own = node.here ? group.resources[at] : undefined
+  if (own === undefined) return { text: look === 'run' ? 'running' : '', look: look === 'fail' ? 'next' : look }
+  if (own.state === 'running') return { text: own.note ?? 'running', look: 'run' }
+  const isFirst = group.resources.findIndex(({ state }) => state !== 'running') === at
+  if (!isFailed(group) || !isFirst) return { text: own.state, look: 'next' }
+  return { ...outage(group.state === 'blocked' ? 'might still run' : 'keeps failing'), look: 'fail' }
+}
+
+export interface Check {
+  readonly name: string
+  readonly cellOf: (node: NodeStatus) => Cell
+}
+
+/** The rows below the groups: DRBD, ping nodes, power switches and files. */
+export function checksOf(status: Status): readonly Check[] {
+  const { drbd = [], pings = [], nodes, problems } = status
+  const others = nodes.filter(({ here, witness }) => !here && !witness)
+  const copies = drbd.map(({ resource, role, disk, peers, resync, splitBrain }): Check => {
+    const copy = (role: string, disk: string): Cell => {
+      if (splitBrain) return outage('split brain')
+      return disk === 'UpToDate'
+        ? { text: `${role}, ${disk}` }
+        : risk(`${role}, ${disk}${resync ? `, ${resync.percent} %` : ''}`)
+    }
+    const cellOf = (node: NodeStatus): Cell => {
+      if (node.here) return copy(role, disk)
+      // DRBD 8.4 does not name its peer.
+      const peer = others.length === 1 && !node.witness ? peers[0] : peers.find(({ name }) => name === node.name)
+      if (peer === undefined) return { text: '' }
+      return peer.connection === 'Connected' ? copy(peer.role, peer.disk) : risk(`not connected (${peer.connection})`)
+    }
+    return { name: `DRBD ${resource}`, cellOf }
+  })
+  const routers = pings.map(
+    ({ name, state }): Check => ({
+      name: `ping ${name}`,
+      cellOf: ({ here }) => (!here ? { text: '' } : state === 'up' ? { text: 'reached' } : risk('no answer')),
+    }),
+  )
+  const differences = problems.filter(({ code }) => code === 'DIFFERS').map(({ text }) => text.split(/[\s,:;]+/))
+  const filesCell = (node: NodeStatus): Cell => {
+    if (node.here) return { text: '' }
+    if (!isHeard(node)) return { text: 'unknown' }
+    return differences.some(words => words.includes(node.name)) ? risk('different') : { text: 'the same' }
+  }
+  return [
+    ...copies,
+    ...routers,
+    ...(nodes.some(({ fence }) => fence) ? [{ name: 'power switch', cellOf: fenceCell }] : []),
+    ...(nodes.length > 1 ? [{ name: 'files', cellOf: filesCell }] : []),
+  ]
+}
+
+function fenceCell({ fence, fenceTestedS, death, here }: NodeStatus): Cell {
+  if (fence === undefined) return { text: '' }
+  if (fence.problems.length > 0) return risk('does not work')
+  if (death === 'fenced') return { text: 'confirmed off' }
+  if (fenceTestedS === undefined) return { text: here ? '' : 'not tested yet' }
+  return { text: `tested ${span(fenceTestedS)} ago` }
+}
