@@ -21,7 +21,7 @@ const silenceLimitMs = answerLimitMs + 1_500
 const lookEveryMs = 500
 
 export function connect(onChange: (connection: Connection) => void): void {
-  const tabs = new BroadcastChannel(`tandem ${location.pathname}`)
+  const tabs = new BroadcastChannel(location.pathname)
   const rank = Date.now() + Math.random()
   let state: Connection = {}
   let stream: EventSource | undefined

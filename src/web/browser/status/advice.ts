@@ -38,7 +38,7 @@ export function nextSteps({ status, lastMove }: Overview): readonly Step[] {
     [isWellNow && next, `Move ${group?.name} to ${next}`, `tandem move ${name} --to ${quoted(next ?? '')}`],
     [isWellNow && isUnproven(status), 'Prove fencing: really switch a node off and on', 'tandem fence prove'],
     [isWellNow && next, 'Rehearse a fail-over and measure it', 'tandem drill'],
-    [isWellNow && next, 'Before a switch is restarted', 'tandem disarm --for 30m --reason "new firmware"'],
+    [isWellNow && next, 'Before a switch is restarted', 'tandem disarm --for 30m --reason WHY'],
     [!isWellNow, 'What has happened, in order', 'tandem history --since 1h'],
     [
       nodes.some(({ links }) => links.some(({ state }) => state !== 'up')),
