@@ -137,9 +137,9 @@ function suggest(name: string | undefined, terminal: Terminal): void {
   if (ours !== undefined) terminal.err(`For "${name}" use: ${ours}\n`)
 }
 
-/** The help text of an option, without `(default: false)` and `(default: [])`: these defaults are obvious. */
+/** The help text of an option, without `(default: false)`, `(default: [])` and `(preset: "")`: these are obvious. */
 const optionDescription = (option: Option): string =>
-  new Help().optionDescription(option).replace(/ \(default: (?:false|\[\])\)$/, '')
+  new Help().optionDescription(option).replace(/ \((?:default: (?:false|\[\])|preset: "")\)$/, '')
 
 /** The whole tree of commands. `finish` is called with the exit code of the command that runs. */
 export function commands(terminal: Terminal, finish: (code: number) => void): Command {

@@ -15,7 +15,7 @@ measured. The output says which times are only assumed.
   tandem simulate --cut alpha               alpha loses all its cables
   tandem simulate --cut alpha:eth0          alpha loses one cable
   tandem simulate --cut eth1 --kill alpha   both happen at the same time
-  tandem simulate --fail nginx              the resource nginx fails
+  tandem simulate --fail nginx              nginx fails once, for good, or also fails to stop
   tandem simulate --matrix --degraded       every failure, and every second failure after it
 
 Exit codes: 0 the answer was printed, whatever it says; 1 the files have errors; 2 wrong usage.`
@@ -32,17 +32,14 @@ export function addSimulate(program: Command, terminal: Terminal, finish: (code:
     .addOption(
       new Option(
         '--cut [part]',
-        'a node, an interface, NODE:INTERFACE or a ping node is cut off; alone: all heartbeats',
+        'a node, an interface, NODE:INTERFACE or a ping node is cut off; without a part: no heartbeats pass',
       )
         .preset('')
         .argParser(each),
     )
     .option('--fail <resource>', 'the resource fails on the node where it runs', each)
     .addOption(
-      new Option(
-        '--how <how>',
-        'with --fail: whether it starts again, does not, or cannot be stopped (default: once)',
-      ).choices(['once', 'for-good', 'hangs']),
+      new Option('--how <how>', 'with --fail: show only this way to fail').choices(['once', 'for-good', 'hangs']),
     )
     .option('--break-fence <node>', 'the fence device of the node does not answer', each)
     .addOption(

@@ -125,10 +125,10 @@ function adviceOf(
   if (active !== undefined && (standby !== undefined || group.homes.length === 1)) return fix && sentence(fix)
   const found = active === undefined ? {} : standbyOf(world, group, active)
   if ('why' in found) return `No standby: ${found.why}.${fix === undefined ? '' : ` ${sentence(fix)}`}`
-  // The node that holds a part of the group knows most about it.
-  const [teller] = statuses
-    .filter(({ why }) => why)
-    .sort((a, b) => Number(b.on.includes(b.node)) - Number(a.on.includes(a.node)))
+  // The node that holds a part of the group knows most about it, and after it the node that should run it.
+  const rank = ({ node, on, owner }: (typeof statuses)[number]): number =>
+    on.includes(node) ? 0 : owner === node ? 1 : 2
+  const [teller] = statuses.filter(({ why }) => why).sort((a, b) => rank(a) - rank(b))
   if (teller !== undefined) return `${teller.node} says: ${teller.why}${fix === undefined ? '' : `; ${fix}`}`
   if (outcome !== 'out') return undefined
   return fix ? sentence(fix) : 'Tandem does not notice this, because no check finds the failure.'
