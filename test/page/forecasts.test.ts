@@ -3,12 +3,14 @@
  * failure, and only then lets that failure happen. TANDEM_SEED selects other rounds.
  */
 import { describe, expect, test } from 'vitest'
-import { ask } from '../../src/cli/client.ts'
-import { forecast } from '../../src/simulator/whatIf/forecast.ts'
+import type { Model } from '../../src/model.ts'
+import { choiceOf } from '../../src/simulator/whatIf/choices.ts'
 import { until } from '../hosts/shell.ts'
 import { rounds } from '../size.ts'
+import { hasChromium, useChromium } from './chromium.ts'
 import { type Outcome, startCluster } from './forecasts/realCluster.ts'
 import { type Round, roundsOf } from './forecasts/rounds.ts'
+import { get, startServer } from './server.ts'
 
 const seed = Number(process.env['TANDEM_SEED'] ?? 1)
 const tolerance = 0.1
@@ -20,20 +22,41 @@ async function inLane(body: () => Promise<void>): Promise<void> {
   await body().finally(() => freeLanes++)
 }
 
-async function predict(runDir: string, { action }: Round): Promise<Outcome> {
-  const reply = await ask(runDir, { verb: 'model' }, { timeoutMs: 5000 })
-  if (!reply.ok) throw new Error(reply.why)
-  const { nodes, because, becauseText, outageMs } = forecast(reply.answer.model!, [{ ...action, atMs: 0 }]).answers[0]!
-  return { nodes, ...(because && { reason: `${because}: ${becauseText}` }), outageMs: outageMs! }
+type Open = ReturnType<typeof useChromium>
+
+/** Reads the answer from the page, which the real server takes from the running daemon. */
+async function predict(open: Open, runDir: string, { action }: Round): Promise<Outcome> {
+  const server = await startServer(runDir)
+  try {
+    const model: Model = JSON.parse((await get(server, '/model.json')).text)
+    const { page, errors } = await open(`${server.url}#what-if/${encodeURIComponent(choiceOf(model, action).id)}`)
+    const answer = page.locator('[data-group=web][data-outcome]')
+    await answer.waitFor({ state: 'attached' })
+    const shown = await answer.evaluate((one: HTMLElement) => ({
+      ...{ nodes: one.dataset['nodes']!, because: one.dataset['because'] },
+      ...{
+        sentence: one.querySelector('[data-sentence]')!.textContent,
+        reason: one.querySelector('[data-reason]')?.textContent,
+      },
+    }))
+    await page.close() // the table of all failures would keep a processor busy
+    expect(errors).toEqual([])
+    // The time is taken from the sentence, because that is what people read.
+    const outageS = Number(/is out for ([\d.]+)\ss/.exec(shown.sentence ?? '')?.[1] ?? 0)
+    const reason = shown.because && `${shown.because}: ${shown.reason}`
+    return { nodes: shown.nodes.split(' '), ...(reason && { reason }), outageMs: Math.round(outageS * 1000) }
+  } finally {
+    await server.close()
+  }
 }
 
 const said = ({ nodes, reason, outageMs }: Outcome): string =>
   `${nodes.join(' and ')}, ${reason ?? 'no move'}, ${outageMs} ms`
 
-async function compare(round: Round): Promise<void> {
+async function compare(open: Open, round: Round): Promise<void> {
   const cluster = await startCluster(round)
   try {
-    const predicted = await predict(cluster.runDir, round)
+    const predicted = await predict(open, cluster.runDir, round)
     const real = await cluster.fail()
     const off = real.outageMs === predicted.outageMs ? 0 : (predicted.outageMs - real.outageMs) / real.outageMs
     console.log(`${round.name} | page: ${said(predicted)} | real: ${said(real)} | ${(100 * off).toFixed(1)} %`)
@@ -44,7 +67,8 @@ async function compare(round: Round): Promise<void> {
   }
 }
 
-describe.concurrent(`the forecast comes true (seed ${seed})`, () => {
+describe.skipIf(!hasChromium).concurrent(`the forecast comes true (seed ${seed})`, () => {
+  const open = useChromium()
   for (const round of roundsOf(seed, rounds({ short: 3, long: 30 })))
-    test(round.name, { timeout: 300_000 }, () => inLane(() => compare(round)))
+    test(round.name, { timeout: 300_000 }, () => inLane(() => compare(open, round)))
 })
