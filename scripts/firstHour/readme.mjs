@@ -45,7 +45,7 @@ export async function firstHour(guests, { check, commands, buildS }) {
         typed,
         0,
         ...(command.includes(' setup ') ? [/all well/, /if alpha dies now: web starts on beta/] : []),
-        ...(command.includes(' drill') ? [/drill passed: the fail-over took/] : []),
+        ...(command.includes(' drill') ? [/drill passed: the fail-over after a power loss took/] : []),
       )
     })
   const tookS = buildS + (performance.now() - startedMs) / 1000

@@ -1,6 +1,6 @@
 /**
  * A node loses its power in the middle of a change. The command is typed on alpha, which also runs the group. The test cuts the
- * power of each node in each step of each command, at a random moment of that step. It has only a long form.
+ * power of each node in each step of each command, at a random moment of that step. The short form has one such round.
  */
 import { describe, type ExpectStatic, test } from 'vitest'
 import type { Status } from '../../src/daemon/control/protocol.ts'
@@ -101,7 +101,11 @@ async function play(cluster: RunningCluster, change: Change, fault: Fault, expec
   const isReplace = change.name.startsWith('node replace')
   if (!(isReplace && victim === 'alpha')) await cluster.untilServed()
   await cluster.boot(victim)
-  await cluster.untilServed()
+  // The new machine answers at the address of beta. Until it sends heartbeats, the restarted alpha cannot know that it runs nothing.
+  const isBlocked = isReplace && victim === 'alpha' && (await status(lab.node('beta'))) === undefined
+  if (isBlocked)
+    await untilStatus(lab.node('alpha'), 'the refusal', now => /may be alive/.test(JSON.stringify(now)), 60_000)
+  else await cluster.untilServed()
 
   const members = isReplace ? ['alpha'] : ['alpha', 'beta']
   let views: Status[] = []
@@ -139,6 +143,7 @@ async function play(cluster: RunningCluster, change: Change, fault: Fault, expec
     for (const file of ['ha.cf', 'authkeys']) expect(cluster.read(name, file)).toBe(cluster.read('alpha', file))
   }
   expect(cluster.read('alpha', 'authkeys').split('sha256')).toHaveLength(2)
+  if (isBlocked) return `${state} state, NO SERVICE until the command was typed again`
   expect(cluster.lostProbes(), 'probes lost while the change was finished').toBe(lost)
   if (victim !== 'alpha') expect(lost, 'probes lost although the node with the group lived').toBe(0)
   return `${state} state, outage ${(lost / 100).toFixed(2)} s`
@@ -146,11 +151,13 @@ async function play(cluster: RunningCluster, change: Change, fault: Fault, expec
 
 const cases = changes.flatMap(change => change.victims.map(victim => ({ change, name: change.name, victim })))
 
-describe.runIf(canRun && isLong)('a node dies during a change (needs openssh-server)', () => {
-  test.for(cases)('$name: $victim dies', { timeout: 3_600_000 }, async ({ change, victim }, { expect }) => {
+const short = cases.filter(({ name, victim }) => name === 'push' && victim === 'alpha')
+
+describe.runIf(canRun)('a node dies during a change (needs openssh-server)', () => {
+  test.for(isLong ? cases : short)('$name: $victim dies', { timeout: 3_600_000 }, async ({ change, victim }, { expect }) => {
     const cluster = await openCluster()
     try {
-      const faults = [...(await stepTimesMs(cluster, change)).entries()]
+      const faults = isLong ? [...(await stepTimesMs(cluster, change)).entries()] : [[1, 100] as const]
       for (let round = 0; round < rounds({ short: 1, long: 1 }); round++)
         for (const [afterSteps, stepMs] of faults) {
           const delayMs = Math.round(Math.random() * stepMs)

@@ -65,8 +65,8 @@ async function makePair(pair: Pair, flags: SetupFlags, terminal: Terminal): Prom
     return refuse('not confirmed; to go on without the question, add --yes')
   const problem = await carryOut(plan.steps, terminal)
   if (problem !== undefined) return failOn(terminal)(exit.failed, problem)
-  const prove = answers.fencing.devices.length > 0 ? '  tandem fence prove\n' : ''
-  terminal.out(`\nThe pair runs. To see that a fail-over works, type:\n${prove}  tandem drill\n\n`)
+  const next = answers.fencing.devices.length > 0 ? 'tandem fence prove\n  tandem drill node' : 'tandem drill'
+  terminal.out(`\nThe pair runs. To see that a fail-over works, type:\n  ${next}\n\n`)
   return showStatus(flags, terminal)
 }
 
