@@ -104,7 +104,7 @@ async function play(cluster: RunningCluster, change: Change, fault: Fault, expec
   // The new machine answers at the address of beta. Until it sends heartbeats, the restarted alpha cannot know that it runs nothing.
   const isBlocked = isReplace && victim === 'alpha' && (await status(lab.node('beta'))) === undefined
   if (isBlocked)
-    await untilStatus(lab.node('alpha'), 'the refusal', now => /may be alive/.test(JSON.stringify(now)), 60_000)
+    await untilStatus(lab.node('alpha'), 'the refusal', now => /but it is alive/.test(now.groups[0]!.why!), 60_000)
   else await cluster.untilServed()
 
   const members = isReplace ? ['alpha'] : ['alpha', 'beta']

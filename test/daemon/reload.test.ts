@@ -1,14 +1,8 @@
 import { describe, expect, test, vi } from 'vitest'
 import { carriedHalts, removals, whyRefused } from '../../src/cluster/newFiles.ts'
 import type { Link, Settings } from '../../src/config/settings.ts'
-import {
-  connectionChanges,
-  peersLostBy,
-  type ReloadableNode,
-  stopRemoved,
-  trialMs,
-  whyNotNow,
-} from '../../src/daemon/files/reload.ts'
+import { connectionChanges, type ReloadableNode, stopRemoved, whyNotNow } from '../../src/daemon/files/reload.ts'
+import { mustPause, peersLostBy, trialMs } from '../../src/daemon/files/trial.ts'
 import type { StoredState } from '../../src/daemon/stateFile.ts'
 import type { Job, LinkName, Outcome } from '../../src/types.ts'
 import { alpha, beta, type Core, db, groups, newCore, web, wellCore } from './cores.ts'
@@ -256,4 +250,13 @@ test('saving the new name of a stopped group does not undo a stop of another gro
   const renamed = [{ ...groups[0]!, name: 'disc' as typeof web }, groups[1]!]
   await whyNotNow(node, { save }, old, { ...old, clusterName: 'theirs', groups: renamed }, () => {})
   expect(onDisk).toEqual([web, db, 'disc'])
+})
+
+test('the core goes on during a trial only in a pair that a failed trial cannot disturb', () => {
+  const c = wellCore().cluster()
+  const pauses = (config: object): boolean => mustPause({ ...c, config: { ...c.config, ...config } })
+  expect(pauses({})).toBe(false)
+  expect(pauses({ nodes: [alpha, beta, 'gamma'] })).toBe(true)
+  expect(pauses({ pings: ['10.0.0.254'] })).toBe(true) // it has not answered
+  expect(pauses({ timing: { ...c.config.timing, deadtimeMs: 5 * c.config.timing.keepaliveMs } })).toBe(true)
 })

@@ -2,23 +2,16 @@
  * Decides whether new settings may replace the old ones now. With the new settings, every live peer must still hear this node. A
  * resource that runs here and is not in the new files is stopped first, because tandemd does not know it afterwards.
  *
- * New keys, links or a new cluster name get a trial first: if they cut this node off from a live peer, each of the two would soon
- * take over the groups of the other. During the trial only the heartbeat process has the new settings. The core (`cluster.ts`,
- * which makes all decisions) keeps the old ones. To act, the core needs regular `turn` events, which say that the heartbeat process
- * has read all its sockets. The trial withholds them, so the core declares no peer dead, and starts, stops and moves nothing.
- * Afterwards it treats the trial like a pause of this node, which does not count as silence of the peers.
+ * New keys, links or a new cluster name get a trial first (`trial.ts`).
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { nowMs } from '../../agents/clock.ts'
-import { addressReleaseMs } from '../../cluster/assess.ts'
-import { holdingTimes } from '../../cluster/changedFiles.ts'
 import { carriedHalts, removals, whyRefused } from '../../cluster/newFiles.ts'
 import { stopsToSave } from '../../cluster/operatorStops.ts'
 import type { Cluster } from '../../cluster.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Saved } from '../../events.ts'
-import type { Job, LinkName, NodeId, Timing } from '../../types.ts'
-import type { HeartbeatClient } from '../heartbeat/heartbeatClient.ts'
+import type { Job, LinkName, NodeId } from '../../types.ts'
 import type { Loop } from '../loop.ts'
 import type { LocalResources } from '../resources/localResources.ts'
 import { storedHalts } from '../savedState.ts'
@@ -143,70 +136,6 @@ function cutOffText(lost: readonly NodeId[], changes: readonly ConnectionChange[
   const what = changes.map(change => change.what).join(' and ')
   const how = [...new Set(changes.map(change => change.how))].join('; and ')
   return `with the new settings this node and ${lost.join(', ')} would not hear each other, and both would run the services; changed: ${what}; to change that while the cluster runs: ${how}`
-}
-
-/** New keys or links are tried for at most this long, because the operator waits for the result of the reload. */
-const longestTrialMs = 20_000
-
-/**
- * How long new settings are tried: usually a warntime.
- *
- * If they cut off a peer, the two nodes must hear each other again before one of them begins to stop its groups. Regaining contact
- * takes up to three keepalives, so a short deadtime shortens the trial. But the trial lasts at least 2.5 keepalives, because a peer
- * needs up to two to answer.
- */
-export function trialMs(timing: Timing): number {
-  const { keepaliveMs, warntimeMs, deadtimeMs } = timing
-  const safeMs = deadtimeMs - addressReleaseMs(timing) - 4 * keepaliveMs
-  return Math.max(2.5 * keepaliveMs, Math.min(warntimeMs, safeMs, longestTrialMs))
-}
-
-/**
- * Waits until each peer is either heard or dead, and then tries the new settings. Returns the peers that were up, and have lost
- * contact with this node in either direction. If there are any, the heartbeat process returns to the old settings; otherwise it
- * keeps the new ones.
- */
-export async function peersLostBy(
-  next: Settings,
-  heartbeat: Pick<HeartbeatClient, 'tryOut' | 'restore'>,
-  state: () => Cluster,
-): Promise<readonly NodeId[]> {
-  // A silent peer may still be alive, and the trial would not notice that the new settings cut it off.
-  while (hasLatePeer(state())) await sleep(20)
-  const { members } = state()
-  const before = [...members.peers.values()].filter(
-    ({ node, health, doubtful }) => next.nodes.includes(node) && (health === 'up' || doubtful),
-  )
-  const endMs = nowMs() + trialMs(holdingTimes(state()))
-  const sinceMs = await heartbeat.tryOut(next)
-  const lost = (): readonly NodeId[] =>
-    before.flatMap(({ node, hearsUs, doubtful }) => {
-      const { heartbeatAtMs, echoedSentAtMs = 0 } = state().members.traces.get(node)!
-      // If a peer did not hear this node before the trial, it is enough that this node hears the peer.
-      return (hearsUs || doubtful ? echoedSentAtMs : heartbeatAtMs) > sinceMs ? [] : [node]
-    })
-  while (lost().length > 0 && nowMs() < endMs) await sleep(20)
-  const gone = lost()
-  if (gone.length === 0) return []
-  heartbeat.restore()
-  return (await anyAlive(gone, state)) ? gone : peersLostBy(next, heartbeat, state)
-}
-
-const hasLatePeer = ({ members }: Cluster): boolean =>
-  [...members.peers.values()].some(({ health }) => health === 'late')
-
-/**
- * Called when the old settings are back, for the peers that fell silent under the new ones. Resolves to true if one of them is
- * heard again, which shows that the new settings had cut it off. Resolves to false when all of them are dead.
- */
-async function anyAlive(peers: readonly NodeId[], state: () => Cluster): Promise<boolean> {
-  const before = state().members
-  for (;;) {
-    const { members } = state()
-    if (peers.some(node => members.traces.get(node)!.seq !== before.traces.get(node)!.seq)) return true
-    if (peers.every(node => members.peers.get(node)!.health === 'dead')) return false
-    await sleep(20)
-  }
 }
 
 /** A change of the keys, the links or the cluster name: it can cut this node off from its peers. */

@@ -65,10 +65,10 @@ export interface HeartbeatClient {
   /** Requests fresh statistics from the heartbeat process. Resolves when they have arrived, or after a short time limit. */
   refresh(): Promise<void>
   /**
-   * Switches the heartbeat process to the keys, links and cluster name of these settings, as a trial. No peer is declared dead
-   * until `restore` is called. Resolves with the time at which the settings took effect.
+   * Switches the heartbeat process to the keys, links and cluster name of these settings, as a trial. Resolves with the time at
+   * which they took effect. With `pause`, the core gets no `turn` event until `restore`, so it decides nothing.
    */
-  tryOut(next: Settings): Promise<number>
+  tryOut(next: Settings, pause: boolean): Promise<number>
   /** Ends the trial that `tryOut` began: the heartbeat process gets its previous settings back. */
   restore(): void
   /** Makes the heartbeat process send its last heartbeats and exit. Calls back when it has exited, or after a time limit. */
@@ -99,7 +99,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   let heard: { readonly hearing: Hearing; readonly atMs: number } | undefined
   let ready = false
   /** True while a reload tries new keys or links: only the heartbeat process has the new settings. */
-  let trying = false
+  let trial: { readonly pause: boolean } | undefined
   let calm = false
   let heardOf = newHeard()
   let turn: Turn | undefined
@@ -157,7 +157,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
    */
   function takeTurn(line: Turn): void {
     if (turn === undefined) queueMicrotask(passTurn)
-    else if (!trying) post(turn)
+    else if (!trial?.pause) post(turn)
     turn = { type: 'turn', atMs: line.atMs, lateMs: line.lateMs }
   }
 
@@ -165,8 +165,8 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     const last = turn
     turn = undefined
     if (last === undefined) return
-    if (!trying) post(last)
-    tellAlive(calm && !trying)
+    if (!trial?.pause) post(last)
+    tellAlive(calm && !trial)
   }
 
   const tellAlive = (isCalm: boolean): void =>
@@ -239,7 +239,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   }
 
   function restore(): void {
-    trying = false
+    trial = undefined
     if (inForce !== undefined) send({ type: 'settings', settings: inForce })
   }
 
@@ -265,8 +265,8 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     troubles: troubles.problems,
     hearing: () => (heard !== undefined && nowMs() - heard.atMs < hearingLastsMs ? heard.hearing : undefined),
     refresh,
-    async tryOut(next) {
-      trying = true
+    async tryOut(next, pause) {
+      trial = { pause }
       const { clusterName, links, keys } = heartbeatSettings(next, 0, false)
       if (inForce !== undefined) send({ type: 'settings', settings: { ...inForce, clusterName, links, keys } })
       await refresh()
@@ -290,7 +290,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     },
     close() {
       // Undo an unfinished trial of new keys: the next tandemd may reuse the keys of the heartbeat process, so they must work.
-      if (trying) restore()
+      if (trial) restore()
       connection.close()
     },
   }
