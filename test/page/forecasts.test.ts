@@ -5,7 +5,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Model } from '../../src/model.ts'
 import { choiceOf } from '../../src/simulator/whatIf/choices.ts'
-import { until } from '../hosts/shell.ts'
 import { rounds } from '../size.ts'
 import { hasChromium, useChromium } from './chromium.ts'
 import { type Outcome, startCluster } from './forecasts/realCluster.ts'
@@ -15,11 +14,15 @@ import { get, startServer } from './server.ts'
 const seed = Number(process.env['TANDEM_SEED'] ?? 1)
 const tolerance = 0.1
 
-/** The rounds mostly wait, so three run side by side. */
+/** The rounds mostly wait, so three run side by side. The others wait in a queue. */
 let freeLanes = 3
+const queue: (() => void)[] = []
 async function inLane(body: () => Promise<void>): Promise<void> {
-  await until('the end of another round', 240_000, () => freeLanes > 0 && freeLanes-- > 0, 200)
-  await body().finally(() => freeLanes++)
+  if (freeLanes-- <= 0) await new Promise<void>(begin => queue.push(begin))
+  await body().finally(() => {
+    freeLanes++
+    queue.shift()?.()
+  })
 }
 
 type Open = ReturnType<typeof useChromium>
