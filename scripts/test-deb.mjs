@@ -24,6 +24,7 @@ import { lastResort } from './debScenes/lastResort.mjs'
 import { leaving } from './debScenes/leaving.mjs'
 import { mistakes } from './debScenes/mistakes.mjs'
 import { moving } from './debScenes/moving.mjs'
+import { page } from './debScenes/page.mjs'
 import { protection } from './debScenes/protection.mjs'
 import { upgrading } from './debScenes/upgrading.mjs'
 import { diskFolder, has, inTree, labFolder, minimalDebian, must, notTested, run, seconds } from './debSystem.mjs'
@@ -206,7 +207,7 @@ async function main() {
       former: `/root/${basename(deb)}`,
     }
     const scene = { check: only, always: check, figures, next, ...packages }
-    for (const scenes of [forming, protection, faults, mistakes, upgrading, moving, lastResort, leaving])
+    for (const scenes of [forming, protection, page, faults, mistakes, upgrading, moving, lastResort, leaving])
       await scenes(guests, scene)
   } finally {
     if (options.keep) console.log(`the virtual machines keep running; their folder: LAB_DIR=${process.env.LAB_DIR}`)
