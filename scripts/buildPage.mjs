@@ -71,8 +71,8 @@ export async function buildPage() {
 <body>
 <noscript><p class="wide">This page needs JavaScript. The same facts are in <a href="status.json">status.json</a>.</p></noscript>
 <div id="page"></div>
-<script type="text/plain" id="worker">${worker}</script>
 <script>${script}</script>
+<script type="text/plain" id="worker">${worker}</script>
 </body>
 </html>
 `

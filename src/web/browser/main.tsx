@@ -4,11 +4,20 @@ import { render } from 'preact'
 import { type Connection, connect } from './connection.ts'
 import { Shell } from './Shell.tsx'
 
-const draw = (connection: Connection): void =>
-  render(<Shell connection={connection} />, document.getElementById('page')!)
+/** The first update usually comes within this time. To draw an empty page before it would only delay it. */
+const firstUpdateMs = 100
 
+let latest: Connection | undefined
+
+function draw(connection: Connection): void {
+  latest = connection
+  // This script connects while the browser still reads the code of the worker, which "What if?" needs.
+  if (document.readyState !== 'loading') render(<Shell connection={connection} />, document.getElementById('page')!)
+}
+
+addEventListener('DOMContentLoaded', () => latest && draw(latest))
 if (location.protocol === 'file:') draw({ hasNoServer: true })
 else {
   connect(draw)
-  draw({})
+  setTimeout(() => latest ?? draw({}), firstUpdateMs)
 }

@@ -51,12 +51,22 @@ function TopBand({ band, overview }: { readonly band: Band; readonly overview: O
           </h1>
           {sign !== 'ok' && <p class="headline">{bound(capital(headline))}</p>}
           {reasons.map((reason, at) => (
-            <p key={at}>{bound(capital(reason.trim())).replace(/(?<![.?])$/, '.')}</p>
+            <Reason key={at} text={reason} />
           ))}
         </div>
         {bars.length > 0 ? <Phases bars={bars} /> : fixes.length > 0 && <Commands steps={fixes.flatMap(stepsOf)} />}
       </div>
     </div>
+  )
+}
+
+/** The last words of a program that has failed stand apart, because they are often the cause. */
+function Reason({ text }: { readonly text: string }) {
+  const [sentence = '', said] = text.trim().split(/(?<=, it said:) (.*)/s)
+  return (
+    <p>
+      {bound(capital(sentence)).replace(/(?<![.?:])$/, '.')} {said && <code>{said}</code>}
+    </p>
   )
 }
 
