@@ -51,6 +51,12 @@ describe('control sockets', () => {
     expect(statSync(join(runDir, 'monitor.sock')).mode & 0o777).toBe(0o660)
   })
 
+  test('the socket for the web page is in a folder that only root can enter, and refuses orders', async () => {
+    expect(statSync(join(runDir, 'private')).mode & 0o777).toBe(0o700)
+    expect(await say('{"verb":"reload"}\n', 'private/page/monitor.sock')).toMatchObject([{ code: 4 }])
+    expect(await say('{"verb":"overview"}\n', 'private/page/monitor.sock')).toHaveLength(2)
+  })
+
   test('a response has several lines, and the last one says done', async () => {
     const order = { verb: 'order', order: { verb: 'takeover', scope: 'all' }, wait: true, timeoutMs: 1000 }
     expect(await say(`${JSON.stringify(order)}\n`)).toEqual([{ note: 'working' }, { code: 0, done: true }])

@@ -90,6 +90,13 @@ describe('the statistics of a link', () => {
     expect(pass({ ...gap, lastAtMs: 3_659_000 }, 3, 3_660_000).longestGapMs).toBe(1_000)
   })
 
+  test('remember the recent gap for ten seconds', () => {
+    const gapAfter = (times: number[]) =>
+      times.reduce((path, atMs, at) => pass(path, at + 1, atMs), newPath(eth0)).recentGapMs
+    expect(gapAfter([0, 1_000, 9_000, 10_000, 14_000, 18_000])).toBe(8_000)
+    expect(gapAfter([0, 1_000, 9_000, 10_000, 14_000, 18_000, 19_000])).toBe(1_000)
+  })
+
   test('do not count a restart of the peer as a gap', () => {
     const first = pass(newPath('bcast eth0' as LinkName), 1, 1_000)
     const gap = pass(first, 2, 5_000)
