@@ -64,6 +64,7 @@ const steps = [
     limitSeconds: 400,
     count: () => vitest('changes'),
   },
+  { name: 'web page', command: npm('test:page', '--', '--short'), limitSeconds: 300, count: () => vitest('page') },
   {
     name: 'chaos',
     command: npm('chaos', '--', '--iterations', '10', '--timing', 'quick', '--nodes', '2'),

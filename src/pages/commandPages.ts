@@ -183,6 +183,10 @@ export function tandemdPage(version: string): string {
         'feeds the watchdog device of this host. tandemd starts this service if ha.cf has a watchdog line.',
       ),
       tagged(
+        bold('tandem-page.socket'),
+        'serves the read-only web page at http://127.0.0.1:8694/, with /metrics and /status.json. Its server runs only while a client is connected. To switch the page on, type: systemctl enable --now tandem-page.socket',
+      ),
+      tagged(
         bold('tandem-witness@NAME.service'),
         'lets this host be the witness of several clusters, with one service for each. It reads ha.cf and authkeys from /etc/ha.d/witness/NAME.',
       ),

@@ -1,6 +1,5 @@
 /** The entry point of bin/tandem-page. systemd starts it when a client connects to tandem-page.socket, and it ends when idle. */
 import '../../noDebugger.ts'
-import type { Server } from 'node:net'
 import { parseArgs } from 'node:util'
 import { exit, usualFolders } from '../../daemon/control/protocol.ts'
 import { servePage } from './servePage.ts'
@@ -25,15 +24,14 @@ async function main(): Promise<void> {
   const idleMs = Number(values.idle) * 1000
   if (!(idleMs > 0)) throw new Error('--idle needs a number of seconds, such as --idle 20')
 
-  let servers: readonly Server[] = []
   let idle: NodeJS.Timeout | undefined
   function onCount(open: number): void {
     clearTimeout(idle)
     // systemd keeps the sockets open, and starts this program again for the next client.
-    if (open === 0) idle = setTimeout(() => servers.map(server => server.close()), idleMs)
+    if (open === 0) idle = setTimeout(() => process.exit(), idleMs)
   }
   const listen = Array.from({ length: count }, (_, at) => ({ fd: firstFd + at }))
-  servers = await servePage({ runDir: values['run-dir'], allowHost: values['allow-host'], listen, onCount })
+  await servePage({ runDir: values['run-dir'], allowHost: values['allow-host'], listen, onCount })
   onCount(0)
 }
 
