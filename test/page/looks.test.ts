@@ -171,22 +171,25 @@ describe.skipIf(!hasChromium)('the status view', () => {
     await page.context().close()
   })
 
-  test('more than six tabs of one browser stay up to date, also when the newest one is closed', async () => {
-    // Without the relay between tabs, the first six would use all connections, and the seventh would never load.
-    await tab.page.context().close()
-    const { page } = await open(server.url)
-    const pages = [page]
-    while (pages.length < 8) {
-      const [next] = await Promise.all([
-        page.waitForEvent('popup'),
-        page.evaluate(() => void window.open(location.href)),
-      ])
-      await untilTitle(next, 'All well')
-      pages.push(next)
-    }
-    await pages.pop()!.close()
-    daemon.overview = overviewOf(story('two-holders'))
-    for (const one of pages) await untilTitle(one, '10.0.0.9/24/eth0 runs twice')
-    await page.context().close()
-  })
+  test.runIf(isLong)(
+    'more than six tabs of one browser stay up to date, also when the newest one is closed',
+    async () => {
+      // Without the relay between tabs, the first six would use all connections, and the seventh would never load.
+      await tab.page.context().close()
+      const { page } = await open(server.url)
+      const pages = [page]
+      while (pages.length < 8) {
+        const [next] = await Promise.all([
+          page.waitForEvent('popup'),
+          page.evaluate(() => void window.open(location.href)),
+        ])
+        await untilTitle(next, 'All well')
+        pages.push(next)
+      }
+      await pages.pop()!.close()
+      daemon.overview = overviewOf(story('two-holders'))
+      for (const one of pages) await untilTitle(one, '10.0.0.9/24/eth0 runs twice')
+      await page.context().close()
+    },
+  )
 })

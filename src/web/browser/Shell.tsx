@@ -1,5 +1,5 @@
 /** The top line, the title and icon of the tab, and the view that the address names: `#what-if...` or the status. */
-import { useLayoutEffect, useState } from 'preact/hooks'
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import { clockOf } from '../../cli/terminal.ts'
 import type { Connection } from './connection.ts'
 import { type Sign, shapes } from './Mark.tsx'
@@ -14,14 +14,12 @@ export function Shell({ connection }: { readonly connection: Connection }) {
   const band = bandOf(connection)
   const status = connection.overview?.status
   const name = status?.cluster ?? 'Tandem'
-  // People leave the tab open in the background, so trouble shows in its title in both views. Otherwise "What if?" sets it.
-  useIcon(band?.sign)
-  useLayoutEffect(() => {
-    const title = `${band?.title} – ${name}`
-    if (band && (!isWhatIf || band.sign !== 'ok') && document.title !== title) document.title = title
-    else if (isWhatIf && band?.sign === 'ok' && !document.title.startsWith('What if'))
-      document.title = `What if? – ${name}`
-  })
+  // People leave the tab open in the background, so trouble shows in its title in both views.
+  const state = isWhatIf && (band === undefined || band.sign === 'ok') ? 'What if?' : band?.title
+  useTab(state === undefined ? name : `${state} – ${name}`, band?.sign)
+  useLayoutEffect(() => void scrollTo(0, 0), [isWhatIf])
+  // The same element each time, so that an update of the status does not draw this view again.
+  const whatIf = useMemo(() => <WhatIf route={hash.replace(/^#(what-if\/?)?/, '')} isLive={isLive} />, [hash, isLive])
   return (
     <>
       <header class="top">
@@ -48,11 +46,7 @@ export function Shell({ connection }: { readonly connection: Connection }) {
           </span>
         </div>
       </header>
-      {isWhatIf ? (
-        <WhatIf route={hash.replace(/^#(what-if\/?)?/, '')} isLive={isLive} />
-      ) : (
-        <StatusView band={band} connection={connection} />
-      )}
+      {isWhatIf ? whatIf : <StatusView band={band} connection={connection} />}
     </>
   )
 }
@@ -76,11 +70,12 @@ const iconColours: Readonly<Record<Sign, readonly [string, string]>> = {
   pause: ['#1570cd', '#fff'],
 }
 
-function useIcon(sign: Sign = 'moving'): void {
+function useTab(title: string, sign: Sign = 'moving'): void {
   useLayoutEffect(() => {
     const [[outline, lines], [fill, stroke]] = [shapes[sign], iconColours[sign]]
     const paths = `<path d="${outline}" fill="${fill}"/><path d="${lines}" fill="none" stroke="${stroke}" stroke-width="2.6"/>`
     const icon = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 24 24">${paths}</svg>`
     document.querySelector('link')!.href = `data:image/svg+xml,${encodeURIComponent(icon)}`
-  }, [sign])
+    document.title = title
+  }, [title, sign])
 }

@@ -19,7 +19,7 @@ export function stepsOf(advice: string): readonly Step[] {
   const parts = advice.split(commandIn)
   return parts.flatMap((part, at) => {
     if (at % 2 === 1) return []
-    const [text, command] = [part.replace(/^[\s;,.)]+/, ''), parts[at + 1]?.trim()]
+    const [text, command] = [part.replace(/^[\s;,.()]+/, ''), parts[at + 1]?.trim()]
     return command === undefined ? (text === '' ? [] : { text }) : { text: `${text}:`, command }
   })
 }
