@@ -104,27 +104,33 @@ describe.skipIf(!hasChromium)('the page of beta', { retry: 0 }, () => {
     expect(timeless(served.text)).toBe(timeless(printed.out))
   })
 
+  /** Opens the address in a new profile, with an empty cache. Returns when its largest text was painted, inside `selector`. */
+  async function paintMs(url: string, selector: string): Promise<number> {
+    const { page } = await open(url)
+    const ms = await page.evaluate(
+      inside =>
+        new Promise<number>(resolve => {
+          const take: PerformanceObserverCallback = found => {
+            const last = found.getEntries().at(-1) as LargestContentfulPaint
+            if (last.element?.closest(inside)) resolve(last.startTime)
+          }
+          new PerformanceObserver(take).observe({ type: 'largest-contentful-paint', buffered: true })
+        }),
+      selector,
+    )
+    await page.context().close()
+    return ms
+  }
+
   test('the first paint shows the state within 200 ms', async () => {
     const paints: number[] = []
+    const plain: number[] = []
     for (let round = rounds({ short: 1, long: 21 }); round > 0; round--) {
-      const { page } = await open(server.url) // a new profile, with an empty cache
-      await untilTitle(page, 'All well')
-      // The title of the band is the largest text, so its paint is the "largest contentful paint".
-      paints.push(
-        await page.evaluate(
-          () =>
-            new Promise<number>(resolve => {
-              const take: PerformanceObserverCallback = found => {
-                const last = found.getEntries().at(-1) as LargestContentfulPaint
-                if (last.element?.closest('main')) resolve(last.startTime)
-              }
-              new PerformanceObserver(take).observe({ type: 'largest-contentful-paint', buffered: true })
-            }),
-        ),
-      )
-      await page.context().close()
+      paints.push(await paintMs(server.url, 'main'))
+      if (isLong) plain.push(await paintMs(`${server.url}not-found`, 'body'))
     }
     console.log(`first paint with the state: ${spread(paints)}`)
+    if (isLong) console.log(`for comparison, one line of plain text: ${spread(plain)}`)
     // The short form runs on busy machines. There it only notices a page that waits for something.
     expect(median(paints)).toBeLessThan(isLong ? 200 : 3_000)
   })

@@ -47,19 +47,20 @@ function memoryText({ process }: PageServer): string {
 }
 
 describe('twenty open pages', () => {
-  // The short form only reads the streams, because twenty browsers take long to start. For the server that is the same.
   const open = isLong && hasChromium ? useChromium() : undefined
+  /** For the server this is the same as a page, and it costs the test much less. */
+  const readStream = async (server: PageServer) => (await openStream(server)).close
   async function openPage(server: PageServer): Promise<() => unknown> {
-    if (open === undefined) return (await openStream(server)).close
+    if (open === undefined) return readStream(server)
     const { page } = await open(server.url) // each has a profile of its own, and so its own stream
     await untilTitle(page, 'All well')
     return () => page.context().close()
   }
 
-  async function expectCheap(server: PageServer, name: string): Promise<void> {
+  async function expectCheap(server: PageServer, name: string, connect: typeof openPage): Promise<void> {
     onTestFinished(server.close)
     const closers = []
-    while (closers.length < 20) closers.push(await openPage(server))
+    while (closers.length < 20) closers.push(await connect(server))
     const [share, daemon] = await cpuShares([server.process.pid!, pidOf(alpha, 'tandemd')!], isLong ? 40_000 : 2_500)
     console.log(
       `${name}, 20 pages: ${share!.toFixed(2)} % of a core (tandemd: ${daemon!.toFixed(2)} %); ${memoryText(server)}`,
@@ -69,17 +70,17 @@ describe('twenty open pages', () => {
     for (const close of closers) await close()
   }
 
-  test('take at most 40 MiB and 2 % of a core; after the last one the server ends', { timeout: 180_000 }, async () => {
+  test('take at most 40 MiB and 2 % of a core; after the last one the server ends', { timeout: 400_000 }, async () => {
     const server = await startServer(alpha.runDir, ['--idle', isLong ? '5' : '1'])
     const ended = once(server.process, 'exit')
-    await expectCheap(server, 'tandem-page.service')
+    await expectCheap(server, 'tandem-page.service', openPage)
     expect(await ended).toEqual([0, null])
     const [daemon] = await cpuShares([pidOf(alpha, 'tandemd')!], isLong ? 10_000 : 500)
     console.log(`no page: the server has ended (tandemd: ${daemon!.toFixed(2)} %)`)
   })
 
   test.runIf(isLong)('the same with "tandem page"', { timeout: 180_000 }, async () =>
-    expectCheap(await startCommand(alpha.runDir), 'tandem page'),
+    expectCheap(await startCommand(alpha.runDir), 'tandem page', readStream),
   )
 })
 

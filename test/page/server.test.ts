@@ -9,7 +9,7 @@ import { limits } from '../../src/web/server/connections.ts'
 import { sleep, until } from '../hosts/shell.ts'
 import { isLong } from '../size.ts'
 import { type FakeDaemon, overviewOf, startFakeDaemon, story } from './fakeDaemon.ts'
-import { get, memoryOf, openStream, type PageServer, startCommand, startServer } from './server.ts'
+import { get, memoryOf, openStream, type PageServer, startCommand, startServer, tandem } from './server.ts'
 
 let daemon: FakeDaemon
 let server: PageServer
@@ -157,7 +157,7 @@ test('"tandem page" gives up root too, says when the daemon does not run, and en
     text: expect.stringContaining('tandemd does not run'),
   })
   expect(await get(own, '/metrics')).toMatchObject({ code: 200, text: expect.stringMatching(/\ntandem_up 0\n$/) })
-  const second = spawnSync('bin/tandem', ['--run-dir', daemon.runDir, 'page', '--listen', `${own.port}`], {
+  const second = spawnSync(tandem, ['--run-dir', daemon.runDir, 'page', '--listen', `${own.port}`], {
     encoding: 'utf8',
   })
   expect(second).toMatchObject({

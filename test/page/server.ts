@@ -4,6 +4,9 @@ import { once } from 'node:events'
 import { readdirSync, readFileSync } from 'node:fs'
 import { type IncomingHttpHeaders, type RequestOptions, request } from 'node:http'
 import { type AddressInfo, createServer } from 'node:net'
+import { resolve } from 'node:path'
+
+export const tandem = resolve('bin/tandem')
 
 export interface PageServer {
   /** Ends with a slash. */
@@ -41,7 +44,7 @@ export async function startServer(runDir: string, options: readonly string[] = [
 
 /** Starts `tandem page` on a free port. */
 export async function startCommand(runDir: string): Promise<PageServer> {
-  const child = spawn('bin/tandem', ['--run-dir', runDir, 'page', '--listen', '127.0.0.1:0'], {
+  const child = spawn(tandem, ['--run-dir', runDir, 'page', '--listen', '127.0.0.1:0'], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   const [line] = await once(child.stdout, 'data')
