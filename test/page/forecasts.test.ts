@@ -2,6 +2,7 @@
  * What the page says will happen, against what real daemons then do. Each round builds a cluster, reads the forecast for a random
  * failure, and only then lets that failure happen. TANDEM_SEED selects other rounds.
  */
+import { loadavg } from 'node:os'
 import { describe, expect, test } from 'vitest'
 import type { Model } from '../../src/model.ts'
 import { choiceOf } from '../../src/simulator/whatIf/choices.ts'
@@ -64,7 +65,8 @@ async function compare(open: Open, round: Round): Promise<void> {
     const off = real.outageMs === predicted.outageMs ? 0 : (predicted.outageMs - real.outageMs) / real.outageMs
     console.log(`${round.name} | page: ${said(predicted)} | real: ${said(real)} | ${(100 * off).toFixed(1)} %`)
     expect([predicted.nodes.toSorted(), predicted.reason]).toEqual([real.nodes, real.reason])
-    expect(Math.abs(off)).toBeLessThanOrEqual(tolerance)
+    const hint = `the load of this machine is ${loadavg()[0]!.toFixed(1)}; if it is overloaded, each start takes another time`
+    expect(Math.abs(off), hint).toBeLessThanOrEqual(tolerance)
   } finally {
     await cluster.close()
   }
