@@ -11,6 +11,8 @@ const mostAbove = 2
 export const needsRepair = ({ outcome, outageMs }: Answer): boolean =>
   outcome === 'both' || (outageMs === undefined && outcome !== 'stopped')
 
+export const isAffected = (answer: Answer): boolean => needsRepair(answer) || Boolean(answer.outageMs || answer.twiceMs)
+
 /** The worst first: no repair, then two nodes at once, then the longest outage, then advice such as "no standby". */
 export const worstFirst = (answers: readonly Answer[]): readonly Answer[] =>
   answers.toSorted(
@@ -32,7 +34,7 @@ export function questionOf({ steps, since }: Plan): string {
 
 export function Headline({ plan, question }: { readonly plan: Plan; readonly question: string }) {
   const answers = plan.steps.length === 0 ? [] : worstFirst(plan.forecast.answers)
-  const more = answers.length - mostAbove
+  const others = answers.slice(mostAbove)
   return (
     <header class="question">
       <h1 tabIndex={-1}>{question}</h1>
@@ -42,7 +44,11 @@ export function Headline({ plan, question }: { readonly plan: Plan; readonly que
             <Mark sign={signOf(answer)} /> {unbroken(answer.sentence)}
           </p>
         ))}
-        {more > 0 && <p class="soft">“In the end” below has all {answers.length} groups.</p>}
+        {others.length > 0 && (
+          <p>
+            Other groups: {others.filter(isAffected).length} of {others.length} affected. “In the end” lists them all.
+          </p>
+        )}
         {plan.unknown.length > 0 && (
           <p class="hint">
             The address names <code>{plan.unknown.join(', ')}</code>, but this cluster has no such action.

@@ -2,7 +2,7 @@
 import { useMemo, useState } from 'preact/hooks'
 import type { MatrixRow, Model } from '../../../simulator/whatIf/types.ts'
 import { Mark } from '../Mark.tsx'
-import { needsRepair, worstFirst } from './Answers.tsx'
+import { isAffected, needsRepair, worstFirst } from './Answers.tsx'
 import { percent } from './moment.ts'
 import type { Plan } from './plan.ts'
 import { linkTo, type Step } from './route.ts'
@@ -88,7 +88,7 @@ function Row({ row: { title, answers }, href, isCurrent, longestMs }: RowProps) 
   const sorted = worstFirst(answers)
   const [worst] = sorted
   const isBad = worst !== undefined && needsRepair(worst)
-  const others = sorted.slice(1).filter(one => needsRepair(one) || one.outageMs).length
+  const others = sorted.slice(1).filter(isAffected).length
   return (
     <tr class={isBad ? 'bad' : ''}>
       <th scope="row">
@@ -110,7 +110,7 @@ function Row({ row: { title, answers }, href, isCurrent, longestMs }: RowProps) 
       </td>
       <td>
         {isBad && <Mark sign="now" />} {worst && unbroken(`${worst.group} ${worst.short}`)}
-        {others > 0 && <small> and {others === 1 ? '1 more group is' : `${others} more groups are`} affected</small>}
+        {others > 0 && <small> ({others + 1} groups affected)</small>}
       </td>
     </tr>
   )

@@ -23,7 +23,7 @@ export function Lanes({ model, forecast, span }: Props) {
   const ticks = ticksOf(span).map(ms => ({ fromMs: ms, toMs: ms, value: ['tick', `${ms / 1000}\u00a0s`] as const }))
   const lanes: readonly (readonly [name: string, bars: readonly Stretch<Bar>[]])[] = [
     ['you', actions],
-    ...columnsOf(model).map(node => [node, stretchesOf(forecast, span, frame => nodeBar(frame, node))] as const),
+    ...columnsOf(model).map(node => [shortName(model, node), stretchesOf(forecast, span, frame => nodeBar(frame, node))] as const),
     ...clientLanes({ model, forecast, span }),
     ['', ticks],
   ]
@@ -32,7 +32,7 @@ export function Lanes({ model, forecast, span }: Props) {
     <>
       {lanes.map(([name, bars], index) => (
         <div key={index} class="lane">
-          <span title={name}>{name}</span>
+          <span title={name}><bdi>{name}</bdi></span>
           <div>
             {bars.map(
               ({ fromMs, toMs, value: [look, text] }, at) =>
@@ -52,6 +52,12 @@ export function Lanes({ model, forecast, span }: Props) {
       ))}
     </>
   )
+}
+
+/** The name of a node without its domain, unless another node then has the same name. */
+export function shortName({ nodes }: Model, node: string): string {
+  const hostOf = (name: string): string => name.split('.')[0]!
+  return new Set(nodes.map(hostOf)).size === nodes.length ? hostOf(node) : node
 }
 
 function nodeBar({ nodes, groups }: Frame, name: string): Bar {

@@ -1,7 +1,7 @@
 /** The keys of the player, and the lanes with a slider over them. What is still to come is dashed; playing fills it in. */
 import { useMemo } from 'preact/hooks'
 import type { Forecast, Model } from '../../../simulator/whatIf/types.ts'
-import { Lanes } from './Lanes.tsx'
+import { Lanes, shortName } from './Lanes.tsx'
 import { type Span, seconds } from './time.ts'
 import type { Player } from './usePlayer.ts'
 
@@ -67,7 +67,7 @@ export function TimeLine({ model, forecast, span, player, onStartOver }: Props) 
         </button>
         <b role="timer">{clock}</b>
       </div>
-      <div class="lanes" style={{ '--played': (nowMs - span.fromMs) / (span.toMs - span.fromMs) }}>
+      <div class="lanes" style={{ '--letters': Math.max(8, ...model.nodes.map(node => shortName(model, node).length)), '--played': (nowMs - span.fromMs) / (span.toMs - span.fromMs) }}>
         {/* The list of decisions tells screen readers the same. */}
         <div class="coming" aria-hidden="true">
           {coming}
