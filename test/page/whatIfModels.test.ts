@@ -65,14 +65,11 @@ describe.skipIf(!hasChromium)('the view shows what the simulator says', () => {
 
   test('etc-examples/ has clusters', () => expect(examples.length).toBeGreaterThan(8))
 
-  test.each(isLong ? examples : examples.filter(([name]) => name.endsWith('nagios-drbd')))(
-    '%s',
-    async (name, model) => {
-      const page = await expectForecast(model)
-      if (isLong) await expectAccessible(page, name, [looks[0]!, looks[3]!])
-      await page.close()
-    },
-  )
+  test.runIf(isLong).each(examples)('%s', async (name, model) => {
+    const page = await expectForecast(model)
+    await expectAccessible(page, name, [looks[0]!, looks[3]!])
+    await page.close()
+  })
 
   test.each(isLong ? hard : hard.slice(1, 2))('%s', { timeout: 180_000 }, async (name, model) => {
     const page = await expectForecast(model)

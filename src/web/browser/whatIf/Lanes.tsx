@@ -23,7 +23,9 @@ export function Lanes({ model, forecast, span }: Props) {
   const ticks = ticksOf(span).map(ms => ({ fromMs: ms, toMs: ms, value: ['tick', `${ms / 1000}\u00a0s`] as const }))
   const lanes: readonly (readonly [name: string, bars: readonly Stretch<Bar>[]])[] = [
     ['you', actions],
-    ...columnsOf(model).map(node => [shortName(model, node), stretchesOf(forecast, span, frame => nodeBar(frame, node))] as const),
+    ...columnsOf(model).map(
+      node => [shortName(model, node), stretchesOf(forecast, span, frame => nodeBar(frame, node))] as const,
+    ),
     ...clientLanes({ model, forecast, span }),
     ['', ticks],
   ]
@@ -32,7 +34,9 @@ export function Lanes({ model, forecast, span }: Props) {
     <>
       {lanes.map(([name, bars], index) => (
         <div key={index} class="lane">
-          <span title={name}><bdi>{name}</bdi></span>
+          <span title={name}>
+            <bdi>{name}</bdi>
+          </span>
           <div>
             {bars.map(
               ({ fromMs, toMs, value: [look, text] }, at) =>

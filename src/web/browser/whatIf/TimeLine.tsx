@@ -67,7 +67,13 @@ export function TimeLine({ model, forecast, span, player, onStartOver }: Props) 
         </button>
         <b role="timer">{clock}</b>
       </div>
-      <div class="lanes" style={{ '--letters': Math.max(8, ...model.nodes.map(node => shortName(model, node).length)), '--played': (nowMs - span.fromMs) / (span.toMs - span.fromMs) }}>
+      <div
+        class="lanes"
+        style={{
+          '--letters': Math.max(8, ...model.nodes.map(node => shortName(model, node).length)),
+          '--played': (nowMs - span.fromMs) / (span.toMs - span.fromMs),
+        }}
+      >
         {/* The list of decisions tells screen readers the same. */}
         <div class="coming" aria-hidden="true">
           {coming}

@@ -1,0 +1,123 @@
+/** The pictures of the README and the documentation show the present page and terminal. `npm run pictures` makes them again. */
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Page } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import {
+  configure,
+  type NodeLab,
+  openNodes,
+  powerLoss,
+  runs,
+  startDaemon,
+  switchOn,
+  type TestNode,
+  untilStatus,
+  well,
+} from '../integration/nodeLab.ts'
+import { isLong } from '../size.ts'
+import { hasChromium, pageFile, setLook, useChromium } from './chromium.ts'
+import { expectPagePicture, expectTerminalPicture, redraws, timeless } from './picture.ts'
+import { type PageServer, startServer } from './server.ts'
+import { untilTitle } from './statusView.ts'
+import { answered, seek, visit } from './whatIf.ts'
+
+const large = { theme: 'light', width: 1200 } as const
+const phone = { theme: 'dark', width: 390 } as const
+
+test.skipIf(redraws)('the documentation shows each picture, and each has its record', () => {
+  const pictures = readdirSync('docs/pictures').sort()
+  expect(readdirSync('test/page/pictures').sort()).toEqual(pictures.map(name => `${name}.txt`).sort())
+  const pages = readdirSync('docs').filter(name => name.endsWith('.md'))
+  const text = ['README.md', ...pages.map(name => `docs/${name}`)].map(path => readFileSync(path, 'utf8')).join('')
+  expect(pictures.filter(name => !text.includes(`pictures/${name})`))).toEqual([])
+})
+
+describe.skipIf(!hasChromium)('in Chromium', () => {
+  const open = useChromium()
+
+  test('the playground', async () => {
+    const { page } = await open(`${pageFile}#what-if/lesson/crash`, large)
+    const pauseAt = async (ms: number): Promise<void> => {
+      await seek(page, ms)
+      await page.getByRole('slider').blur()
+    }
+    await answered(page)
+    await pauseAt(7700)
+    await expectPagePicture(page, { file: 'what-if.png', view: 'whatIf', until: '.outcome' })
+    await setLook(page, phone)
+    await visit(page, '#what-if/lesson/ping-node')
+    await pauseAt(7700)
+    await expectPagePicture(page, { file: 'what-if-phone.png', view: 'whatIf', until: '.player' })
+    await page.close()
+  })
+
+  describe('a real pair', () => {
+    let lab: NodeLab
+    let beta: TestNode
+    let server: PageServer
+    let page: Page
+    beforeAll(async () => {
+      lab = await openNodes()
+      beta = lab.node('beta')
+      const times = 'keepalive 1\nwarntime 3\ndeadtime 10\ninitdead 60'
+      const links = 'ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nbcast eth1'
+      const haCf = `cluster shop\nnode alpha beta\n${times}\n${links}\nauto_failback off\nping ${await lab.gateway()}\n`
+      for (const node of lab.nodes.values()) {
+        configure(node, { haCf, haresources: 'alpha name=web 10.77.0.100/24/eth0 redis nginx\n' })
+        // The scripts of the laboratory, under names that a reader knows.
+        for (const [name, mark] of Object.entries({ redis: 'db', nginx: 'web' }))
+          writeFileSync(join(node.configDir, 'resource.d', name), `#!/bin/sh\nexec "\${0%/*}/svc" ${mark} "$1"\n`, {
+            mode: 0o755,
+          })
+        startDaemon(lab, node)
+      }
+      await untilStatus(beta, 'all well', well, 30_000)
+      server = await startServer(beta.runDir)
+      page = (await open(server.url, large)).page
+    })
+    afterAll(async () => {
+      await server?.close()
+      await lab?.close()
+    })
+
+    test('all is well', async () => {
+      await untilTitle(page, 'All well')
+      await expectPagePicture(page, { file: 'status.png', view: 'status', until: '.board', normalise: timeless })
+      const options = `--run-dir ${beta.runDir}`
+      await expectTerminalPicture({ file: 'tandem-status.svg', typed: 'tandem status', options, normalise: timeless })
+      await expectTerminalPicture({
+        file: 'tandem-simulate.svg',
+        typed: 'tandem simulate --matrix',
+        options,
+        normalise: timeless,
+      })
+    })
+
+    // It waits for deadtime, which is too long for the short form.
+    test.runIf(isLong || redraws)('after a fail-over', async () => {
+      await powerLoss(lab, lab.node('alpha'))
+      await untilStatus(beta, 'the fail-over', runs('web', 'beta'), 30_000)
+      await untilTitle(page, 'No standby')
+      await page.locator('.last-move').waitFor()
+      await setLook(page, phone)
+      await expectPagePicture(page, {
+        file: 'status-phone.png',
+        view: 'status',
+        until: '.answers',
+        normalise: timeless,
+      })
+      await switchOn(lab)
+      startDaemon(lab, lab.node('alpha'))
+      await untilTitle(page, 'All well')
+      await setLook(page, large)
+      await expectPagePicture(page, {
+        file: 'status-after-fail-over.png',
+        view: 'status',
+        until: '.last-move > p',
+        alsoShows: '.board, .last-move',
+        normalise: timeless,
+      })
+    })
+  })
+})

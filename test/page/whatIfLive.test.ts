@@ -1,0 +1,38 @@
+/** The view "What if?" on the page of a real pair. forecasts.test.ts compares its answers with real failures. */
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { openNodes, runs, startNodes, type, untilStatus } from '../integration/nodeLab.ts'
+import { isLong } from '../size.ts'
+import { hasChromium, useChromium } from './chromium.ts'
+import { startServer } from './server.ts'
+import { answered, tableDone, textOf } from './whatIf.ts'
+
+// In the short form, forecasts.test.ts is the test with real daemons.
+describe.runIf(hasChromium && isLong)('with a real daemon', () => {
+  const open = useChromium()
+
+  test('"Watch it" plays a fail-over of this cluster, and "Start over" reads its new state', async () => {
+    const lab = await openNodes()
+    onTestFinished(() => lab.close())
+    const alpha = lab.node('alpha')
+    const haCf =
+      'node alpha beta\nkeepalive 500ms\nwarntime 2\ndeadtime 6\ninitdead 20\nbcast eth0\nauto_failback off\n'
+    await startNodes(lab, lab.nodes.values(), { haCf, haresources: 'alpha name=shop 10.77.0.100/24/eth0 svc::web\n' })
+    const server = await startServer(alpha.runDir)
+    onTestFinished(() => server.close())
+    const { page, requests, errors } = await open(server.url)
+    await page.emulateMedia({ reducedMotion: 'reduce' })
+
+    await page.getByRole('link', { name: 'Watch it' }).click()
+    await answered(page, 'What if alpha loses power?')
+    expect(await textOf(page, '.answer')).toMatch(/^shop is out for [5-7](\.\d)? s, then runs on beta/)
+    expect(await textOf(page, '.outcome [data-reason]')).toBe('alpha died')
+
+    expect((await type(alpha, 'standby')).code).toBe(0)
+    await untilStatus(alpha, 'the move', runs('shop', 'beta'))
+    await page.getByRole('button', { name: 'Start over' }).click()
+    await expect.poll(() => textOf(page, '[data-part="node:alpha"]'), { timeout: 15_000 }).toBe('alpha standby')
+    await tableDone(page)
+    expect(await textOf(page, '.failures tr:has-text("alpha loses power")')).toMatch(/no outage.*stays on beta/)
+    expect([requests.filter(url => !url.startsWith(server.url)), errors]).toEqual([[], []])
+  })
+})
