@@ -98,7 +98,7 @@ export function makeHaCfReadable(): string | undefined {
 export async function startHeartbeat(): Promise<void> {
   if (hasSystemd()) {
     await systemctl('stop', 'tandem-watchdog.service')
-    await systemctl('start', unit)
+    await must('systemctl', 'start', unit) // without -q, so that an error names the journal
   } else await must('sh', '-c', `setsid -w ${initScript} start </dev/null >/dev/null 2>&1`)
   // Heartbeat opens its links after it has written the pid file, and ends if that fails.
   if (await within(10_000, heartbeatPid)) await sleep(1_000)

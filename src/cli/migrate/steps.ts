@@ -61,8 +61,10 @@ export function stepsHere(settings: Settings, role: Role, note: (text: string) =
     if (!(await within(startLimitMs, isWell, 100))) throw new Error(status?.headline ?? 'tandemd does not answer')
   }
 
-  async function resume(): Promise<void> {
-    await removeDropIn()
+  /** The drop-in goes last: with `KillMode=control-group`, systemd does not start Heartbeat while its services still run. */
+  const resume = (): Promise<void> => startAgain().finally(removeDropIn)
+
+  async function startAgain(): Promise<void> {
     if (startedAtBoot) await setHeartbeatAtBoot('enable')
     if (heartbeatPid() !== undefined) return
     const copy = makeHaCfReadable()
