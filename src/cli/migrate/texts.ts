@@ -43,6 +43,10 @@ export function doneText({ first, second }: Plan, nodes: readonly Node[], width:
     `Tandem runs on both nodes. To see its state, type: tandem status\n\n`,
     item('', 'To go back to Heartbeat, type these commands in this order. The services stop and start once.', width),
     ...[first, second].map(name => row(name, on(name).stopTandem)),
+    // This service outlives tandemd, and Heartbeat could not open the device.
+    ...nodes
+      .filter(({ files, hasSystemd }) => files.watchdog && hasSystemd)
+      .map(({ files }) => row(files.self, 'systemctl stop tandem-watchdog')),
     ...[second, first].map(name => row(name, on(name).startHeartbeat)),
   ].join('')
 }
