@@ -30,6 +30,7 @@ export function terminalSvg(output: string): string {
   const letters = Math.max(...lines.map(line => line.replace(/\u001b\[\d+m/g, '').length))
   const [width, height] = [Math.ceil(letters * letterPx) + 2 * marginPx, lines.length * linePx + 2 * marginPx]
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}">
+<title>${escaped(lines[0]!.replace(/\u001b\[\d+m/g, ''))}</title>
 <rect width="100%" height="100%" rx="8" fill="#0e1214"/>
 <g fill="#e9edef" font-size="${fontPx}" font-family="ui-monospace, Menlo, Consolas, 'DejaVu Sans Mono', monospace">
 ${texts.join('\n')}
