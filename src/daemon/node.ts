@@ -103,7 +103,7 @@ export function startNode(options: NodeOptions): Node {
   const busy = (): string | undefined => operatorFencing.underWay() ?? drills.underWay()
   const fencing = { fencer, noted, say: journal.say, clock: monotonicClock, clocks, node: () => node, busy }
   const operatorFencing = openOperatorFencing(fencing)
-  const drills = openDrills({ ...fencing, settings, dirs, publish: heartbeat.publish })
+  const drills = openDrills({ ...fencing, settings, dirs, publish: heartbeat.publish, refresh: heartbeat.refresh })
   const fenceFailedStops = watchFailedStops({ ...fencing, lacking, underWay: operatorFencing.underWay })
 
   const tellHeldGroups = watchHeldGroups(

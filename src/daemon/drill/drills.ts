@@ -19,6 +19,8 @@ interface DrillOptions extends OperatorFencingOptions {
   readonly dirs: { readonly stateDir: string }
   /** Gives a report of this node to the heartbeat process. */
   readonly publish: (report: Report) => void
+  /** Gets the present state of the links from the heartbeat process. */
+  readonly refresh: () => Promise<void>
 }
 
 /** After a restart of tandemd, the groups of an older drill are not moved back: an operator may have moved them since. */
@@ -89,6 +91,7 @@ export function openDrills(options: DrillOptions) {
       return { code: exit.done, text }
     }
     const whyNoRules = (request.kind ?? 'network') === 'network' ? await whyNoSilence(tools.ports) : undefined
+    await options.refresh() // just after `tandem fence prove`, the last figures still show the links as dead
     const plan = options.busy?.() ?? planDrill(node(), request, whyNoRules)
     if (typeof plan === 'string') return { code: exit.refused, text: plan }
     const { kind, target } = plan
