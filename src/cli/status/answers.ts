@@ -38,7 +38,9 @@ function placeAnswer({ groups, nodes }: Status): readonly Answer[] {
   if (first === undefined) return []
   const trouble = groups.some(one => isDown(one) || one.on.length > 1) && ({ trouble: 'outage' } as const)
   if (groups.length === 1) {
-    const detail = first.sinceS === undefined ? '' : `for ${span(first.sinceS)}`
+    const isMoved = isServing(first) && (first.owner !== first.home || first.by === 'operator')
+    const detail =
+      `${first.sinceS === undefined ? '' : `for ${span(first.sinceS)}`} ${isMoved ? `(${first.because})` : ''}`.trim()
     return [{ ...placeOf(first), detail, ...trouble }]
   }
   const serving = groups.filter(isServing)

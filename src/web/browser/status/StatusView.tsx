@@ -83,7 +83,7 @@ function answerRow({ question, answer, detail, trouble, dying }: Answer) {
         </dd>
       )}
       <dd>
-        {bound(detail.replace(/^\(([^()]*)\)$/, '$1'))}{' '}
+        {bound(detail.replace(/^\(((?:[^()]|\([^()]*\))*)\)/, '$1'))}{' '}
         {dying !== undefined && (
           <a href={`#what-if/off-${encodeURIComponent(dying)}`} aria-label={`Watch it: ${dying} dies`}>
             Watch it

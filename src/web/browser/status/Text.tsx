@@ -19,6 +19,6 @@ export const Name = ({ name }: { readonly name: string }) => (
 /** Begins the text with a capital letter, unless it begins with a name: only the words of Tandem's own sentences change. */
 export const capital = (text: string): string =>
   text.replace(
-    /^(?:if|groups|fencing|last|to|the|no|a|an|it|its|repair|make|bring|check|type|then|start|write|compare|waits|this)\b(?!-)/,
+    /^(?:if|groups|fencing|last|to|the|no|a|an|it|its|repair|make|bring|check|type|then|start|stop|write|compare|waits|this)\b(?!-)/,
     word => word[0]!.toUpperCase() + word.slice(1),
   )

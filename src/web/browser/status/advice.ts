@@ -36,9 +36,9 @@ export function nextSteps({ status, lastMove }: Overview): readonly Step[] {
   const next = group && successorOf(group)?.node
   const steps: readonly (readonly [applies: unknown, text: string, command: string])[] = [
     [isWellNow && next, `Move ${group?.name} to ${next}`, `tandem move ${name} --to ${quoted(next ?? '')}`],
-    [isWellNow && isUnproven(status), 'Prove fencing: really switch a node off and on', 'tandem fence prove'],
+    [isWellNow && isUnproven(status), 'Prove fencing: switch a node off and on', 'tandem fence prove'],
     [isWellNow && next, 'Rehearse a fail-over and measure it', 'tandem drill'],
-    [isWellNow && next, 'Before a switch is restarted', 'tandem disarm --for 30m --reason WHY'],
+    [isWellNow && next, 'Before a network switch is restarted', 'tandem disarm --for 30m --reason WHY'],
     [!isWellNow, 'What has happened, in order', 'tandem history --since 1h'],
     [
       nodes.some(({ links }) => links.some(({ state }) => state !== 'up')),

@@ -1,6 +1,6 @@
 /** The band at the top of the status view: whether an operator must act, why, and what helps. The first rule that applies decides. */
 import { momentOf, someOf } from '../../../cli/status/answers.ts'
-import { clockOf, list, span } from '../../../cli/terminal.ts'
+import { clockOf, list } from '../../../cli/terminal.ts'
 import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../../daemon/control/protocol.ts'
 import type { Overview } from '../../../daemon/status/overview.ts'
 import { isDown, isFailed, isServing } from '../../../daemon/status/standing.ts'
@@ -142,7 +142,7 @@ const suspended: Rule = ({ status }) => {
   if (errors.some(({ code }) => !plannedCodes.includes(code))) return undefined
   if ((order === undefined && halted.length === 0) || status.nodes.some(isTroubled) || status.groups.some(isAlone))
     return undefined
-  const end = order && `It ends by itself in ${span(order.remainingS)}, at ${momentOf(order.until, status.time)}.`
+  const end = order && `It ends by itself on ${momentOf(order.until, status.time)}.`
   const title = maintenance
     ? 'Maintenance'
     : disarmed

@@ -57,6 +57,8 @@ export function groupCell(group: GroupStatus, node: NodeStatus): Cell {
 export function resourceCell(group: GroupStatus, at: number, node: NodeStatus): Cell {
   const { look } = groupCell(group, node)
   const own = node.here ? group.resources[at] : undefined
+  // A node is the successor only if its own check has found all resources ready.
+  if (look === 'next' && isServing(group) && successorOf(group)?.node === node.name) return { text: 'ready', look }
   if (own === undefined) return { text: look === 'run' ? 'running' : '', look: look === 'fail' ? 'next' : look }
   if (own.state === 'running') return { text: own.note ?? 'running', look: 'run' }
   const isFirst = group.resources.findIndex(({ state }) => state !== 'running') === at
@@ -97,7 +99,7 @@ export function checksOf(status: Status): readonly Check[] {
   )
   const differences = problems.filter(({ code }) => code === 'DIFFERS').map(({ text }) => text.split(/[\s,:;]+/))
   const filesCell = (node: NodeStatus): Cell => {
-    if (node.here) return { text: '' }
+    if (node.here) return { text: 'compared here' }
     if (!isHeard(node)) return { text: 'unknown' }
     return differences.some(words => words.includes(node.name)) ? risk('different') : { text: 'the same' }
   }
