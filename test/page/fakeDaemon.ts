@@ -37,6 +37,8 @@ export interface FakeDaemon {
   readonly runDir: string
   /** Each request so far. */
   readonly asked: unknown[]
+  /** When each of them arrived. */
+  readonly askedAtMs: number[]
   /** Undefined: it does not answer. */
   overview: Overview | undefined
   close(): void
@@ -48,7 +50,8 @@ export async function startFakeDaemon(waitMs: number): Promise<FakeDaemon> {
   const server = createServer(socket => {
     const answer = async (request: unknown): Promise<void> => {
       fake.asked.push(request)
-      await sleep(waitMs)
+      fake.askedAtMs.push(performance.now())
+      if (waitMs > 0) await sleep(waitMs)
       if (fake.overview)
         socket.end(`${JSON.stringify({ overview: fake.overview, model: { cluster: 'shop' }, done: true })}\n`)
     }
@@ -59,7 +62,7 @@ export async function startFakeDaemon(waitMs: number): Promise<FakeDaemon> {
     server.close()
     rmSync(runDir, { recursive: true, force: true })
   }
-  const fake: FakeDaemon = { runDir, asked: [], overview: overviewOf(story('all-well')), close }
+  const fake: FakeDaemon = { runDir, asked: [], askedAtMs: [], overview: overviewOf(story('all-well')), close }
   await once(server, 'listening')
   return fake
 }

@@ -1,4 +1,7 @@
-/** `node hostile.mjs PORT`: attacks the port on loopback until its standard input ends. Then it prints its number of connections. */
+/**
+ * `node hostile.mjs PORT`: attacks the port on loopback until its standard input ends. It prints its number of connections when the
+ * attack is in full progress, and again at the end.
+ */
 import { connect } from 'node:net'
 
 const head = path => `GET ${path} HTTP/1.1\r\nHost: localhost\r\n`
@@ -29,7 +32,7 @@ const attacks = [
 
 let connections = 0
 function attack(behave) {
-  connections += 1
+  if (++connections === 500) console.log(connections)
   const socket = connect(Number(process.argv[2]), '127.0.0.1', () => behave(socket))
   socket.on('error', () => undefined).on('close', () => attack(behave))
 }

@@ -111,10 +111,12 @@ test('hostile clients delay neither heartbeats nor orders', { timeout: 180_000 }
     stdio: ['pipe', 'pipe', 'inherit'],
   })
   onTestFinished(() => void attacker.kill())
+  await once(attacker.stdout, 'data')
+  const count = once(attacker.stdout, 'data')
   const attacked = await measure(isLong ? 40_000 : 3_000)
   const memory = memoryText(server)
   attacker.stdin.end()
-  const connections = Number((await attacker.stdout.toArray()).join(''))
+  const connections = Number(String(await count))
   console.log(
     `keepalive ${keepaliveMs} ms\ncalm: ${calm.text}\nunder ${connections} hostile connections: ${attacked.text}\nthe server then: ${memory}`,
   )

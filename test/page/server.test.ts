@@ -100,13 +100,19 @@ test('a connection gets at most one answer, and nothing of a client reaches the 
 test('many clients cause no more requests than one, and none cause none', async () => {
   const streams = await Promise.all(Array.from({ length: limits.streams + 1 }, () => openStream(server)))
   expect(streams.filter(({ code }) => code === 503)).toHaveLength(1)
-  const [before, beganMs] = [daemon.asked.length, performance.now()]
+  const before = daemon.asked.length
   for (let round = 0; round < 4; round++)
     await Promise.all(
       ['/status.json', '/metrics', '/model.json'].flatMap(path => Array.from({ length: 25 }, () => get(server, path))),
     )
-  // The server pauses for 42 ms after each answer about three groups, and asks for the model once a second.
-  expect(daemon.asked.length - before).toBeLessThanOrEqual(3 + (performance.now() - beganMs) / 39)
+  await until('more requests', 20_000, () => daemon.asked.length > before + 20)
+  const shortestPauseMs = (verb: string): number => {
+    const times = daemon.askedAtMs.filter((_, at) => (daemon.asked[at] as { verb: string }).verb === verb)
+    return Math.min(...times.slice(1).map((atMs, at) => atMs - times[at]!))
+  }
+  // The server pauses for 42 ms after an answer about three groups. A busy machine can only make a pause longer.
+  expect(shortestPauseMs('overview')).toBeGreaterThan(25)
+  expect(shortestPauseMs('model')).toBeGreaterThan(500)
   for (const stream of streams) stream.close()
   await until('the end of the requests', 10_000, async () => {
     const count = daemon.asked.length
