@@ -99,6 +99,7 @@ test('a connection gets at most one answer, and nothing of a client reaches the 
 
 test('many clients cause no more requests than one, and none cause none', async () => {
   const streams = await Promise.all(Array.from({ length: limits.streams + 1 }, () => openStream(server)))
+  onTestFinished(() => streams.forEach(({ close }) => void close()))
   expect(streams.filter(({ code }) => code === 503)).toHaveLength(1)
   const before = daemon.asked.length
   for (let round = 0; round < 4; round++)
