@@ -260,3 +260,15 @@ test('the core goes on during a trial only in a pair that a failed trial cannot 
   expect(pauses({ pings: ['10.0.0.254'] })).toBe(true) // it has not answered
   expect(pauses({ timing: { ...c.config.timing, deadtimeMs: 5 * c.config.timing.keepaliveMs } })).toBe(true)
 })
+
+test('a running witness may be removed from the list without standby, because it runs no group', () => {
+  const core = wellCore()
+  core.order({ verb: 'takeover', scope: 'all' })
+  core.obey()
+  core.hear({ db: { state: 'stopped' } })
+  core.obey()
+  const c = core.cluster()
+  const files = { self: alpha, nodes: [alpha], groups } as unknown as Settings
+  expect(whyRefused(c, files, core.nowMs())).toMatch(/^beta is running/)
+  expect(whyRefused({ ...c, config: { ...c.config, witness: beta } }, files, core.nowMs())).toBeUndefined()
+})

@@ -55,14 +55,21 @@ export async function addNode(typed: string, flags: JoinFlags, session: Session)
   const order = (verb: 'standby' | 'unstandby') => () => joining.ask('order', { verb })
   const start = startStep(joining)
   const run = async (id: string) => start.run(id).then(order('standby'))
+  // A witness runs no groups, so it needs no standby.
+  const [first, ...last] = newcomer.isWitness
+    ? [start]
+    : [
+        { ...start, text: 'start tandemd, in standby', run },
+        { on: joining, text: 'leave standby', run: order('unstandby') },
+      ]
   await carryOut(
     {
       change,
       nodes: recordsOf(own!, others),
       phases: [
-        { steps: [installStep(own!), { ...start, text: 'start tandemd, in standby', run }] },
+        { steps: [installStep(own!), first!] },
         { steps: others.map(one => hearing(installStep(one, undoMs), name, 10_000 + settings.timing.warntimeMs)) },
-        { steps: [{ on: joining, text: 'leave standby', run: order('unstandby') }], isFinal: true },
+        { steps: last, isFinal: true },
       ],
       result: `The cluster has the nodes ${list([...members.map(node => node.name), name].sort())}.${nextSteps(name, witness, session)}`,
     },

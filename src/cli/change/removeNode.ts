@@ -79,7 +79,7 @@ async function reach(name: string, members: readonly Member[], session: Session)
 }
 
 function standby(node: Member): Phase {
-  if (node.status === undefined) return { steps: [] }
+  if (node.status === undefined || node.status.nodes.some(({ here, witness }) => here && witness)) return { steps: [] }
   const groups = groupsOn(node)
   const wasStandby = node.status.nodes.some(({ here, standby }) => here && standby)
   const step = {
