@@ -32,12 +32,12 @@ interface NoticeProps {
 /** The line above the scene. It says what to watch, or which cluster this is. */
 export function Notice({ model, lesson, isLesson }: NoticeProps) {
   const other = lessons.find(one => one !== lesson && one.topic === lesson?.topic)
-  const source = lesson
-    ? 'an example cluster'
-    : `${model.cluster}, as ${model.present?.seenBy ?? 'its node'} saw it when you opened this view or started over`
+  const source = lesson ? 'an example cluster' : model.cluster
   return (
     <p class="notice">
-      {isLesson ? lesson!.watch : `A simulation of ${source}. No server is touched.`}{' '}
+      {isLesson
+        ? lesson!.watch
+        : `A simulation of ${source}. No server is touched.${lesson ? '' : ' “Start over” reads its state again.'}`}{' '}
       {isLesson && other && <a href={linkTo({ lesson: other.id })}>Compare: {other.name}</a>}
     </p>
   )
