@@ -154,22 +154,28 @@ const cases = changes.flatMap(change => change.victims.map(victim => ({ change, 
 const short = cases.filter(({ name, victim }) => name === 'push' && victim === 'alpha')
 
 describe.runIf(canRun)('a node dies during a change (needs openssh-server)', () => {
-  test.for(isLong ? cases : short)('$name: $victim dies', { timeout: 3_600_000 }, async ({ change, victim }, { expect }) => {
-    const cluster = await openCluster()
-    try {
-      const faults = isLong ? [...(await stepTimesMs(cluster, change)).entries()] : [[1, 100] as const]
-      for (let round = 0; round < rounds({ short: 1, long: 1 }); round++)
-        for (const [afterSteps, stepMs] of faults) {
-          const delayMs = Math.round(Math.random() * stepMs)
-          const what = `${change.name}: ${victim} dies ${delayMs} ms after step ${afterSteps}`
-          const result = await play(cluster, change, { victim, afterSteps, delayMs }, expect).catch((error: Error) => {
-            expect.soft(error.stack, what).toBeUndefined()
-            return `FAILED: ${error.message}\n${log(cluster.lab.node('alpha'))}`
-          })
-          console.log(`${what}: ${result}`)
-        }
-    } finally {
-      await cluster.close()
-    }
-  })
+  test.for(isLong ? cases : short)(
+    '$name: $victim dies',
+    { timeout: 3_600_000 },
+    async ({ change, victim }, { expect }) => {
+      const cluster = await openCluster()
+      try {
+        const faults = isLong ? [...(await stepTimesMs(cluster, change)).entries()] : [[1, 100] as const]
+        for (let round = 0; round < rounds({ short: 1, long: 1 }); round++)
+          for (const [afterSteps, stepMs] of faults) {
+            const delayMs = Math.round(Math.random() * stepMs)
+            const what = `${change.name}: ${victim} dies ${delayMs} ms after step ${afterSteps}`
+            const result = await play(cluster, change, { victim, afterSteps, delayMs }, expect).catch(
+              (error: Error) => {
+                expect.soft(error.stack, what).toBeUndefined()
+                return `FAILED: ${error.message}\n${log(cluster.lab.node('alpha'))}`
+              },
+            )
+            console.log(`${what}: ${result}`)
+          }
+      } finally {
+        await cluster.close()
+      }
+    },
+  )
 })
