@@ -40,6 +40,8 @@ export function watchChanges({ configDir, stateDir, settings, state, reload, say
   let loaded: Versions = {}
   /** From when this node may catch up with the change of this id. Until then its command decides, and may still undo it. */
   let turn = { id: readChange(stateDir)?.id, atMs: 0 }
+  /** The start of the node with the command, when this node first saw the change. */
+  let driverBoot: string | undefined
 
   // A full disk is reported elsewhere. Without the versions, `tandem push` refuses rather than overwrites.
   const noteVersions = (): void => void notePresentVersions(configDir, stateDir).catch(() => undefined)
@@ -55,10 +57,11 @@ export function watchChanges({ configDir, stateDir, settings, state, reload, say
 
   function isMyTurn({ id, by }: Change): boolean {
     const now = performance.now()
-    if (turn.id !== id) turn = { id, atMs: now + abandonedMs }
-    const isDriverDead = [...(state()?.members.peers.values() ?? [])].some(
-      ({ node, health }) => node === by && health === 'dead',
-    )
+    const driver = [...(state()?.members.peers.values() ?? [])].find(({ node }) => node === by)
+    if (turn.id !== id) [turn, driverBoot] = [{ id, atMs: now + abandonedMs }, undefined]
+    driverBoot ||= driver?.boot
+    // A node that boots fast can be back before this one has seen it dead.
+    const isDriverDead = driver !== undefined && (driver.health === 'dead' || ![driverBoot, ''].includes(driver.boot))
     if (isDriverDead && turn.atMs > now + againMs) turn = { id, atMs: now }
     return now >= turn.atMs
   }

@@ -1,0 +1,36 @@
+/** beta has the checked files of a `tandem push` that was typed on alpha, and alpha already uses them. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, expect, test, vi } from 'vitest'
+import { saveChange } from '../../src/daemon/files/change.ts'
+import { watchChanges } from '../../src/daemon/files/watchChanges.ts'
+
+const dir = mkdtempSync(join(tmpdir(), 'tandem-catch-up-'))
+afterEach(() => {
+  vi.useRealTimers()
+  rmSync(dir, { recursive: true })
+})
+
+test('beta leaves the change to the command, until alpha has restarted, also if it never seemed dead', async () => {
+  const nodes = ['alpha', 'beta']
+  const digests = { nodeCount: 2, configDigest: 2, groupsDigest: 1 }
+  const alpha = { node: 'alpha', health: 'up', boot: 'first', report: { ...digests, nodes } }
+  const said: string[] = []
+  vi.useFakeTimers()
+  watchChanges({
+    configDir: dir,
+    stateDir: dir,
+    settings: () => ({ nodes, configDigest: 1, groupsDigest: 1 }) as never,
+    state: () => ({ members: { peers: new Map([['alpha', alpha]]) } }) as never,
+    reload: async () => undefined,
+    say: (_, text) => said.push(text),
+  })
+  const prepared = { files: {}, from: {}, digests }
+  await saveChange(dir, { id: '1', name: 'push', advice: '', by: 'alpha', time: '', prepared })
+  await vi.advanceTimersByTimeAsync(10_000)
+  expect(said).toEqual([])
+  alpha.boot = 'second'
+  await vi.advanceTimersByTimeAsync(2_000)
+  expect(said).toEqual(['alpha uses the files of the interrupted change "push"; this node installs them too'])
+})
