@@ -42,6 +42,7 @@ import { newStopTimes } from './resources/stopTimes.ts'
 import { savedOf } from './savedState.ts'
 import { openStateFile } from './stateFile.ts'
 import { newGroupHistory } from './status/groupHistory.ts'
+import { withHiddenPasswords } from './status/hiddenPasswords.ts'
 import { keepMetricsFile } from './status/metrics.ts'
 import { newOverviews } from './status/overview.ts'
 import { presentModel } from './status/presentModel.ts'
@@ -113,7 +114,7 @@ async function main(): Promise<void> {
       case 'status':
         return { status: await status() }
       case 'overview':
-        return { overview: await overviews.answer(request.after) }
+        return { overview: withHiddenPasswords(await overviews.answer(request.after), settings.groups) }
       case 'model': {
         const measured = { jobMs: jobTimes.usualMs, fenceMs: node.fenceMs, deviceOf: deviceFinder() }
         await node.status() // fetches new figures of the links; a reload may replace `node` and `settings` meanwhile

@@ -67,6 +67,12 @@ test('the model has no password and no key', async () => {
   expect(model.present!.groups.map(({ name }) => name)).toEqual(['web', 'db::password=***'])
 })
 
+test('the overview for the page has no password either', async () => {
+  const reply = await ask(alpha.runDir, { verb: 'overview' }, { timeoutMs: 5_000 })
+  expect(JSON.stringify(reply)).toContain('db::password=***')
+  expect(JSON.stringify(reply)).not.toContain('hunter')
+})
+
 test('a start is measured, and the forecast begins where the group runs now', async () => {
   expect((await modelOf(beta)).groups[0]!.resources[0]!.start.measured).toBe(false)
   misbehave(beta, 'web.start-slow')
