@@ -91,6 +91,8 @@ export interface Present {
   readonly standby: readonly string[]
   /** A silent node is known to be alive, so the heartbeats do not pass. */
   readonly heartbeatsBlocked?: true
+  /** Nodes for which `seenBy` knows no address. It cannot check whether they are dead. */
+  readonly withoutAddress?: readonly string[]
   /** Networks over which the heartbeats of a living node do not arrive. */
   readonly silentLinks: readonly { readonly node: string; readonly network: string }[]
   readonly deadPings: readonly string[]

@@ -75,6 +75,14 @@ test('the decisions have the reasons of the core, and the frames show each step'
   ])
 })
 
+test('a node that does not know the address of its peer does not take over', () => {
+  const present = presentOf({ seenBy: 'beta', withoutAddress: ['alpha'] })
+  expect(play({ ...models.ping, present }, 'off-alpha').answers[0]).toMatchObject({
+    outcome: 'out',
+    advice: expect.stringContaining('the address of alpha is not known'),
+  })
+})
+
 test('a node that must not take over says why', () => {
   const { decisions } = play(models.ping, 'cut-heartbeats')
   expect(decisions.filter(({ code }) => code === 'waits')).toMatchObject([

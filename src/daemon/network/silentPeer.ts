@@ -167,8 +167,11 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
   }
 }
 
+/** How the problem in the status begins. */
+export const noAddressText = (node: string): string => `this node does not know the address of ${node}:`
+
 const unknownText = (node: NodeId, group: GroupName): string =>
-  `this node does not know the address of ${node}: if ${node} is silent, this node cannot check whether it is alive, and does not take over ${group}. Add ${node} and its address to /etc/hosts`
+  `${noAddressText(node)} if ${node} is silent, this node cannot check whether it is alive, and does not take over ${group}. Add ${node} and its address to /etc/hosts`
 
 const apartText = (node: NodeId, device: string | undefined, group: GroupName): string | undefined =>
   device &&

@@ -6,6 +6,7 @@ import { type Measurements, toModel } from '../../config/toModel.ts'
 import type { Model, Present, PresentGroup } from '../../model.ts'
 import type { Claim, Group, NodeId } from '../../types.ts'
 import type { NodeStatus, Status } from '../control/protocol.ts'
+import { noAddressText } from '../network/silentPeer.ts'
 import { isHeard, isServing } from './standing.ts'
 
 /** Reasons against a take-over that show that the silent node is alive. */
@@ -33,12 +34,14 @@ export function presentModel(settings: Settings, c: Cluster, status: Status, mea
     }),
   )
   const { disarmed } = status.suspended ?? {}
+  const withoutAddress = names(({ name }) => status.problems.some(({ text }) => text.startsWith(noAddressText(name))))
   const present: Present = {
     seenBy: status.node,
     dead: names(node => !isHeard(node) && node.death !== 'left' && !isAlive(node)),
     shutDown: names(node => node.death === 'left'),
     standby: names(node => node.standby),
     ...(status.nodes.some(isAlive) && { heartbeatsBlocked: true }),
+    ...(withoutAddress.length > 0 && { withoutAddress }),
     silentLinks,
     deadPings: (status.pings ?? []).filter(({ state }) => state !== 'up').map(({ name }) => name),
     brokenFences: names(node => node.fence?.problems.some(({ level }) => level === 'error')),

@@ -47,7 +47,7 @@ function wordsOf(node: string, note: Note): Words | undefined {
     case 'node-left':
       return [`${node} learns that ${note.node} was shut down`, '']
     case 'link-dead':
-      return [`${node} reports ${note.link} to ${note.node} as dead`, 'the heartbeats still arrive over another link']
+      return [`${node} reports ${note.link} to ${note.node} as dead`, `${note.node} still counts as up`]
     case 'fence':
       return [note.holdOffMs > 0 ? `${node} waits before it fences ${note.node}` : `${node} fences ${note.node}`]
     case 'fenced':

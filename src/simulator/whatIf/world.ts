@@ -112,11 +112,19 @@ export class ForecastWorld extends VirtualTime implements World {
   request(host: Host, effect: OutsideEffect): void {
     if (effect.type === 'note') this.watcher.noted(host, effect.note)
     else if (effect.type === 'fence') this.powerSwitches.fence(host, effect.node, effect.holdOffMs)
-    else if (effect.type === 'ask') this.serviceNetwork.ask(host, effect.node, effect.groups)
+    else if (effect.type === 'ask') this.ask(host, effect.node, effect.groups)
     else this.serviceNetwork.watchAddresses(host, effect.groups)
   }
 
   log(): void {}
+
+  private ask(host: Host, node: NodeId, groups: readonly GroupName[]): void {
+    const { present } = this.model
+    if (present?.seenBy === host.node && present.withoutAddress?.includes(node)) {
+      const by = `the address of ${node} is not known`
+      this.after(1, () => host.feed({ type: 'asked', node, atMs: host.localMs, outcome: 'unable', by }))
+    } else this.serviceNetwork.ask(host, node, groups)
+  }
 
   private stepped(host: Host, before: Cluster, after: Cluster): void {
     const isSame = before.groups === after.groups && before.standing === after.standing
