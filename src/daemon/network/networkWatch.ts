@@ -42,6 +42,8 @@ export function openNetworkWatch({ settings, runDir, post, say }: NetworkWatchOp
   // With `split_policy ask` and two nodes, this node probes a silent peer to see whether it is alive. With another policy it probes
   // only if the configuration files of the nodes differ, because then the more careful policy of the two applies.
   const asks = settings.splitPolicy === 'ask' && settings.nodes.length === 2
+  // With fence lines the power switch decides, so a take-over does not depend on these probes.
+  const needsProbes = asks && settings.fences.size === 0
   const peer = settings.nodes.find(node => node !== settings.self)
   const foreignHosts = newForeignHosts(monotonicClock, say)
   const onForeignHost: OnForeignHost = (address, device, found) => {
@@ -83,10 +85,10 @@ export function openNetworkWatch({ settings, runDir, post, say }: NetworkWatchOp
     troubles: () => [
       ...pings.troubles(),
       ...[...withoutCarrier].map(noCarrierText),
-      ...(asks ? (peerCheck?.troubles() ?? []) : []),
+      ...(needsProbes ? (peerCheck?.troubles() ?? []) : []),
       ...foreignHosts.troubles(),
     ],
-    lacking: group => (asks ? peerCheck?.lacking(group) : undefined),
+    lacking: group => (needsProbes ? peerCheck?.lacking(group) : undefined),
     close() {
       carrier.close()
       pings.close()
