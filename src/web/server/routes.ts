@@ -1,5 +1,6 @@
 /** The paths of the server, and their answers. */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { metricsText } from '../../daemon/status/metrics.ts'
 import type { NoAnswer, Update } from '../update.ts'
 import type { AskDaemon, Asked } from './askDaemon.ts'
@@ -25,7 +26,7 @@ const usualHeaders = {
 }
 
 /** tandemd is asked for the model at most once in this time. */
-const modelLastsMs = 1_000
+const modelPauseMs = 1_000
 
 const plain = (code: number, text: string): Answer => ({ code, type: 'text/plain; charset=utf-8', body: `${text}\n` })
 const json = (value: unknown): Answer => ({
@@ -80,12 +81,16 @@ function send(response: ServerResponse, { code = 200, type, body, headers }: Ans
 export function newRoutes(page: PageFile, ask: AskDaemon, names: readonly string[]): Handler {
   const follower = newFollower(ask)
   const schemaOf = shared(json)
+  /** The clients that wait share the next reading. An earlier one could lack a change that they have just made. */
   let model: Promise<Answer> | undefined
+  let modelPause: Promise<unknown> = Promise.resolve()
 
-  function modelAnswer(asked: Asked<object>): Answer {
-    setTimeout(() => {
-      model = undefined
-    }, modelLastsMs)
+  async function readModel(): Promise<Answer> {
+    await modelPause
+    model = undefined
+    const reading = ask<object>({ verb: 'model' })
+    modelPause = reading.then(() => sleep(modelPauseMs))
+    const asked = await reading
     return 'value' in asked ? json(asked.value) : unavailable(asked.noAnswer)
   }
 
@@ -94,7 +99,7 @@ export function newRoutes(page: PageFile, ask: AskDaemon, names: readonly string
     ['/status.json', () => follower.now().then(statusOf)],
     ['/status.schema.json', () => ({ ...schemaOf(statusSchema), type: 'application/schema+json' })],
     ['/metrics', () => follower.now().then(metricsOf)],
-    ['/model.json', () => (model ??= ask<object>({ verb: 'model' }).then(modelAnswer))],
+    ['/model.json', () => (model ??= readModel())],
   ])
 
   function stream(request: IncomingMessage, response: ServerResponse, keepOpen: KeepOpen): void {
