@@ -1,4 +1,5 @@
 /** The status view, in the order of reading: the band, the answers, problems, the board, the past, and commands. */
+import { useEffect, useState } from 'preact/hooks'
 import './status.css'
 import { type Answer, answersOf, momentOf } from '../../../cli/status/answers.ts'
 import { clockOf, dayOf } from '../../../cli/terminal.ts'
@@ -24,18 +25,28 @@ export function StatusView({ band, connection }: { readonly band: Band | undefin
           <div class="wide">
             <dl class="answers">{answersOf(overview.status).map(answerRow)}</dl>
             <Problems problems={problemsOf(overview).filter(one => !band.problems?.includes(one))} />
-            <div class={isLarge(overview) ? 'parts large' : 'parts'}>
-              <Board overview={overview} />
-              <Past overview={overview} isMoving={band.sign === 'moving'} />
-              <section class="next-steps">
-                <h2>Commands</h2>
-                <Commands steps={nextSteps(overview)} />
-              </section>
-            </div>
+            <Parts overview={overview} isMoving={band.sign === 'moving'} />
           </div>
         </div>
       )}
     </main>
+  )
+}
+
+/** The parts below the answers. They come one frame later, so that their layout does not delay the answers. */
+function Parts({ overview, isMoving }: { readonly overview: Overview; readonly isMoving: boolean }) {
+  const [isPainted, setPainted] = useState(false)
+  useEffect(() => setPainted(true), [])
+  if (!isPainted) return null
+  return (
+    <div class={isLarge(overview) ? 'parts large' : 'parts'}>
+      <Board overview={overview} />
+      <Past overview={overview} isMoving={isMoving} />
+      <section class="next-steps">
+        <h2>Commands</h2>
+        <Commands steps={nextSteps(overview)} />
+      </section>
+    </div>
   )
 }
 
