@@ -22,6 +22,8 @@ export const timeless = (text: string): string =>
     .replace(/\b\d{1,2}\s(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sept?|Oct|Nov|Dec)\b|\d{4}-\d\d-\d\d/g, 'DATE')
     .replace(/\b\d\d:\d\d(:\d\d)?\b/g, 'CLOCK')
     .replace(/\b\d+(\.\d+)?\s(ms|s|min)\b/g, 'TIME')
+    .replace(/;\s+heartbeats\s+(have\s+no\s+real-time\s+priority|paused\s.*?TIME)/gs, '') // these depend on the machine
+    .replace(/,\s+longest\s+gap\s+TIME/g, '')
     .replace(/ in the last TIME/g, '') // the curves name their length only when they have more than one point
 
 interface Picture {
