@@ -3,7 +3,7 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:
 import { setTimeout as sleep } from 'node:timers/promises'
 import { metricsText } from '../../daemon/status/metrics.ts'
 import type { NoAnswer, Update } from '../update.ts'
-import type { AskDaemon, Asked } from './askDaemon.ts'
+import type { AskDaemon } from './askDaemon.ts'
 import { type Handler, type KeepOpen, limits } from './connections.ts'
 import { newFollower } from './follower.ts'
 import type { PageFile } from './pageFile.ts'
