@@ -57,7 +57,8 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     },
     suspension: saved.suspension,
     silentHolders: new Set(),
-    standby: saved.standby, // rule: standby-survives-restart
+    // A witness refuses `tandem unstandby`, so it must not inherit a standby from its time as an ordinary node.
+    standby: saved.standby && config.self !== config.witness, // rule: standby-survives-restart
     flags: new Set(),
     ranLast: saved.newestData.length > 0,
     newest: newestAtStart(config, saved),
