@@ -3,7 +3,7 @@
  * load of one machine in a large cluster.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
-import type { HistoryRecord } from '../src/daemon/records/record.ts'
+import type { HistoryRecord } from '../src/protocol/record.ts'
 import type { Host } from '../test/hosts/host.ts'
 import type { SimulatedNode } from '../test/hosts/observer.ts'
 import { history } from '../test/hosts/product.ts'

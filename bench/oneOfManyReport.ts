@@ -1,5 +1,5 @@
 /** Formats the results of the case `oneOfMany`. */
-import type { HistoryRecord } from '../src/daemon/records/record.ts'
+import type { HistoryRecord } from '../src/protocol/record.ts'
 import { cell, spread } from '../test/hosts/stats.ts'
 import type { RealNodeCost, Row } from './oneOfMany.ts'
 import type { ResponseTime } from './responseTime.ts'

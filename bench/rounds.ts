@@ -1,6 +1,6 @@
 /** Cases that must succeed every time: one round of each, and the rule for its success. Times are in ms. */
 
-import type { HistoryRecord } from '../src/daemon/records/record.ts'
+import type { HistoryRecord } from '../src/protocol/record.ts'
 import type { Host } from '../test/hosts/host.ts'
 import {
   clientAddress,

@@ -27,13 +27,13 @@ const withVersion = {
 
 const result = await build({
   entryPoints: {
-    tandemd: 'src/daemon/main.ts',
+    tandemd: 'src/programs/tandemd.ts',
     'tandem-beat': 'src/beat/main.ts',
-    tandem: 'src/cli/main.ts',
+    tandem: 'src/programs/tandem.ts',
     'tandem-gearman': 'src/gearman/main.ts',
     'tandem-page': 'src/web/server/main.ts',
     'tandem-mysql2': 'mysql2',
-    'tandem-ssh': 'src/cli/remote/sshLibrary.ts',
+    'tandem-ssh': 'src/remote/sshLibrary.ts',
   },
   // Optional native parts of ssh2. It works without them, and the package must run on every architecture.
   external: ['cpu-features', '*.node'],
@@ -60,5 +60,5 @@ const inputs = { ...result.metafile.inputs, ...(await buildPage()) }
 writeFileSync('dist/meta.json', JSON.stringify({ ...result.metafile, inputs }))
 
 const writer = join(temporaryFolder(root), 'pages.cjs')
-await build({ ...bundling(root, 'src/pages/pages.ts'), format: 'cjs', outfile: writer })
+await build({ ...bundling(root, 'scripts/manual/pages.ts'), format: 'cjs', outfile: writer })
 createRequire(import.meta.url)(writer).writePages(root, join(root, 'dist/pages'), version)

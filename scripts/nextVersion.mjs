@@ -23,11 +23,11 @@ const changes = [
     ],
   },
   {
-    file: 'src/daemon/stateFile.ts',
+    file: 'src/daemon/state/stateFile.ts',
     replacements: [['const format = { version: 2, readableBy: 1 }', 'const format = { version: 3, readableBy: 3 }']],
   },
   {
-    file: 'src/daemon/savedState.ts',
+    file: 'src/daemon/state/savedState.ts',
     replacements: [
       [
         '  standby: v.boolean(),\n',

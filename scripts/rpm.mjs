@@ -94,7 +94,7 @@ function pack(folder, debian, version, node) {
     _buildhost: 'localhost',
     use_source_date_epoch_as_buildtime: 1,
     clamp_mtime_to_source_date_epoch: 1,
-    // `tandem setup` packs the installed files again, and relies on this format (src/cli/setup/installedRpm.ts).
+    // `tandem setup` packs the installed files again, and relies on this format (src/tools/setup/installedRpm.ts).
     _rpmformat: 4,
     _binary_payload: 'w9.gzdio',
   }

@@ -1,5 +1,5 @@
 // Runs many seeds of the simulator on all cores: npm run sim -- --seeds 10000 --first 1 [--workers 2] [--json]
-// With --mixed, the seeds come from all families of src/simulator/changes.ts. Node.js 24 is more than twice as fast as 20.
+// With --mixed, the seeds come from all families of test/simulator/changes.ts. Node.js 24 is more than twice as fast as 20.
 // Exit code 1: a rule was violated (a short story in test/stories/failing-SEED.txt repeats it), or the seeds had too few faults.
 //
 // npm run sim -- --digest: prints one hash of the logs of 100 seeds. A change that does not affect behaviour must not change it.
@@ -42,7 +42,7 @@ async function main() {
   })
   const [seeds, first, workers] = [values.seeds, values.first, values.workers].map(Number)
   const bundle = `${root}dist/sim.mjs`
-  await build({ ...bundling(root, 'src/simulator/main.ts'), outfile: bundle })
+  await build({ ...bundling(root, 'test/simulator/main.ts'), outfile: bundle })
   const sim = await import(bundle)
   if (values.log) return console.log(sim.logOf(first))
   if (values.digest) return printDigest(sim)

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
-import { keys as mysqlKeys } from '../src/agents/mysqlrole/settings.ts'
+import { keys as mysqlKeys } from '../src/agents/mysql/settings.ts'
 import { runCheck } from '../src/cli/check/check.ts'
 import { operationKeys, operationsWith, readKeyValue, usualOperations } from '../src/config/operations.ts'
 import { readSettings } from '../src/config/readSettings.ts'
-import { readFiles } from '../src/daemon/files/readFiles.ts'
+import { readFiles } from '../src/files/readFiles.ts'
 
 const examples = fileURLToPath(new URL('../etc-examples', import.meta.url))
 const agentsIni = readFileSync(join(examples, 'agents.ini'), 'utf8')

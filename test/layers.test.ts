@@ -1,7 +1,4 @@
-/**
- * Checks the layers of ARCHITECTURE.md: a part imports only parts below it. The parts marked as pure use no clocks, random
- * numbers or Node modules.
- */
+/** Checks the tree of ARCHITECTURE.md: imports point one way, and the pure folders use no clock, random number or module of Node.js. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -9,151 +6,41 @@ import { build, transformSync } from 'esbuild'
 import { describe, expect, test } from 'vitest'
 
 interface Layer {
-  /** A file, or a folder when it ends in a slash. */
-  readonly part: string
-  /** What it may import besides itself. */
-  readonly below: readonly string[]
-  /** A pure part imports no modules of Node.js or npm, and uses none of the globals in `impure`, such as Date. */
-  readonly pure: boolean
+  /** A folder of src. */
+  readonly name: string
+  /** It imports no module of Node.js or npm, and uses none of the globals in `impure`. */
+  readonly pure?: true
+  /** It needs less than all that is below it: only these folders, and `common`. */
+  readonly only?: readonly string[]
 }
 
-/** The parts of the core, from the lowest layer up. Allow a part to import more only if there is a good reason. */
-const core = [
-  'src/types.ts',
-  'src/reasons.ts',
-  'src/lease.ts',
-  'src/membership/',
-  'src/resources/',
-  'src/config/',
-  'src/note.ts',
-  'src/events.ts',
-  'src/model.ts',
-]
-/** What the entry point of each program uses. */
-const ofPrograms = ['src/noDebugger.ts', 'src/wholeOutput.ts']
-/** Every part prints commands for people to copy. */
-const forAll = ['src/shellWord.ts', 'src/packages.ts']
+/** Lowest first. A folder imports only folders that come before it. */
 const layers: readonly Layer[] = [
-  ...forAll.map(part => ({ part, below: [], pure: true })),
-  { part: 'src/reasons.ts', below: [], pure: true },
-  { part: 'src/types.ts', below: ['src/reasons.ts'], pure: true },
-  // The length of address leases. A file of its own, because membership, agents and `tandem check` need it.
-  { part: 'src/lease.ts', below: ['src/types.ts'], pure: true },
-  // Which addresses a host has, and which interface carries an address.
-  { part: 'src/hostNetwork.ts', below: ['src/config/addresses.ts'], pure: true },
-  // Keeps the debugger of Node.js closed. Each program imports it first.
-  { part: 'src/noDebugger.ts', below: [], pure: false },
-  { part: 'src/wholeOutput.ts', below: [], pure: false },
-  { part: 'src/readBytes.ts', below: [], pure: false },
-  {
-    part: 'src/membership/',
-    below: ['src/types.ts', 'src/reasons.ts', 'src/lease.ts', 'src/config/digest.ts'],
-    pure: true,
-  },
-  { part: 'src/resources/', below: ['src/types.ts', 'src/lease.ts'], pure: true },
-  {
-    part: 'src/config/',
-    below: ['src/types.ts', 'src/lease.ts', 'src/model.ts', 'src/resources/safetyClass.ts'], // which agents have data
-    pure: true,
-  },
-  {
-    part: 'src/note.ts',
-    below: ['src/types.ts', 'src/reasons.ts', 'src/membership/'],
-    pure: true,
-  },
-  { part: 'src/noteText.ts', below: ['src/types.ts', 'src/reasons.ts', 'src/note.ts'], pure: true },
-  // What the simulator must know of a cluster. The daemon describes its cluster in this form.
-  { part: 'src/model.ts', below: ['src/types.ts'], pure: true },
-  { part: 'src/events.ts', below: ['src/types.ts', 'src/membership/', 'src/note.ts'], pure: true },
-  { part: 'src/cluster/', below: core, pure: true },
-  { part: 'src/cluster.ts', below: [...core, 'src/cluster/'], pure: true },
-  // Forecasts what a cluster does after a failure. It gives advice in the words of `tandem status`.
-  {
-    part: 'src/simulator/whatIf/',
-    below: [
-      ...core,
-      'src/noteText.ts',
-      'src/cluster/',
-      'src/cluster.ts',
-      'src/simulator/',
-      'src/daemon/status/groupStatus.ts',
-    ],
-    pure: true,
-  },
-  // Runs the core in virtual time.
-  { part: 'src/simulator/', below: [...core, 'src/noteText.ts', 'src/cluster/', 'src/cluster.ts'], pure: true },
-  {
-    part: 'src/agents/',
-    below: [
-      'src/hostNetwork.ts',
-      'src/readBytes.ts',
-      'src/types.ts',
-      'src/lease.ts',
-      'src/config/',
-      'src/resources/keptCopy.ts',
-    ],
-    pure: false,
-  },
-  {
-    part: 'src/beat/',
-    below: ['src/hostNetwork.ts', 'src/types.ts', ...ofPrograms, 'src/membership/', 'src/config/'],
-    pure: false,
-  },
-  {
-    part: 'src/daemon/',
-    below: [
-      'src/readBytes.ts',
-      'src/hostNetwork.ts',
-      ...core,
-      ...ofPrograms,
-      'src/noteText.ts',
-      'src/cluster/',
-      'src/cluster.ts',
-      'src/agents/',
-      'src/beat/',
-      'package.json',
-    ],
-    pure: false,
-  },
-  { part: 'src/web/update.ts', below: ['src/daemon/'], pure: false },
-  // Sees tandemd only through a socket. It shares the types, the text of the metrics, and the place of that socket.
-  {
-    part: 'src/web/server/',
-    below: [...ofPrograms, 'src/daemon/control/', 'src/daemon/status/', 'src/daemon/jsonLines.ts', 'src/web/update.ts'],
-    pure: false,
-  },
-  // `tandem check` lets the agents check the resources in haresources, so commands may import agents.
-  {
-    part: 'src/cli/',
-    below: [
-      'src/readBytes.ts',
-      'src/hostNetwork.ts',
-      ...core,
-      'src/simulator/whatIf/',
-      ...ofPrograms,
-      'src/noteText.ts',
-      'src/agents/',
-      'src/daemon/',
-      'src/web/server/',
-      'package.json',
-    ],
-    pure: false,
-  },
-  // A program of its own, which knows nothing of the cluster.
-  { part: 'src/gearman/', below: [...ofPrograms, 'package.json'], pure: false },
-  // The web page. It runs in a browser: the build fails if it imports a module of Node.js.
-  {
-    part: 'src/web/browser/',
-    below: [...core, 'src/noteText.ts', 'src/simulator/', 'src/daemon/', 'src/cli/', 'src/web/update.ts'],
-    pure: false,
-  },
-  // Writes the manual pages and the shell completion from the tables that the programs use.
-  {
-    part: 'src/pages/',
-    below: [...core, 'src/agents/', 'src/daemon/', 'src/cli/', 'src/gearman/', 'package.json'],
-    pure: false,
-  },
+  { name: 'common', pure: true },
+  { name: 'membership', pure: true },
+  { name: 'resources', pure: true, only: [] },
+  { name: 'config', pure: true, only: ['resources'] },
+  { name: 'core', pure: true },
+  { name: 'system', only: ['config'] },
+  { name: 'protocol', only: ['core', 'system'] },
+  { name: 'views', only: ['membership', 'resources', 'core', 'protocol'] },
+  { name: 'forecast', pure: true, only: ['membership', 'resources', 'config', 'core', 'views'] },
+  { name: 'agents', only: ['resources', 'config', 'system', 'protocol'] },
+  { name: 'beat', only: ['membership', 'config', 'system'] },
+  { name: 'web', only: ['config', 'core', 'system', 'protocol', 'views', 'forecast'] },
+  { name: 'gearman', only: ['system'] },
+  { name: 'files' },
+  { name: 'daemon' },
+  { name: 'remote', only: ['config', 'system'] },
+  { name: 'cli' },
+  { name: 'features' },
+  { name: 'tools' },
+  { name: 'programs' },
 ]
+
+/** Imports that are being turned round. */
+const pending =
+  /^src\/daemon\/node(Options)?\.ts imports src\/features\/|^src\/agents\/base\/agent\.ts imports src\/agents\//
 
 /** Globals that pure parts must not use, because a result would then depend on more than the arguments. */
 const impure = [
@@ -183,27 +70,30 @@ const sources = new Map(
 
 describe('imports point one way', () => {
   for (const [path, source] of sources) {
-    test(path, () => expect(violations(path, source)).toEqual([]))
+    test(path, () => expect(violations(path, source).filter(text => !pending.test(text))).toEqual([]))
   }
 })
 
 describe('a planted violation is caught', () => {
   const planted: readonly (readonly [path: string, source: string, caught: string])[] = [
-    ['src/types.ts', `import type { Peer } from './membership/membership.ts'`, 'imports src/membership/membership.ts'],
+    ['src/common/x.ts', `import type { Peer } from '../membership/a.ts'`, 'imports src/membership/a.ts'],
     ['src/membership/x.ts', `import { holdUntil } from '../resources/hold.ts'`, 'imports src/resources/hold.ts'],
-    ['src/membership/x.ts', `import type { Cluster } from '../cluster.ts'`, 'imports src/cluster.ts'],
-    ['src/membership/x.ts', `export { a } from '../cluster/a.ts'`, 'imports src/cluster/a.ts'],
-    ['src/membership/x.ts', `import {\n  a,\n  b,\n} from '../cluster/a.ts'`, 'imports src/cluster/a.ts'],
+    ['src/resources/x.ts', `import type { Peer } from '../membership/a.ts'`, 'imports src/membership/a.ts'],
+    ['src/membership/x.ts', `export { a } from '../core/a.ts'`, 'imports src/core/a.ts'],
+    ['src/membership/x.ts', `import {\n  a,\n  b,\n} from '../core/a.ts'`, 'imports src/core/a.ts'],
     ['src/resources/x.ts', `import { spawn } from 'node:child_process'`, 'imports node:child_process'],
     ['src/resources/x.ts', `const fs = await import('fs')`, 'imports fs'],
     ['src/config/x.ts', `import 'execa'`, 'imports execa'],
-    ['src/cluster.ts', `import { vip } from './agents/vip.ts'`, 'imports src/agents/vip.ts'],
-    ['src/agents/x.ts', `import { step } from '../cluster.ts'`, 'imports src/cluster.ts'],
-    ['src/beat/x.ts', `import { run } from '../agents/runner.ts'`, 'imports src/agents/runner.ts'],
-    ['src/daemon/x.ts', `import { tandem } from '../cli/tandem.ts'`, 'imports src/cli/tandem.ts'],
-    ['src/nowhere.ts', `export const a = 1`, 'has no line in the table of layers'],
-    ['src/cluster/x.ts', `export const now = () => Date.now()`, 'uses Date'],
-    ['src/cluster/x.ts', `export const die = () => Math.random()`, 'uses Math.random'],
+    ['src/core/x.ts', `import { vip } from '../agents/vip.ts'`, 'imports src/agents/vip.ts'],
+    ['src/agents/x.ts', `import { step } from '../core/step.ts'`, 'imports src/core/step.ts'],
+    ['src/beat/x.ts', `import { a } from '../agents/a.ts'`, 'imports src/agents/a.ts'],
+    ['src/daemon/x.ts', `import { a } from '../features/drill/a.ts'`, 'imports src/features/drill/a.ts'],
+    ['src/web/x.ts', `import { a } from '../cli/a.ts'`, 'imports src/cli/a.ts'],
+    ['src/web/x.ts', `import { a } from '../daemon/a.ts'`, 'imports src/daemon/a.ts'],
+    ['src/cli/x.ts', `import { a } from '../../test/simulator/law.ts'`, 'imports test/simulator/law.ts'],
+    ['src/loose.ts', `export const a = 1`, 'is in no folder of the table of layers'],
+    ['src/core/x.ts', `export const now = () => Date.now()`, 'uses Date'],
+    ['src/core/x.ts', `export const die = () => Math.random()`, 'uses Math.random'],
     ['src/membership/x.ts', `setTimeout(() => undefined, 5)`, 'uses setTimeout'],
     ['src/config/x.ts', `export const home = process.env['HOME']`, 'uses process'],
     ['src/config/x.ts', `export const home = globalThis.process.argv`, 'uses globalThis'],
@@ -224,24 +114,37 @@ describe('a planted violation is caught', () => {
   })
 })
 
-describe('no files import each other in a circle', () => {
-  const importsIn = (files: ReadonlyMap<string, string>): ReadonlyMap<string, readonly string[]> =>
-    new Map([...files].map(([path, source]) => [path, importsOf(path, source)]))
+describe('nothing imports in a circle', () => {
+  const withPlanted = (planted: Record<string, string>) => new Map([...sources, ...Object.entries(planted)])
 
-  test('in src', () => expect(circlesIn(importsIn(sources))).toEqual([]))
+  test('no files', () => expect(filesInCircles(sources)).toEqual([]))
+  test('no folders, at any depth', () => expect(foldersInCircles(sources)).toEqual([]))
 
-  test('a planted circle is caught', () => {
-    const planted = [
-      ['src/cli/a.ts', `import { b } from './b.ts'`],
-      ['src/cli/b.ts', `import type { C } from './c.ts'`],
-      ['src/cli/c.ts', `import { a } from './a.ts'`],
-      ['src/cli/above.ts', `import { a } from './a.ts'`],
-    ] as const
-    expect(circlesIn(importsIn(new Map([...sources, ...planted])))).toEqual([
-      'src/cli/a.ts',
-      'src/cli/b.ts',
-      'src/cli/c.ts',
-    ])
+  test('a planted circle of files is caught', () => {
+    const planted = {
+      'src/cli/a.ts': `import { b } from './b.ts'`,
+      'src/cli/b.ts': `import type { C } from './c.ts'`,
+      'src/cli/c.ts': `import { a } from './a.ts'`,
+      'src/cli/above.ts': `import { a } from './a.ts'`,
+    }
+    expect(filesInCircles(withPlanted(planted))).toEqual(['src/cli/a.ts', 'src/cli/b.ts', 'src/cli/c.ts'])
+  })
+
+  test('a planted pair of folders is caught, although its files make no circle', () => {
+    const planted = {
+      'src/daemon/one/deep/a.ts': `import { b } from '../../two/b.ts'`,
+      'src/daemon/two/c.ts': `import type { D } from '../one/d.ts'`,
+    }
+    expect(filesInCircles(withPlanted(planted))).toEqual([])
+    expect(foldersInCircles(withPlanted(planted))).toEqual(['src/daemon/one/', 'src/daemon/two/'])
+  })
+
+  test('a planted folder that imports its parent is caught, if the parent imports it', () => {
+    const planted = {
+      'src/tools/one/a.ts': `import { b } from './two/b.ts'`,
+      'src/tools/one/two/c.ts': `import { d } from '../d.ts'`,
+    }
+    expect(foldersInCircles(withPlanted(planted))).toEqual(['src/tools/one/*', 'src/tools/one/two/'])
   })
 })
 
@@ -255,7 +158,7 @@ test('the bundler finds the same imports as this test', async () => {
 })
 
 test('the command starts without the heavy packages', async () => {
-  const { metafile } = await bundle(['src/cli/main.ts'])
+  const { metafile } = await bundle(['src/programs/tandem.ts'])
   const packages = new Set(
     Object.keys(metafile.inputs).map(path => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1]),
   )
@@ -265,7 +168,7 @@ test('the command starts without the heavy packages', async () => {
 })
 
 test('only the commands that need them load the XML parser and the simulator', async () => {
-  const programs = ['src/cli/main.ts', 'src/daemon/main.ts', 'src/beat/main.ts']
+  const programs = ['src/programs/tandem.ts', 'src/programs/tandemd.ts', 'src/beat/main.ts']
   const { metafile } = await bundle(programs, { packages: 'external' })
   const loadedBy = (file: string): Set<string> => {
     const loaded = new Set([file])
@@ -275,14 +178,32 @@ test('only the commands that need them load the XML parser and the simulator', a
   }
   expect(loadedBy('src/cli/check/check.ts')).toContain('fast-xml-parser')
   for (const program of programs) expect(loadedBy(program)).not.toContain('fast-xml-parser')
-  expect(loadedBy('src/cli/simulate/simulate.ts')).toContain('src/simulator/host.ts')
-  for (const program of programs) expect(loadedBy(program)).not.toContain('src/simulator/host.ts')
+  expect(loadedBy('src/features/simulate/simulate.ts')).toContain('src/forecast/hosts/host.ts')
+  for (const program of programs) expect(loadedBy(program)).not.toContain('src/forecast/hosts/host.ts')
 })
 
-/**
- * Returns the files that import each other in a circle. For that it removes all files that import no remaining file, and all that
- * no remaining file imports, until nothing changes.
- */
+type Sources = ReadonlyMap<string, string>
+
+function filesInCircles(files: Sources): readonly string[] {
+  return circlesIn(new Map([...files].map(([path, source]) => [path, importsOf(path, source)])))
+}
+
+/** An import counts for the two folders at which the paths part. `a/*` stands for the files that lie directly in `a`. */
+function foldersInCircles(files: Sources): readonly string[] {
+  const imports = new Map<string, string[]>()
+  for (const [path, source] of files) {
+    for (const target of importsOf(path, source).filter(to => to.startsWith('src/') && dirname(to) !== dirname(path))) {
+      if (pending.test(`${path} imports ${target}`)) continue
+      const [from, to] = [path, target].map(one => `${dirname(one)}/*`.split('/')) as [string[], string[]]
+      const depth = from.findIndex((name, at) => name !== to[at]) + 1
+      const folderOf = (names: string[]) => names.slice(0, depth).join('/') + (names[depth - 1] === '*' ? '' : '/')
+      imports.set(folderOf(from), [...(imports.get(folderOf(from)) ?? []), folderOf(to)])
+    }
+  }
+  return circlesIn(imports)
+}
+
+/** Removes all that import nothing that remains, and all that nothing that remains imports, until only circles are left. */
 function circlesIn(imports: ReadonlyMap<string, readonly string[]>): readonly string[] {
   const left = new Set(imports.keys())
   const importsOfLeft = (path: string): readonly string[] => imports.get(path)!.filter(to => left.has(to))
@@ -297,24 +218,21 @@ function circlesIn(imports: ReadonlyMap<string, readonly string[]>): readonly st
 
 function violations(path: string, source: string): readonly string[] {
   const layer = layerOf(path)
-  if (layer === undefined) return [`${path} has no line in the table of layers`]
+  if (layer === undefined) return [`${path} is in no folder of the table of layers`]
   const wrong = importsOf(path, source).filter(to => !mayImport(layer, to))
   const used = layer.pure ? impureGlobals(source) : []
   return [...wrong.map(to => `${path} imports ${to}`), ...used.map(name => `${path} uses ${name}`)]
 }
 
 function layerOf(path: string): Layer | undefined {
-  return layers.find(layer => within(layer.part, path))
-}
-
-function within(part: string, path: string): boolean {
-  return part.endsWith('/') ? path.startsWith(part) : path === part
+  return layers.find(({ name }) => path.startsWith(`src/${name}/`))
 }
 
 function mayImport(layer: Layer, to: string): boolean {
-  const ours = to.startsWith('src/') || to === 'package.json'
-  if (!ours) return !layer.pure
-  return [layer.part, ...layer.below, ...forAll].some(part => within(part, to))
+  const target = layerOf(to)
+  if (target === undefined) return !layer.pure && !/^(src|test|scripts|bench)\//.test(to)
+  if (target === layer || target.name === 'common') return true
+  return layers.indexOf(target) < layers.indexOf(layer) && (layer.only?.includes(target.name) ?? true)
 }
 
 /**

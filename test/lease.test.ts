@@ -1,6 +1,6 @@
 import { fc, test as property } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
-import { holdWhileAwake, leaseLeftAtMost, leaseSeconds } from '../src/lease.ts'
+import { holdWhileAwake, leaseLeftAtMost, leaseSeconds } from '../src/common/lease.ts'
 
 const timing = (keepaliveMs: number, deadtimeMs: number) => ({
   keepaliveMs,

@@ -12,7 +12,7 @@ const program = join(folder, 'program.cjs')
 
 beforeAll(async () => {
   const source = join(folder, 'program.ts')
-  writeFileSync(source, `import '${root}src/noDebugger.ts'\nsetTimeout(() => {}, 3_000)\nconsole.log('started')`)
+  writeFileSync(source, `import '${root}src/system/noDebugger.ts'\nsetTimeout(() => {}, 3_000)\nconsole.log('started')`)
   await build({ entryPoints: [source], outfile: program, bundle: true, platform: 'node', format: 'cjs' })
 })
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
@@ -40,8 +40,8 @@ test('a debugger that was opened before ends the process', async () => {
   expect(code).toBe(1)
 })
 
-test.each(['daemon', 'beat', 'cli'])('the program in src/%s imports it before all other files', async part => {
-  const entry = `src/${part}/main.ts`
+const programs = ['src/programs/tandemd.ts', 'src/beat/main.ts', 'src/programs/tandem.ts']
+test.each(programs)('the program %s imports it before all other files', async entry => {
   const { metafile } = await build({
     absWorkingDir: root,
     entryPoints: [entry],
@@ -50,5 +50,5 @@ test.each(['daemon', 'beat', 'cli'])('the program in src/%s imports it before al
     write: false,
     metafile: true,
   })
-  expect(metafile.inputs[entry]?.imports[0]?.path).toBe('src/noDebugger.ts')
+  expect(metafile.inputs[entry]?.imports[0]?.path).toBe('src/system/noDebugger.ts')
 })

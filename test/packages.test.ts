@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { installCommand, installerOf, serviceAdvice } from '../src/packages.ts'
+import { installCommand, installerOf, serviceAdvice } from '../src/common/packages.ts'
 
 test.each([
   [['/usr/bin/apt-get'], 'apt'],

@@ -4,12 +4,12 @@
  * `SEEDS=1000` in the environment plays more than the usual 60 seeds.
  */
 import { expect, test } from 'vitest'
-import { act } from '../src/simulator/faults.ts'
-import { isLive } from '../src/simulator/machine.ts'
-import { between, chance, pick, type Random, randomFor } from '../src/simulator/random.ts'
-import type { Setting } from '../src/simulator/setting.ts'
-import { readSetting } from '../src/simulator/story.ts'
-import { SimulatedWorld } from '../src/simulator/world.ts'
+import { isLive } from '../src/forecast/hosts/machine.ts'
+import { between, chance, pick, type Random, randomFor } from '../src/forecast/hosts/random.ts'
+import type { Setting } from '../src/forecast/hosts/setting.ts'
+import { act } from './simulator/faults.ts'
+import { readSetting } from './simulator/story.ts'
+import { SimulatedWorld } from './simulator/world.ts'
 
 const address = '10.0.0.1'
 const edits = ['', 'warntime=1.2 deadtime=3', 'keepalive=0.1', 'policy=ask pings=gateway', 'move=disk::db>web']

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { shellWord } from '../src/shellWord.ts'
+import { shellWord } from '../src/common/shellWord.ts'
 
 test('a shell reads each quoted word as it was written', () => {
   const words = ['web', 'svc::http://localhost/?a=1&b=2', "it's", '$(id)', 'a b', '*', '~', '#x', 'a\\b', '', '[::1]']

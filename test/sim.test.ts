@@ -3,11 +3,11 @@
  * is violated, the simulator reports it, finds the few faults that cause it, and writes them as a story.
  */
 import { describe, expect, test } from 'vitest'
-import { type Fault, readFault, writeFault } from '../src/simulator/faults.ts'
-import { nothing, play, playSeed, ruleOf, shrink } from '../src/simulator/main.ts'
-import { type Schedule, scheduleOf, settingOf } from '../src/simulator/schedule.ts'
-import { storyOf } from '../src/simulator/story.ts'
-import { EventQueue } from '../src/simulator/virtualTime.ts'
+import { EventQueue } from '../src/forecast/hosts/virtualTime.ts'
+import { type Fault, readFault, writeFault } from './simulator/faults.ts'
+import { nothing, play, playSeed, ruleOf, shrink } from './simulator/main.ts'
+import { type Schedule, scheduleOf, settingOf } from './simulator/schedule.ts'
+import { storyOf } from './simulator/story.ts'
 
 describe('seeds', () => {
   test('violate no rule, have at least three faults each, and at least one move on average', () => {

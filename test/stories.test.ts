@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { retell } from '../src/simulator/story.ts'
+import { retell } from './simulator/story.ts'
 
 const folder = new URL('./stories/', import.meta.url)
 

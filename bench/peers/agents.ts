@@ -1,5 +1,5 @@
 /** Simulated resource agents. They change nothing on the machine, and every start and stop succeeds after a delay. */
-import type { Group, GroupName, Job, Outcome } from '../../src/types.ts'
+import type { Group, GroupName, Job, Outcome } from '../../src/common/types.ts'
 
 /** The number of resources of each group that count as running, from left to right. */
 export type RunningResources = Map<GroupName, number>

@@ -2,14 +2,15 @@
  * A simulated node. It uses the real code of tandem-beat and tandemd, connected by function calls instead of a socket. Its resources and
  * its disk are simulated, but its heartbeats go to the real network.
  */
-import { boot, type Cluster, nextStepMs, step } from '../../src/cluster.ts'
+
+import type { Job, LinkName, NodeId, Report } from '../../src/common/types.ts'
 import type { Settings } from '../../src/config/settings.ts'
-import { coreConfig } from '../../src/daemon/files/settingsFor.ts'
-import type { Effect, Event, Order, Saved } from '../../src/events.ts'
+import type { Effect, Event, Order, Saved } from '../../src/core/events.ts'
+import { boot, type Cluster, nextStepMs, step } from '../../src/core/step.ts'
+import { coreConfig } from '../../src/daemon/state/settingsFor.ts'
 import { type BeatEffect, type BeatEvent, type BeatState, newBeat } from '../../src/membership/beatState.ts'
 import type { Datagram } from '../../src/membership/datagram.ts'
 import { beatStep, nextBeatMs } from '../../src/membership/heartbeat.ts'
-import type { Job, LinkName, NodeId, Report } from '../../src/types.ts'
 import { perform, type RunningResources, tookMs } from './agents.ts'
 
 /** The functions that a simulated node needs from its process. */

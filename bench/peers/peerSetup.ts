@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { readKeys, type SigningKeys } from '../../src/beat/keys.ts'
 import { readSettings } from '../../src/config/readSettings.ts'
 import type { Settings } from '../../src/config/settings.ts'
-import { hostFacts, readFiles, scriptFinder } from '../../src/daemon/files/readFiles.ts'
+import { hostFacts, readFiles, scriptFinder } from '../../src/files/readFiles.ts'
 
 /** The settings of the node `name`, from the configuration files of the real node. */
 export function settingsOf(configDir: string, name: string): Settings {

@@ -3,11 +3,13 @@
  * After each step monitor must report the right status.
  * Each step runs exactly as tandemd would run it, with the same time limit.
  */
-import type { Outcome } from '../types.ts'
-import type { Bound, Host, Kind, RunRequest } from './agent.ts'
-import { explain, failed, lastLine, type Ran, type Seen } from './results.ts'
-import { statusForms } from './scriptStatus.ts'
-import { limitOf } from './scripts.ts'
+import type { Outcome } from '../common/types.ts'
+import { explain, lastLine, type Ran } from '../system/ran.ts'
+import type { RunRequest } from '../system/runner.ts'
+import type { Bound, Host, Kind } from './base/agent.ts'
+import { failed, type Seen } from './base/results.ts'
+import { statusForms } from './scripts/scriptStatus.ts'
+import { limitOf } from './scripts/scripts.ts'
 
 /**
  * The rules that an agent must follow to pass the test. `in-time` applies to every step of the test, `status-form` to every status

@@ -1,28 +1,30 @@
 /** Creates the `Host` through which agents work on this machine. The manager and commands such as `tandem agent test` use it. */
+
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { type Clock, monotonicClock } from '../system/clock.ts'
+import { keepUnsaved, textFiles } from '../system/durableFiles.ts'
+import { keepLogsShort } from '../system/logs.ts'
+import { longLived, realChild, type SpawnChild } from '../system/longLived.ts'
+import { oneAtATime } from '../system/oneAtATime.ts'
+import { filesHere } from '../system/program.ts'
+import { runner } from '../system/runner.ts'
 import { announcer, frameSender } from './address/announcer.ts'
 import { isAboutInterface } from './address/ipOutput.ts'
 import { addressKeeper } from './address/keeper.ts'
 import type { AddressReport, Sysctl } from './address/keeperState.ts'
 import { isManaged } from './address/networkManager.ts'
-import { defaultTimeouts, type Host } from './agent.ts'
-import { type Clock, monotonicClock } from './clock.ts'
+import { defaultTimeouts, type Host } from './base/agent.ts'
 import { drbdFollower } from './drbd/events.ts'
-import { keepUnsaved, textFiles } from './durableFiles.ts'
-import { keepLogsShort } from './logs.ts'
-import { longLived, realChild, type SpawnChild } from './longLived.ts'
-import { openDatabase } from './mysqlrole/session.ts'
-import { filesHere } from './program.ts'
-import { runner } from './runner.ts'
-import { askWeb } from './webui.ts'
+import { openDatabase } from './mysql/session.ts'
+import { askWeb } from './webui/webui.ts'
 
 export interface HostOptions {
   /** The output of agents goes to the subfolder `agents` of this folder. */
   readonly runDir: string
   /** The folder for files that must survive a reboot. Default: runDir, which is lost at a reboot. */
   readonly stateDir?: string
-  /** The kernel removes a service address that is not renewed within this time; 0: it never does. See src/lease.ts. */
+  /** The kernel removes a service address that is not renewed within this time; 0: it never does. See src/common/lease.ts. */
   readonly leaseSeconds: number
   readonly report: (report: AddressReport) => void
   /** Called with each line of `ip -o monitor address link`, and with undefined when that program has ended. */
@@ -146,18 +148,4 @@ function createKeeper(
       }),
   })
   return keeper
-}
-
-/** Returns a function that queues tasks by name: two tasks with the same name never run at the same time. */
-export function oneAtATime(): <T>(name: string, work: () => Promise<T>) => Promise<T> {
-  const last = new Map<string, Promise<unknown>>()
-  return (name, work) => {
-    const turn = (last.get(name) ?? Promise.resolve()).then(work)
-    const settled = turn.catch(() => {})
-    last.set(name, settled)
-    void settled.then(() => {
-      if (last.get(name) === settled) last.delete(name)
-    })
-    return turn
-  }
 }

@@ -1,12 +1,12 @@
 /** Starts, stops or checks resources of one group. Consecutive service addresses are started and stopped in one batch. */
-import { type Job, killedText, type Outcome, wasKilled } from '../types.ts'
-import type { Bound, Host } from './agent.ts'
-import { nowMs } from './clock.ts'
-import { done, failed, type Seen } from './results.ts'
+import { type Job, killedText, type Outcome, wasKilled } from '../common/types.ts'
+import { nowMs } from '../system/clock.ts'
+import type { Bound, Host } from './base/agent.ts'
+import { done, failed, type Seen } from './base/results.ts'
 
 /**
  * Starts, stops or checks the resources that the job names. Gives up at the first resource that fails to start or stop. Resources
- * that were started before that keep running: the code in src/cluster/ decides what to do with them. Never throws.
+ * that were started before that keep running: the code in src/core/ decides what to do with them. Never throws.
  *
  * @param bounds all resources of the group, in the order of haresources; `job.first` and `job.last` are indexes into this list.
  */

@@ -8,14 +8,14 @@
  * On a node that is not allowed to run the group, a service of the same name does not belong to the cluster, and counts as stopped.
  * Exception: the manager started it there before haresources was changed.
  */
-import { shellWord } from '../shellWord.ts'
-import type { Outcome, Resource } from '../types.ts'
-import { type BindContext, type Bound, defaultTimeouts, type Host, type NoAgent, neverStops } from './agent.ts'
-import { fileName, logName } from './logs.ts'
+import { shellWord } from '../common/shellWord.ts'
+import type { Outcome, Resource } from '../common/types.ts'
+import { fileName, logName } from '../system/logs.ts'
+import { type BindContext, type Bound, defaultTimeouts, type Host, type NoAgent, neverStops } from './base/agent.ts'
+import { done, failed, isProblem, type Seen } from './base/results.ts'
 import { agentsFor, builtin, resolve } from './resolve.ts'
-import { done, failed, isProblem, type Seen } from './results.ts'
-import { isScript, type Recorded, scriptStatus } from './scriptStatus.ts'
-import { systemd } from './systemd.ts'
+import { isScript, type Recorded, scriptStatus } from './scripts/scriptStatus.ts'
+import { systemd } from './systemd/systemd.ts'
 
 /**
  * Returns the operations of a resource for this node. Each operation determines the agent again, because scripts may be installed

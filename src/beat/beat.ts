@@ -3,7 +3,8 @@
  * connection to the manager. The process reads no file and starts no program. It goes on sending heartbeats without a manager.
  */
 import { randomBytes } from 'node:crypto'
-import { fnv1a } from '../config/digest.ts'
+import { fnv1a } from '../common/digest.ts'
+import type { LinkName, Report, Timing } from '../common/types.ts'
 import { type BeatConfig, type BeatEffect, type BeatEvent, newBeat } from '../membership/beatState.ts'
 import { beatStats, type Hearing, hearing } from '../membership/beatStats.ts'
 import { type Codebook, codebook } from '../membership/codebook.ts'
@@ -11,7 +12,6 @@ import type { Datagram } from '../membership/datagram.ts'
 import { beatStep, nextBeatMs } from '../membership/heartbeat.ts'
 import { decode, encode, keyIdOf, type SaidSender, saidSender, saidVersions } from '../membership/packet.ts'
 import type { ReportCache } from '../membership/report.ts'
-import type { LinkName, Report, Timing } from '../types.ts'
 import { newLoadLimit, startAlarm } from './eventLoop.ts'
 import { readKeys, type SigningKeys, selfTest, selfTestDatagram, signed, verified } from './keys.ts'
 import {

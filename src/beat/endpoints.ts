@@ -1,9 +1,9 @@
 /** The local and remote address of each link, derived from the addresses that the interfaces have now. */
 import { isIPv6 } from 'node:net'
 import type { NetworkInterfaceInfo } from 'node:os'
-import { ipv4Number, ipv4Text } from '../config/addresses.ts'
+import { ipv4Number, ipv4Text } from '../common/addresses.ts'
+import { fromActiveInterfaces, isLinkLocal, isMine, subnetContains } from '../common/hostNetwork.ts'
 import type { Link } from '../config/settings.ts'
-import { fromActiveInterfaces, isLinkLocal, isMine, subnetContains } from '../hostNetwork.ts'
 
 export type Interfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[] | undefined>>
 

@@ -2,9 +2,7 @@
  * Checks for the fields of the JSON messages between the manager and the heartbeat process. The type `FieldChecks` requires a check
  * for each field, so a new field in `types.ts` does not compile without one.
  */
-import { isPrintable } from '../config/untrustedText.ts'
-import { highestCounter } from '../membership/claims.ts'
-import { isAside } from '../membership/report.ts'
+
 import {
   type Assignment,
   type Claim,
@@ -16,7 +14,10 @@ import {
   nodeFlags,
   type Suspension,
   splitPolicies,
-} from '../types.ts'
+} from '../common/types.ts'
+import { isPrintable } from '../common/untrustedText.ts'
+import { highestCounter } from '../membership/claims.ts'
+import { isAside } from '../membership/report.ts'
 import type { WireReport } from './lines.ts'
 
 export type Check = (value: unknown) => boolean

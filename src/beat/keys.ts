@@ -4,9 +4,9 @@
  * weaker ones.
  */
 import { createHmac, createSecretKey, type KeyObject, randomBytes, timingSafeEqual } from 'node:crypto'
+import { noNodeFlags, type Report } from '../common/types.ts'
 import { wire } from '../membership/datagram.ts'
 import { keyIdOf, longestBytes, shortestBytes, tagBytes } from '../membership/packet.ts'
-import { noNodeFlags, type Report } from '../types.ts'
 import type { BeatSettings } from './lines.ts'
 
 export interface SigningKeys {

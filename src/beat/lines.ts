@@ -3,12 +3,13 @@
  * process listens and serves one manager at a time: a new connection replaces the old one. Without a manager it still sends
  * heartbeats.
  */
+
+import type { Claim, GroupName, LinkName, NodeId, Report, Suspension, Timing } from '../common/types.ts'
 import type { Link } from '../config/settings.ts'
 import type { BeatCounts, BeatLine, PureTrouble } from '../membership/beatState.ts'
 import type { Hearing, PeerStats } from '../membership/beatStats.ts'
 import type { Heard } from '../membership/membership.ts'
 import { sameReport } from '../membership/report.ts'
-import type { Claim, GroupName, LinkName, NodeId, Report, Suspension, Timing } from '../types.ts'
 
 export type ToBeat =
   /** The manager sends this after each connect, and whenever the settings change. */

@@ -1,8 +1,8 @@
 /** The heartbeat links of this node. Each is closed when its interface fails, and opened again when it works again. */
 import type { RemoteInfo } from 'node:dgram'
 import { networkInterfaces } from 'node:os'
+import type { LinkName } from '../common/types.ts'
 import type { Link } from '../config/settings.ts'
-import type { LinkName } from '../types.ts'
 import {
   type AddressPreferences,
   canArriveOn,

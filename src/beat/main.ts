@@ -1,7 +1,7 @@
 /** tandem-beat --run-dir DIR [--realtime]: the process that sends and receives heartbeats. */
-import '../noDebugger.ts'
+import '../system/noDebugger.ts'
 import { parseArgs } from 'node:util'
-import { keepOutputWhole, limitWaitForReader } from '../wholeOutput.ts'
+import { keepOutputWhole, limitWaitForReader } from '../system/wholeOutput.ts'
 import { startBeat } from './beat.ts'
 import { newHeartbeatWatchdog } from './serviceManager.ts'
 

@@ -3,7 +3,7 @@
  * socket, and a helper program for each message could not start on an overloaded host, where the watchdog matters most.
  */
 import { writeSync } from 'node:fs'
-import type { Timing } from '../types.ts'
+import type { Timing } from '../common/types.ts'
 
 export type Write = (fd: number, text: string) => void
 

@@ -4,8 +4,8 @@
  */
 import { createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
+import type { Timing } from '../common/types.ts'
 import { type Heard, managerGraceMs } from '../membership/membership.ts'
-import type { Timing } from '../types.ts'
 import type { HoldLimit } from './lines.ts'
 import { bind, remove } from './managerSocket.ts'
 
@@ -25,7 +25,7 @@ export function takenInMs(signs: LastSigns, timing: Timing, sentMs: number): num
 }
 
 /**
- * The earliest time at which a majority of the nodes could declare this node dead. Like `supportedAtMs` in `src/cluster/votes.ts`.
+ * The earliest time at which a majority of the nodes could declare this node dead. Like `supportedAtMs` in `src/core/votes.ts`.
  */
 function supportEndMs({ peers = [], supportMs }: LastSigns): number {
   const newestFirst = peers.flatMap(({ lastHeard }) => lastHeard?.echoedSentAtMs ?? []).sort((a, b) => b - a)

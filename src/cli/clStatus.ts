@@ -1,8 +1,10 @@
 /** `cl_status` with the sub-commands, messages and exit codes of Heartbeat 3.0.6, answered from the status of Tandem. */
-import { exit, type NodeState, type NodeStatus, type Status } from '../daemon/control/protocol.ts'
-import { ask } from './client.ts'
+
+import { exit } from '../common/exitCodes.ts'
+import type { NodeState, NodeStatus, Status } from '../protocol/status.ts'
+import type { Terminal } from '../system/terminal.ts'
+import { ask } from './frame/client.ts'
 import { readStatus } from './status/statusCommand.ts'
-import type { Terminal } from './terminal.ts'
 
 /** The exit codes of Heartbeat's cl_status, which differ from those of tandem. */
 const code = { ok: 0, fail: 1, parameter: 11, timeout: 12, unknown: 13 } as const

@@ -1,6 +1,7 @@
 /** Reads agents.ini: how each resource is monitored, started and stopped. The file is optional. */
 
-import type { Resource } from '../types.ts'
+import type { Resource } from '../common/types.ts'
+import { withoutPasswords } from '../common/untrustedText.ts'
 import { type IniKey, isDefault, meantSection, type Pieces, piecesOf, readIni } from './agentsIniSections.ts'
 import { doubtAbout } from './agentsIniValues.ts'
 import { oddCharacterIn, sayOdd } from './characters.ts'
@@ -17,7 +18,6 @@ import {
 } from './operations.ts'
 import { checkSecretFile } from './permissions.ts'
 import { closestWord, type Diagnostics, type ProblemText, wholeFile } from './problem.ts'
-import { withoutPasswords } from './untrustedText.ts'
 
 export interface AgentsIniContext {
   /** The resources of all groups. */

@@ -1,7 +1,7 @@
 /** Checks the groups of haresources against each other: no two are allowed to have the same name, address or service. */
 
-import { mostGroups, type NodeId, type Resource } from '../types.ts'
-import { fnv1a } from './digest.ts'
+import { fnv1a } from '../common/digest.ts'
+import { mostGroups, type NodeId, type Resource } from '../common/types.ts'
 import type { Word } from './lines.ts'
 import { type Diagnostics, type TextRange, wholeFile } from './problem.ts'
 import type { ResourceWord } from './resourceWord.ts'

@@ -3,7 +3,7 @@
  * causes a message that says why it does not. An unknown directive is an error, so no line is ignored silently.
  */
 
-import { splitPolicies } from '../types.ts'
+import { splitPolicies } from '../common/types.ts'
 import { fenceInstead, insteadOfStonith, insteadOfStonithHost } from './fencePrograms.ts'
 import { failback, metricsPath, oneOf, type Parsed, path, time, truth, wholeNumber, word } from './values.ts'
 

@@ -1,8 +1,9 @@
 /** Finds what makes a line of ha.cf, haresources or authkeys mean something else than it seems to. No message quotes a secret. */
+
+import { isPasswordName } from '../common/untrustedText.ts'
 import { codeOf, oddCharacterIn, sayOdd } from './characters.ts'
 import type { Word } from './lines.ts'
 import { type Diagnostics, rangeOf } from './problem.ts'
-import { isPasswordName } from './untrustedText.ts'
 
 /**
  * Reports the first word with a typographic or invisible character. Typographic spaces separate words, as they seem to.

@@ -1,8 +1,9 @@
 /** Reads the `fence` lines of ha.cf. Each line names a node, and the programs that switch off its power when it counts as dead. */
 
-import { installerOf } from '../packages.ts'
-import { shellWord } from '../shellWord.ts'
-import type { NodeId } from '../types.ts'
+import { installerOf } from '../common/packages.ts'
+import { shellWord } from '../common/shellWord.ts'
+import type { NodeId } from '../common/types.ts'
+import { isPasswordName, withoutKeys } from '../common/untrustedText.ts'
 import { type Entry, lastOf } from './entries.ts'
 import {
   checkParameters,
@@ -22,7 +23,6 @@ import { findNode } from './nodes.ts'
 import { writableByOthers } from './permissions.ts'
 import { closestWord, type Diagnostics, rangeOf } from './problem.ts'
 import type { FenceDevice, FenceWay } from './settings.ts'
-import { isPasswordName, withoutKeys } from './untrustedText.ts'
 
 const usage = 'fence NODE PROGRAM PARAMETER=VALUE ...'
 const example = `fence_redfish ip=10.1.0.11 username=ha password=@${usualKeyFile}`

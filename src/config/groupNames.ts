@@ -1,9 +1,10 @@
 /**
  * Finds the group that an operator means. Commands accept its name, or any word of its line in haresources that no other line has.
  */
+
+import { withoutPasswords } from '../common/untrustedText.ts'
 import { part, type Word } from './lines.ts'
 import { type Diagnostics, rangeOf } from './problem.ts'
-import { withoutPasswords } from './untrustedText.ts'
 
 /** A group, either from `Settings` or from the output of `tandem status --json`. */
 type Named = { readonly name: string } & (

@@ -1,6 +1,6 @@
 /** Reads ha.cf. Other files read some of its directives, for example `nodes.ts` and `fence.ts`. This file reads the rest. */
 
-import { type NodeId, type SplitPolicy, splitPolicies, type Timing } from '../types.ts'
+import { type NodeId, type SplitPolicy, splitPolicies, type Timing } from '../common/types.ts'
 import { readAlerts } from './alerts.ts'
 import { directives } from './directives.ts'
 import { type Entry, lastOf, readEntries, readLast } from './entries.ts'

@@ -1,7 +1,7 @@
 /** Reads haresources. Each line is a group: `node name=web resource::argument::argument resource ...`, the name is optional. */
 
-import { shellWord } from '../shellWord.ts'
-import { type Group, type GroupName, mostGroups, type NodeId, type Resource } from '../types.ts'
+import { shellWord } from '../common/shellWord.ts'
+import { type Group, type GroupName, mostGroups, type NodeId, type Resource } from '../common/types.ts'
 import { checkConflicts, type GroupLine, type PlacedResource, type TakenAddresses } from './conflicts.ts'
 import { checkCharacters, checkHash, checkLineSeparators } from './doubts.ts'
 import { isGroupName, readGroupName, withNameJoined } from './groupNames.ts'

@@ -1,6 +1,6 @@
 /** The input of `readSettings`: the files, and facts about the host. Undefined means that a fact is not known. */
 
-import type { NodeId, Resource } from '../types.ts'
+import type { NodeId, Resource } from '../common/types.ts'
 import type { AgentKey, Operations } from './operations.ts'
 import type { ProblemText } from './problem.ts'
 import type { AddressFacts } from './serviceAddress.ts'

@@ -1,7 +1,7 @@
 /** Reads the links of ha.cf: `bcast`, `ucast`, `mcast` and their IPv6 forms. */
 
-import type { LinkName } from '../types.ts'
-import { canonicalIpv6, comparable, isInterfaceName, isIpv4, isIpv6, isMulticast } from './addresses.ts'
+import { canonicalIpv6, comparable, isInterfaceName, isIpv4, isIpv6, isMulticast } from '../common/addresses.ts'
+import type { LinkName } from '../common/types.ts'
 import type { Directive } from './directives.ts'
 import { allOf, type Entry, lastOf, readLast } from './entries.ts'
 import type { HostFacts } from './inputs.ts'

@@ -1,5 +1,5 @@
 /** Checks the permissions of files and scripts. Tandem uses and runs them as root, so only root may change or replace them. */
-import { shellWord } from '../shellWord.ts'
+import { shellWord } from '../common/shellWord.ts'
 import type { Owned, SourceFile } from './inputs.ts'
 import { type Diagnostics, type ProblemText, wholeFile } from './problem.ts'
 

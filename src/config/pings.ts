@@ -3,8 +3,8 @@
  * that reaches none of them knows that its own network connection has failed.
  */
 
-import type { NodeId } from '../types.ts'
-import { comparable, ipv6Words, isInterfaceName, isIpv4, isIpv6, isMulticast } from './addresses.ts'
+import { comparable, ipv6Words, isInterfaceName, isIpv4, isIpv6, isMulticast } from '../common/addresses.ts'
+import type { NodeId } from '../common/types.ts'
 import { type Entry, lastOf, readLast } from './entries.ts'
 import { splitWord, type Word } from './lines.ts'
 import { findNode } from './nodes.ts'

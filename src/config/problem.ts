@@ -1,5 +1,5 @@
 /** Errors, warnings and notes about the configuration files. They are collected, so that one run reports all of them. */
-import { withoutKeys } from './untrustedText.ts'
+import { withoutKeys } from '../common/untrustedText.ts'
 
 /** Lines and columns count from 1. `endColumn` is the first column after the range. Line 0 means the whole file. */
 export interface TextRange {

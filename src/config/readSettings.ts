@@ -1,13 +1,13 @@
 /** Reads all configuration files. Begin here to read this folder: `readSettings` calls the other files. */
 
+import { comparable } from '../common/addresses.ts'
+import { fnv1a } from '../common/digest.ts'
+import { shellWord } from '../common/shellWord.ts'
+import type { Group, Resource } from '../common/types.ts'
 import { isStorage } from '../resources/safetyClass.ts'
-import { shellWord } from '../shellWord.ts'
-import type { Group, Resource } from '../types.ts'
-import { comparable } from './addresses.ts'
 import { type AgentsIniContext, readAgentsIni } from './agentsIni.ts'
 import { readAuthKeys } from './authKeys.ts'
 import type { TakenAddresses } from './conflicts.ts'
-import { fnv1a } from './digest.ts'
 import { sayFence } from './fence.ts'
 import { type HaCf, readHaCf } from './haCf.ts'
 import { type HaResourcesContext, readHaResources } from './haResources.ts'

@@ -2,13 +2,14 @@
  * Formats configuration problems as text that quotes the faulty line, as JSON, or like gcc for editors. Keys and passwords are
  * hidden.
  */
+
+import { isPasswordName, printable, withoutKeys } from '../common/untrustedText.ts'
 import { methods } from './authKeys.ts'
 import type { ConfigFiles, SourceFile } from './inputs.ts'
 import { operationKeys } from './operations.ts'
 import type { ConfigNote, ConfigProblem, TextRange } from './problem.ts'
 import { closestWord } from './problem.ts'
 import { linesOf } from './text.ts'
-import { isPasswordName, printable, withoutKeys } from './untrustedText.ts'
 
 export interface Look {
   readonly format: 'text' | 'json' | 'gcc'

@@ -1,5 +1,5 @@
 /** Splits a resource of haresources into its agent and arguments, and reports errors in its notation. */
-import { isIpv6 } from './addresses.ts'
+import { isIpv6 } from '../common/addresses.ts'
 import { part, splitWord, type Word } from './lines.ts'
 import type { Diagnostics } from './problem.ts'
 

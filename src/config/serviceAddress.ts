@@ -3,7 +3,7 @@
  * ADDRESS[/MASK][/INTERFACE[:LABEL]][/BROADCAST], and empty parts, as in `//`, are skipped. An IPv6 address may have brackets, such
  * as `[2001:db8::10]`.
  */
-import { comparable, edgesOf, isInterfaceName, isIpv4, isIpv6, isMulticast, prefixLength } from './addresses.ts'
+import { comparable, edgesOf, isInterfaceName, isIpv4, isIpv6, isMulticast, prefixLength } from '../common/addresses.ts'
 import { part, splitWord, type Word } from './lines.ts'
 import type { Diagnostics } from './problem.ts'
 

@@ -1,6 +1,6 @@
 /** Reads keepalive, warntime, deadtime and initdead, with the defaults of Heartbeat, and checks that they fit together. */
 
-import type { NodeId, Timing } from '../types.ts'
+import type { NodeId, Timing } from '../common/types.ts'
 import { type Entry, lastOf } from './entries.ts'
 import type { Word } from './lines.ts'
 import { type Diagnostics, wholeFile } from './problem.ts'

@@ -1,10 +1,10 @@
-/** Describes the settings as a model for the simulator (`src/model.ts`). Each field is copied by name, so that no secret gets in. */
-import type { Duration, Model, ModelFence, ModelNetwork, ModelResource } from '../model.ts'
-import type { Resource } from '../types.ts'
+/** Describes the settings as a model for the simulator (`src/common/model.ts`). Each field is copied by name, so that no secret gets in. */
+import type { Duration, Model, ModelFence, ModelNetwork, ModelResource } from '../common/model.ts'
+import type { Resource } from '../common/types.ts'
+import { withoutPasswords } from '../common/untrustedText.ts'
 import { isForBoard } from './fencePrograms.ts'
 import { usualOperations } from './operations.ts'
 import type { Settings } from './settings.ts'
-import { withoutPasswords } from './untrustedText.ts'
 
 /** What a host knows beyond the files. Each function returns undefined if it does not know. Times are in milliseconds. */
 export interface Measurements {

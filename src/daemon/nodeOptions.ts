@@ -1,19 +1,20 @@
 /** The interface between `main.ts` and `node.ts`: the options of `startNode`, and the `Node` that it returns. */
 import type { ConfigProblem } from '../config/problem.ts'
 import type { Keys, Settings } from '../config/settings.ts'
-import type { Order, Saved } from '../events.ts'
+import type { Order, Saved } from '../core/events.ts'
+import type { Recorder } from '../features/history/recorder.ts'
+import type { Overviews } from '../features/page/overview.ts'
+import type { GapMeter } from '../features/timing/gapMeter.ts'
+import type { DrillRequest } from '../protocol/drill.ts'
+import type { FenceRequest } from '../protocol/requests.ts'
+import type { Status, StatusProblem } from '../protocol/status.ts'
 import type { Result } from './control/orders.ts'
-import type { FenceRequest, Status, StatusProblem } from './control/protocol.ts'
-import type { DrillRequest } from './drill/record.ts'
 import type { Fencer } from './fencing/fencer.ts'
-import type { ReloadableNode } from './files/reload.ts'
 import type { HeldGroups } from './host/held.ts'
 import type { Journal } from './host/journal.ts'
-import type { Recorder } from './records/recorder.ts'
-import type { StateFile } from './stateFile.ts'
+import type { ReloadableNode } from './reload/reload.ts'
+import type { StateFile } from './state/stateFile.ts'
 import type { GroupHistory } from './status/groupHistory.ts'
-import type { Overviews } from './status/overview.ts'
-import type { GapMeter } from './timing/gapMeter.ts'
 
 export interface NodeOptions {
   readonly settings: Settings

@@ -1,10 +1,10 @@
 /** tandem-gearman: a bridge from the query socket of Nagios 4 to gearmand. It shares no state with the cluster manager. */
-import '../noDebugger.ts'
+import '../system/noDebugger.ts'
 import { createHash } from 'node:crypto'
 import { readFileSync, write } from 'node:fs'
 import { hostname } from 'node:os'
 import { getSystemErrorMap } from 'node:util'
-import { keepOutputWhole, limitWaitForReader } from '../wholeOutput.ts'
+import { keepOutputWhole, limitWaitForReader } from '../system/wholeOutput.ts'
 import { serve } from './bridge.ts'
 import { dispatcher } from './dispatch.ts'
 import { keyOf } from './jobText.ts'

@@ -1,5 +1,5 @@
 /** The state of the heartbeat process, its events and its effects. The rules are in `heartbeat.ts` and `reception.ts`. */
-import type { LinkName, NodeId, Report, Timing } from '../types.ts'
+import type { LinkName, NodeId, Report, Timing } from '../common/types.ts'
 import type { Datagram, Echo, Wire } from './datagram.ts'
 import type { Heard } from './membership.ts'
 import { nothingSent, type Path, type RoundTrip, type Sent } from './path.ts'

@@ -4,7 +4,7 @@
  * The statistics include nodes whose heartbeats arrive but never acknowledge ours. Such a node does not hear this node, and
  * operators need to see that. No decision depends on the statistics.
  */
-import type { LinkName, NodeId } from '../types.ts'
+import type { LinkName, NodeId } from '../common/types.ts'
 import type { BeatCounts, BeatPeer, BeatState, LastEchoes } from './beatState.ts'
 import { bootTag, type Datagram } from './datagram.ts'
 

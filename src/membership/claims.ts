@@ -2,8 +2,8 @@
  * Encodes and compares claims: what a node reports about each group. A claim has about ten bytes, and a few more if operators
  * have stopped the group or the configuration files of the nodes differ.
  */
-import { type Reason, reasons } from '../reasons.ts'
-import { type Claim, claimFlags, claimStates, type GroupName, mostGroups, type NodeId } from '../types.ts'
+import { type Reason, reasons } from '../common/reasons.ts'
+import { type Claim, claimFlags, claimStates, type GroupName, mostGroups, type NodeId } from '../common/types.ts'
 import {
   type Reader,
   readByte,

@@ -3,7 +3,7 @@
  * of hashes at the beginning of the heartbeat. So a node can read the heartbeat even if its own configuration files list other
  * nodes or groups.
  */
-import type { GroupName, NodeId } from '../types.ts'
+import type { GroupName, NodeId } from '../common/types.ts'
 import type { Reader } from './bytes.ts'
 
 export interface Codebook {

@@ -1,5 +1,5 @@
 /** The content of a heartbeat, and its protocol version. `packet.ts` encodes it, and the simulator uses it without encoding. */
-import type { NodeId, Report } from '../types.ts'
+import type { NodeId, Report } from '../common/types.ts'
 
 /** An acknowledgement inside a heartbeat: it tells a peer which of its heartbeats arrived last. */
 export interface Echo {

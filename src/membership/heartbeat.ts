@@ -8,7 +8,7 @@
  *   message says that all sockets have been read. So the manager notices a dead peer as early as possible, and never too early.
  * - If a timer is late by more than a quarter of deadtime, this process was paused, and the datagrams in its sockets are old.
  */
-import type { LinkName, Next, NodeId, Report, Timing } from '../types.ts'
+import type { LinkName, Next, NodeId, Report, Timing } from '../common/types.ts'
 import {
   type BeatConfig,
   type BeatCounts,

@@ -5,7 +5,7 @@
  * silence of a peer is the time from its latest heartbeat to the latest turn, not to the present. So a peer does not seem dead
  * because the manager or the heartbeat process of this node is slow.
  */
-import type { NodeId, Timing } from '../types.ts'
+import type { NodeId, Timing } from '../common/types.ts'
 import {
   type Change,
   deadtimeOf,

@@ -1,8 +1,8 @@
 /** What this node knows about each peer from its heartbeats. `judgement.ts` decides what silence means. */
 
-import { leaseSeconds } from '../lease.ts'
-import type { Fenced } from '../reasons.ts'
-import type { Health, LinkName, NodeId, Report, Timing } from '../types.ts'
+import { leaseSeconds } from '../common/lease.ts'
+import type { Fenced } from '../common/reasons.ts'
+import type { Health, LinkName, NodeId, Report, Timing } from '../common/types.ts'
 import { supportedUntilMs } from './report.ts'
 
 /** A heartbeat of a peer, as the heartbeat process passes it to the manager. Replayed heartbeats are not passed on. */

@@ -27,7 +27,7 @@
  *             if flagged: number of stop and start orders, varint; hash of the resources
  *     aside   rarely, and only if no living node lacks the flag `readsAsides`: its length, 2 bytes, and its text
  */
-import { mostNodes, type NodeId } from '../types.ts'
+import { mostNodes, type NodeId } from '../common/types.ts'
 import {
   type Reader,
   readByte,

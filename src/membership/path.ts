@@ -1,5 +1,5 @@
 /** Statistics about the heartbeats of one peer over one link: losses, duplicates, gaps, and round-trip times. */
-import type { LinkName, Timing } from '../types.ts'
+import type { LinkName, Timing } from '../common/types.ts'
 import type { Echo } from './datagram.ts'
 
 export interface Path {

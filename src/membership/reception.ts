@@ -3,7 +3,7 @@
  * only if it repeats (echoes) `boot`, a random number that this node chooses at each start. Other heartbeats are only answered, so
  * that their sender learns `boot`.
  */
-import type { LinkName, NodeId } from '../types.ts'
+import type { LinkName, NodeId } from '../common/types.ts'
 import { type BeatPeer, complain, count, type FormerStart, type Step, setPeer, tell } from './beatState.ts'
 import { echoesAfter } from './beatStats.ts'
 import { bootTag, type Datagram, type Echo } from './datagram.ts'

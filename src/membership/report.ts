@@ -1,5 +1,5 @@
 /** Encodes and compares reports: the part of a heartbeat about the groups and the state of its sender. */
-import { mostNodes, type NodeId, nodeFlags, type Report, type Suspension, splitPolicies } from '../types.ts'
+import { mostNodes, type NodeId, nodeFlags, type Report, type Suspension, splitPolicies } from '../common/types.ts'
 import {
   type Reader,
   readByte,

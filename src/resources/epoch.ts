@@ -2,7 +2,7 @@
  * An epoch is the number of a move of a group, and shows which of two moves is newer. It consists of a counter and the node that
  * decided the move, so two nodes that do not hear each other never create the same epoch.
  */
-import type { Assignment, Epoch } from '../types.ts'
+import type { Assignment, Epoch } from '../common/types.ts'
 
 /** Below zero: `a` is older. Equal counters are ordered by node name, which gives the same result on every node. */
 export function compareEpochs(a: Epoch, b: Epoch): number {

@@ -1,5 +1,5 @@
 /** The rules of the agent `keep`: which of two copies of a folder is newer, and when a node accepts a copy. */
-import type { Epoch, NodeId } from '../types.ts'
+import type { Epoch, NodeId } from '../common/types.ts'
 import { compareEpochs, sameEpoch } from './epoch.ts'
 
 /** The place of a copy in the history of a folder. Copies are ordered by epoch, then by number. Clocks play no part. */

@@ -14,7 +14,7 @@ import {
   type Resource,
   type Retry,
   wasKilled,
-} from '../types.ts'
+} from '../common/types.ts'
 import { hasData, isStorage } from './safetyClass.ts'
 
 export interface Run {

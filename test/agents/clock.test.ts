@@ -1,7 +1,7 @@
 /** Time limits and turns of the event loop. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { ownTurn, withTimeLimit } from '../../src/agents/clock.ts'
+import { ownTurn, withTimeLimit } from '../../src/system/clock.ts'
 
 const pause = (ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
 

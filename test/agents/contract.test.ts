@@ -3,14 +3,14 @@ import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
-import type { BindContext, Bound, Host } from '../../src/agents/agent.ts'
-import { monotonicClock } from '../../src/agents/clock.ts'
+import type { BindContext, Bound, Host } from '../../src/agents/base/agent.ts'
 import { type ContractResult, type StepResult, type TryOptions, tryContract } from '../../src/agents/contract.ts'
-import { ocf, ocfPath } from '../../src/agents/ocf.ts'
-import { runner } from '../../src/agents/runner.ts'
-import { lsb, resourceD } from '../../src/agents/scripts.ts'
+import { ocf, ocfPath } from '../../src/agents/ocf/ocf.ts'
+import { lsb, resourceD } from '../../src/agents/scripts/scripts.ts'
+import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { type Operations, usualOperations } from '../../src/config/operations.ts'
-import type { GroupName, NodeId } from '../../src/types.ts'
+import { monotonicClock } from '../../src/system/clock.ts'
+import { runner } from '../../src/system/runner.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'tandem-contract-'))
 afterAll(() => rmSync(dir, { recursive: true, force: true }))

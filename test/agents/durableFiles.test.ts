@@ -3,8 +3,8 @@ import * as promises from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { writeDurably } from '../../src/agents/durableFiles.ts'
 import { createHost } from '../../src/agents/host.ts'
+import { writeDurably } from '../../src/system/durableFiles.ts'
 
 const steps: string[] = []
 /** The real functions; records syncs and renames in order. */

@@ -1,6 +1,6 @@
 /** A clock that tests advance, and fake child processes. */
-import type { Clock } from '../../src/agents/clock.ts'
-import type { ChildEvents, SpawnChild } from '../../src/agents/longLived.ts'
+import type { Clock } from '../../src/system/clock.ts'
+import type { ChildEvents, SpawnChild } from '../../src/system/longLived.ts'
 
 export interface FakeClock extends Clock {
   /** Runs all timers that are due, in order, each with its promises. */

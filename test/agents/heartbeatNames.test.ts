@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parseServiceAddress, type ServiceAddress } from '../../src/agents/address/serviceAddress.ts'
+import { isProblem } from '../../src/agents/base/results.ts'
 import { parseMountSpec } from '../../src/agents/filesystem/mountSpec.ts'
-import { translate, translatedNames } from '../../src/agents/ocf.ts'
-import { isProblem } from '../../src/agents/results.ts'
+import { translate, translatedNames } from '../../src/agents/ocf/ocf.ts'
 
 /** Arguments in haresources, and the OCF parameters that the wrapper of Heartbeat 3.0.6 made of them. */
 const cases: readonly (readonly [string, readonly string[], Readonly<Record<string, string>>])[] = [

@@ -1,20 +1,14 @@
 import { describe, expect, test } from 'vitest'
-import {
-  type BindContext,
-  type Bound,
-  type Host,
-  type RunRequest,
-  scriptTimeouts,
-  type Timeouts,
-} from '../../src/agents/agent.ts'
-import { logName } from '../../src/agents/logs.ts'
-import { explainOcf, judgeOcf, ocf, parseOcf } from '../../src/agents/ocf.ts'
-import { explain, type Ran } from '../../src/agents/results.ts'
-import { judgeByCode, judgeByText, lsb, resourceD } from '../../src/agents/scripts.ts'
-import { judgeUnit, readUnit, systemd, unitName } from '../../src/agents/systemd.ts'
+import { type BindContext, type Bound, type Host, scriptTimeouts, type Timeouts } from '../../src/agents/base/agent.ts'
+import { explainOcf, judgeOcf, ocf, parseOcf } from '../../src/agents/ocf/ocf.ts'
+import { judgeByCode, judgeByText, lsb, resourceD } from '../../src/agents/scripts/scripts.ts'
+import { judgeUnit, readUnit, systemd, unitName } from '../../src/agents/systemd/systemd.ts'
+import type { GroupName, NodeId } from '../../src/common/types.ts'
+import { wasKilled } from '../../src/common/types.ts'
 import { type Operations, usualOperations } from '../../src/config/operations.ts'
-import type { GroupName, NodeId } from '../../src/types.ts'
-import { wasKilled } from '../../src/types.ts'
+import { logName } from '../../src/system/logs.ts'
+import { explain, type Ran } from '../../src/system/ran.ts'
+import type { RunRequest } from '../../src/system/runner.ts'
 
 const exited = (code: number, output = ''): Ran => ({
   command: '/x status',

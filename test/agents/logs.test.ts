@@ -2,7 +2,7 @@ import { appendFileSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { fileName, longestLog, newTruncation } from '../../src/agents/logs.ts'
+import { fileName, longestLog, newTruncation } from '../../src/system/logs.ts'
 
 let dir: string
 beforeEach(() => {

@@ -1,6 +1,6 @@
 import { ChildProcess } from 'node:child_process'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
-import { longLived } from '../../src/agents/longLived.ts'
+import { longLived } from '../../src/system/longLived.ts'
 import { type FakeClock, fakeChildren, fakeClock } from './fakes.ts'
 
 let clock: FakeClock

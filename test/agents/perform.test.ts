@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { ServiceAddress } from '../../src/agents/address/serviceAddress.ts'
-import { type Bound, defaultTimeouts, type Host } from '../../src/agents/agent.ts'
-import { oneAtATime } from '../../src/agents/host.ts'
+import { type Bound, defaultTimeouts, type Host } from '../../src/agents/base/agent.ts'
+import type { Seen } from '../../src/agents/base/results.ts'
 import { performJob } from '../../src/agents/perform.ts'
-import type { Seen } from '../../src/agents/results.ts'
-import type { GroupName, Job, Outcome } from '../../src/types.ts'
+import type { GroupName, Job, Outcome } from '../../src/common/types.ts'
+import { oneAtATime } from '../../src/system/oneAtATime.ts'
 import { settled } from './fakes.ts'
 
 let calls: string[]

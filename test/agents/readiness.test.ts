@@ -2,12 +2,14 @@
 import { describe, expect, test } from 'vitest'
 import { addressReadiness } from '../../src/agents/address/ipaddr.ts'
 import type { ServiceAddress } from '../../src/agents/address/serviceAddress.ts'
-import type { BindContext, Host, RunRequest } from '../../src/agents/agent.ts'
+import type { BindContext, Host } from '../../src/agents/base/agent.ts'
+import { isProblem } from '../../src/agents/base/results.ts'
 import { filesystem } from '../../src/agents/filesystem/filesystem.ts'
 import { nagios } from '../../src/agents/nagios/nagios.ts'
-import { isProblem, type Ran } from '../../src/agents/results.ts'
-import { lsb } from '../../src/agents/scripts.ts'
-import { systemd } from '../../src/agents/systemd.ts'
+import { lsb } from '../../src/agents/scripts/scripts.ts'
+import { systemd } from '../../src/agents/systemd/systemd.ts'
+import type { Ran } from '../../src/system/ran.ts'
+import type { RunRequest } from '../../src/system/runner.ts'
 import { type FakeKeeper, fakeKeeper, nine, ten } from './address/fakeKeeper.ts'
 
 interface FakeHost {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import type { BindContext } from '../../src/agents/agent.ts'
+import type { BindContext } from '../../src/agents/base/agent.ts'
+import { isProblem } from '../../src/agents/base/results.ts'
 import { bindContext, meaningOf, resolve } from '../../src/agents/resolve.ts'
-import { isProblem } from '../../src/agents/results.ts'
-import type { GroupName, NodeId } from '../../src/types.ts'
+import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { settingsOf } from '../config/reading.ts'
 
 const context = (resource: string): BindContext => ({

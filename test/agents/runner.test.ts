@@ -2,9 +2,9 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { monotonicClock } from '../../src/agents/clock.ts'
-import { logName, longestLog } from '../../src/agents/logs.ts'
-import { endEarlier, type RunProgram, runner } from '../../src/agents/runner.ts'
+import { monotonicClock } from '../../src/system/clock.ts'
+import { logName, longestLog } from '../../src/system/logs.ts'
+import { endEarlier, type RunProgram, runner } from '../../src/system/runner.ts'
 
 let dir: string
 beforeEach(() => {

@@ -3,15 +3,15 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Bound, Host } from '../../src/agents/agent.ts'
-import { monotonicClock } from '../../src/agents/clock.ts'
+import type { Bound, Host } from '../../src/agents/base/agent.ts'
 import { tryContract } from '../../src/agents/contract.ts'
-import { textFiles } from '../../src/agents/durableFiles.ts'
-import { filesHere } from '../../src/agents/program.ts'
-import { runner } from '../../src/agents/runner.ts'
-import { lacksStatus, lsb } from '../../src/agents/scripts.ts'
+import { lacksStatus, lsb } from '../../src/agents/scripts/scripts.ts'
 import { bindHere } from '../../src/agents/startedBy.ts'
-import type { GroupName, NodeId } from '../../src/types.ts'
+import type { GroupName, NodeId } from '../../src/common/types.ts'
+import { monotonicClock } from '../../src/system/clock.ts'
+import { textFiles } from '../../src/system/durableFiles.ts'
+import { filesHere } from '../../src/system/program.ts'
+import { runner } from '../../src/system/runner.ts'
 
 let dir: string
 beforeEach(() => {

@@ -2,15 +2,16 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import type { Bound, Host, RunRequest } from '../../src/agents/agent.ts'
-import { monotonicClock } from '../../src/agents/clock.ts'
-import { keepUnsaved, textFiles } from '../../src/agents/durableFiles.ts'
-import { keys } from '../../src/agents/mysqlrole/settings.ts'
-import { filesHere } from '../../src/agents/program.ts'
-import { runner } from '../../src/agents/runner.ts'
+import type { Bound, Host } from '../../src/agents/base/agent.ts'
+import { keys } from '../../src/agents/mysql/settings.ts'
 import { bindHere } from '../../src/agents/startedBy.ts'
+import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { operationsWith } from '../../src/config/operations.ts'
-import type { GroupName, NodeId } from '../../src/types.ts'
+import { monotonicClock } from '../../src/system/clock.ts'
+import { keepUnsaved, textFiles } from '../../src/system/durableFiles.ts'
+import { filesHere } from '../../src/system/program.ts'
+import type { RunRequest } from '../../src/system/runner.ts'
+import { runner } from '../../src/system/runner.ts'
 
 let dir: string
 let script: string

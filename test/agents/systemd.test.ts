@@ -1,12 +1,13 @@
 /** What takes too long, or is too rare, for the tests with real systemd in test/systemd/units.test.ts. */
 import { describe, expect, test } from 'vitest'
-import type { BindContext, Host, RunRequest } from '../../src/agents/agent.ts'
-import type { Ran } from '../../src/agents/results.ts'
+import type { BindContext, Host } from '../../src/agents/base/agent.ts'
 import { usefulLine } from '../../src/agents/systemd/journal.ts'
-import { systemd } from '../../src/agents/systemd.ts'
+import { systemd } from '../../src/agents/systemd/systemd.ts'
+import type { Outcome } from '../../src/common/types.ts'
 import { usualOperations } from '../../src/config/operations.ts'
 import { readSettings } from '../../src/config/readSettings.ts'
-import type { Outcome } from '../../src/types.ts'
+import type { Ran } from '../../src/system/ran.ts'
+import type { RunRequest } from '../../src/system/runner.ts'
 import { fakeClock } from './fakes.ts'
 
 type Properties = Record<string, string>

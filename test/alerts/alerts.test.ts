@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
-import { metricsText } from '../../src/daemon/status/metrics.ts'
+import { metricsText } from '../../src/views/metrics.ts'
 import { type Events, seriesOf, stepS } from './observed.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))

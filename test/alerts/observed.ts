@@ -1,17 +1,17 @@
 /** A simulated cluster as Prometheus sees it: the metrics that each node writes, read every 30 seconds. */
 import type { BeatStats } from '../../src/beat/lines.ts'
+import type { Group, GroupName, LinkName, NodeId } from '../../src/common/types.ts'
 import type { Settings } from '../../src/config/settings.ts'
-import type { Status } from '../../src/daemon/control/protocol.ts'
 import { linkStatus } from '../../src/daemon/heartbeat/linkStatus.ts'
 import { type GroupHistory, newGroupHistory } from '../../src/daemon/status/groupHistory.ts'
-import { metricsText } from '../../src/daemon/status/metrics.ts'
-import { statusOf } from '../../src/daemon/status.ts'
+import { statusOf } from '../../src/daemon/status/status.ts'
+import type { Setting } from '../../src/forecast/hosts/setting.ts'
+import type { Host, Manager } from '../../src/forecast/hosts/types.ts'
 import { beatStats } from '../../src/membership/beatStats.ts'
-import { act } from '../../src/simulator/faults.ts'
-import type { Setting } from '../../src/simulator/setting.ts'
-import type { Host, Manager } from '../../src/simulator/types.ts'
-import { SimulatedWorld } from '../../src/simulator/world.ts'
-import type { Group, GroupName, LinkName, NodeId } from '../../src/types.ts'
+import type { Status } from '../../src/protocol/status.ts'
+import { metricsText } from '../../src/views/metrics.ts'
+import { act } from '../simulator/faults.ts'
+import { SimulatedWorld } from '../simulator/world.ts'
 
 const [alpha, beta] = ['alpha', 'beta'] as [string, string] as [NodeId, NodeId]
 const resource = (name: string, address = false) => ({ name, agent: name, args: [], address })
@@ -35,7 +35,7 @@ const setting: Setting = {
   deadpingMs: 60_000,
 }
 
-/** What happens, in seconds after the start, in the words of `src/simulator/faults.ts`, or `break power switches`. */
+/** What happens, in seconds after the start, in the words of `test/simulator/faults.ts`, or `break power switches`. */
 export type Events = readonly (readonly [atS: number, words: string])[]
 
 export const stepS = 30

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { canArriveOn, endpointOf, type Interfaces } from '../../src/beat/endpoints.ts'
+import type { LinkName } from '../../src/common/types.ts'
 import type { Link } from '../../src/config/settings.ts'
-import type { LinkName } from '../../src/types.ts'
 
 const v4 = (cidr: string, mac = '02:00:00:00:00:01') => {
   const [address = '', bits = ''] = cidr.split('/')

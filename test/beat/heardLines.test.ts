@@ -8,7 +8,14 @@ import {
   toWire,
   type WireHeard,
 } from '../../src/beat/lines.ts'
-import { type Claim, type GroupName, type LinkName, type NodeId, noNodeFlags, type Report } from '../../src/types.ts'
+import {
+  type Claim,
+  type GroupName,
+  type LinkName,
+  type NodeId,
+  noNodeFlags,
+  type Report,
+} from '../../src/common/types.ts'
 
 const claim: Claim = {
   assignment: {

@@ -2,8 +2,8 @@ import { createSocket, type Socket } from 'node:dgram'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import type { Interfaces } from '../../src/beat/endpoints.ts'
 import { type Links, newLinks } from '../../src/beat/links.ts'
+import type { LinkName } from '../../src/common/types.ts'
 import type { Link } from '../../src/config/settings.ts'
-import type { LinkName } from '../../src/types.ts'
 
 const lo = { netmask: '255.0.0.0', family: 'IPv4' as const, mac: '00:00:00:00:00:00', internal: true }
 const interfaces: Interfaces = { lo: [{ ...lo, address: '127.0.0.1', cidr: '127.0.0.1/8' }] }

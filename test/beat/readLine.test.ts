@@ -2,7 +2,7 @@ import { fc, test as property } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
 import { toWire } from '../../src/beat/lines.ts'
 import { readFromBeat, readLine } from '../../src/beat/readLine.ts'
-import type { GroupName, Report } from '../../src/types.ts'
+import type { GroupName, Report } from '../../src/common/types.ts'
 import { quiet, unmarked } from '../membership/beat-world.ts'
 
 const boot = '0123456789abcdef'.repeat(2)

@@ -2,8 +2,8 @@ import { createSocket } from 'node:dgram'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import type { Endpoint } from '../../src/beat/endpoints.ts'
 import { type OpenLink, openLink } from '../../src/beat/sockets.ts'
+import type { LinkName } from '../../src/common/types.ts'
 import type { Link } from '../../src/config/settings.ts'
-import type { LinkName } from '../../src/types.ts'
 
 const closers: (() => void)[] = []
 afterEach(() => {

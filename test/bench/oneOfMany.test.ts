@@ -12,7 +12,7 @@ import {
   stepsOf,
 } from '../../bench/oneOfManyReport.ts'
 import { clusterOf } from '../../bench/scale.ts'
-import type { HistoryRecord } from '../../src/daemon/records/record.ts'
+import type { HistoryRecord } from '../../src/protocol/record.ts'
 import type { Status } from '../hosts/product.ts'
 
 const record = (code: string, atMs: number, more: Partial<HistoryRecord> = {}): HistoryRecord => ({

@@ -4,12 +4,12 @@ import { describe, expect, test } from 'vitest'
 import { perform, tookMs } from '../../bench/peers/agents.ts'
 import { type Peer, startPeer } from '../../bench/peers/peer.ts'
 import { clusterOf } from '../../bench/scale.ts'
-import { nothingSaved } from '../../src/cluster/state.ts'
+import type { Group, GroupName, Job } from '../../src/common/types.ts'
 import { readSettings } from '../../src/config/readSettings.ts'
 import type { Settings } from '../../src/config/settings.ts'
-import type { Saved } from '../../src/events.ts'
+import type { Saved } from '../../src/core/events.ts'
+import { nothingSaved } from '../../src/core/state.ts'
 import type { Datagram } from '../../src/membership/datagram.ts'
-import type { Group, GroupName, Job } from '../../src/types.ts'
 
 const address = { name: 'IPaddr2::10.0.0.1', agent: 'IPaddr2', args: ['10.0.0.1'], address: true }
 const script = { name: 'unit::1', agent: 'unit', args: ['1'], address: false }

@@ -3,7 +3,7 @@
  * power of each node in each step of each command, at a random moment of that step. The short form has one such round.
  */
 import { describe, type ExpectStatic, test } from 'vitest'
-import type { Status } from '../../src/daemon/control/protocol.ts'
+import type { Status } from '../../src/protocol/status.ts'
 import { nowMs, sleep, until } from '../hosts/shell.ts'
 import { log, peer, powerLoss, status, untilStatus } from '../integration/nodeLab.ts'
 import { isLong, rounds } from '../size.ts'

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { ask } from '../../src/cli/client.ts'
+import { ask } from '../../src/cli/frame/client.ts'
 import { calls, peer, powerLoss, runs, status, untilStatus } from '../integration/nodeLab.ts'
 import { isLong } from '../size.ts'
 import { canRun, haresources, openCluster, pair, type RunningCluster, three } from './runningCluster.ts'

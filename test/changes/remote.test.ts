@@ -1,14 +1,14 @@
-/** src/cli/remote against a real sshd on loopback. Its users exist only in a mount namespace, in a copy of /etc. */
+/** src/remote against a real sshd on loopback. Its users exist only in a mount namespace, in a copy of /etc. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { findProgram } from '../../src/agents/program.ts'
-import { type ConnectOptions, connect } from '../../src/cli/remote/connect.ts'
-import { notFinished, type Remote } from '../../src/cli/remote/remote.ts'
-import type { Terminal } from '../../src/cli/terminal.ts'
+import { type ConnectOptions, connect } from '../../src/remote/connect.ts'
+import { notFinished, type Remote } from '../../src/remote/remote.ts'
+import { findProgram } from '../../src/system/program.ts'
+import type { Terminal } from '../../src/system/terminal.ts'
 
 const canRun = process.getuid?.() === 0 && ['sshd', 'ssh', 'sudo'].every(findProgram)
 

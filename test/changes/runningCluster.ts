@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { findProgram } from '../../src/agents/program.ts'
+import { findProgram } from '../../src/system/program.ts'
 import { type Observer, startObserver } from '../hosts/observer.ts'
 import { ownSystem, shell } from '../hosts/ownSystem.ts'
 import { nowMs, run, until } from '../hosts/shell.ts'

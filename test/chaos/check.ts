@@ -1,6 +1,6 @@
 /** Waits for a stable cluster, and checks that it agrees with the observer. */
 
-import type { Status } from '../../src/daemon/control/protocol.ts'
+import type { Status } from '../../src/protocol/status.ts'
 import { nowMs, until } from '../hosts/shell.ts'
 import { group, hasAddress, log, status, type TestNode } from '../integration/nodeLab.ts'
 import { activeOn, findOverlaps, type Overlap } from './overlaps.ts'

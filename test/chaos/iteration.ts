@@ -1,6 +1,6 @@
 /** Runs one scenario on a stable cluster, and then the checks that every scenario must pass. */
 
-import { randomFor } from '../../src/simulator/random.ts'
+import { randomFor } from '../../src/forecast/hosts/random.ts'
 import { type Gap, longestGap } from '../hosts/observer.ts'
 import { nowMs, sleep } from '../hosts/shell.ts'
 import { log } from '../integration/nodeLab.ts'

@@ -1,6 +1,6 @@
 /** Network faults: a relay (relay.pl) forwards all frames instead of the switches, and loses, delays or duplicates some of them. */
 import { once } from 'node:events'
-import { whole } from '../../src/simulator/random.ts'
+import { whole } from '../../src/forecast/hosts/random.ts'
 import { endInput, inNetwork, startReady } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
 import { port, type TestNode } from '../integration/nodeLab.ts'

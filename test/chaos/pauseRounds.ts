@@ -1,6 +1,6 @@
 /** The rounds of `npm run pauses`. Each one pauses processes or changes the clock, and checks how the cluster reacts. */
 
-import { between, pick } from '../../src/simulator/random.ts'
+import { between, pick } from '../../src/forecast/hosts/random.ts'
 import { nowMs, run, sleep, until } from '../hosts/shell.ts'
 import { spread } from '../hosts/stats.ts'
 import { checkNothingMoved, nodesRunning, nodesWithAddress, overlapsSince, waitUntilStable } from './check.ts'

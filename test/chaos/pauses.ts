@@ -1,6 +1,6 @@
 /** `npm run pauses`: pauses real processes and changes the wall clock, many times and on several clusters at once. */
 import { parseArgs } from 'node:util'
-import { randomFor } from '../../src/simulator/random.ts'
+import { randomFor } from '../../src/forecast/hosts/random.ts'
 import { closeOnSignal } from '../hosts/setup.ts'
 import { clockStep, describeRounds, longPause, type Round, shortPause } from './pauseRounds.ts'
 import type { TimingName } from './plan.ts'

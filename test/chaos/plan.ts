@@ -1,5 +1,5 @@
 /** Derives a run from its seed: which scenario runs in which iteration, and on which cluster. */
-import { chance, pick, randomFor } from '../../src/simulator/random.ts'
+import { chance, pick, randomFor } from '../../src/forecast/hosts/random.ts'
 
 export type TimingName = 'quick' | 'leased' | 'quickPauses' | 'leasedPauses'
 

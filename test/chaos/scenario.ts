@@ -1,6 +1,6 @@
 /** The type of a scenario, and the steps that several scenarios share. */
 
-import { pick } from '../../src/simulator/random.ts'
+import { pick } from '../../src/forecast/hosts/random.ts'
 import { type Process, processesOf } from '../hosts/host.ts'
 import { nowMs, signal, sleep, until, wake } from '../hosts/shell.ts'
 import { pidOf, powerLoss, powerOn, type Said, status, type TestNode, type } from '../integration/nodeLab.ts'

@@ -1,10 +1,16 @@
 /** The pure parts of `tandem push`, `tandem node` and `tandem key rotate`. test/changes has the commands on real nodes. */
 import { describe, expect, test } from 'vitest'
-import { differenceOf } from '../../src/cli/change/difference.ts'
-import { withAddresses, withNode, withoutAddresses, withoutHome, withoutNode } from '../../src/cli/change/editNodes.ts'
-import { sinceLastEqual } from '../../src/daemon/files/pastVersions.ts'
-import { withText } from '../../src/daemon/files/sharedFiles.ts'
-import type { NodeId } from '../../src/types.ts'
+import type { NodeId } from '../../src/common/types.ts'
+import { sinceLastEqual } from '../../src/files/pastVersions.ts'
+import { withText } from '../../src/files/sharedFiles.ts'
+import { differenceOf } from '../../src/tools/change/difference.ts'
+import {
+  withAddresses,
+  withNode,
+  withoutAddresses,
+  withoutHome,
+  withoutNode,
+} from '../../src/tools/change/editNodes.ts'
 
 // Each letter is a version of a file, and the last one is the present version. `-` is a missing file.
 test.each([

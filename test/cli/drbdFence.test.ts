@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { fenceAnswer, peerIn } from '../../src/cli/drbdFence.ts'
-import type { NodeStatus, Status } from '../../src/daemon/control/protocol.ts'
+import { fenceAnswer, peerIn } from '../../src/features/drbd/fencePeer.ts'
+import type { NodeStatus, Status } from '../../src/protocol/status.ts'
 import { type, withDaemon } from './fake.ts'
 
 const node = (more: Partial<NodeStatus>): NodeStatus => ({

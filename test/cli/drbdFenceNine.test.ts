@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { reportOf } from '../../src/agents/drbd/report.ts'
-import { fenceAnswer } from '../../src/cli/drbdFence.ts'
-import type { Status } from '../../src/daemon/control/protocol.ts'
+import { fenceAnswer } from '../../src/features/drbd/fencePeer.ts'
+import type { Status } from '../../src/protocol/status.ts'
 import {
   away,
   configFile,

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { run } from '../../src/cli/run.ts'
-import type { Terminal } from '../../src/cli/terminal.ts'
-import type { ControlRequest } from '../../src/daemon/control/protocol.ts'
+import { run } from '../../src/programs/run.ts'
+import type { ControlRequest } from '../../src/protocol/requests.ts'
+import type { Terminal } from '../../src/system/terminal.ts'
 
 export interface Shown {
   readonly code: number

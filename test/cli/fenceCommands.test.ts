@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { ControlRequest } from '../../src/daemon/control/protocol.ts'
+import type { ControlRequest } from '../../src/protocol/requests.ts'
 import { says, type Typed, type, withDaemon } from './fake.ts'
 
 test('tandem fence test prints a line for each power switch, and returns the code of the daemon', async () => {

@@ -1,7 +1,8 @@
 /** The commands of Heartbeat 3.0.6 have the same messages and exit codes as the original programs. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import type { ControlRequest, GroupState, Status } from '../../src/daemon/control/protocol.ts'
+import type { ControlRequest } from '../../src/protocol/requests.ts'
+import type { GroupState, Status } from '../../src/protocol/status.ts'
 import { says, type, withDaemon } from './fake.ts'
 
 const load = (name: string): Status =>

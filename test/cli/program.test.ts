@@ -17,7 +17,7 @@ const isRoot = process.getuid?.() === 0
 beforeAll(async () => {
   chmodSync(folder, 0o755)
   await build({
-    entryPoints: [fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url))],
+    entryPoints: [fileURLToPath(new URL('../../src/programs/tandem.ts', import.meta.url))],
     outfile: program,
     bundle: true,
     platform: 'node',

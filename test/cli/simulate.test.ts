@@ -4,9 +4,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileS
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
-import type { Model } from '../../src/model.ts'
-import { firstNodeOf, modelFromText } from '../../src/simulator/whatIf/modelFromText.ts'
-import { presentOf } from '../whatIf/models.ts'
+import type { Model } from '../../src/common/model.ts'
+import { firstNodeOf, modelFromText } from '../../src/forecast/modelFromText.ts'
+import { presentOf } from '../forecast/models.ts'
 import { says, type, withDaemon } from './fake.ts'
 
 const page = readFileSync('docs/simulate.md', 'utf8')

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { ask } from '../../src/cli/client.ts'
-import type { Status } from '../../src/daemon/control/protocol.ts'
+import { ask } from '../../src/cli/frame/client.ts'
+import type { Status } from '../../src/protocol/status.ts'
 import { says, type, withDaemon } from './fake.ts'
 
 const story = (name: string): Status =>

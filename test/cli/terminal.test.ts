@@ -1,6 +1,6 @@
 import { createColors } from 'picocolors'
 import { expect, test } from 'vitest'
-import { safeForTerminal } from '../../src/cli/terminal.ts'
+import { safeForTerminal } from '../../src/system/terminal.ts'
 
 const { bold, dim, red, green, yellow } = createColors(true)
 

@@ -1,6 +1,9 @@
 import { fc, test as prop } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
-import { clean, list, span, wrap } from '../../src/cli/terminal.ts'
+import { span } from '../../src/common/duration.ts'
+import { clean } from '../../src/common/untrustedText.ts'
+import { listed } from '../../src/common/words.ts'
+import { wrap } from '../../src/system/terminal.ts'
 
 describe('span', () => {
   test.each([
@@ -19,7 +22,7 @@ describe('span', () => {
 })
 
 test('list', () => {
-  expect([[], ['a'], ['a', 'b'], ['a', 'b', 'c']].map(list)).toEqual(['', 'a', 'a and b', 'a, b and c'])
+  expect([[], ['a'], ['a', 'b'], ['a', 'b', 'c']].map(listed)).toEqual(['', 'a', 'a and b', 'a, b and c'])
 })
 
 prop.prop([fc.string({ maxLength: 200 }), fc.integer({ min: 1, max: 30 }), fc.integer({ min: 1, max: 30 })])(

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { fnv1a } from '../../src/config/digest.ts'
+import { fnv1a } from '../../src/common/digest.ts'
 import type { HostFacts } from '../../src/config/inputs.ts'
 import { type AgentKey, usualOperations } from '../../src/config/operations.ts'
 import { renderProblems } from '../../src/config/render.ts'

@@ -1,7 +1,7 @@
 /** A database role in haresources: what ha.cf and agents.ini have to say with it. */
 import { describe, expect, test } from 'vitest'
 import { describeSettings } from '../../src/cli/check/check.ts'
-import { hostFacts } from '../../src/daemon/files/readFiles.ts'
+import { hostFacts } from '../../src/files/readFiles.ts'
 import { briefly, haCfWith, read } from './reading.ts'
 
 const { agentKeys, settingsProblem, movesData } = hostFacts('/nowhere', () => undefined, 'alpha')

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { fnv1a } from '../../src/config/digest.ts'
+import { fnv1a } from '../../src/common/digest.ts'
 
 // Published vectors of FNV-1a, 32 bit (draft-eastlake-fnv).
 test.each([

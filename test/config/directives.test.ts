@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
+import type { NodeId } from '../../src/common/types.ts'
 import { directives, isDirective } from '../../src/config/directives.ts'
-import type { NodeId } from '../../src/types.ts'
 import { goodHaCf, haCfWith, read, settingsOf } from './reading.ts'
 
 /** All that Heartbeat 3.0.6 accepts in ha.cf, and two that only its manual knows. */

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
+import type { NodeId } from '../../src/common/types.ts'
 import type { Owned } from '../../src/config/inputs.ts'
-import { parameterOf } from '../../src/daemon/files/settingsFor.ts'
-import type { NodeId } from '../../src/types.ts'
+import { parameterOf } from '../../src/daemon/state/settingsFor.ts'
 import { briefly, goodHaCf, haCfWith, read, settingsOf } from './reading.ts'
 
 const alpha = 'fence alpha fence_apc ip=10.1.0.20 password=geheim plug=1'

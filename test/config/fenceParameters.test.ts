@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { fenceMetaData } from '../../src/cli/metaData.ts'
+import { fenceMetaData } from '../../src/cli/agent/metaData.ts'
 import { insteadOfStonithHost } from '../../src/config/fencePrograms.ts'
 import type { MetaData } from '../../src/config/inputs.ts'
 import { haCfWith, read } from './reading.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { Resource } from '../../src/types.ts'
+import type { Resource } from '../../src/common/types.ts'
 import { briefly, haCfWith, read, settingsOf } from './reading.ts'
 
 const groupsOf = (haResources: string) => settingsOf({ haResources }).groups

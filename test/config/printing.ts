@@ -1,11 +1,11 @@
 /** Clusters made up by fast-check, and their files: the way back from settings to text. */
 import { fc } from '@fast-check/vitest'
-import { canonicalIpv6 } from '../../src/config/addresses.ts'
+import { canonicalIpv6 } from '../../src/common/addresses.ts'
+import type { Group, GroupName, LinkName, NodeId, Resource, Timing } from '../../src/common/types.ts'
 import { sayAlert } from '../../src/config/alerts.ts'
 import type { ConfigFiles, HostFacts } from '../../src/config/inputs.ts'
 import type { AlertWay, FenceDevice, FenceWay, Link, PingNode, Settings } from '../../src/config/settings.ts'
 import { writeDuration } from '../../src/config/values.ts'
-import type { Group, GroupName, LinkName, NodeId, Resource, Timing } from '../../src/types.ts'
 
 type Cluster = Omit<Settings, 'directives' | 'operations' | 'configDigest' | 'groupsDigest'>
 

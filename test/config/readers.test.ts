@@ -1,11 +1,11 @@
 /** Properties of the readers, from the bytes of the files to the settings, and back in an edit. */
 import { fc, test } from '@fast-check/vitest'
 import { expect } from 'vitest'
-import { withNode, withoutNode } from '../../src/cli/change/editNodes.ts'
 import { checkSettings, readSettings } from '../../src/config/readSettings.ts'
 import { renderProblems } from '../../src/config/render.ts'
 import { decode, linesOf } from '../../src/config/text.ts'
-import { editableText, savedLike } from '../../src/daemon/files/editing.ts'
+import { editableText, savedLike } from '../../src/files/editing.ts'
+import { withNode, withoutNode } from '../../src/tools/change/editNodes.ts'
 import { anyHost, filesOf, goodHaCf, goodKeys, type Texts } from './reading.ts'
 import { encodings, lineEnds } from './variants.ts'
 

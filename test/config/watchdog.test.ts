@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { WatchdogFacts } from '../../src/config/inputs.ts'
-import { watchdogFacts } from '../../src/daemon/files/watchdogFacts.ts'
+import { watchdogFacts } from '../../src/files/watchdogFacts.ts'
 import { briefly, haCfWith, read } from './reading.ts'
 
 const well: WatchdogFacts = { isHardware: false, isForSystemd: false, cannotStop: false, isVirtual: false }

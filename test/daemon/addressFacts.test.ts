@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { comparable } from '../../src/config/addresses.ts'
-import { addressInHosts, gatewaysIn, givesAtBoot, nodeInHosts } from '../../src/daemon/files/readFiles.ts'
+import { comparable } from '../../src/common/addresses.ts'
+import { addressInHosts, gatewaysIn, givesAtBoot, nodeInHosts } from '../../src/files/readFiles.ts'
 
 test('finds the node of an address in /etc/hosts', () => {
   const hosts =

@@ -1,10 +1,10 @@
 /** A core with two nodes, alpha being ours, led into the states that the daemon tells of. */
 
-import { initialAssignment, nothingSaved } from '../../src/cluster/state.ts'
-import { boot, type Cluster, step } from '../../src/cluster.ts'
-import type { ClusterConfig, Effect, Event, Order, Saved } from '../../src/events.ts'
-import type { Claim, ClaimState, Group, GroupName, Job, LinkName, Outcome, Report } from '../../src/types.ts'
-import { alpha, beta, pair } from '../cluster/config.ts'
+import type { Claim, ClaimState, Group, GroupName, Job, LinkName, Outcome, Report } from '../../src/common/types.ts'
+import type { ClusterConfig, Effect, Event, Order, Saved } from '../../src/core/events.ts'
+import { initialAssignment, nothingSaved } from '../../src/core/state.ts'
+import { boot, type Cluster, step } from '../../src/core/step.ts'
+import { alpha, beta, pair } from '../core/config.ts'
 import { quiet, unmarked } from '../membership/beat-world.ts'
 
 export { alpha, beta }

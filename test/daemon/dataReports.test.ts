@@ -1,6 +1,6 @@
 /** web runs on alpha, this node; db on beta. Both want a look on every node. */
 import { beforeEach, expect, test } from 'vitest'
-import type { GroupPresence } from '../../src/agents/agent.ts'
+import type { GroupPresence } from '../../src/agents/base/agent.ts'
 import { type DataReports, startDataReports } from '../../src/daemon/resources/periodicChecks.ts'
 import { type FakeClock, fakeClock } from '../agents/fakes.ts'
 import { type Core, db, newCore, web } from './cores.ts'

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { nothingSaved } from '../../src/cluster/state.ts'
-import { boot, type Cluster, step } from '../../src/cluster.ts'
-import type { HearingStatus } from '../../src/daemon/control/protocol.ts'
+import type { LinkName, NodeId } from '../../src/common/types.ts'
+import { nothingSaved } from '../../src/core/state.ts'
+import { boot, type Cluster, step } from '../../src/core/step.ts'
 import { hearingOf, noPeerHeard } from '../../src/daemon/status/hearing.ts'
 import { hearing } from '../../src/membership/beatStats.ts'
-import type { LinkName, NodeId } from '../../src/types.ts'
-import { beta, pair } from '../cluster/config.ts'
+import type { HearingStatus } from '../../src/protocol/status.ts'
+import { beta, pair } from '../core/config.ts'
 import { newWorld, quiet, timing, type World } from '../membership/beat-world.ts'
 
 const names = ['alice', 'bob', 'carol', 'dave'] as NodeId[]

@@ -1,6 +1,6 @@
 /** The file with the groups that this node holds, for the last-resort stop. */
 import { describe, expect, test } from 'vitest'
-import type { LastStop } from '../../src/agents/agent.ts'
+import type { LastStop } from '../../src/agents/base/agent.ts'
 import { heldFileText, watchHeldGroups } from '../../src/daemon/host/held.ts'
 import { newCore, web, wellCore } from './cores.ts'
 import { holding, stopOf, timing } from './holding.ts'

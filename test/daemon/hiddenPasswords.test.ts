@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
+import { shellWord } from '../../src/common/shellWord.ts'
 import { groupsMeant } from '../../src/config/groupNames.ts'
 import { withHiddenPasswords } from '../../src/daemon/status/hiddenPasswords.ts'
-import { shellWord } from '../../src/shellWord.ts'
 
 const groupOf = (name: string) => ({ name, resources: [{ name, args: name.split('::').slice(1) }] }) as never
 

@@ -1,8 +1,8 @@
 /** The question before a move, between managers whose reports reach each other at once. */
 import { beforeEach, expect, test } from 'vitest'
-import type { Cluster } from '../../src/cluster.ts'
+import type { Group, Health, Report } from '../../src/common/types.ts'
+import type { Cluster } from '../../src/core/step.ts'
 import { type HolderQuestions, openHolderQuestions } from '../../src/daemon/control/holderQuestions.ts'
-import type { Group, Health, Report } from '../../src/types.ts'
 import { type FakeClock, fakeClock } from '../agents/fakes.ts'
 
 const disk = { name: 'Filesystem::/dev/sdb::/data', agent: 'Filesystem', args: ['/dev/sdb', '/data'], address: false }

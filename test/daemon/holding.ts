@@ -1,7 +1,7 @@
 /** Groups that a node holds, for tests of the file that the last-resort stop reads. */
-import type { LastStop } from '../../src/agents/agent.ts'
+import type { LastStop } from '../../src/agents/base/agent.ts'
+import type { GroupName, Timing } from '../../src/common/types.ts'
 import type { HeldGroups } from '../../src/daemon/host/held.ts'
-import type { GroupName, Timing } from '../../src/types.ts'
 
 export const timing = { keepaliveMs: 200, warntimeMs: 1_000, deadtimeMs: 5_000, initdeadMs: 5_000 } as Timing
 export const name = (text: string) => text as GroupName

@@ -2,8 +2,8 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import type { GroupName } from '../../src/common/types.ts'
 import { openLocalResources, safely } from '../../src/daemon/resources/localResources.ts'
-import type { GroupName } from '../../src/types.ts'
 import { settingsOf } from '../config/reading.ts'
 
 test('an operation is ended after the time limit in agents.ini', async () => {

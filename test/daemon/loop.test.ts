@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { type Loop, startLoop, turnsLast } from '../../src/daemon/loop.ts'
-import type { Effect, Event } from '../../src/events.ts'
+import type { Effect, Event } from '../../src/core/events.ts'
+import { type Loop, startLoop, turnsLast } from '../../src/daemon/state/loop.ts'
 import { newCore } from './cores.ts'
 
 function start(perform: (effect: Effect, loop: () => Loop) => void = () => {}) {

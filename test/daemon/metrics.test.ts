@@ -12,10 +12,11 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Status } from '../../src/daemon/control/protocol.ts'
-import type { DrillRecord } from '../../src/daemon/drill/record.ts'
 import { newTakeovers } from '../../src/daemon/status/groupHistory.ts'
-import { keepMetricsFile, type MetricsFile, metrics, metricsText } from '../../src/daemon/status/metrics.ts'
+import { keepMetricsFile, type MetricsFile } from '../../src/features/metrics/metricsFile.ts'
+import type { DrillRecord } from '../../src/protocol/drill.ts'
+import type { Status } from '../../src/protocol/status.ts'
+import { metrics, metricsText } from '../../src/views/metrics.ts'
 import { type Core, db, newCore, wellCore } from './cores.ts'
 
 const story = (name: string): Status =>

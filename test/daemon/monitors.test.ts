@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import type { Seen } from '../../src/agents/results.ts'
+import type { Seen } from '../../src/agents/base/results.ts'
 import { usualOperations } from '../../src/config/operations.ts'
+import type { Event } from '../../src/core/events.ts'
 import { startMonitors } from '../../src/daemon/resources/monitors.ts'
-import type { Event } from '../../src/events.ts'
 import { groups, newCore, web } from './cores.ts'
 
 /** Time as the test wants it, and looks that answer when it says so. */

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { mostFileBytes } from '../../src/config/limits.ts'
-import { readPresent } from '../../src/daemon/files/configuration.ts'
+import { readPresent } from '../../src/files/configuration.ts'
 
 const cases: [string, (path: string) => unknown, RegExp][] = [
   ['a dead link', path => symlinkSync('/nowhere/file', path), /link to \/nowhere\/file, which does not exist/],

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
+import type { Order } from '../../src/core/events.ts'
 import { Orders, type Result } from '../../src/daemon/control/orders.ts'
-import type { Order } from '../../src/events.ts'
 import { beta, type Core, db, web, wellCore } from './cores.ts'
 
 interface Given {

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import type { FenceStatus } from '../../src/daemon/control/protocol.ts'
+import type { Group, NodeFlag, Report } from '../../src/common/types.ts'
+import type { ClusterConfig } from '../../src/core/events.ts'
 import { fenceFactsOf } from '../../src/daemon/status/fenceFacts.ts'
 import { cutWarningOf, type FenceFacts, outlookOf, rehearsalFlags } from '../../src/daemon/status/outlook.ts'
-import type { ClusterConfig } from '../../src/events.ts'
-import type { Group, NodeFlag, Report } from '../../src/types.ts'
+import type { FenceStatus } from '../../src/protocol/status.ts'
 import { alpha, beta, type Core, groups, newCore } from './cores.ts'
 
 const [web, db] = groups as [Group, Group]

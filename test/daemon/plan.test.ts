@@ -1,7 +1,7 @@
 /** What an order would do, told without doing it. */
 import { beforeEach, describe, expect, test } from 'vitest'
+import type { Order } from '../../src/core/events.ts'
 import { planOf } from '../../src/daemon/control/submitOrder.ts'
-import type { Order } from '../../src/events.ts'
 import { alpha, type Core, newCore, web } from './cores.ts'
 
 let core: Core

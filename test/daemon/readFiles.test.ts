@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { builtins } from '../../src/agents/resolve.ts'
-import { scriptFinder } from '../../src/daemon/files/readFiles.ts'
+import { scriptFinder } from '../../src/files/readFiles.ts'
 
 test('built-in agents exist on every host; a script only if it is there and executable', () => {
   const dir = mkdtempSync(join(tmpdir(), 'tandem-read-'))

@@ -1,6 +1,6 @@
 /** web runs on alpha, this node, and db on beta: whether db could start here is looked at now and then. */
 import { expect, test } from 'vitest'
-import { cannot, type Hindrance, might } from '../../src/agents/results.ts'
+import { cannot, type Hindrance, might } from '../../src/agents/base/results.ts'
 import {
   type Shortage,
   shortagesHere,

@@ -1,7 +1,7 @@
 /** What the status says of a group that has had trouble. */
 import { expect, test } from 'vitest'
-import { groupStatus } from '../../src/daemon/status/groupStatus.ts'
-import { textOf } from '../../src/noteText.ts'
+import { textOf } from '../../src/core/noteText.ts'
+import { groupStatus } from '../../src/views/groupStatus.ts'
 import { type Core, groups, newCore, web, wellCore } from './cores.ts'
 
 const statusOf = (core: Core, group = groups[0]!, laterMs = 0) =>

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { Service } from '../../src/daemon/host/service.ts'
 
 let monotonicMs = 0
-vi.mock('../../src/agents/clock.ts', () => ({ nowMs: () => monotonicMs }))
+vi.mock('../../src/system/clock.ts', () => ({ nowMs: () => monotonicMs }))
 const { openService } = await import('../../src/daemon/host/service.ts')
 
 function advance(ms: number): void {

@@ -3,10 +3,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { RunRequest } from '../../src/agents/agent.ts'
-import type { Ran } from '../../src/agents/results.ts'
-import { stopCommands } from '../../src/agents/systemd.ts'
+import { stopCommands } from '../../src/agents/systemd/systemd.ts'
 import { orderAtShutdown } from '../../src/daemon/host/service.ts'
+import type { Ran } from '../../src/system/ran.ts'
+import type { RunRequest } from '../../src/system/runner.ts'
 
 const ran = (code: number): Ran => ({ command: 'systemctl', ok: code === 0, end: { by: 'exit', code }, output: '' })
 

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import { pluginOutput } from '../../src/cli/status/plugin.ts'
-import { contentsOf } from '../../src/config/digest.ts'
-import type { GroupStatus, LinkStatus, Status } from '../../src/daemon/control/protocol.ts'
+import { contentsOf } from '../../src/common/digest.ts'
+import type { LinkName } from '../../src/common/types.ts'
 import { newGroupHistory } from '../../src/daemon/status/groupHistory.ts'
-import { metricsText } from '../../src/daemon/status/metrics.ts'
-import { type Surroundings, statusOf } from '../../src/daemon/status.ts'
-import type { LinkName } from '../../src/types.ts'
+import { type Surroundings, statusOf } from '../../src/daemon/status/status.ts'
+import type { GroupStatus, LinkStatus, Status } from '../../src/protocol/status.ts'
+import { metricsText } from '../../src/views/metrics.ts'
 import { alpha, beta, type Core, db, groups, newCore, web, wellCore } from './cores.ts'
 
 const up: LinkStatus = { name: 'bcast eth0', state: 'up', received: 9, lost: 0, lastS: 0.1, longestGapS: 1 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import type { HistoryRecord } from '../../src/daemon/records/record.ts'
+import type { Timing } from '../../src/common/types.ts'
 import { newStopTimes } from '../../src/daemon/resources/stopTimes.ts'
-import type { Timing } from '../../src/types.ts'
+import type { HistoryRecord } from '../../src/protocol/record.ts'
 import { alpha, beta, groups, web } from './cores.ts'
 
 const stopped = (tookMs: number, ...resources: string[]): HistoryRecord =>

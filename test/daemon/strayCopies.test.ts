@@ -1,8 +1,8 @@
 /** The node that waits looks for a second copy of a systemd unit. */
 import { expect, test } from 'vitest'
-import type { Seen } from '../../src/agents/results.ts'
-import type { StatusProblem } from '../../src/daemon/control/protocol.ts'
+import type { Seen } from '../../src/agents/base/results.ts'
 import { startMonitors } from '../../src/daemon/resources/monitors.ts'
+import type { StatusProblem } from '../../src/protocol/status.ts'
 import { fakeClock } from '../agents/fakes.ts'
 import { db, groups, web, wellCore } from './cores.ts'
 

@@ -1,8 +1,8 @@
 /** Orders that would move a group away from its data. alpha, which is ours, has web, and beta has db. */
 import { beforeEach, describe, expect, test } from 'vitest'
+import type { GroupName } from '../../src/common/types.ts'
+import type { Order } from '../../src/core/events.ts'
 import { whyNoData } from '../../src/daemon/control/submitOrder.ts'
-import type { Order } from '../../src/events.ts'
-import type { GroupName } from '../../src/types.ts'
 import { alpha, beta, type Core, db, newCore, web, wellCore } from './cores.ts'
 
 let core: Core

@@ -1,10 +1,10 @@
 /** What the daemon tells of that which is suspended: status, groups, results of orders, and what an order would do. */
 import { describe, expect, test } from 'vitest'
+import type { Order } from '../../src/core/events.ts'
 import { Orders, type Result } from '../../src/daemon/control/orders.ts'
 import { planOf } from '../../src/daemon/control/submitOrder.ts'
-import { groupStatus } from '../../src/daemon/status/groupStatus.ts'
-import { suspendedStatus, suspensionProblems } from '../../src/daemon/status/suspended.ts'
-import type { Order } from '../../src/events.ts'
+import { groupStatus } from '../../src/views/groupStatus.ts'
+import { suspendedStatus, suspensionProblems } from '../../src/views/suspended.ts'
 import { type Core, web, wellCore } from './cores.ts'
 
 const disarm: Order = { verb: 'disarm', forMs: 1_800_000, reason: 'switch' }

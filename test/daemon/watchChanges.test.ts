@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, test, vi } from 'vitest'
-import { saveChange } from '../../src/daemon/files/change.ts'
-import { watchChanges } from '../../src/daemon/files/watchChanges.ts'
+import { watchChanges } from '../../src/daemon/reload/watchChanges.ts'
+import { saveChange } from '../../src/files/change.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'tandem-catch-up-'))
 afterEach(() => {

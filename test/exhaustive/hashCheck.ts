@@ -3,7 +3,7 @@
  * Random walks reach the same hash at different times, with other datagram numbers. Then all next events of both states are
  * compared.
  */
-import { randomFor, whole } from '../../src/simulator/random.ts'
+import { randomFor, whole } from '../../src/forecast/hosts/random.ts'
 import { choices, happen, wordsOf } from './choices.ts'
 import { Violation } from './law.ts'
 import { rootsOf } from './search.ts'

@@ -1,6 +1,6 @@
 /** Checks the safety rules of the simulator, based on the actual state of the world and not on what the nodes report. */
-import { leaseSeconds, silentAfterMs } from '../../src/lease.ts'
-import type { Job } from '../../src/types.ts'
+import { leaseSeconds, silentAfterMs } from '../../src/common/lease.ts'
+import type { Job } from '../../src/common/types.ts'
 import { type At, groupName, nodes, other, type Setting } from './setting.ts'
 import { isLive, type Side, type World } from './world.ts'
 

@@ -1,5 +1,5 @@
 /** Leases of addresses, as the kernel grants them. */
-import { leaseSeconds } from '../../src/lease.ts'
+import { leaseSeconds } from '../../src/common/lease.ts'
 import { check } from './law.ts'
 import type { Setting } from './setting.ts'
 import type { Instance, Side } from './world.ts'

@@ -4,8 +4,9 @@
  * Time advances in quanta of one keepalive. So the age of every stored instant is a whole number of quanta. All old instants are
  * equal, and therefore the number of states is finite.
  */
-import type { ClusterConfig } from '../../src/events.ts'
-import type { Group, GroupName, NodeId, Resource, Timing } from '../../src/types.ts'
+
+import type { Group, GroupName, NodeId, Resource, Timing } from '../../src/common/types.ts'
+import type { ClusterConfig } from '../../src/core/events.ts'
 
 export type At = 0 | 1
 export const nodes: readonly [NodeId, NodeId] = ['alpha' as NodeId, 'beta' as NodeId]

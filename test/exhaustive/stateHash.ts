@@ -11,7 +11,7 @@
  * If this simplifies too much, the search misses states. `hashCheck.ts` therefore looks for states that have the same hash and
  * behave differently.
  */
-import type { Saved } from '../../src/events.ts'
+import type { Saved } from '../../src/core/events.ts'
 import type { BeatState } from '../../src/membership/beatState.ts'
 import { provedAtMs, sentAtMs } from '../../src/membership/path.ts'
 import { type At, nodes, other, type Setting } from './setting.ts'

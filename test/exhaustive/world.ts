@@ -1,9 +1,10 @@
 /** A state of the search: the actual state of two nodes, the datagrams in flight, and how many faults may still happen. */
-import type { Cluster } from '../../src/cluster.ts'
-import type { Saved } from '../../src/events.ts'
+
+import type { Job, NodeId } from '../../src/common/types.ts'
+import type { Saved } from '../../src/core/events.ts'
+import type { Cluster } from '../../src/core/step.ts'
 import type { BeatState } from '../../src/membership/beatState.ts'
 import type { Datagram } from '../../src/membership/datagram.ts'
-import type { Job, NodeId } from '../../src/types.ts'
 import type { At, Bounds, Setting } from './setting.ts'
 
 /** The actual state of one resource on one node. */

@@ -1,12 +1,13 @@
 /** Simulated fence devices and their programs, and the rules for orders. */
+
+import type { NodeId } from '../../src/common/types.ts'
 import type { FenceWay } from '../../src/config/settings.ts'
 import type { CallDevice } from '../../src/daemon/fencing/fenceProgram.ts'
-import { act } from '../../src/simulator/faults.ts'
-import type { SimulatedHost } from '../../src/simulator/host.ts'
-import { between, pick, type Random, randomFor } from '../../src/simulator/random.ts'
-import type { Host } from '../../src/simulator/types.ts'
-import type { SimulatedWorld } from '../../src/simulator/world.ts'
-import type { NodeId } from '../../src/types.ts'
+import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
+import { between, pick, type Random, randomFor } from '../../src/forecast/hosts/random.ts'
+import type { Host } from '../../src/forecast/hosts/types.ts'
+import { act } from '../simulator/faults.ts'
+import type { SimulatedWorld } from '../simulator/world.ts'
 
 /** With these faults a device never says "off" for a node that runs. README.md describes all faults. */
 export const failures = ['late', 'unreachable', 'hangs', 'one side only', 'fails but did it', 'does nothing'] as const

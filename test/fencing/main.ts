@@ -1,8 +1,9 @@
 /** Plays seeds of the fencing simulation, and counts the results. See README.md. */
-import { Violation } from '../../src/simulator/law.ts'
-import { chance, pick, randomFor } from '../../src/simulator/random.ts'
-import type { Setting } from '../../src/simulator/setting.ts'
-import type { GroupName, NodeId } from '../../src/types.ts'
+
+import type { GroupName, NodeId } from '../../src/common/types.ts'
+import { chance, pick, randomFor } from '../../src/forecast/hosts/random.ts'
+import type { Setting } from '../../src/forecast/hosts/setting.ts'
+import { Violation } from '../simulator/law.ts'
 import type { DeviceFault } from './devices.ts'
 import { type Result, Round } from './round.ts'
 import { FencedWorld } from './world.ts'

@@ -1,10 +1,11 @@
 /** One round: a healthy cluster gets faulty devices, a node that holds groups fails, and the service must come back. */
+
+import type { Group } from '../../src/common/types.ts'
+import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
+import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
+import { between, chance, pick, type Random } from '../../src/forecast/hosts/random.ts'
 import { managerGraceMs } from '../../src/membership/membership.ts'
-import { act } from '../../src/simulator/faults.ts'
-import type { SimulatedHost } from '../../src/simulator/host.ts'
-import { instancesOf, isLive } from '../../src/simulator/machine.ts'
-import { between, chance, pick, type Random } from '../../src/simulator/random.ts'
-import type { Group } from '../../src/types.ts'
+import { act } from '../simulator/faults.ts'
 import { type DeviceFault, failures } from './devices.ts'
 import type { FencedWorld } from './world.ts'
 

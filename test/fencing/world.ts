@@ -1,10 +1,11 @@
 /** The simulated world, in which each manager has the real fencer of the daemon. */
+
+import type { NodeId } from '../../src/common/types.ts'
 import { type Fencer, openFencer } from '../../src/daemon/fencing/fencer.ts'
 import type { ProvenFile } from '../../src/daemon/fencing/powerSwitch.ts'
-import { PowerSwitches } from '../../src/simulator/powerSwitches.ts'
-import type { Host, Manager } from '../../src/simulator/types.ts'
-import { SimulatedWorld } from '../../src/simulator/world.ts'
-import type { NodeId } from '../../src/types.ts'
+import type { Host, Manager } from '../../src/forecast/hosts/types.ts'
+import { PowerSwitches } from '../simulator/powerSwitches.ts'
+import { SimulatedWorld } from '../simulator/world.ts'
 import { Devices } from './devices.ts'
 
 export class FencedWorld extends SimulatedWorld {

@@ -3,7 +3,7 @@ import type { ChildProcess } from 'node:child_process'
 import { chmodSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createConnection } from 'node:net'
 import { createInterface } from 'node:readline'
-import type { HistoryRecord } from '../../src/daemon/records/record.ts'
+import type { HistoryRecord } from '../../src/protocol/record.ts'
 import { type Host, processesOf, runIn, spawnIn } from './host.ts'
 
 /** The part of `tandem status --json` that the laboratory reads. */

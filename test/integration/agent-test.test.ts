@@ -14,7 +14,7 @@ const ip = (...args: string[]): string => execFileSync('ip', ['-n', namespace, .
 
 beforeAll(async () => {
   await build({
-    entryPoints: [fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url))],
+    entryPoints: [fileURLToPath(new URL('../../src/programs/tandem.ts', import.meta.url))],
     outfile: program,
     bundle: true,
     platform: 'node',

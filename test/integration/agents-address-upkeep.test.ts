@@ -6,10 +6,10 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { ipaddr } from '../../src/agents/address/ipaddr.ts'
-import type { BindContext, Bound, Host } from '../../src/agents/agent.ts'
+import type { BindContext, Bound, Host } from '../../src/agents/base/agent.ts'
+import { isProblem } from '../../src/agents/base/results.ts'
 import { createHost } from '../../src/agents/host.ts'
-import { realChild } from '../../src/agents/longLived.ts'
-import { isProblem } from '../../src/agents/results.ts'
+import { realChild } from '../../src/system/longLived.ts'
 
 const here = `tupkeep${process.pid}`
 const there = `tclient${process.pid}`

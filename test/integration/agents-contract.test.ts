@@ -4,16 +4,17 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, st
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import type { Bound, Host, Kind } from '../../src/agents/agent.ts'
+import type { Bound, Host, Kind } from '../../src/agents/base/agent.ts'
+import { isProblem } from '../../src/agents/base/results.ts'
 import { drbd } from '../../src/agents/drbd/drbd.ts'
 import { filesystem } from '../../src/agents/filesystem/filesystem.ts'
 import { createHost } from '../../src/agents/host.ts'
-import { logName } from '../../src/agents/logs.ts'
-import { ocf } from '../../src/agents/ocf.ts'
-import { explain, isProblem } from '../../src/agents/results.ts'
-import { lsb, resourceD } from '../../src/agents/scripts.ts'
-import { systemd as systemdAgent } from '../../src/agents/systemd.ts'
-import type { GroupName, NodeId } from '../../src/types.ts'
+import { ocf } from '../../src/agents/ocf/ocf.ts'
+import { lsb, resourceD } from '../../src/agents/scripts/scripts.ts'
+import { systemd as systemdAgent } from '../../src/agents/systemd/systemd.ts'
+import type { GroupName, NodeId } from '../../src/common/types.ts'
+import { logName } from '../../src/system/logs.ts'
+import { explain } from '../../src/system/ran.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'tandem-agents-'))
 const provider = `tandemtest${process.pid}`
@@ -348,7 +349,7 @@ describe('an operation that an earlier manager left running', () => {
 /** Runs these commands in a process of its own, as an agent with `action`, and prints their output, or that they failed. */
 function runnerProgram(action: string, commands: string, mayStay = false): string {
   const program = join(dir, `run-${action}.cjs`)
-  const self = join(import.meta.dirname, '../../src/agents/runner.ts')
+  const self = join(import.meta.dirname, '../../src/system/runner.ts')
   const options = ['--bundle', '--platform=node', '--format=cjs', '--log-level=error']
   execFileSync('node_modules/.bin/esbuild', [self, ...options, `--outfile=${join(dir, 'runner.cjs')}`])
   writeFileSync(

@@ -14,11 +14,11 @@ import {
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import type { Bound, Host } from '../../src/agents/agent.ts'
+import type { Bound, Host } from '../../src/agents/base/agent.ts'
+import { isProblem } from '../../src/agents/base/results.ts'
 import { bindFilesystem, type FilesystemOptions } from '../../src/agents/filesystem/filesystem.ts'
 import { createHost } from '../../src/agents/host.ts'
-import { isProblem } from '../../src/agents/results.ts'
-import type { GroupName, NodeId, Resource } from '../../src/types.ts'
+import type { GroupName, NodeId, Resource } from '../../src/common/types.ts'
 import { type HangingDisk, hangingDisk, hangingServer } from './hangingDisk.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'tandem-filesystem-'))

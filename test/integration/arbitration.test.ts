@@ -1,6 +1,6 @@
 /** Ping nodes, the check of a silent peer, and the carrier watch, with the real programs ping, arping and ip in network namespaces. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { nowMs } from '../../src/agents/clock.ts'
+import { nowMs } from '../../src/system/clock.ts'
 import { signal, sleep, until } from '../hosts/shell.ts'
 import { type ArbitrationLab, type Driver, type DriverEvent, openArbitrationLab, untilEnded } from './arbitrationLab.ts'
 

@@ -3,13 +3,13 @@
  * It reads orders and prints events, each as a line of JSON.
  */
 import { createInterface } from 'node:readline'
-import { monotonicClock, nowMs } from '../../src/agents/clock.ts'
+import type { Group, GroupName, Job, NodeId } from '../../src/common/types.ts'
 import { activeInterfaces, watchCarrier } from '../../src/daemon/network/interfaces.ts'
 import { openPings, type Pings } from '../../src/daemon/network/pings.ts'
-import { realProbe, tryConnect } from '../../src/daemon/network/probe.ts'
 import { openPeerCheck, type PeerCheck } from '../../src/daemon/network/silentPeer.ts'
 import { openLocalResources } from '../../src/daemon/resources/localResources.ts'
-import type { Group, GroupName, Job, NodeId } from '../../src/types.ts'
+import { monotonicClock, nowMs } from '../../src/system/clock.ts'
+import { realProbe, tryConnect } from '../../src/system/probe.ts'
 import type { Order } from './arbitrationLab.ts'
 
 const print = (event: object): void => void process.stdout.write(`${JSON.stringify({ ...event, nowMs: nowMs() })}\n`)

@@ -8,8 +8,8 @@ import { join } from 'node:path'
 import { build } from 'esbuild'
 import type { BeatSettings, BeatStats, FromBeat, ToBeat } from '../../src/beat/lines.ts'
 import { readFromBeat } from '../../src/beat/readLine.ts'
+import type { LinkName, NodeId } from '../../src/common/types.ts'
 import type { Link } from '../../src/config/settings.ts'
-import type { LinkName, NodeId } from '../../src/types.ts'
 import { quiet } from '../membership/beat-world.ts'
 
 export const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6

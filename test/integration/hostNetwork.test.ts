@@ -1,4 +1,4 @@
-/** The rules of src/hostNetwork.ts, on what the real kernel and the real `ip` say. Each case has a network namespace of its own. */
+/** The rules of src/common/hostNetwork.ts, on what the real kernel and the real `ip` say. Each case has a network namespace of its own. */
 import { execFileSync } from 'node:child_process'
 import { describe, expect, test } from 'vitest'
 import {
@@ -9,7 +9,7 @@ import {
   isMine,
   readHostNetwork,
   showNetwork,
-} from '../../src/hostNetwork.ts'
+} from '../../src/common/hostNetwork.ts'
 
 const cards = ['eth0', 'eth1'].flatMap(name => [
   `link add ${name} type veth peer name ${name}-port`,

@@ -17,9 +17,9 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import type { LastStop } from '../../src/agents/agent.ts'
-import { startTimeOf } from '../../src/agents/program.ts'
+import type { LastStop } from '../../src/agents/base/agent.ts'
 import { type HeldGroups, keepHeldFile } from '../../src/daemon/host/held.ts'
+import { startTimeOf } from '../../src/system/program.ts'
 import { holding, name, stopOf, timing } from '../daemon/holding.ts'
 
 describe('the last-resort stop', () => {

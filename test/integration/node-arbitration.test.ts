@@ -1,6 +1,6 @@
 /** Split policy `ask` on two nodes with a ping node. Heartbeats use eth0; service addresses and the ping node are on eth1. */
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import type { Status } from '../../src/daemon/control/protocol.ts'
+import type { Status } from '../../src/protocol/status.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run, sleep, until } from '../hosts/shell.ts'
 import {

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { Status } from '../../src/daemon/control/protocol.ts'
+import type { Status } from '../../src/protocol/status.ts'
 import { spawnIn } from '../hosts/host.ts'
 import { signal } from '../hosts/shell.ts'
 import {

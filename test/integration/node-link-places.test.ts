@@ -1,7 +1,7 @@
 /** Heartbeat links on hosts whose interfaces have other names, alternative names or labels, or have no carrier. */
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { Status } from '../../src/daemon/control/protocol.ts'
+import type { Status } from '../../src/protocol/status.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
 import {

@@ -1,6 +1,6 @@
 /** Three nodes with a one-way cut: alpha hears beta, but beta does not hear alpha. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { Status } from '../../src/daemon/control/protocol.ts'
+import type { Status } from '../../src/protocol/status.ts'
 import { clean, ip, type NodeLab, openNodes, quick, startNodes, type, untilStatus } from './nodeLab.ts'
 
 let lab: NodeLab

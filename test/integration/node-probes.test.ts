@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import type { Status } from '../../src/daemon/control/protocol.ts'
+import type { Status } from '../../src/protocol/status.ts'
 import { spawnIn } from '../hosts/host.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { peek, run, sleep, until } from '../hosts/shell.ts'

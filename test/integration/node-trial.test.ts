@@ -1,6 +1,6 @@
 /** The peer dies while a node tries new keys. The trial must not cost the node its address. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ask } from '../../src/cli/client.ts'
+import { ask } from '../../src/cli/frame/client.ts'
 import {
   calls,
   clean,

@@ -2,9 +2,9 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import type { Explanation } from '../../src/cli/history/explain.ts'
-import type { HistoryRecord } from '../../src/daemon/records/record.ts'
-import type { Timeline } from '../../src/daemon/records/timeline.ts'
+import type { Explanation } from '../../src/features/history/explain.ts'
+import type { HistoryRecord } from '../../src/protocol/record.ts'
+import type { Timeline } from '../../src/protocol/timeline.ts'
 import { signal } from '../hosts/shell.ts'
 import {
   clean,

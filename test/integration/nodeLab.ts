@@ -13,8 +13,8 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { build } from 'esbuild'
-import { ask } from '../../src/cli/client.ts'
-import type { GroupStatus, NodeStatus, Status } from '../../src/daemon/control/protocol.ts'
+import { ask } from '../../src/cli/frame/client.ts'
+import type { GroupStatus, NodeStatus, Status } from '../../src/protocol/status.ts'
 import { type Shown as Said, type as typeWords } from '../cli/fake.ts'
 import { boot, closeHost, type Host, newHost, powerOff, runIn, spawnIn, waitUntilDark } from '../hosts/host.ts'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
@@ -98,11 +98,11 @@ export async function openNodes(names: readonly string[] = ['alpha', 'beta']): P
 async function buildPrograms(outdir: string): Promise<void> {
   await build({
     entryPoints: {
-      tandemd: 'src/daemon/main.ts',
+      tandemd: 'src/programs/tandemd.ts',
       'tandem-beat': 'src/beat/main.ts',
-      tandem: 'src/cli/main.ts',
+      tandem: 'src/programs/tandem.ts',
       'tandem-mysql2': 'mysql2',
-      'tandem-ssh': 'src/cli/remote/sshLibrary.ts',
+      'tandem-ssh': 'src/remote/sshLibrary.ts',
     },
     external: ['cpu-features', '*.node'],
     outdir,

@@ -1,4 +1,6 @@
 /** Runs heartbeat processes in virtual time. A test controls which datagrams arrive. */
+
+import { type Claim, type LinkName, type NodeId, noNodeFlags, type Report } from '../../src/common/types.ts'
 import {
   type BeatConfig,
   type BeatEvent,
@@ -9,7 +11,6 @@ import {
 import type { Datagram } from '../../src/membership/datagram.ts'
 import { beatStep, nextBeatMs } from '../../src/membership/heartbeat.ts'
 import type { Heard } from '../../src/membership/membership.ts'
-import { type Claim, type LinkName, type NodeId, noNodeFlags, type Report } from '../../src/types.ts'
 
 export const timing = { keepaliveMs: 1000, warntimeMs: 3000, deadtimeMs: 10_000, initdeadMs: 60_000 }
 export const eth0 = 'bcast eth0' as LinkName

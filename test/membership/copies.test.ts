@@ -1,6 +1,6 @@
 /** Machines with an earlier state of a node: a copy of its disk, or the node itself after it was reverted to a snapshot. */
 import { describe, expect, test } from 'vitest'
-import type { NodeId } from '../../src/types.ts'
+import type { NodeId } from '../../src/common/types.ts'
 import { newWorld, type World } from './beat-world.ts'
 
 const bob = 'bob' as NodeId

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
+import type { GroupName, LinkName, NodeId, Report } from '../../src/common/types.ts'
 import { newBeat } from '../../src/membership/beatState.ts'
 import { beatStep, nextBeatMs } from '../../src/membership/heartbeat.ts'
 import { newsAtOnce } from '../../src/membership/sending.ts'
-import type { GroupName, LinkName, NodeId, Report } from '../../src/types.ts'
 import { eth0, eth1, newWorld, quiet, timing, unmarked, type World } from './beat-world.ts'
 
 const pair = () => {

@@ -1,10 +1,6 @@
 import { fc, test as property } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
-import { codebook } from '../../src/membership/codebook.ts'
-import type { Datagram, Echo } from '../../src/membership/datagram.ts'
-import { decode, encode, keyIdOf, longestBytes, shortestBytes, tagBytes } from '../../src/membership/packet.ts'
-import type { ReportCache } from '../../src/membership/report.ts'
-import { reasons } from '../../src/reasons.ts'
+import { reasons } from '../../src/common/reasons.ts'
 import {
   type Claim,
   claimFlags,
@@ -15,7 +11,11 @@ import {
   noNodeFlags,
   type Report,
   splitPolicies,
-} from '../../src/types.ts'
+} from '../../src/common/types.ts'
+import { codebook } from '../../src/membership/codebook.ts'
+import type { Datagram, Echo } from '../../src/membership/datagram.ts'
+import { decode, encode, keyIdOf, longestBytes, shortestBytes, tagBytes } from '../../src/membership/packet.ts'
+import type { ReportCache } from '../../src/membership/report.ts'
 
 function hash(text: string): number {
   let sum = 0x811c9dc5

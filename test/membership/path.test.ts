@@ -1,5 +1,6 @@
 import { fc, test as property } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
+import type { LinkName } from '../../src/common/types.ts'
 import {
   arrive,
   forgetSeqs,
@@ -10,7 +11,6 @@ import {
   type Window,
   windowWidth,
 } from '../../src/membership/path.ts'
-import type { LinkName } from '../../src/types.ts'
 
 describe('received numbers', () => {
   const play = (window: Window, seqs: readonly number[]) =>

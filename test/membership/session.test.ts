@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
+import type { NodeId } from '../../src/common/types.ts'
 import type { Datagram, Echo } from '../../src/membership/datagram.ts'
 import { answer, candidateAfter, judge, mostAnswers, type PeerSession } from '../../src/membership/session.ts'
-import type { NodeId } from '../../src/types.ts'
 import { quiet } from './beat-world.ts'
 
 const mine = 'a'.repeat(32)

@@ -1,11 +1,11 @@
 /** What tandem-gearman does with a real Nagios, gearmand and workers. The tests follow each other on one site. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import type { Host } from '../../src/agents/agent.ts'
-import { monotonicClock } from '../../src/agents/clock.ts'
+import type { Host } from '../../src/agents/base/agent.ts'
 import { drain, resumeChecks } from '../../src/agents/nagios/drain.ts'
 import { readMainConfig } from '../../src/agents/nagios/mainConfig.ts'
-import { runner } from '../../src/agents/runner.ts'
+import { monotonicClock } from '../../src/system/clock.ts'
+import { runner } from '../../src/system/runner.ts'
 import { signal, until } from '../hosts/shell.ts'
 import { missingPackages, objects, openSite, type Seen, type Site } from './gearman/site.ts'
 

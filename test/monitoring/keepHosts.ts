@@ -5,7 +5,7 @@
  */
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { findProgram } from '../../src/agents/program.ts'
+import { findProgram } from '../../src/system/program.ts'
 import { run } from '../hosts/shell.ts'
 import { type NodeLab, runIn, type TestNode } from '../integration/nodeLab.ts'
 

@@ -1,6 +1,6 @@
 /** A primary and a replica, with clients that write all the time: the start of most tests, and their common steps. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { hasReached } from '../../src/agents/mysqlrole/gtids.ts'
+import { hasReached } from '../../src/agents/mysql/gtids.ts'
 import { type Lab, type LabNode, openLab, type Values } from './pair.ts'
 import { type Product, product } from './products.ts'
 import type { Server } from './server.ts'

@@ -1,5 +1,5 @@
 /** The recipe four-nodes: an application that waits for the database of another cluster. Both can move without stopping the other. */
-import type { GroupStatus, Status } from '../../src/daemon/control/protocol.ts'
+import type { GroupStatus, Status } from '../../src/protocol/status.ts'
 import {
   configure,
   group,

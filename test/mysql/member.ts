@@ -1,7 +1,7 @@
 /** A host with a database server and Tandem, with the files of a recipe in etc-examples. Only addresses, passwords and the socket differ. */
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { GroupStatus, Status } from '../../src/daemon/control/protocol.ts'
+import type { GroupStatus, Status } from '../../src/protocol/status.ts'
 import { runIn, spawnIn } from '../hosts/host.ts'
 import {
   configure,

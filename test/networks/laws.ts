@@ -1,5 +1,5 @@
 /** Judges what was seen in a network against what `tandem status` had said before. Pure. */
-import type { GroupStatus, Status } from '../../src/daemon/control/protocol.ts'
+import type { GroupStatus, Status } from '../../src/protocol/status.ts'
 
 /** What the judge reads of the status of one node. */
 export type Said = Pick<Status, 'node' | 'state' | 'headline' | 'problems'> & {

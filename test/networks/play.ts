@@ -1,5 +1,5 @@
 /** Plays the faults in one network, and records what `tandem status` had said and what happened. `laws.ts` judges it. */
-import type { Status } from '../../src/daemon/control/protocol.ts'
+import type { Status } from '../../src/protocol/status.ts'
 import { ask } from '../hosts/product.ts'
 import { nowMs, sleep, until } from '../hosts/shell.ts'
 import { deadtimeS } from './files.ts'

@@ -1,6 +1,6 @@
 /** Which band the page shows, and how it finds commands in advice. These tests need no browser. */
 import { expect, test } from 'vitest'
-import type { GroupStatus, NodeStatus } from '../../src/daemon/control/protocol.ts'
+import type { GroupStatus, NodeStatus } from '../../src/protocol/status.ts'
 import { stepsOf } from '../../src/web/browser/status/advice.ts'
 import { bandOf } from '../../src/web/browser/status/band.ts'
 import { overviewOf, story } from './fakeDaemon.ts'

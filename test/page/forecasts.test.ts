@@ -4,8 +4,8 @@
  */
 import { loadavg } from 'node:os'
 import { describe, expect, test } from 'vitest'
-import type { Model } from '../../src/model.ts'
-import { choiceOf } from '../../src/simulator/whatIf/choices.ts'
+import type { Model } from '../../src/common/model.ts'
+import { choiceOf } from '../../src/forecast/choices.ts'
 import { rounds } from '../size.ts'
 import { hasChromium, useChromium } from './chromium.ts'
 import { type Outcome, startCluster } from './forecasts/realCluster.ts'

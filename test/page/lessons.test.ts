@@ -1,6 +1,6 @@
 /** What the lessons of the playground say, against what the core does. */
 import { describe, expect, test } from 'vitest'
-import type { Forecast } from '../../src/simulator/whatIf/types.ts'
+import type { Forecast } from '../../src/forecast/types.ts'
 import { lessonModels } from '../../src/web/browser/whatIf/lessonModels.ts'
 import { lessons } from '../../src/web/browser/whatIf/lessons.ts'
 import { planOf } from '../../src/web/browser/whatIf/plan.ts'

@@ -2,10 +2,10 @@
 import { readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
-import { matrix } from '../../src/simulator/whatIf/matrix.ts'
+import { matrix } from '../../src/forecast/matrix.ts'
 import { type } from '../cli/fake.ts'
+import { models } from '../forecast/models.ts'
 import { isLong } from '../size.ts'
-import { models } from '../whatIf/models.ts'
 
 const examples = readdirSync('etc-examples', { recursive: true, encoding: 'utf8' })
   .filter(path => path.endsWith('ha.cf'))

@@ -2,8 +2,8 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ask } from '../../src/cli/client.ts'
-import type { Model } from '../../src/model.ts'
+import { ask } from '../../src/cli/frame/client.ts'
+import type { Model } from '../../src/common/model.ts'
 import {
   misbehave,
   type NodeLab,

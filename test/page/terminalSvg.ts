@@ -1,4 +1,4 @@
-/** Draws the output of a command as a picture of a terminal. It knows the colours that `ownControls` in src/cli/terminal.ts allows. */
+/** Draws the output of a command as a picture of a terminal. It knows the colours that `ownControls` in src/system/terminal.ts allows. */
 
 const [fontPx, linePx, marginPx] = [14, 20, 20]
 /** The usual monospace fonts are 0.6 em wide. */

@@ -5,7 +5,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll } from 'vitest'
-import type { Model } from '../../src/model.ts'
+import type { Model } from '../../src/common/model.ts'
 
 /** The text of the first element that matches, with ordinary blanks. */
 export const textOf = async (page: Page, selector: string): Promise<string> =>

@@ -21,15 +21,15 @@ test(
 )
 
 const planted: readonly (readonly [file: string, before: string, after: string, missed: string])[] = [
-  ['cli/tandem.ts', ".command('reload')", ".command('reread')", 'command tandem reload'],
-  ['cli/tandem.ts', "'-w, --watch'", "'--watch'", 'option tandem status -w'],
-  ['daemon/options.ts', "'beat-dir': {", "'pulse-dir': {", 'option tandemd --beat-dir VALUE'],
-  ['daemon/control/protocol.ts', 'refused: 4', 'refused: 7', 'exit 4 refused'],
-  ['cli/run.ts', '  return 1\n', '  return 2\n', 'call hb_takeover nothing: 1'],
-  ['daemon/control/protocol.ts', 'readonly outdatedOn', 'readonly staleOn', 'field status .groups[].outdatedOn'],
-  ['daemon/records/record.ts', 'readonly unkept', 'readonly dropped', 'field history .records[].unkept'],
+  ['programs/commands.ts', ".command('reload')", ".command('reread')", 'command tandem reload'],
+  ['programs/commands.ts', "'-w, --watch'", "'--watch'", 'option tandem status -w'],
+  ['daemon/host/options.ts', "'beat-dir': {", "'pulse-dir': {", 'option tandemd --beat-dir VALUE'],
+  ['common/exitCodes.ts', 'refused: 4', 'refused: 7', 'exit 4 refused'],
+  ['programs/run.ts', '  return 1\n', '  return 2\n', 'call hb_takeover nothing: 1'],
+  ['protocol/status.ts', 'readonly outdatedOn', 'readonly staleOn', 'field status .groups[].outdatedOn'],
+  ['protocol/record.ts', 'readonly unkept', 'readonly dropped', 'field history .records[].unkept'],
   ['config/render.ts', 'notes: notes.map', 'remarks: notes.map', 'field check .notes'],
-  ['daemon/status/metrics.ts', "'tandem_link_up'", "'tandem_link_works'", 'metric tandem_link_up gauge'],
+  ['views/metrics.ts', "'tandem_link_up'", "'tandem_link_works'", 'metric tandem_link_up gauge'],
   ['web/server/routes.ts', "['/metrics'", "['/figures'", 'route /metrics'],
   ['config/directives.ts', '  debugfile:', '  tracefile:', 'directive debugfile'],
   ['config/operations.ts', "name: 'stop_timeout'", "name: 'stop_limit'", 'key stop_timeout'],

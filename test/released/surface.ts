@@ -59,7 +59,7 @@ function fromTables(copy: string, sources: Sources): Promise<string[]> {
   const found = tables.flatMap(name => {
     const exported = new RegExp(`^export (const|(async )?function) ${name}\\b`, 'm')
     const paths = [...sources.keys()].filter(path => exported.test(sources.get(path)!))
-    const path = name === 'run' ? join(copy, 'src/cli/run.ts') : paths[0]
+    const path = name === 'run' ? paths.find(one => /(cli|programs)\/run\.ts$/.test(one)) : paths[0]
     return path === undefined ? [] : `${name}: require(${JSON.stringify(path)}).${name}`
   })
   const probe = JSON.stringify(resolve('test/released/surfaceProbe.ts'))
@@ -68,11 +68,17 @@ function fromTables(copy: string, sources: Sources): Promise<string[]> {
 
 /** Starts each program that reads its options with `parseArgs`, and ends it at that call. */
 async function fromParseArgs(copy: string, sources: Sources): Promise<string[]> {
-  const programs = { tandemd: 'daemon', 'tandem-beat': 'beat', 'tandem-page': 'web/server', 'tandem-drbd-fence': 'cli' }
+  // The entry points, in this tree and in those of the releases.
+  const programs = {
+    tandemd: ['programs/tandemd.ts', 'daemon/main.ts'],
+    'tandem-beat': ['beat/main.ts'],
+    'tandem-page': ['web/server/main.ts'],
+    'tandem-drbd-fence': ['programs/tandem.ts', 'cli/main.ts'],
+  }
   const lines: string[] = []
-  for (const [program, folder] of Object.entries(programs)) {
-    const main = join(copy, 'src', folder, 'main.ts')
-    if (!sources.has(main)) continue
+  for (const [program, files] of Object.entries(programs)) {
+    const main = files.map(file => join(copy, 'src', file)).find(path => sources.has(path))
+    if (main === undefined) continue
     const spy = `require('node:util').parseArgs = ({ options }) => {
       for (const [name, { short, type }] of Object.entries(options))
         for (const flag of ['--' + name, ...(short ? ['-' + short] : [])])

@@ -1,7 +1,7 @@
 /** The part of surface.ts that is bundled with the tables of the examined version, and runs in a process of its own. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import type { Command } from 'commander'
-import type { Terminal } from '../../src/cli/terminal.ts'
+import type { Terminal } from '../../src/system/terminal.ts'
 import { fieldsIn } from './fieldsIn.ts'
 
 interface Named {

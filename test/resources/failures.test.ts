@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import type { FailureLimits, Group, Job } from '../../src/common/types.ts'
 import { usualOperations } from '../../src/config/operations.ts'
 import {
   afterFailure,
@@ -12,7 +13,6 @@ import {
   recentFailures,
   unknown,
 } from '../../src/resources/run.ts'
-import type { FailureLimits, Group, Job } from '../../src/types.ts'
 
 const resource = (name: string, failureLimits?: FailureLimits) => ({
   name,

@@ -1,7 +1,7 @@
 import { fc, test } from '@fast-check/vitest'
 import { describe, expect } from 'vitest'
+import type { NodeId } from '../../src/common/types.ts'
 import { hasDiverged, isNewer, judgeCopy, type Stamp, stampAbove, stampAtStart } from '../../src/resources/keptCopy.ts'
-import type { NodeId } from '../../src/types.ts'
 
 const [alpha, beta] = ['alpha', 'beta'] as [NodeId, NodeId]
 const stamp = (counter: number, number: number, writer = alpha, base?: Stamp): Stamp => ({

@@ -1,8 +1,8 @@
 /** Units as resources, with real systemd and Debian's units of PostgreSQL in a virtual machine. */
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import type { Seen } from '../../src/agents/results.ts'
-import type { Outcome } from '../../src/types.ts'
+import type { Seen } from '../../src/agents/base/results.ts'
+import type { Outcome } from '../../src/common/types.ts'
 import { isLong } from '../size.ts'
 import type { Request } from './driver.ts'
 import { bootGuest, type Guest } from './guest.ts'

@@ -1,8 +1,8 @@
 /** Adds and removes service addresses. A change counts as done only when the output of `ip addr show` confirms it. */
-import { interfaceNamed } from '../../hostNetwork.ts'
-import type { Outcome } from '../../types.ts'
-import type { NoAnswer } from '../longLived.ts'
-import { done, failed, isProblem, type ResourceProblem } from '../results.ts'
+import { interfaceNamed } from '../../common/hostNetwork.ts'
+import type { Outcome } from '../../common/types.ts'
+import type { NoAnswer } from '../../system/longLived.ts'
+import { done, failed, isProblem, type ResourceProblem } from '../base/results.ts'
 import { type Footing, footingOf, hostAddresses, type Surroundings } from './footing.ts'
 import { changeAndShow, deleteLine, showWithRoutes } from './ipBatch.ts'
 import { type KeeperState, keepSecondaries, reasonOf, write } from './keeperState.ts'

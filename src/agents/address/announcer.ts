@@ -3,10 +3,10 @@
  * Repeats these announcements, because a frame can get lost.
  */
 
-import { ipv4Number, ipv6Words } from '../../config/addresses.ts'
-import type { Clock } from '../clock.ts'
-import { type LongLived, longerAnswerMs, usualAnswerMs } from '../longLived.ts'
-import { notInstalled } from '../program.ts'
+import { ipv4Number, ipv6Words } from '../../common/addresses.ts'
+import type { Clock } from '../../system/clock.ts'
+import { type LongLived, longerAnswerMs, usualAnswerMs } from '../../system/longLived.ts'
+import { notInstalled } from '../../system/program.ts'
 
 /**
  * The program that sends frames. Input: lines `INTERFACE-INDEX FRAME-IN-HEX`, then a line with only ".". It prints "." when it has

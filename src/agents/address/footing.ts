@@ -16,7 +16,7 @@ import {
   type ShownAddress,
   subnetContains,
   subnetOf,
-} from '../../hostNetwork.ts'
+} from '../../common/hostNetwork.ts'
 import type { PlacedAddress } from './serviceAddress.ts'
 
 /** The network around a service address at its start. What was missing even then is how the host is meant to be. */

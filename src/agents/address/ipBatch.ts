@@ -2,7 +2,7 @@
  * Builds commands for `ip -force -j -batch -`, which runs as a permanent child process. `ip` prints nothing when a change succeeds.
  * So every batch ends with a query, and its output shows whether the changes took effect.
  */
-import { edgesOf } from '../../config/addresses.ts'
+import { edgesOf } from '../../common/addresses.ts'
 import {
   type Interface,
   networkOf,
@@ -11,8 +11,8 @@ import {
   readRoutes,
   type ShownAddress,
   subnetContains,
-} from '../../hostNetwork.ts'
-import type { LongLived, NoAnswer } from '../longLived.ts'
+} from '../../common/hostNetwork.ts'
+import type { LongLived, NoAnswer } from '../../system/longLived.ts'
 import type { MissingRoute } from './footing.ts'
 import type { PlacedAddress, ServiceAddress } from './serviceAddress.ts'
 

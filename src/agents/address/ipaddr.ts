@@ -1,6 +1,6 @@
-import { shellWord } from '../../shellWord.ts'
-import { type Agent, defaultTimeouts, type Host, neverStops } from '../agent.ts'
-import { type Advice, cannot, type Hindrance, isProblem, might } from '../results.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import { type Agent, defaultTimeouts, type Host, neverStops } from '../base/agent.ts'
+import { type Advice, cannot, type Hindrance, isProblem, might } from '../base/results.ts'
 import { ignoreCarrierText, ignoresCarrier, isManaged } from './networkManager.ts'
 import { parseServiceAddress, type ServiceAddress } from './serviceAddress.ts'
 

@@ -3,11 +3,11 @@
  * in the kernel, which the manager keeps renewing. If the manager dies or hangs, the kernel removes the address.
  */
 
-import { type Interface, interfaceNamed, type ShownAddress } from '../../hostNetwork.ts'
-import { shellWord } from '../../shellWord.ts'
-import type { Outcome } from '../../types.ts'
-import type { NoAnswer } from '../longLived.ts'
-import { failed, isProblem, type ResourceProblem, type Seen } from '../results.ts'
+import { type Interface, interfaceNamed, type ShownAddress } from '../../common/hostNetwork.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import type { Outcome } from '../../common/types.ts'
+import type { NoAnswer } from '../../system/longLived.ts'
+import { failed, isProblem, type ResourceProblem, type Seen } from '../base/results.ts'
 import { addTogether, planFor, removeNow } from './addRemove.ts'
 import { footingOf, type Surroundings } from './footing.ts'
 import { changeAndShow, replaceLine, showWithRoutes } from './ipBatch.ts'

@@ -1,8 +1,8 @@
 /** The state that the files in this folder share: which service addresses this node has, and until when it may keep them. */
 
-import { addressesOn, type Interface, type IsService, type ShownAddress } from '../../hostNetwork.ts'
-import type { Clock } from '../clock.ts'
-import type { LongLived, NoAnswer } from '../longLived.ts'
+import { addressesOn, type Interface, type IsService, type ShownAddress } from '../../common/hostNetwork.ts'
+import type { Clock } from '../../system/clock.ts'
+import type { LongLived, NoAnswer } from '../../system/longLived.ts'
 import type { Announcer } from './announcer.ts'
 import type { Footing } from './footing.ts'
 import { changeAndShow, type Ip, replaceLine, type ShownInterfaces } from './ipBatch.ts'

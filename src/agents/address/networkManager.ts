@@ -3,8 +3,8 @@
  * leaves the interface to whoever added that address, and never gives the host its own address back.
  */
 import { parse } from 'ini'
-import type { Interface } from '../../hostNetwork.ts'
-import { shellWord } from '../../shellWord.ts'
+import type { Interface } from '../../common/hostNetwork.ts'
+import { shellWord } from '../../common/shellWord.ts'
 
 type Read = (path: string) => string | undefined
 

@@ -2,8 +2,8 @@
  * The `ip` process, used by one operation at a time. It usually answers within milliseconds, but a lock of the kernel or a busy host
  * can delay it for seconds. So its time limit is short at first, grows while it misses that limit, and shrinks when it is quick again.
  */
-import type { Clock } from '../clock.ts'
-import { type LongLived, longerAnswerMs, type NoAnswer, usualAnswerMs } from '../longLived.ts'
+import type { Clock } from '../../system/clock.ts'
+import { type LongLived, longerAnswerMs, type NoAnswer, usualAnswerMs } from '../../system/longLived.ts'
 import type { Ip } from './ipBatch.ts'
 
 /**

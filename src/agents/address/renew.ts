@@ -1,5 +1,5 @@
-import { type Interface, interfaceNamed } from '../../hostNetwork.ts'
-import type { NoAnswer } from '../longLived.ts'
+import { type Interface, interfaceNamed } from '../../common/hostNetwork.ts'
+import type { NoAnswer } from '../../system/longLived.ts'
 import { addNow } from './addRemove.ts'
 import { hostAddresses } from './footing.ts'
 import { changeAndShow, changeAndShowOnly, deleteLine, replaceLine } from './ipBatch.ts'

@@ -1,5 +1,5 @@
 /** Service addresses: how haresources writes them, and on which interface and with which mask they are configured. */
-import { canonicalIpv6, isIpv4, prefixLength } from '../../config/addresses.ts'
+import { canonicalIpv6, isIpv4, prefixLength } from '../../common/addresses.ts'
 import {
   addressesOn,
   type HostNetwork,
@@ -9,8 +9,8 @@ import {
   interfaceOf,
   type ShownAddress,
   subnetOf,
-} from '../../hostNetwork.ts'
-import { isProblem, type ResourceProblem } from '../results.ts'
+} from '../../common/hostNetwork.ts'
+import { isProblem, type ResourceProblem } from '../base/results.ts'
 
 /** A service address as written in haresources. A start finds the missing parts in the routing table. */
 export interface ServiceAddress {

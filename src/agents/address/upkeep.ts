@@ -2,7 +2,7 @@
  * Keeps the service addresses reachable and harmless while other programs change the network of the host. Repairs what it can, and
  * reports what it cannot, so that the group moves to a node that can serve it.
  */
-import { subnetOf } from '../../hostNetwork.ts'
+import { subnetOf } from '../../common/hostNetwork.ts'
 import { displaced, handicapOf, missingRoute, type Surroundings } from './footing.ts'
 import { changeAndShow, deleteLine, replaceLine, routeLine, showWithRoutes } from './ipBatch.ts'
 import { type Held, isHere, type KeeperState, keepSecondaries, reasonOf, whereItIs, write } from './keeperState.ts'

@@ -1,5 +1,5 @@
 /** Reacts to `ip monitor`: when another program changes an interface, an address or a route that a service address depends on. */
-import { subnetContains } from '../../hostNetwork.ts'
+import { subnetContains } from '../../common/hostNetwork.ts'
 import { type NetworkEvent, readAdded, readEvent } from './ipOutput.ts'
 import { isHere, type KeeperState } from './keeperState.ts'
 import { checkNow, correctLateOrder, renewalLimitMs } from './renew.ts'

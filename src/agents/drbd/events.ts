@@ -1,6 +1,6 @@
 /** Follows the state of all DRBD resources: one child, `drbdsetup events2`, prints each change. */
-import type { Clock } from '../clock.ts'
-import { longLived, type SpawnChild } from '../longLived.ts'
+import type { Clock } from '../../system/clock.ts'
+import { longLived, type SpawnChild } from '../../system/longLived.ts'
 import { absorbLine, type DrbdState, type DrbdStates, isSnapshotEnd, reachesAllCopies, withSplits } from './state.ts'
 
 export interface DrbdFollower {

@@ -2,7 +2,7 @@
  * Finds problems of a DRBD resource on this node: a copy that must not be made primary, or options of DRBD that can lose data,
  * can hang, or compete with Tandem.
  */
-import { type Advice, cannot, type Hindrance, might } from '../results.ts'
+import { type Advice, cannot, type Hindrance, might } from '../base/results.ts'
 import { type DrbdOperation, explainFailure, readState, resourceNames, runCommand } from './commands.ts'
 import { type DrbdHost, isSameHost, type Link, type Options, type ResourceConfig, readResources } from './config.ts'
 import { keepsQuorum, votersOf, votesNeeded } from './quorum.ts'

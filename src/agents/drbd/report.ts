@@ -1,4 +1,5 @@
 /** What `tandem status` shows about DRBD: the state of each resource, its problems, and commands to fix them. Does no I/O. */
+import type { DrbdReport, ResyncProgress } from '../../protocol/status.ts'
 import { isSameHost } from './config.ts'
 import { keepsQuorum, votersOf } from './quorum.ts'
 import {
@@ -19,28 +20,6 @@ import {
   lostOf,
   peerDiskOf,
 } from './state.ts'
-
-/** One resource, as this node sees it. */
-export interface DrbdReport {
-  readonly resource: string
-  readonly role: string
-  readonly disk: string
-  readonly splitBrain: boolean
-  /** Whether this node has the quorum; missing with DRBD 8.4. */
-  readonly quorum?: boolean
-  /** Why I/O is frozen; missing if it is not frozen. */
-  readonly suspended?: string
-  /** The progress of the running resync, if there is one. */
-  readonly resync?: ResyncProgress
-  readonly peers: readonly {
-    readonly name: string
-    readonly connection: string
-    readonly role: string
-    readonly disk: string
-    /** Set if the peer has `disk none` by configuration. */
-    readonly diskless?: boolean
-  }[]
-}
 
 export function reportOf(resource: string, state: DrbdState, procDrbd: string | undefined): DrbdReport {
   const resync = progressOf(state, procDrbd)
@@ -237,14 +216,6 @@ export function whyNoTakeOver(
   const lost = lostOf(state)
   const cause = lost.length > 0 ? `it is not connected to ${namesOf(lost)}` : 'it has too few nodes'
   return `${name} would lose its quorum, because ${cause}`
-}
-
-/** How far a resync is. */
-export interface ResyncProgress {
-  /** How much of the whole device is in sync. */
-  readonly percent: number
-  /** The remaining time as DRBD writes it, such as `0:00:26`; undefined: not known. */
-  readonly left?: string
 }
 
 /**

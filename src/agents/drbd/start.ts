@@ -1,7 +1,8 @@
 /** Starts a DRBD resource: loads the module, connects the resource, and makes it primary if the state of its disk allows that. */
 
-import type { Outcome } from '../../types.ts'
-import { done, failed, type Ran } from '../results.ts'
+import type { Outcome } from '../../common/types.ts'
+import type { Ran } from '../../system/ran.ts'
+import { done, failed } from '../base/results.ts'
 import {
   type DrbdOperation,
   exitCodeOf,

@@ -1,8 +1,16 @@
-import { shellWord } from '../../shellWord.ts'
-import type { Resource } from '../../types.ts'
-import { type Agent, type BindContext, type Bound, type Host, type Timeouts, timeoutsFor } from '../agent.ts'
-import { notInstalled } from '../program.ts'
-import { cannot, type Hindrance, isProblem, might, type ResourceProblem, type Seen, startsAtBoot } from '../results.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import type { Resource } from '../../common/types.ts'
+import { notInstalled } from '../../system/program.ts'
+import { type Agent, type BindContext, type Bound, type Host, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import {
+  cannot,
+  type Hindrance,
+  isProblem,
+  might,
+  type ResourceProblem,
+  type Seen,
+  startsAtBoot,
+} from '../base/results.ts'
 import { mountStatus, newAccessCheck, newErrorCheck, newSubvolumeCheck } from './health.ts'
 import { appearsWith, mountOf, providersOf, resourcesBefore } from './line.ts'
 import { type Mount, unescapeOctal } from './mountinfo.ts'

@@ -1,8 +1,9 @@
 /** Whether a file system is mounted and usable. */
 import { constants } from 'node:os'
-import { type Host, type PerlRequest, runPerl } from '../agent.ts'
-import { processStat } from '../program.ts'
-import { explain, type Seen } from '../results.ts'
+import { processStat } from '../../system/program.ts'
+import { explain } from '../../system/ran.ts'
+import { type Host, type PerlRequest, runPerl } from '../base/agent.ts'
+import type { Seen } from '../base/results.ts'
 import { describeMount, type Mount, pointsOf } from './mountinfo.ts'
 import { isSubvolume, type MountSpec, nameOf } from './mountSpec.ts'
 import type { MountState } from './mountState.ts'

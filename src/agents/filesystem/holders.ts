@@ -2,9 +2,9 @@
  * Finds the holders of a mounted file system: what would still use it when the services of its group have stopped and `stop.ts` has
  * done what it may. Changes nothing. If a search fails, it finds nothing: the stop itself still proves that the device is free.
  */
-import { shellWord } from '../../shellWord.ts'
-import type { Host, PerlRequest } from '../agent.ts'
-import { ownTurn } from '../clock.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import { ownTurn } from '../../system/clock.ts'
+import type { Host, PerlRequest } from '../base/agent.ts'
 import { isWithin, mountOf } from './line.ts'
 import { deepestFirst, type Mount, parseMountinfo, unescapeOctal } from './mountinfo.ts'
 import { hasBlockDevice, type MountSpec } from './mountSpec.ts'

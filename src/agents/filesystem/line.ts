@@ -1,7 +1,7 @@
 /** What the resources before a file system in its line of haresources mean for it. They have started when it starts. */
-import type { Resource } from '../../types.ts'
-import type { BindContext } from '../agent.ts'
-import { isProblem } from '../results.ts'
+import type { Resource } from '../../common/types.ts'
+import type { BindContext } from '../base/agent.ts'
+import { isProblem } from '../base/results.ts'
 import { isBelow } from './mountinfo.ts'
 import { type MountSpec, nameOf, parseMountSpec } from './mountSpec.ts'
 

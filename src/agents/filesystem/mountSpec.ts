@@ -1,5 +1,5 @@
 /** The arguments of Filesystem in haresources: what to mount, and where. */
-import type { ResourceProblem } from '../results.ts'
+import type { ResourceProblem } from '../base/results.ts'
 import { type Mount, unescapeOctal } from './mountinfo.ts'
 
 /** What to mount, as written in haresources. */

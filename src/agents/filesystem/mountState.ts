@@ -1,7 +1,8 @@
 /** Finds out where the file system of a resource is mounted, and whether its device and mount point exist. */
-import type { Host } from '../agent.ts'
-import { type PerlRequest, runPerl } from '../agent.ts'
-import { explain, type Ran } from '../results.ts'
+
+import { explain, type Ran } from '../../system/ran.ts'
+import type { Host } from '../base/agent.ts'
+import { type PerlRequest, runPerl } from '../base/agent.ts'
 import { isBelow, type Mount, parseMountinfo, topAt, unescapeOctal } from './mountinfo.ts'
 import { hasBlockDevice, isSubvolume, type MountSpec, nameOf } from './mountSpec.ts'
 

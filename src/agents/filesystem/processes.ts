@@ -1,6 +1,6 @@
 /** Which mount namespace and which systemd unit a process belongs to. */
-import { shellWord } from '../../shellWord.ts'
-import { type Host, type PerlRequest, runPerl } from '../agent.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import { type Host, type PerlRequest, runPerl } from '../base/agent.ts'
 import { unescapeOctal } from './mountinfo.ts'
 
 export interface Process {

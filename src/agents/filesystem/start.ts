@@ -2,12 +2,13 @@
  * Mounts a file system, unless that could damage data or hide other mounts. A block device must not be in use, and ext2, ext3 and
  * ext4 are checked with fsck first.
  */
-import { shellWord } from '../../shellWord.ts'
-import type { Outcome } from '../../types.ts'
-import type { Host } from '../agent.ts'
-import { type PerlRequest, runPerl } from '../agent.ts'
-import { toInstall } from '../program.ts'
-import { done, explain, failed, lastLine, type Ran, type Seen } from '../results.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import type { Outcome } from '../../common/types.ts'
+import { toInstall } from '../../system/program.ts'
+import { explain, lastLine, type Ran } from '../../system/ran.ts'
+import type { Host } from '../base/agent.ts'
+import { type PerlRequest, runPerl } from '../base/agent.ts'
+import { done, failed, type Seen } from '../base/results.ts'
 import { mountStatus } from './health.ts'
 import { describeMount, isBelow, type Mount, pointsOf, umountCommand } from './mountinfo.ts'
 import { hasBlockDevice, type MountSpec, nameOf } from './mountSpec.ts'

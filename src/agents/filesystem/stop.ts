@@ -1,8 +1,9 @@
 /** Unmounts a file system, together with what is mounted on it, and makes sure that its device is free afterwards. */
-import { shellWord } from '../../shellWord.ts'
-import type { Outcome } from '../../types.ts'
-import type { Host } from '../agent.ts'
-import { done, explain, failed } from '../results.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import type { Outcome } from '../../common/types.ts'
+import { explain } from '../../system/ran.ts'
+import type { Host } from '../base/agent.ts'
+import { done, failed } from '../base/results.ts'
 import { mountStatus } from './health.ts'
 import { deepestFirst, hiderOf, type Mount, pointsOf, umountCommand } from './mountinfo.ts'
 import { hasBlockDevice, nameOf } from './mountSpec.ts'

@@ -2,8 +2,8 @@
  * What ends with the resources that stop before a file system does. For units, systemd knows that. What a script or a stop command
  * undoes, such as a container or a loop device, can only be guessed from its text; in doubt it counts as undone.
  */
-import type { Resource } from '../../types.ts'
-import type { Host, Kind, PerlRequest } from '../agent.ts'
+import type { Resource } from '../../common/types.ts'
+import type { Host, Kind, PerlRequest } from '../base/agent.ts'
 import { containerOf, type FoundProcess, unitOf } from './processes.ts'
 
 export interface Service {

@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto'
 import { lstat, realpath } from 'node:fs/promises'
 import { basename, dirname, join, normalize } from 'node:path'
-import type { GroupName, NodeId } from '../../types.ts'
-import type { BindContext, Host } from '../agent.ts'
-import type { ResourceProblem } from '../results.ts'
+import type { GroupName, NodeId } from '../../common/types.ts'
+import type { BindContext, Host } from '../base/agent.ts'
+import type { ResourceProblem } from '../base/results.ts'
 
 export const usage = 'keep::FOLDER'
 

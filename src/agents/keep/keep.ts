@@ -1,8 +1,8 @@
 /** The agent keep: a small folder that follows its group to the other nodes. docs/keep.md says what it promises. */
-import type { NodeId, Outcome } from '../../types.ts'
-import { type Agent, type Bound, type DataReport, type Host, type Timeouts, timeoutsFor } from '../agent.ts'
-import { withTimeLimit } from '../clock.ts'
-import { done, failed, isProblem } from '../results.ts'
+import type { NodeId, Outcome } from '../../common/types.ts'
+import { withTimeLimit } from '../../system/clock.ts'
+import { type Agent, type Bound, type DataReport, type Host, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import { done, failed, isProblem } from '../base/results.ts'
 import { type Folder, type Kept, readFolder, usage } from './folder.ts'
 import { newReceiver } from './receiver.ts'
 import { findHindrances, lastingFailure, receiverReport, senderReport } from './report.ts'

@@ -1,10 +1,10 @@
 /** Receives copies from other nodes. rsync writes the files; `judgeCopy` decides whether they replace the folder. */
 
 import { mkdir, writeFile } from 'node:fs/promises'
+import { shellWord } from '../../common/shellWord.ts'
 import { hasDiverged, isNewer, judgeCopy, type Stamp, type Verdict } from '../../resources/keptCopy.ts'
-import { shellWord } from '../../shellWord.ts'
-import { withTimeLimit } from '../clock.ts'
-import { findProgram, notInstalled } from '../program.ts'
+import { withTimeLimit } from '../../system/clock.ts'
+import { findProgram, notInstalled } from '../../system/program.ts'
 import type { Kept } from './folder.ts'
 import type { Answer } from './requests.ts'
 import { hasNewerCopy } from './sender.ts'

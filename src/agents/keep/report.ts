@@ -1,7 +1,7 @@
 /** What `tandem status` and `tandem check --live` say about a kept folder. */
 import { type Holding, isNewer, type Stamp } from '../../resources/keptCopy.ts'
-import type { DataReport } from '../agent.ts'
-import { cannot, type Hindrance, might } from '../results.ts'
+import type { DataReport } from '../base/agent.ts'
+import { cannot, type Hindrance, might } from '../base/results.ts'
 import { type Kept, whyUnusable } from './folder.ts'
 import { foreignText } from './receiver.ts'
 import { scan } from './scan.ts'

@@ -1,6 +1,6 @@
 /** The requests that the daemon answers about a kept folder, and their answers. Each is one line of JSON. */
 import * as v from 'valibot'
-import type { NodeId } from '../../types.ts'
+import type { NodeId } from '../../common/types.ts'
 
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(2 ** 50))
 const Node = v.pipe(

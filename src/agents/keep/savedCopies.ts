@@ -1,7 +1,7 @@
 /** The older copies of a kept folder that each node saves. They undo a mistake that was copied to all nodes. */
 import { lstat, mkdir, rename } from 'node:fs/promises'
 import { join } from 'node:path'
-import { explain } from '../results.ts'
+import { explain } from '../../system/ran.ts'
 import type { Folder, Kept } from './folder.ts'
 import { ifGone, scan } from './scan.ts'
 import { isCopied, rsyncOptions } from './ssh.ts'

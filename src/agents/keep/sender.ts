@@ -1,7 +1,7 @@
 /** On the node that runs the group: gives each change of the folder a new stamp, and delivers it to the other nodes. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { NodeId } from '../../common/types.ts'
 import { type Holding, isNewer, nextStamp, type Stamp, stampAbove } from '../../resources/keptCopy.ts'
-import type { NodeId } from '../../types.ts'
 import type { Kept } from './folder.ts'
 import type { Answer } from './requests.ts'
 import { scan } from './scan.ts'

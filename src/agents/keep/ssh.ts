@@ -1,10 +1,10 @@
 /** Sends requests and copies to another node, with ssh and rsync. bin/keep-receive answers there. */
 import { join } from 'node:path'
+import type { NodeId } from '../../common/types.ts'
 import type { Stamp } from '../../resources/keptCopy.ts'
-import type { NodeId } from '../../types.ts'
-import { fileName } from '../logs.ts'
-import { findProgram, notInstalled, ownInstaller, toInstall } from '../program.ts'
-import { explain, lastLine, type Ran } from '../results.ts'
+import { fileName } from '../../system/logs.ts'
+import { findProgram, notInstalled, ownInstaller, toInstall } from '../../system/program.ts'
+import { explain, lastLine, type Ran } from '../../system/ran.ts'
 import type { Kept } from './folder.ts'
 import { type Answer, answerIn, type PeerRequest } from './requests.ts'
 

@@ -1,9 +1,9 @@
 /** Chooses the copy with which the group starts: the newest one on a living node, or a saved one that an operator names. */
 
 import { mkdir } from 'node:fs/promises'
+import { shellWord } from '../../common/shellWord.ts'
+import type { NodeId } from '../../common/types.ts'
 import { isNewer, newest, type Stamp, stampAbove, stampAtStart } from '../../resources/keptCopy.ts'
-import { shellWord } from '../../shellWord.ts'
-import type { NodeId } from '../../types.ts'
 import type { Kept } from './folder.ts'
 import { foreignText, type Receiver } from './receiver.ts'
 import type { Answer } from './requests.ts'

@@ -5,8 +5,9 @@
  * The daemon saves these switches in its state file, and the next daemon would start without checks. So the drain first writes
  * the file STATE-FILE.drain, which says which checks were on. This file moves with the state, and `resumeChecks` uses it on any node.
  */
-import { type Host, type PerlRequest, runPerl } from '../agent.ts'
-import { explain, lastLine, type Ran } from '../results.ts'
+
+import { explain, lastLine, type Ran } from '../../system/ran.ts'
+import { type Host, type PerlRequest, runPerl } from '../base/agent.ts'
 import type { MainConfig } from './mainConfig.ts'
 
 /** Time limit for the daemon to answer or to obey a command, in seconds. A save of 10 000 services takes a quarter of a second. */

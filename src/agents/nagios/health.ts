@@ -1,6 +1,8 @@
 /** Checks whether a running daemon works: its status file, its command file and its query socket. */
-import { type Host, type PerlRequest, runPerl } from '../agent.ts'
-import { explain, type Ran, type Seen } from '../results.ts'
+
+import { explain, type Ran } from '../../system/ran.ts'
+import { type Host, type PerlRequest, runPerl } from '../base/agent.ts'
+import type { Seen } from '../base/results.ts'
 import type { MainConfig } from './mainConfig.ts'
 
 /** Time limit for an answer on the query socket, in seconds. A daemon that works answers at once. */

@@ -1,8 +1,9 @@
 /** Finds and reads the main configuration file (nagios.cfg) of the daemon that a resource names. */
 import { dirname, resolve } from 'node:path'
-import { type Host, runPerl } from '../agent.ts'
-import { explain, isProblem, type ResourceProblem } from '../results.ts'
-import { unitExists } from '../systemd.ts'
+import { explain } from '../../system/ran.ts'
+import { type Host, runPerl } from '../base/agent.ts'
+import { isProblem, type ResourceProblem } from '../base/results.ts'
+import { unitExists } from '../systemd/systemd.ts'
 import { mainSettings } from './includes.ts'
 
 /** Default paths of the main configuration file, by unit name. The program that checks the file has the same name as the unit. */

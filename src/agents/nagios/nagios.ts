@@ -3,8 +3,9 @@
  * whether the running daemon answers, and lets the daemon finish its notifications before a stop.
  */
 import { basename } from 'node:path'
+import type { Outcome } from '../../common/types.ts'
 import { usualOperations } from '../../config/operations.ts'
-import type { Outcome } from '../../types.ts'
+import { explain, type Ran } from '../../system/ran.ts'
 import {
   type Agent,
   type BindContext,
@@ -13,9 +14,9 @@ import {
   type ResourceTrouble,
   runPerl,
   timeoutsFor,
-} from '../agent.ts'
-import { done, explain, failed, type Hindrance, isProblem, might, type Ran } from '../results.ts'
-import { systemd, unitName, unitTimeouts } from '../systemd.ts'
+} from '../base/agent.ts'
+import { done, failed, type Hindrance, isProblem, might } from '../base/results.ts'
+import { systemd, unitName, unitTimeouts } from '../systemd/systemd.ts'
 import { drain, resumeChecks } from './drain.ts'
 import { checkHealth } from './health.ts'
 import {

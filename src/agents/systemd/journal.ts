@@ -1,5 +1,5 @@
 /** Finds the line of the journal that says why a unit did not start. */
-import { lastLine } from '../results.ts'
+import { lastLine } from '../../system/ran.ts'
 import type { Asker } from './show.ts'
 
 /** What systemd writes at each start or failure. */

@@ -1,5 +1,5 @@
 /** How long a start or stop of a unit may take. */
-import { defaultTimeouts } from '../agent.ts'
+import { defaultTimeouts } from '../base/agent.ts'
 import type { Family } from './family.ts'
 import type { Unit } from './show.ts'
 

@@ -1,5 +1,5 @@
 /** The names of systemd units, and where they are defined. The daemon and `tandem check` both look units up here. */
-import type { ResourceProblem } from '../results.ts'
+import type { ResourceProblem } from '../base/results.ts'
 
 /** The search path of systemd.unit(5), in its order, without the two folders below. */
 export const unitFolders = [

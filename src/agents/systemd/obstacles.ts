@@ -1,8 +1,8 @@
 /** Units that cannot work as a resource as they are, each with its cure. */
-import { shellWord } from '../../shellWord.ts'
-import type { BindContext, Host } from '../agent.ts'
-import { installService } from '../program.ts'
-import { type Advice, cannot, type Hindrance, might } from '../results.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import { installService } from '../../system/program.ts'
+import type { BindContext, Host } from '../base/agent.ts'
+import { type Advice, cannot, type Hindrance, might } from '../base/results.ts'
 import { endsAtOnce, type Family, isShell, startsWith } from './family.ts'
 import { isTemplate, namesake, typeOf, unitExists } from './lookup.ts'
 import { type Asker, isUnknown, isUp, listed, show, type Unit, wasUnmet } from './show.ts'

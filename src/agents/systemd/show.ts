@@ -1,6 +1,7 @@
 /** Asks systemd about units, and reads its answers. */
-import type { Host } from '../agent.ts'
-import { explain, type Ran } from '../results.ts'
+
+import { explain, type Ran } from '../../system/ran.ts'
+import type { Host } from '../base/agent.ts'
 
 export interface Unit {
   /** The main name, also if the unit was asked for by an alias. */

@@ -1,9 +1,9 @@
 /** Finds what would start a unit without Tandem: the boot, other units, sockets, timers, paths and D-Bus. */
 
-import { shellWord } from '../../shellWord.ts'
-import type { Host } from '../agent.ts'
-import { ownInstaller } from '../program.ts'
-import { type Hindrance, might, startsAtBoot } from '../results.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import { ownInstaller } from '../../system/program.ts'
+import type { Host } from '../base/agent.ts'
+import { type Hindrance, might, startsAtBoot } from '../base/results.ts'
 import { type Family, ownUnit } from './family.ts'
 import { typeOf } from './lookup.ts'
 import { type Asker, isDown, isUnknown, listed, show, type Unit } from './show.ts'

@@ -1,7 +1,8 @@
 /** Stops a unit, and succeeds only if no process is left: of the unit, of its parts, or of what they trigger. */
-import type { Outcome } from '../../types.ts'
-import { done, explain, failed } from '../results.ts'
-import { outcomeOf } from '../scripts.ts'
+import type { Outcome } from '../../common/types.ts'
+import { explain } from '../../system/ran.ts'
+import { done, failed } from '../base/results.ts'
+import { outcomeOf } from '../scripts/scripts.ts'
 import { type Family, hasLeftovers, innerTriggers, leftText, notGone, outerTriggers, ownUnit } from './family.ts'
 import { hasJob, isChanging, isDown, isUnknown, listed, show, systemctl, type Unit, unitsIn } from './show.ts'
 import { settle, triggersFile, type Work } from './work.ts'

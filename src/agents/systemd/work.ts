@@ -1,5 +1,5 @@
 /** What the start and the stop of a unit share: running `systemctl`, and waiting until systemd has done its work. */
-import { fileName } from '../logs.ts'
+import { fileName } from '../../system/logs.ts'
 import type { Family } from './family.ts'
 import type { Limit } from './limits.ts'
 import { type Asker, isChanging, isUnknown, pause, type Unit, type Unknown } from './show.ts'

@@ -1,7 +1,7 @@
 /** The commands `agent list`, `agent describe` and `agent test`, with their options. */
 import type { Command } from 'commander'
-import { usualFolders } from '../../daemon/control/protocol.ts'
-import type { Terminal } from '../terminal.ts'
+import { usualFolders } from '../../common/folders.ts'
+import type { Terminal } from '../../system/terminal.ts'
 
 const aboutTest = `
 An agent is a program that starts, stops and monitors a resource. This command really starts

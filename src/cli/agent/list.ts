@@ -2,13 +2,14 @@
 
 import { readdirSync } from 'node:fs'
 import { createColors } from 'picocolors'
-import type { Host, Kind } from '../../agents/agent.ts'
-import { ocfPath, ocfRoot, translatedNames } from '../../agents/ocf.ts'
-import { filesHere } from '../../agents/program.ts'
+import type { Host, Kind } from '../../agents/base/agent.ts'
+import { ocfPath, ocfRoot, translatedNames } from '../../agents/ocf/ocf.ts'
 import { builtins } from '../../agents/resolve.ts'
-import { runsSystemd, unitFolders } from '../../agents/systemd.ts'
-import { type ExitCode, exit } from '../../daemon/control/protocol.ts'
-import { clean, type Layout, layoutOf, type Terminal, wrap } from '../terminal.ts'
+import { runsSystemd, unitFolders } from '../../agents/systemd/systemd.ts'
+import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { clean } from '../../common/untrustedText.ts'
+import { filesHere } from '../../system/program.ts'
+import { type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 
 export interface AgentListOptions {
   readonly configDir: string

@@ -1,8 +1,8 @@
 /** A resource typed on the command line: its agent and settings on this host, whether or not it is in haresources. */
-import type { BindContext, Bound } from '../../agents/agent.ts'
-import { filesHere } from '../../agents/program.ts'
+import type { BindContext, Bound } from '../../agents/base/agent.ts'
+import { isProblem } from '../../agents/base/results.ts'
 import { resolve } from '../../agents/resolve.ts'
-import { isProblem } from '../../agents/results.ts'
+import type { Group, GroupName, NodeId, Resource } from '../../common/types.ts'
 import { readAgentsIni } from '../../config/agentsIni.ts'
 import { piecesOf } from '../../config/agentsIniSections.ts'
 import { readHaResources } from '../../config/haResources.ts'
@@ -10,8 +10,8 @@ import type { ConfigFiles, HostFacts } from '../../config/inputs.ts'
 import { type Operations, usualOperations } from '../../config/operations.ts'
 import { type ConfigProblem, newDiagnostics, untilTooManyErrors } from '../../config/problem.ts'
 import { readSettings } from '../../config/readSettings.ts'
-import { hostFacts, readFiles } from '../../daemon/files/readFiles.ts'
-import type { Group, GroupName, NodeId, Resource } from '../../types.ts'
+import { hostFacts, readFiles } from '../../files/readFiles.ts'
+import { filesHere } from '../../system/program.ts'
 
 export interface TypedResource {
   readonly resource: Resource

@@ -1,9 +1,10 @@
 /** `tandem check`: the problems of the configuration files, and the settings that Tandem has read from them. */
-import { ocfPath, parseOcf } from '../../agents/ocf.ts'
-import { needsOf } from '../../agents/ocfNeeds.ts'
-import { filesHere } from '../../agents/program.ts'
+
+import { isProblem } from '../../agents/base/results.ts'
+import { needsOf } from '../../agents/ocf/needs.ts'
+import { ocfPath, parseOcf } from '../../agents/ocf/ocf.ts'
 import { builtin, earlyContext, meaningOf, resolve } from '../../agents/resolve.ts'
-import { isProblem } from '../../agents/results.ts'
+import type { Group, NodeId, Resource, SplitPolicy } from '../../common/types.ts'
 import { sayAlert } from '../../config/alerts.ts'
 import type { HostFacts } from '../../config/inputs.ts'
 import { sayOperations, usualOperations } from '../../config/operations.ts'
@@ -11,10 +12,10 @@ import { checkSettings, isOnDrbd, readSettings } from '../../config/readSettings
 import { exitCodeOf, renderProblems } from '../../config/render.ts'
 import { type FenceDevice, isUnfenced, type Settings } from '../../config/settings.ts'
 import { sayDuration as say } from '../../config/values.ts'
-import { hostFacts, readFiles } from '../../daemon/files/readFiles.ts'
+import { hostFacts, readFiles } from '../../files/readFiles.ts'
 import { isStorage } from '../../resources/safetyClass.ts'
-import type { Group, NodeId, Resource, SplitPolicy } from '../../types.ts'
-import { fenceMetaData } from '../metaData.ts'
+import { filesHere } from '../../system/program.ts'
+import { fenceMetaData } from '../agent/metaData.ts'
 
 export interface CheckOptions {
   readonly configDir: string

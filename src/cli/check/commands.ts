@@ -1,9 +1,10 @@
 /** The commands `check` and `facts`, with their options. */
 
 import { type Command, Option } from 'commander'
-import { exit, usualFolders } from '../../daemon/control/protocol.ts'
-import { shellWord } from '../../shellWord.ts'
-import { failOn, type Terminal, wantsColor } from '../terminal.ts'
+import { exit } from '../../common/exitCodes.ts'
+import { usualFolders } from '../../common/folders.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import { failOn, type Terminal, wantsColor } from '../../system/terminal.ts'
 
 interface CheckFlags {
   readonly configDir: string

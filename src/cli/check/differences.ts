@@ -1,5 +1,5 @@
 /** Finds the differences between two nodes that cause trouble when a group moves from one to the other. Does no I/O. */
-import { isShellSafe } from '../../config/untrustedText.ts'
+import { isShellSafe } from '../../common/untrustedText.ts'
 import type { Facts, Skew } from './facts.ts'
 import { missingProgram } from './programFacts.ts'
 

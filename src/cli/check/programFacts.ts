@@ -1,10 +1,10 @@
 /** The facts about the programs that resources run or load, such as the check programs of Nagios. */
-import type { Host } from '../../agents/agent.ts'
-import { filesHere } from '../../agents/program.ts'
+import type { Host } from '../../agents/base/agent.ts'
+import { isProblem } from '../../agents/base/results.ts'
 import { bindContext, resolve } from '../../agents/resolve.ts'
-import { isProblem } from '../../agents/results.ts'
+import { isPrintable } from '../../common/untrustedText.ts'
 import type { Settings } from '../../config/settings.ts'
-import { isPrintable } from '../../config/untrustedText.ts'
+import { filesHere } from '../../system/program.ts'
 
 /** Stands in place of the checksum of a program that a node does not have. */
 export const missingProgram = 'missing'

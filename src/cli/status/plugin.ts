@@ -2,10 +2,13 @@
  * `tandem status --plugin`: the status as Nagios and Icinga read it. The first line has the state, a sentence and the performance
  * data; below it is the page of `tandem status`. Format: https://www.monitoring-plugins.org/doc/guidelines.html
  */
+
+import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { clean } from '../../common/untrustedText.ts'
 import { groupCalled } from '../../config/groupNames.ts'
-import { type ExitCode, exit, type Status } from '../../daemon/control/protocol.ts'
-import { isDown, isHeard, isWell, verdictOf } from '../../daemon/status/standing.ts'
-import { clean, type Terminal } from '../terminal.ts'
+import type { Status } from '../../protocol/status.ts'
+import type { Terminal } from '../../system/terminal.ts'
+import { isDown, isHeard, isWell, verdictOf } from '../../views/verdicts.ts'
 import { readStatus, renderStatus } from './statusCommand.ts'
 import { groupRows } from './statusSentences.ts'
 

@@ -1,6 +1,9 @@
 /** `tandem status --links`: which nodes receive heartbeats from each other, and the state of each link of this node. */
-import type { HearingRow, HearingStatus, LinkStatus, NodeStatus, Status } from '../../daemon/control/protocol.ts'
-import { clean, type Layout, painter, span, type Tone, type Toned, wrap } from '../terminal.ts'
+
+import { span } from '../../common/duration.ts'
+import { clean } from '../../common/untrustedText.ts'
+import type { HearingRow, HearingStatus, LinkStatus, NodeStatus, Status } from '../../protocol/status.ts'
+import { type Layout, painter, type Tone, type Toned, wrap } from '../../system/terminal.ts'
 
 type Paint = (cell: Toned) => string
 

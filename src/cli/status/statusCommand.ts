@@ -1,11 +1,13 @@
 /** `tandem status`: once, or every second with --watch, as text or JSON. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { clean } from '../../common/untrustedText.ts'
 import { briefName, groupCalled } from '../../config/groupNames.ts'
-import { type ExitCode, exit, type GroupStatus, type Status } from '../../daemon/control/protocol.ts'
-import { isWell } from '../../daemon/status/standing.ts'
-import { ask } from '../client.ts'
-import { clean, type Layout, layoutOf, painter, type Terminal, type Tone, type Toned, wrap } from '../terminal.ts'
-import { answersOf, answerText } from './answers.ts'
+import type { GroupStatus, Status } from '../../protocol/status.ts'
+import { type Layout, layoutOf, painter, type Terminal, type Tone, type Toned, wrap } from '../../system/terminal.ts'
+import { answersOf, answerText } from '../../views/answers.ts'
+import { isWell } from '../../views/verdicts.ts'
+import { ask } from '../frame/client.ts'
 import { renderLinks } from './renderLinks.ts'
 import { type Detail, type GroupRow, groupRows, type NodeRow, nodeRows } from './statusSentences.ts'
 

@@ -1,5 +1,9 @@
 /** The sentences of `tandem status` about nodes and groups. statusCommand.ts lays them out. */
 
+import { span } from '../../common/duration.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import { clean } from '../../common/untrustedText.ts'
+import { listed } from '../../common/words.ts'
 import type {
   GroupState,
   GroupStatus,
@@ -9,9 +13,9 @@ import type {
   PingStatus,
   ResourceStatus,
   Status,
-} from '../../daemon/control/protocol.ts'
-import { shellWord } from '../../shellWord.ts'
-import { clean, clockOf, dayOf, list, span, type Tone, type Toned } from '../terminal.ts'
+} from '../../protocol/status.ts'
+import type { Tone, Toned } from '../../system/terminal.ts'
+import { clockOf, dayOf } from '../../views/localTime.ts'
 
 /** Which resources of a group to show: all, those with a problem, or none. */
 export type Detail = 'all' | 'troubled' | 'none'
@@ -177,10 +181,10 @@ export function groupRows(status: Status, level: Detail): GroupRow[] {
 function groupSentences(status: Status, group: GroupStatus, level: Detail): Toned[] {
   const { tone, means } = groupStates[group.state]
   const troubles = [
-    group.on.length > 1 ? `RUNS ON ${list(group.on)}` : '',
+    group.on.length > 1 ? `RUNS ON ${listed(group.on)}` : '',
     group.why ?? means,
     group.failedOn.length > 0 && !group.why?.includes('failed to start')
-      ? `it has failed on ${list(group.failedOn)}`
+      ? `it has failed on ${listed(group.failedOn)}`
       : '',
     group.on.length > 0 && group.state !== 'blocked' && !group.on.includes(group.owner)
       ? `moving to ${group.owner}`

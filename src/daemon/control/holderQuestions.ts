@@ -5,13 +5,13 @@
  */
 import { randomInt } from 'node:crypto'
 import * as v from 'valibot'
-import type { Clock } from '../../agents/clock.ts'
 import { mountOf } from '../../agents/filesystem/line.ts'
-import { holders } from '../../cluster/claims.ts'
-import type { Cluster } from '../../cluster.ts'
-import { fnv1a } from '../../config/digest.ts'
-import type { Group, NodeId, Report } from '../../types.ts'
-import { holderSearchMs as limitMs } from './protocol.ts'
+import { fnv1a } from '../../common/digest.ts'
+import type { Group, NodeId, Report } from '../../common/types.ts'
+import { holders } from '../../core/claims.ts'
+import type { Cluster } from '../../core/step.ts'
+import { holderSearchMs as limitMs } from '../../protocol/requests.ts'
+import type { Clock } from '../../system/clock.ts'
 
 export interface HolderQuestionOptions {
   readonly clock: Clock

@@ -1,18 +1,18 @@
 /** Waits for the result of each order that an operator gives: the order is done, has failed, or takes too long. */
 
-import { holders } from '../../cluster/claims.ts'
-import { successors } from '../../cluster/hosting.ts'
-import { isStoppedByOperator } from '../../cluster/operatorStops.ts'
-import { groupOf } from '../../cluster/state.ts'
-import { isSuspensionOrder } from '../../cluster/suspensionOrders.ts'
-import type { Cluster } from '../../cluster.ts'
-import type { Answer, Order } from '../../events.ts'
-import type { Note } from '../../note.ts'
-import { textOf } from '../../noteText.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import type { GroupName, NodeId } from '../../common/types.ts'
+import { holders } from '../../core/claims.ts'
+import type { Answer, Order } from '../../core/events.ts'
+import { successors } from '../../core/hosting.ts'
+import type { Note } from '../../core/note.ts'
+import { textOf } from '../../core/noteText.ts'
+import { isStoppedByOperator } from '../../core/operatorStops.ts'
+import { groupOf } from '../../core/state.ts'
+import type { Cluster } from '../../core/step.ts'
+import { isSuspensionOrder } from '../../core/suspensionOrders.ts'
 import { holds } from '../../resources/run.ts'
-import { shellWord } from '../../shellWord.ts'
-import type { GroupName, NodeId } from '../../types.ts'
-import { suspensionSummary, unconfirmedReachable } from '../status/suspended.ts'
+import { suspensionSummary, unconfirmedReachable } from '../../views/suspended.ts'
 
 export interface Result {
   /** 0 done, 1 failed, 4 refused, 5 still in progress. */

@@ -1,16 +1,16 @@
 /** Checks an order of an operator before the core gets it, and describes for `--dry-run` what the order would do. */
 
-import { nowMs } from '../../agents/clock.ts'
-import { holders } from '../../cluster/claims.ts'
-import { movesBetween } from '../../cluster/decision.ts'
-import { isStoppedByOperator } from '../../cluster/operatorStops.ts'
-import { groupOf, nextCounter } from '../../cluster/state.ts'
-import { type Cluster, step } from '../../cluster.ts'
-import type { Order } from '../../events.ts'
-import { becauseOf } from '../../reasons.ts'
-import { shellWord } from '../../shellWord.ts'
-import type { Group, GroupName, NodeId } from '../../types.ts'
-import { suspensionChanges } from '../status/suspended.ts'
+import { becauseOf } from '../../common/reasons.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import type { Group, GroupName, NodeId } from '../../common/types.ts'
+import { holders } from '../../core/claims.ts'
+import { movesBetween } from '../../core/decision.ts'
+import type { Order } from '../../core/events.ts'
+import { isStoppedByOperator } from '../../core/operatorStops.ts'
+import { groupOf, nextCounter } from '../../core/state.ts'
+import { type Cluster, step } from '../../core/step.ts'
+import { nowMs } from '../../system/clock.ts'
+import { suspensionChanges } from '../../views/suspended.ts'
 import type { Result } from './orders.ts'
 
 const moving: readonly Order['verb'][] = ['takeover', 'move', 'give-away', 'standby']

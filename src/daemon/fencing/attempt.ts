@@ -2,11 +2,12 @@
  * Switches off a dead node, and confirms that it is off (`startAttempt`). Also asks before deadtime whether a silent node is off
  * (`watchLateNodes`), and avoids switching off a node that is booting (`watchReboots`).
  */
-import type { Clock } from '../../agents/clock.ts'
-import { askAfterMs } from '../../cluster/fencing.ts'
-import type { Cluster } from '../../cluster.ts'
+
+import type { NodeId } from '../../common/types.ts'
+import { askAfterMs } from '../../core/fencing.ts'
+import type { Cluster } from '../../core/step.ts'
 import type { Membership } from '../../membership/membership.ts'
-import type { NodeId } from '../../types.ts'
+import type { Clock } from '../../system/clock.ts'
 import type { PowerAnswer, PowerSwitch, ProvenFile } from './powerSwitch.ts'
 
 export interface AttemptOptions {

@@ -2,11 +2,12 @@
  * `failed_stop fence`: switches off a running node that could not stop a group. This file only cuts the power. The heartbeats of
  * the node then stop, and its groups are taken over in the usual way, as from any dead node that is confirmed to be off.
  */
-import type { Clock } from '../../agents/clock.ts'
-import { blockedOn, failedStopWords, nodeToFence } from '../../cluster/failedStops.ts'
-import type { Cluster } from '../../cluster.ts'
-import type { Note } from '../../note.ts'
-import type { GroupName, NodeId } from '../../types.ts'
+
+import type { GroupName, NodeId } from '../../common/types.ts'
+import { blockedOn, failedStopWords, nodeToFence } from '../../core/failedStops.ts'
+import type { Note } from '../../core/note.ts'
+import type { Cluster } from '../../core/step.ts'
+import type { Clock } from '../../system/clock.ts'
 import type { Fencer } from './fencer.ts'
 
 export interface FailedStopOptions {
@@ -30,7 +31,7 @@ export function watchFailedStops(options: FailedStopOptions): (c: Cluster) => vo
     const node = underWay() === undefined ? nodeToFence(c, lacking, clock.nowMs()) : undefined
     if (node !== plan?.node) {
       // Cancel the planned switch-off, even if only the heartbeats of the node are late. The network might be split, and then the
-      // rules in src/cluster/fencing.ts must decide which node fences first.
+      // rules in src/core/fencing.ts must decide which node fences first.
       plan?.ending.abort()
       // Wait for one deadtime, so that the node can log the failed stop and send its alert before it loses power.
       plan = node && { node, ending: new AbortController(), dueMs: clock.nowMs() + c.config.timing.deadtimeMs }

@@ -2,13 +2,13 @@
 import { rmSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type Clock, withTimeLimit } from '../../agents/clock.ts'
-import { logName } from '../../agents/logs.ts'
-import { explain, type Ran } from '../../agents/results.ts'
-import { endEarlier, type RunProgram, runner } from '../../agents/runner.ts'
+import { isPasswordName } from '../../common/untrustedText.ts'
 import type { FenceDevice } from '../../config/settings.ts'
 import { decode, linesOf } from '../../config/text.ts'
-import { isPasswordName } from '../../config/untrustedText.ts'
+import { type Clock, withTimeLimit } from '../../system/clock.ts'
+import { logName } from '../../system/logs.ts'
+import { explain, type Ran } from '../../system/ran.ts'
+import { endEarlier, type RunProgram, runner } from '../../system/runner.ts'
 
 export interface CallOptions {
   readonly timeoutMs: number

@@ -1,13 +1,13 @@
 /** Switches off dead nodes with the power switches in the `fence` lines of ha.cf, and tests these power switches regularly. */
 import { join } from 'node:path'
-import { monotonicClock } from '../../agents/clock.ts'
-import { mayFence } from '../../cluster/fencing.ts'
-import type { Cluster } from '../../cluster.ts'
+import type { NodeId } from '../../common/types.ts'
 import { isForBoard } from '../../config/fencePrograms.ts'
 import type { Settings } from '../../config/settings.ts'
+import { mayFence } from '../../core/fencing.ts'
+import type { Cluster } from '../../core/step.ts'
 import type { Heard } from '../../membership/membership.ts'
-import type { NodeId } from '../../types.ts'
-import type { FenceStatus, NodeStatus, StatusProblem } from '../control/protocol.ts'
+import type { FenceStatus, NodeStatus, StatusProblem } from '../../protocol/status.ts'
+import { monotonicClock } from '../../system/clock.ts'
 import { type Attempt, type FoundOff, startAttempt, watchLateNodes, watchReboots } from './attempt.ts'
 import { openFencePrograms, sayDevice } from './fenceProgram.ts'
 import {

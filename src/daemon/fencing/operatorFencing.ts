@@ -1,11 +1,13 @@
 /**
  * Carries out the commands `tandem fence test`, `tandem fence off` and `tandem fence prove`. The last two run only one at a time.
  */
-import type { Cluster } from '../../cluster.ts'
-import type { Note } from '../../note.ts'
-import type { NodeId } from '../../types.ts'
-import type { FenceRequest, Status } from '../control/protocol.ts'
-import { isServing } from '../status/standing.ts'
+
+import type { NodeId } from '../../common/types.ts'
+import type { Note } from '../../core/note.ts'
+import type { Cluster } from '../../core/step.ts'
+import type { FenceRequest } from '../../protocol/requests.ts'
+import type { Status } from '../../protocol/status.ts'
+import { isServing } from '../../views/verdicts.ts'
 import { type FenceResult, openProofs, type ProofOptions, type Tell, whyUnhealthy } from './proofs.ts'
 
 export interface OperatorFencing {

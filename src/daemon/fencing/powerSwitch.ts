@@ -4,11 +4,11 @@
  */
 
 import * as v from 'valibot'
-import type { Clock } from '../../agents/clock.ts'
-import { writeDurably } from '../../agents/durableFiles.ts'
+import type { GroupName, NodeId } from '../../common/types.ts'
 import type { FenceDevice, FenceWay } from '../../config/settings.ts'
-import type { GroupName, NodeId } from '../../types.ts'
-import { readStored } from '../storedFile.ts'
+import type { Clock } from '../../system/clock.ts'
+import { writeDurably } from '../../system/durableFiles.ts'
+import { readStored } from '../../system/storedFile.ts'
 import { type CallDevice, type Called, sayDevice } from './fenceProgram.ts'
 
 export type Power = 'on' | 'off' | 'unknown'

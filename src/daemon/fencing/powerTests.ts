@@ -3,10 +3,11 @@
  * names and dead devices before a node has to be fenced. Also, the "off" of a power switch is believed only if it has said "on"
  * before.
  */
-import type { Clock } from '../../agents/clock.ts'
+
+import type { NodeId } from '../../common/types.ts'
 import type { Membership, Peer } from '../../membership/membership.ts'
-import type { NodeId } from '../../types.ts'
-import type { StatusProblem } from '../control/protocol.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
+import type { Clock } from '../../system/clock.ts'
 import type { DeviceAnswer, PowerAnswer, PowerSwitch } from './powerSwitch.ts'
 
 export interface PowerTests {

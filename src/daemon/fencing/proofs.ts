@@ -4,15 +4,15 @@
  * to fence this one, would switch itself off too.
  */
 
-import type { Clock, Clocks } from '../../agents/clock.ts'
-import type { Cluster } from '../../cluster.ts'
-import type { Order } from '../../events.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import type { GroupName, NodeId } from '../../common/types.ts'
+import type { Order } from '../../core/events.ts'
+import type { Cluster } from '../../core/step.ts'
 import { deadtimeOf } from '../../membership/membership.ts'
-import { shellWord } from '../../shellWord.ts'
-import type { GroupName, NodeId } from '../../types.ts'
+import type { Status } from '../../protocol/status.ts'
+import type { Clock, Clocks } from '../../system/clock.ts'
+import { isServing, isWell } from '../../views/verdicts.ts'
 import type { Result } from '../control/orders.ts'
-import type { Status } from '../control/protocol.ts'
-import { isServing, isWell } from '../status/standing.ts'
 import type { Fencer } from './fencer.ts'
 import type { Proof, ProofProgress } from './powerSwitch.ts'
 

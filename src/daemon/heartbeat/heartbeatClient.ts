@@ -1,6 +1,5 @@
 /** The connection of tandemd to the heartbeat process. Lines that arrive become events; settings and reports are sent. */
 
-import { nowMs } from '../../agents/clock.ts'
 import {
   type BeatSettings,
   type BeatStats,
@@ -11,18 +10,19 @@ import {
   toWire,
 } from '../../beat/lines.ts'
 import { readFromBeat } from '../../beat/readLine.ts'
+import type { NodeId, Report } from '../../common/types.ts'
 import type { Keys, Settings } from '../../config/settings.ts'
-import type { Event } from '../../events.ts'
+import type { Event } from '../../core/events.ts'
+import { watchLinks } from '../../files/linkPlaces.ts'
 import type { Hearing } from '../../membership/beatStats.ts'
 import { judgeWithinMs } from '../../membership/membership.ts'
-import type { NodeId, Report } from '../../types.ts'
-import type { LinkStatus, Status } from '../control/protocol.ts'
-import { heartbeatKeys, heartbeatSettings } from '../files/settingsFor.ts'
+import type { LinkStatus, Status } from '../../protocol/status.ts'
+import { nowMs } from '../../system/clock.ts'
 import type { Journal } from '../host/journal.ts'
-import { watchLinks } from '../linkPlaces.ts'
-import type { StateFile } from '../stateFile.ts'
-import type { Listening } from '../status/hearing.ts'
+import { heartbeatKeys, heartbeatSettings } from '../state/settingsFor.ts'
+import type { StateFile } from '../state/stateFile.ts'
 import { generationAfter, type HeartbeatProcess, keepHeartbeatProcess } from './heartbeatProcess.ts'
+import type { Listening } from './linkStatus.ts'
 import {
   type ClosedLink,
   closedLinks,

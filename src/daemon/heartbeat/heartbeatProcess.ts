@@ -3,10 +3,10 @@ import { type ChildProcess, spawnSync } from 'node:child_process'
 import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { dirname, join } from 'node:path'
-import { nowMs } from '../../agents/clock.ts'
-import { startProcess } from '../../agents/program.ts'
 import { highestGen } from '../../membership/packet.ts'
-import { readJsonLines, writeJsonLine } from '../jsonLines.ts'
+import { nowMs } from '../../system/clock.ts'
+import { readJsonLines, writeJsonLine } from '../../system/jsonLines.ts'
+import { startProcess } from '../../system/program.ts'
 
 export interface HeartbeatProcess {
   send(line: object): void

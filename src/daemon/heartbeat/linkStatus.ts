@@ -1,9 +1,8 @@
 /** Pure functions that turn the statistics of the heartbeat process into the status of links and refused datagrams. */
 import type { BeatStats, FromBeat } from '../../beat/lines.ts'
+import type { LinkName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
-import type { LinkName, NodeId } from '../../types.ts'
-import type { LinkStatus, Status, StatusProblem } from '../control/protocol.ts'
-import type { Listening } from '../status/hearing.ts'
+import type { LinkStatus, Status, StatusProblem } from '../../protocol/status.ts'
 
 /** The status of the heartbeat process. `stats` is undefined until it has sent its first statistics. */
 export const processStatus = (
@@ -144,4 +143,17 @@ export function newHeartbeatTroubles(nowMs: () => number, onWrongKey: (is: boole
         .filter(([code]) => lasts(code))
         .map(([code, { text }]) => ({ level: code === 'same-name' ? 'error' : 'warning', code: 'HEARTBEAT', text })),
   }
+}
+
+/** Where this node listens for heartbeats, and how many datagrams it has refused. */
+export interface Listening {
+  /** Open links and their addresses, in words. */
+  readonly listening: readonly string[]
+  /** The number of refused datagrams for each reason. */
+  readonly refused: Readonly<Record<string, number>>
+  /** Device and port of the first link, for the tcpdump command that a message recommends to the operator. */
+  readonly device: string
+  readonly port: number
+  /** tandemd has not read the recent messages of the heartbeat process. */
+  readonly isBehind?: boolean
 }

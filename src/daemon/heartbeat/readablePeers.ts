@@ -3,8 +3,8 @@
  * version is a start. So unreadable heartbeats are old if their count is not higher than that of the last readable one. The counts
  * are saved, because a recording must not stop this node after a restart either.
  */
-import type { NodeId } from '../../types.ts'
-import type { StateFile } from '../stateFile.ts'
+import type { NodeId } from '../../common/types.ts'
+import type { StateFile } from '../state/stateFile.ts'
 
 export interface ReadablePeers {
   heard(peer: NodeId, gen: number): void

@@ -5,17 +5,17 @@
  */
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { LastStop } from '../../agents/agent.ts'
-import { startTimeOf } from '../../agents/program.ts'
+import type { LastStop } from '../../agents/base/agent.ts'
 import type { HoldLimit } from '../../beat/lines.ts'
-import { holdingTimes } from '../../cluster/changedFiles.ts'
-import { takenAtMs } from '../../cluster/heldAddresses.ts'
-import { isInMaintenance, mayHoldOnUntilMs, releaseMs } from '../../cluster/suspension.ts'
-import { byMajority, majorityOf, supportedAtMs } from '../../cluster/votes.ts'
-import type { Cluster } from '../../cluster.ts'
+import type { GroupName, Timing } from '../../common/types.ts'
+import { holdingTimes } from '../../core/changedFiles.ts'
+import { takenAtMs } from '../../core/heldAddresses.ts'
+import type { Cluster } from '../../core/step.ts'
+import { isInMaintenance, mayHoldOnUntilMs, releaseMs } from '../../core/suspension.ts'
+import { byMajority, majorityOf, supportedAtMs } from '../../core/votes.ts'
 import { managerGraceMs } from '../../membership/membership.ts'
 import { holds } from '../../resources/run.ts'
-import type { GroupName, Timing } from '../../types.ts'
+import { startTimeOf } from '../../system/program.ts'
 
 export interface HeldGroups {
   readonly timing: Timing

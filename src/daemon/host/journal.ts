@@ -2,12 +2,12 @@
 import type { ChildProcess } from 'node:child_process'
 import { appendFileSync } from 'node:fs'
 import { appendFile } from 'node:fs/promises'
-import { nowMs, withTimeLimit } from '../../agents/clock.ts'
-import { startProcess } from '../../agents/program.ts'
+import { printable } from '../../common/untrustedText.ts'
 import type { Logging } from '../../config/settings.ts'
 import { withShortNames } from '../../config/shortNames.ts'
-import { printable } from '../../config/untrustedText.ts'
-import type { Level, Line } from '../../noteText.ts'
+import type { Level, Line } from '../../core/noteText.ts'
+import { nowMs, withTimeLimit } from '../../system/clock.ts'
+import { startProcess } from '../../system/program.ts'
 
 const priorities: Readonly<Record<Level, number>> = { debug: 7, info: 6, WARN: 4, ERROR: 3, CRIT: 2 }
 

@@ -5,8 +5,8 @@
 import type { ChildProcess } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { findProgram, startProcess, startTimeOf, withDefaultLimits } from '../../agents/program.ts'
 import type { Respawn } from '../../config/settings.ts'
+import { findProgram, startProcess, startTimeOf, withDefaultLimits } from '../../system/program.ts'
 import type { Journal } from './journal.ts'
 
 const pauseMs = 1_000

@@ -2,10 +2,10 @@
 
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { nowMs } from '../../agents/clock.ts'
-import { startProcess } from '../../agents/program.ts'
-import type { RunProgram } from '../../agents/runner.ts'
 import { notifier, type Write, watchdogLine, watchdogMs } from '../../beat/serviceManager.ts'
+import { nowMs } from '../../system/clock.ts'
+import { startProcess } from '../../system/program.ts'
+import type { RunProgram } from '../../system/runner.ts'
 
 export interface Service {
   /** Reports that tandemd runs and answers requests. */
@@ -117,7 +117,7 @@ export function switchWatchdog(isOn: boolean): void {
 /**
  * At a shutdown of the host, systemd would stop all units that are resources at once. They must stop in the order that haresources
  * defines. So a drop-in file for tandemd.service makes systemd stop tandemd first, and tandemd stops these units itself (see
- * `src/agents/systemd.ts`). Their own unit files are not changed.
+ * `src/agents/systemd/systemd.ts`). Their own unit files are not changed.
  */
 
 export const dropInFolder = '/run/systemd/system/tandemd.service.d'

@@ -10,13 +10,13 @@
  * peer last started, every answer on that interface counts.
  */
 
-import type { Clock } from '../../agents/clock.ts'
-import type { TextFiles } from '../../agents/durableFiles.ts'
-import { type HostNetwork, interfaceOf, isMine } from '../../hostNetwork.ts'
+import { type HostNetwork, interfaceOf, isMine } from '../../common/hostNetwork.ts'
+import type { Group, NodeId } from '../../common/types.ts'
 import type { Peer } from '../../membership/membership.ts'
-import type { Group, NodeId } from '../../types.ts'
+import type { Clock } from '../../system/clock.ts'
+import type { TextFiles } from '../../system/durableFiles.ts'
+import type { Probe, StartProbe } from '../../system/probe.ts'
 import { serviceAddresses, serviceTest, sourceAddress } from './interfaces.ts'
-import type { Probe, StartProbe } from './probe.ts'
 import { arpOptions, hardwareIn, wayTo } from './questions.ts'
 
 export interface PeerHardwareAddresses {

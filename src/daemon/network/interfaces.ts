@@ -1,8 +1,7 @@
 /** Takes snapshots of the network of this host for the rules of `hostNetwork.ts`, and watches the carrier of service interfaces. */
 import { networkInterfaces } from 'node:os'
 import { parseServiceAddress, type ServiceAddress } from '../../agents/address/serviceAddress.ts'
-import { type Clock, monotonicClock } from '../../agents/clock.ts'
-import { isProblem } from '../../agents/results.ts'
+import { isProblem } from '../../agents/base/results.ts'
 import {
   fromActiveInterfaces,
   type HostNetwork,
@@ -12,9 +11,10 @@ import {
   interfaceOf,
   readHostNetwork,
   subnetOf,
-} from '../../hostNetwork.ts'
-import type { Group, GroupName } from '../../types.ts'
-import { type Probe, realProbe, type StartProbe } from './probe.ts'
+} from '../../common/hostNetwork.ts'
+import type { Group, GroupName } from '../../common/types.ts'
+import { type Clock, monotonicClock } from '../../system/clock.ts'
+import { type Probe, realProbe, type StartProbe } from '../../system/probe.ts'
 
 /** Interfaces that are up and have carrier and an address. Fast, because it starts no program. */
 export function activeInterfaces(): readonly Interface[] {

@@ -1,12 +1,13 @@
 /** What the network tells this node besides heartbeats: ping nodes, answers of silent peers, duplicate addresses, carrier. */
 import { join } from 'node:path'
-import { type Clock, monotonicClock } from '../../agents/clock.ts'
-import { textFiles } from '../../agents/durableFiles.ts'
-import type { Cluster } from '../../cluster.ts'
+import { addressesOn, type Interface, isMine } from '../../common/hostNetwork.ts'
+import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
-import type { Event } from '../../events.ts'
-import { addressesOn, type Interface, isMine } from '../../hostNetwork.ts'
-import type { GroupName, NodeId } from '../../types.ts'
+import type { Event } from '../../core/events.ts'
+import type { Cluster } from '../../core/step.ts'
+import { type Clock, monotonicClock } from '../../system/clock.ts'
+import { textFiles } from '../../system/durableFiles.ts'
+import { realProbe, type StartProbe } from '../../system/probe.ts'
 import { learnHardwareAddresses } from './hardware.ts'
 import {
   activeInterfaces,
@@ -19,7 +20,6 @@ import {
 } from './interfaces.ts'
 import { isOwnAnswer } from './peerQuestions.ts'
 import { openPings } from './pings.ts'
-import { realProbe, type StartProbe } from './probe.ts'
 import { type ArpQuestion, answerIn, arpOptions, findingIn, type OnForeignHost, type ProbeResult } from './questions.ts'
 import { type Rehearsals, startRehearsals } from './rehearsals.ts'
 import { mustBeSeen, rehearse, type Verdict } from './rehearse.ts'

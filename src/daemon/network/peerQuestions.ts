@@ -2,11 +2,12 @@
  * Checks whether a node that sends no heartbeats is alive: runs all probes (ARP, ping, TCP) at once, and combines their results.
  * The code calls such a probe a question.
  */
-import type { Clock } from '../../agents/clock.ts'
-import { longestRoundMs } from '../../cluster/silence.ts'
-import { type Interface, interfaceNamed, isMine } from '../../hostNetwork.ts'
+
+import { type Interface, interfaceNamed, isMine } from '../../common/hostNetwork.ts'
+import { longestRoundMs } from '../../core/silence.ts'
+import type { Clock } from '../../system/clock.ts'
+import { type StartProbe, sshPort, type TryConnect } from '../../system/probe.ts'
 import { isRunning, listNetwork } from './interfaces.ts'
-import { type StartProbe, sshPort, type TryConnect } from './probe.ts'
 import {
   type Asked,
   answerIn,

@@ -1,10 +1,10 @@
 /** Runs one `ping` program for each address of the ping nodes in ha.cf. A reply shows that this node can reach the network. */
 
-import { type Clock, monotonicClock } from '../../agents/clock.ts'
-import { longLived, realChild, type SpawnChild } from '../../agents/longLived.ts'
-import { toInstall } from '../../agents/program.ts'
+import { isMine } from '../../common/hostNetwork.ts'
 import type { PingNode } from '../../config/settings.ts'
-import { isMine } from '../../hostNetwork.ts'
+import { type Clock, monotonicClock } from '../../system/clock.ts'
+import { longLived, realChild, type SpawnChild } from '../../system/longLived.ts'
+import { toInstall } from '../../system/program.ts'
 import { activeInterfaces } from './interfaces.ts'
 
 /** A ping node has answered a request. `atMs` is the monotonic time at which the request was sent. */

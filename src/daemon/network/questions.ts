@@ -3,7 +3,6 @@
  * has the addresses of a group. Reads the answers from the output of ping and arping (iputils). Pure.
  */
 import type { ServiceAddress } from '../../agents/address/serviceAddress.ts'
-import { toInstall } from '../../agents/program.ts'
 import {
   addressesOn,
   fullPrefix,
@@ -14,7 +13,8 @@ import {
   isMine,
   routesTo,
   subnetOf,
-} from '../../hostNetwork.ts'
+} from '../../common/hostNetwork.ts'
+import { toInstall } from '../../system/program.ts'
 import { isRunning } from './interfaces.ts'
 
 export interface ArpQuestion {

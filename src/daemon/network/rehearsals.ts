@@ -1,10 +1,10 @@
 /** Decides when to rehearse a take-over (`rehearse.ts`), and keeps the result, also over a reload or a restart of tandemd. */
 import { setMaxListeners } from 'node:events'
 import * as v from 'valibot'
-import { type Clock, monotonicClock } from '../../agents/clock.ts'
-import type { TextFiles } from '../../agents/durableFiles.ts'
+import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Membership, Peer } from '../../membership/membership.ts'
-import type { GroupName, NodeId } from '../../types.ts'
+import { type Clock, monotonicClock } from '../../system/clock.ts'
+import type { TextFiles } from '../../system/durableFiles.ts'
 import type { Rehearsal, Verdict } from './rehearse.ts'
 import { type Knowledge, nothingKnown } from './silentPeer.ts'
 

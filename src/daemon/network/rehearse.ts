@@ -3,14 +3,14 @@
  * the port of ssh. It finds out who answers them, and from that what the same probes would find after the peer had lost its power.
  */
 import { isIP } from 'node:net'
-import { longestRoundMs } from '../../cluster/silence.ts'
+import { interfaceNamed, isMine, routesTo, subnetOf } from '../../common/hostNetwork.ts'
+import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
-import { interfaceNamed, isMine, routesTo, subnetOf } from '../../hostNetwork.ts'
+import { longestRoundMs } from '../../core/silence.ts'
 import { safetyClass } from '../../resources/safetyClass.ts'
-import type { Group, GroupName, NodeId } from '../../types.ts'
+import { comesBack } from '../../system/probe.ts'
 import { isRunning, serviceAddresses, sourceAddress } from './interfaces.ts'
 import { isOwnAnswer, judge, type QuestionTools, startQuestion } from './peerQuestions.ts'
-import { comesBack } from './probe.ts'
 import { type Asked, deviceOf, type PeerQuestion, type ProbeResult, wayTo } from './questions.ts'
 import { type Knowledge, type PeerCheck, realTools } from './silentPeer.ts'
 

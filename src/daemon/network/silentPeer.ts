@@ -1,15 +1,16 @@
 /**
- * Checks whether a silent node is alive, or whether another host has the addresses of its groups. The core (`cluster.ts`) asks
+ * Checks whether a silent node is alive, or whether another host has the addresses of its groups. The core asks
  * for these checks and gets their results.
  */
 import { isIP } from 'node:net'
-import { type Clock, monotonicClock } from '../../agents/clock.ts'
-import { longestRoundMs } from '../../cluster/silence.ts'
-import { canonicalIpv6 } from '../../config/addresses.ts'
+import { canonicalIpv6 } from '../../common/addresses.ts'
+import { type HostNetwork, interfaceOf, isLinkLocal, isMine } from '../../common/hostNetwork.ts'
+import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
-import type { AskOutcome } from '../../events.ts'
-import { type HostNetwork, interfaceOf, isLinkLocal, isMine } from '../../hostNetwork.ts'
-import type { GroupName, NodeId } from '../../types.ts'
+import type { AskOutcome } from '../../core/events.ts'
+import { longestRoundMs } from '../../core/silence.ts'
+import { type Clock, monotonicClock } from '../../system/clock.ts'
+import { type Probe, realProbe, type StartProbe, sparingly, tryConnect } from '../../system/probe.ts'
 import {
   activeInterfaces,
   listNetwork,
@@ -20,7 +21,6 @@ import {
   updated,
 } from './interfaces.ts'
 import { askAll, type QuestionTools } from './peerQuestions.ts'
-import { type Probe, realProbe, type StartProbe, sparingly, tryConnect } from './probe.ts'
 import {
   decisive,
   isLoopback,

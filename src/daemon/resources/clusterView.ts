@@ -1,6 +1,6 @@
 /** What agents may know about the cluster. */
-import type { ClusterView } from '../../agents/clusterView.ts'
-import type { Cluster } from '../../cluster.ts'
+import type { ClusterView } from '../../agents/base/clusterView.ts'
+import type { Cluster } from '../../core/step.ts'
 
 export const clusterView = (state: () => Cluster): ClusterView => ({
   ownEpoch(group) {

@@ -1,20 +1,12 @@
 /** This node's copies of the DRBD devices that the groups use: their state, their problems, and what Tandem does about them. */
-import type { Bound, Host } from '../../agents/agent.ts'
-import type { Clock } from '../../agents/clock.ts'
+import type { Bound, Host } from '../../agents/base/agent.ts'
+import { done, failed } from '../../agents/base/results.ts'
 import { explainFailure } from '../../agents/drbd/commands.ts'
 import { isSameHost } from '../../agents/drbd/config.ts'
 import { everything } from '../../agents/drbd/events.ts'
 import { votesNeeded } from '../../agents/drbd/quorum.ts'
 import { readConfig } from '../../agents/drbd/readiness.ts'
-import {
-  copiesOn,
-  type DrbdProblem,
-  type DrbdReport,
-  problemOf,
-  reportOf,
-  whyNoMove,
-  whyNoTakeOver,
-} from '../../agents/drbd/report.ts'
+import { copiesOn, type DrbdProblem, problemOf, reportOf, whyNoMove, whyNoTakeOver } from '../../agents/drbd/report.ts'
 import {
   type Connection,
   connectionsOf,
@@ -30,10 +22,11 @@ import {
   primaryPeer,
   reachesAllCopies,
 } from '../../agents/drbd/state.ts'
-import { done, failed } from '../../agents/results.ts'
-import type { Cluster } from '../../cluster.ts'
-import type { Event } from '../../events.ts'
-import type { Group, GroupName, NodeId, Outcome } from '../../types.ts'
+import type { Group, GroupName, NodeId, Outcome } from '../../common/types.ts'
+import type { Event } from '../../core/events.ts'
+import type { Cluster } from '../../core/step.ts'
+import type { DrbdReport } from '../../protocol/status.ts'
+import type { Clock } from '../../system/clock.ts'
 
 export interface DrbdCopies {
   /** The state of each DRBD resource that is up on this node, for `tandem status`. */

@@ -1,10 +1,10 @@
 /** Whether the file systems of running groups could be unmounted now. If not, a move would stop the services and then be blocked. */
-import type { Bound, Host } from '../../agents/agent.ts'
+import type { Bound, Host } from '../../agents/base/agent.ts'
 import { findHolders, type Holder } from '../../agents/filesystem/holders.ts'
 import { mountOf } from '../../agents/filesystem/line.ts'
 import type { Service } from '../../agents/filesystem/stoppedFirst.ts'
+import type { Group, NodeId } from '../../common/types.ts'
 import { isStorage } from '../../resources/safetyClass.ts'
-import type { Group, NodeId } from '../../types.ts'
 
 /** How many holders a message names. */
 const mostNamed = 3

@@ -1,5 +1,5 @@
 /** How long each resource usually takes to start and to stop on this node, judged by the history. Forecasts use these times. */
-import type { HistoryRecord } from '../records/record.ts'
+import type { HistoryRecord } from '../../protocol/record.ts'
 
 export interface JobTimes {
   /** Takes each record, oldest first. */

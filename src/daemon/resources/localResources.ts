@@ -1,16 +1,24 @@
 /** Starts, stops and checks the resources of this node, each through its agent (the code that handles that kind of resource). */
 import type { AddressReport } from '../../agents/address/keeperState.ts'
-import type { Bound, DataReport, GroupPresence, Host, LastStop, NoAgent, ResourceTrouble } from '../../agents/agent.ts'
+import type {
+  Bound,
+  DataReport,
+  GroupPresence,
+  Host,
+  LastStop,
+  NoAgent,
+  ResourceTrouble,
+} from '../../agents/base/agent.ts'
+import { failed, type Hindrance, might, type Seen } from '../../agents/base/results.ts'
 import { createHost, type HostOptions } from '../../agents/host.ts'
 import { performJob } from '../../agents/perform.ts'
 import { bindContext } from '../../agents/resolve.ts'
-import { failed, type Hindrance, might, type Seen } from '../../agents/results.ts'
 import { bindHere } from '../../agents/startedBy.ts'
+import { leaseLeftAtMost, leaseSeconds } from '../../common/lease.ts'
+import type { Group, GroupName, Job, Outcome, Resource } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
-import type { Effect } from '../../events.ts'
-import { leaseLeftAtMost, leaseSeconds } from '../../lease.ts'
-import type { Group, GroupName, Job, Outcome, Resource } from '../../types.ts'
-import type { StatusProblem } from '../control/protocol.ts'
+import type { Effect } from '../../core/events.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
 import { type DrbdCopies, drbdCopies } from './copies.ts'
 import { whyNoUmount } from './heldMounts.ts'
 import { type Shortage, shortagesHere } from './readiness.ts'

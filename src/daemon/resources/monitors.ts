@@ -3,15 +3,15 @@
  * not run, looks at its systemd units instead: a package upgrade or a socket may have started a second copy.
  */
 
-import type { Clock } from '../../agents/clock.ts'
-import type { Seen } from '../../agents/results.ts'
-import { isInMaintenance } from '../../cluster/suspension.ts'
-import type { Cluster } from '../../cluster.ts'
+import type { Seen } from '../../agents/base/results.ts'
+import type { Group } from '../../common/types.ts'
 import { type Operations, usualOperations } from '../../config/operations.ts'
-import type { Event } from '../../events.ts'
+import type { Event } from '../../core/events.ts'
+import type { Cluster } from '../../core/step.ts'
+import { isInMaintenance } from '../../core/suspension.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
 import { holds, type Run } from '../../resources/run.ts'
-import type { Group } from '../../types.ts'
-import type { StatusProblem } from '../control/protocol.ts'
+import type { Clock } from '../../system/clock.ts'
 
 export interface MonitorOptions {
   readonly groups: readonly Group[]

@@ -3,14 +3,14 @@
  * DRBD copies, disk space and memory.
  */
 
-import type { DataReport, GroupPresence } from '../../agents/agent.ts'
-import { type Clock, monotonicClock, nowMs } from '../../agents/clock.ts'
-import { isInMaintenance } from '../../cluster/suspension.ts'
-import type { Cluster } from '../../cluster.ts'
+import type { DataReport, GroupPresence } from '../../agents/base/agent.ts'
+import type { GroupName, NodeFlag } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
-import type { Event } from '../../events.ts'
-import type { GroupName, NodeFlag } from '../../types.ts'
-import type { StatusProblem } from '../control/protocol.ts'
+import type { Event } from '../../core/events.ts'
+import type { Cluster } from '../../core/step.ts'
+import { isInMaintenance } from '../../core/suspension.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
+import { type Clock, monotonicClock, nowMs } from '../../system/clock.ts'
 import type { HeartbeatClient } from '../heartbeat/heartbeatClient.ts'
 import { noPeerHeard } from '../status/hearing.ts'
 import { watchCopies } from './copies.ts'

@@ -1,17 +1,17 @@
 /**
  * Checks from time to time whether this node could take over groups: whether the groups that do not run here could start here, and
- * whether there is enough disk space and memory. `tandem status` and the log show the results. The core (`cluster.ts`) uses them to
+ * whether there is enough disk space and memory. `tandem status` and the log show the results. The core uses them to
  * avoid moving a running group to a node that cannot start it.
  */
 
 import { statfs } from 'node:fs/promises'
-import type { Clock } from '../../agents/clock.ts'
-import type { Hindrance } from '../../agents/results.ts'
-import { isInMaintenance } from '../../cluster/suspension.ts'
-import type { Cluster } from '../../cluster.ts'
-import type { Event } from '../../events.ts'
-import type { Group, GroupName, NodeFlag } from '../../types.ts'
-import type { StatusProblem } from '../control/protocol.ts'
+import type { Hindrance } from '../../agents/base/results.ts'
+import type { Group, GroupName, NodeFlag } from '../../common/types.ts'
+import type { Event } from '../../core/events.ts'
+import type { Cluster } from '../../core/step.ts'
+import { isInMaintenance } from '../../core/suspension.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
+import type { Clock } from '../../system/clock.ts'
 
 export interface ReadinessOptions {
   readonly groups: readonly Group[]

@@ -2,11 +2,12 @@
  * Warns of groups that stop too slowly, judged by their past stops on this node. A node that is cut off begins to stop its groups
  * after warntime, and another node starts them after deadtime. If the stop is not finished by then, the group runs on two nodes.
  */
+
+import type { Group } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import { lateStop, mustStopWhenIsolated } from '../../config/timing.ts'
-import type { Group } from '../../types.ts'
-import type { StatusProblem } from '../control/protocol.ts'
-import type { HistoryRecord, RecordQuery } from '../records/record.ts'
+import type { HistoryRecord, RecordQuery } from '../../protocol/record.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
 
 export interface StopTimes {
   add(record: HistoryRecord): void

@@ -1,6 +1,7 @@
 /** What the tests of the power switches mean for the promise of a take-over. */
-import type { TextFiles } from '../../agents/durableFiles.ts'
-import type { NodeId } from '../../types.ts'
+
+import type { NodeId } from '../../common/types.ts'
+import type { TextFiles } from '../../system/durableFiles.ts'
 import type { Fencer } from '../fencing/fencer.ts'
 import type { FenceFacts } from './outlook.ts'
 

@@ -1,13 +1,14 @@
 /**
- * The past of each group: since when it is in its present state, its former owner, and its take-overs. The core (`cluster.ts`)
+ * The past of each group: since when it is in its present state, its former owner, and its take-overs. The core
  * keeps only the present state.
  */
-import { claimHere, claimOf, holders, holdersChanged } from '../../cluster/claims.ts'
-import type { Cluster } from '../../cluster.ts'
-import { isFailure } from '../../reasons.ts'
+
+import { isFailure } from '../../common/reasons.ts'
+import type { Assignment, Group, NodeId } from '../../common/types.ts'
+import { claimHere, claimOf, holders, holdersChanged } from '../../core/claims.ts'
+import type { Cluster } from '../../core/step.ts'
+import type { GroupStatus } from '../../protocol/status.ts'
 import { sameEpoch } from '../../resources/epoch.ts'
-import type { Assignment, Group, NodeId } from '../../types.ts'
-import type { GroupStatus } from '../control/protocol.ts'
 
 export interface GroupHistory {
   /** Called each time the core has processed all waiting events. */

@@ -6,12 +6,13 @@
  * has not heard it for a deadtime, while another node has heard it recently.
  */
 
-import type { Cluster } from '../../cluster.ts'
+import type { NodeId, Timing } from '../../common/types.ts'
+import { listed } from '../../common/words.ts'
+import type { Cluster } from '../../core/step.ts'
 import type { Hearing } from '../../membership/beatStats.ts'
 import { hasOtherVersion } from '../../membership/membership.ts'
-import { listed } from '../../note.ts'
-import type { NodeId, Timing } from '../../types.ts'
-import type { CutStatus, HearingStatus, HearState } from '../control/protocol.ts'
+import type { CutStatus, HearingStatus, HearState } from '../../protocol/status.ts'
+import type { Listening } from '../heartbeat/linkStatus.ts'
 
 export interface HearingFacts {
   readonly self: NodeId
@@ -21,19 +22,6 @@ export interface HearingFacts {
   readonly forMs: number
   readonly hearing: Hearing
   readonly ears: Pick<Listening, 'device' | 'port'>
-}
-
-/** Where this node listens for heartbeats, and how many datagrams it has refused. */
-export interface Listening {
-  /** Open links and their addresses, in words. */
-  readonly listening: readonly string[]
-  /** The number of refused datagrams for each reason. */
-  readonly refused: Readonly<Record<string, number>>
-  /** Device and port of the first link, for the tcpdump command that a message recommends to the operator. */
-  readonly device: string
-  readonly port: number
-  /** tandemd has not read the recent messages of the heartbeat process. */
-  readonly isBehind?: boolean
 }
 
 /** The report of one node (`listener`) on when it last received a heartbeat from each other node. */

@@ -1,7 +1,8 @@
 /** A status is pasted into tickets, and the web page can be open to a network. So neither shows the passwords of resources. */
-import { withoutPasswords } from '../../config/untrustedText.ts'
-import { shellWord } from '../../shellWord.ts'
-import type { Group } from '../../types.ts'
+
+import { shellWord } from '../../common/shellWord.ts'
+import type { Group } from '../../common/types.ts'
+import { withoutPasswords } from '../../common/untrustedText.ts'
 
 /** Hides the passwords wherever a resource or one of its arguments occurs in this answer. The answer must be plain JSON data. */
 export function withHiddenPasswords<T>(answer: T, groups: readonly Group[]): T {

@@ -4,18 +4,26 @@
  * The waiting node rehearses its checks (`network/rehearse.ts`, `fencing/powerTests.ts`), and sends the result in its heartbeats. So
  * both nodes give the same answer.
  */
-import { flagsHere } from '../../cluster/claims.ts'
-import { pingsReachedBy } from '../../cluster/connectivity.ts'
-import { firstTurn } from '../../cluster/fencing.ts'
-import { policyTowards } from '../../cluster/silence.ts'
-import { fenceAgainMs } from '../../cluster/state.ts'
-import { byMajority, isPair, majorityOf } from '../../cluster/votes.ts'
-import type { Cluster } from '../../cluster.ts'
+
+import {
+  type Group,
+  type NodeFlag,
+  type NodeFlags,
+  type NodeId,
+  noNodeFlags,
+  type SplitPolicy,
+} from '../../common/types.ts'
+import { flagsHere } from '../../core/claims.ts'
+import { pingsReachedBy } from '../../core/connectivity.ts'
+import { firstTurn } from '../../core/fencing.ts'
+import { policyTowards } from '../../core/silence.ts'
+import { fenceAgainMs } from '../../core/state.ts'
+import type { Cluster } from '../../core/step.ts'
+import { byMajority, isPair, majorityOf } from '../../core/votes.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
 import { hasData, safetyClass } from '../../resources/safetyClass.ts'
-import { type Group, type NodeFlag, type NodeFlags, type NodeId, noNodeFlags, type SplitPolicy } from '../../types.ts'
-import type { StatusProblem } from '../control/protocol.ts'
+import type { Outlook } from '../../views/groupStatus.ts'
 import type { Verdict } from '../network/rehearse.ts'
-import type { Outlook } from './groupStatus.ts'
 
 export interface FenceFacts {
   /** Whether the power switches of the node passed their last test here; undefined: they have not been tested yet. */

@@ -1,11 +1,11 @@
 /** For `tandem status`: network problems of this node (such as silent ping nodes), and whether each group is up or down. Pure. */
 
-import { lacksCarrier, pingsReachedBy } from '../../cluster/connectivity.ts'
-import { mustAsk, silenceText } from '../../cluster/silence.ts'
-import type { Cluster } from '../../cluster.ts'
+import { isolatedText } from '../../common/reasons.ts'
+import { lacksCarrier, pingsReachedBy } from '../../core/connectivity.ts'
+import { mustAsk, silenceText } from '../../core/silence.ts'
+import type { Cluster } from '../../core/step.ts'
 import { hasOtherVersion } from '../../membership/membership.ts'
-import { isolatedText } from '../../reasons.ts'
-import type { GroupStatus, NodeStatus, PingStatus, Status, StatusProblem } from '../control/protocol.ts'
+import type { PingStatus, StatusProblem } from '../../protocol/status.ts'
 
 /** A ping node is up if it has answered within warntime: the core uses the same limit. */
 export function pingStatus(c: Cluster, nowMs: number): readonly PingStatus[] {
@@ -86,38 +86,3 @@ function differences(c: Cluster): readonly StatusProblem[] {
     })),
   ]
 }
-
-/** Heartbeats of the node arrive at this node. */
-export const isHeard = ({ state }: NodeStatus): boolean => state !== 'dead' && state !== 'unseen'
-
-export const isFailed = ({ state }: GroupStatus): boolean => ['failed', 'blocked', 'stuck'].includes(state)
-
-/** True if all resources of the group run on some node. */
-export const isServing = ({ state }: GroupStatus): boolean => state === 'running' || state === 'alone'
-
-/**
- * True if clients have no service, although no operator has stopped the group. That includes a group on an unreachable node,
- * because we cannot tell whether it works. It excludes a group that a restarted tandemd is still checking, because that usually
- * runs.
- */
-export const isDown = (group: GroupStatus): boolean =>
-  !isServing(group) && group.state !== 'halted' && !(group.state === 'unknown' && group.on.length > 0)
-
-/** Describes the group that is down, for the first line of `tandem status`. If several are down, a failed one is preferred. */
-export function downText(groups: readonly GroupStatus[]): string | undefined {
-  const down = groups.filter(isDown)
-  const worst = down.find(isFailed) ?? down.find(({ on }) => on.length === 0) ?? down[0]
-  if (worst === undefined) return undefined
-  const { name, state, on, why } = worst
-  if (state === 'unknown') return `${name} runs on no node that this node hears`
-  if (state === 'failed') return `${name} has failed`
-  // A starting group has a `why` only if its start is held up, so some of its resources are still stopped.
-  if (state === 'starting' && why !== undefined) return `${name} runs only in part on ${on.join(' and ')}`
-  return `${name} is ${state}${isFailed(worst) || on.length === 0 ? '' : ` on ${on.join(' and ')}`}`
-}
-
-/** The group runs on one node, and another node can take it over. */
-export const isWell = ({ state, on }: GroupStatus): boolean => state === 'running' && on.length < 2
-
-export const verdictOf = (group: GroupStatus): Status['state'] =>
-  isDown(group) ? 'down' : isWell(group) ? 'ok' : 'degraded'

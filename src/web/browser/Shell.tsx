@@ -1,8 +1,8 @@
 /** The top line, the title and icon of the tab, and the view that the address names: `#what-if...` or the status. */
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
-import { clockOf } from '../../cli/terminal.ts'
-import type { Connection } from './connection.ts'
-import { type Sign, shapes } from './Mark.tsx'
+import { clockOf } from '../../views/localTime.ts'
+import type { Connection } from './shared/connection.ts'
+import { type Sign, shapes } from './shared/Mark.tsx'
 import { bandOf } from './status/band.ts'
 import { StatusView } from './status/StatusView.tsx'
 import { WhatIf } from './whatIf/WhatIf.tsx'

@@ -1,8 +1,8 @@
 /** Starts the page, and draws it again after each update. */
 import './styles.css'
 import { render } from 'preact'
-import { type Connection, connect } from './connection.ts'
 import { Shell } from './Shell.tsx'
+import { type Connection, connect } from './shared/connection.ts'
 
 /** The first update usually comes within this time. To draw an empty page before it would only delay it. */
 const firstUpdateMs = 100

@@ -1,8 +1,8 @@
 /** Sends one request to the monitoring socket of tandemd. Nothing that a web client has sent is ever part of a request. */
 import { connect } from 'node:net'
 import { hostname } from 'node:os'
-import { readJsonLines } from '../../daemon/jsonLines.ts'
-import { answerLimitMs, type NoAnswer } from '../update.ts'
+import { answerLimitMs, type NoAnswer } from '../../protocol/update.ts'
+import { readJsonLines } from '../../system/jsonLines.ts'
 
 type Request = { readonly verb: 'overview'; readonly after?: number } | { readonly verb: 'model' }
 

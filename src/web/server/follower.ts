@@ -3,8 +3,8 @@
  * clients cause the same work in tandemd as one, and no client causes none.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Overview } from '../../daemon/status/overview.ts'
-import type { Update } from '../update.ts'
+import type { Overview } from '../../protocol/overview.ts'
+import type { Update } from '../../protocol/update.ts'
 import type { AskDaemon } from './askDaemon.ts'
 
 export interface Follower {

@@ -1,8 +1,9 @@
 /** The entry point of bin/tandem-page. systemd starts it when a client connects to tandem-page.socket, and it ends when idle. */
-import '../../noDebugger.ts'
+import '../../system/noDebugger.ts'
 import { parseArgs } from 'node:util'
-import { exit, usualFolders } from '../../daemon/control/protocol.ts'
-import { keepOutputWhole } from '../../wholeOutput.ts'
+import { exit } from '../../common/exitCodes.ts'
+import { usualFolders } from '../../common/folders.ts'
+import { keepOutputWhole } from '../../system/wholeOutput.ts'
 import { servePage } from './servePage.ts'
 
 /** systemd passes its sockets from this file descriptor on: see sd_listen_fds(3). */

@@ -1,8 +1,8 @@
 /** The paths of the server, and their answers. */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { metricsText } from '../../daemon/status/metrics.ts'
-import type { NoAnswer, Update } from '../update.ts'
+import type { NoAnswer, Update } from '../../protocol/update.ts'
+import { metricsText } from '../../views/metrics.ts'
 import type { AskDaemon } from './askDaemon.ts'
 import { type Handler, type KeepOpen, limits } from './connections.ts'
 import { newFollower } from './follower.ts'

@@ -1,5 +1,5 @@
 /** The JSON Schema of `/status.json` and `tandem status --json`. docs/status.schema.json is a copy, which a test compares. */
-import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../daemon/control/protocol.ts'
+import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../protocol/status.ts'
 import { flag, list, number, object, oneOf, optional, record, type Schema, text, time } from './jsonSchema.ts'
 
 const names = (about?: string) => list<readonly string[]>(text(), about)

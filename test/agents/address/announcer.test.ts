@@ -1,7 +1,7 @@
 /** When service addresses are announced, and the frames of the announcements. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import { advertisementFrame, announcer, arpFrames, onesComplement } from '../../../src/agents/address/announcer.ts'
-import { longLived } from '../../../src/agents/longLived.ts'
+import { longLived } from '../../../src/system/longLived.ts'
 import { type FakeChildren, type FakeClock, fakeChildren, fakeClock } from '../fakes.ts'
 
 let clock: FakeClock

@@ -2,8 +2,8 @@
 import { addressKeeper } from '../../../src/agents/address/keeper.ts'
 import type { AddressReport } from '../../../src/agents/address/keeperState.ts'
 import type { ServiceAddress } from '../../../src/agents/address/serviceAddress.ts'
-import { defaultTimeouts } from '../../../src/agents/agent.ts'
-import { longLived } from '../../../src/agents/longLived.ts'
+import { defaultTimeouts } from '../../../src/agents/base/agent.ts'
+import { longLived } from '../../../src/system/longLived.ts'
 import { fakeChildren, fakeClock } from '../fakes.ts'
 import { fakeKernel } from './fakeKernel.ts'
 

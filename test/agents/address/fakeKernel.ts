@@ -1,6 +1,6 @@
 /** Simulates the parts of the kernel and of `ip -force -j -batch -` that the address keeper uses. */
-import type { Clock } from '../../../src/agents/clock.ts'
-import type { ChildEvents } from '../../../src/agents/longLived.ts'
+import type { Clock } from '../../../src/system/clock.ts'
+import type { ChildEvents } from '../../../src/system/longLived.ts'
 
 interface Entry {
   address: string

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { deleteLine, replaceLine, routeQuestions } from '../../../src/agents/address/ipBatch.ts'
 import type { PlacedAddress } from '../../../src/agents/address/serviceAddress.ts'
-import { routesTo } from '../../../src/hostNetwork.ts'
+import { routesTo } from '../../../src/common/hostNetwork.ts'
 
 const none = '[ ]'
 const connected = '{"dst":"10.0.0.0/16","dev":"eth0","prefsrc":"10.0.0.1"}'

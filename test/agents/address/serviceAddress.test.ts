@@ -2,14 +2,14 @@ import { isIPv6 } from 'node:net'
 import { fc, test as property } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
 import { parseServiceAddress, place, type ServiceAddress } from '../../../src/agents/address/serviceAddress.ts'
-import { canonicalIpv6, edgesOf } from '../../../src/config/addresses.ts'
+import { canonicalIpv6, edgesOf } from '../../../src/common/addresses.ts'
 import {
   type Interface,
   readInterfaces,
   readRoutes,
   type ShownAddress,
   subnetContains,
-} from '../../../src/hostNetwork.ts'
+} from '../../../src/common/hostNetwork.ts'
 
 describe('parseServiceAddress', () => {
   const nine = { family: 4, address: '10.0.0.9' }

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import type { NodeId } from '../../../src/types.ts'
+import type { NodeId } from '../../../src/common/types.ts'
 import { bindDrbd, fakeHost } from './fakeDrbd.ts'
 import { configFile, hasDrbdadm, mesh, oneVolume, runDrbdadm, testFolder, threeHosts } from './nine.ts'
 

@@ -1,10 +1,12 @@
 /** A host with a simulated DRBD resource r0, with the exit codes and messages of the real tools. */
 
-import type { BindContext, Bound, Host, RunRequest } from '../../../src/agents/agent.ts'
+import type { BindContext, Bound, Host } from '../../../src/agents/base/agent.ts'
+import { isProblem } from '../../../src/agents/base/results.ts'
 import { drbd as agent } from '../../../src/agents/drbd/drbd.ts'
 import { absorbLine, type DrbdStates } from '../../../src/agents/drbd/state.ts'
-import { type End, isProblem, type Ran } from '../../../src/agents/results.ts'
-import type { Outcome } from '../../../src/types.ts'
+import type { Outcome } from '../../../src/common/types.ts'
+import type { End, Ran } from '../../../src/system/ran.ts'
+import type { RunRequest } from '../../../src/system/runner.ts'
 import { type FakeClock, fakeClock } from '../fakes.ts'
 
 export interface FakeDrbd {

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import { absorbLine, type DrbdState, type DrbdStates } from '../../../src/agents/drbd/state.ts'
-import { findProgram } from '../../../src/agents/program.ts'
+import { findProgram } from '../../../src/system/program.ts'
 import { type FakeHost, fakeHost } from './fakeDrbd.ts'
 
 export interface Peer {

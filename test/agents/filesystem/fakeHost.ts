@@ -1,9 +1,11 @@
 /** A host for tests of Filesystem: mounts, programs and time are simulated. */
 import { expect } from 'vitest'
-import type { Bound, Host, RunRequest } from '../../../src/agents/agent.ts'
+import type { Bound, Host } from '../../../src/agents/base/agent.ts'
+import { isProblem } from '../../../src/agents/base/results.ts'
 import { bindFilesystem, type FilesystemOptions } from '../../../src/agents/filesystem/filesystem.ts'
-import { type End, isProblem, type Ran } from '../../../src/agents/results.ts'
-import type { GroupName, NodeId } from '../../../src/types.ts'
+import type { GroupName, NodeId } from '../../../src/common/types.ts'
+import type { End, Ran } from '../../../src/system/ran.ts'
+import type { RunRequest } from '../../../src/system/runner.ts'
 import { type FakeClock, fakeClock } from '../fakes.ts'
 
 export const noLease = { holdUntilMs: undefined }

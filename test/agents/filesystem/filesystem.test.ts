@@ -1,6 +1,6 @@
 /** Starts and monitors Filesystem on a simulated host. */
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { Ran } from '../../../src/agents/results.ts'
+import type { Ran } from '../../../src/system/ran.ts'
 import { bind, drbd, ended, exited, type FakeHost, fakeHost, hung, looked, noLease, why } from './fakeHost.ts'
 
 let fake: FakeHost

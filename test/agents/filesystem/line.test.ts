@@ -1,9 +1,9 @@
 /** A file system that depends on other resources of its line. */
 import { beforeEach, describe, expect, test } from 'vitest'
+import { isProblem } from '../../../src/agents/base/results.ts'
 import { filesystem } from '../../../src/agents/filesystem/filesystem.ts'
 import { earlyContext } from '../../../src/agents/resolve.ts'
-import { isProblem } from '../../../src/agents/results.ts'
-import type { NodeId, Resource } from '../../../src/types.ts'
+import type { NodeId, Resource } from '../../../src/common/types.ts'
 import { bind, drbd, ended, exited, type FakeHost, fakeHost, looked, noLease, why } from './fakeHost.ts'
 
 let fake: FakeHost

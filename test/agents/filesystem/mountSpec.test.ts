@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
+import { isProblem } from '../../../src/agents/base/results.ts'
 import { parseMountSpec } from '../../../src/agents/filesystem/mountSpec.ts'
-import { isProblem } from '../../../src/agents/results.ts'
 
 const parse = (words: string) => parseMountSpec(words.split('::'))
 const device = (path: string) => ({ type: 'device', path })

@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest'
+import { isProblem } from '../../../src/agents/base/results.ts'
 import { mountStatus } from '../../../src/agents/filesystem/health.ts'
 import { parseMountinfo } from '../../../src/agents/filesystem/mountinfo.ts'
 import { parseMountSpec } from '../../../src/agents/filesystem/mountSpec.ts'
 import { findMounts, type Paths, readPaths } from '../../../src/agents/filesystem/mountState.ts'
 import { planStart } from '../../../src/agents/filesystem/start.ts'
-import { isProblem, type Ran } from '../../../src/agents/results.ts'
+import type { Ran } from '../../../src/system/ran.ts'
 
 const system = '1 1 8:1 / / rw - ext4 /dev/sda1 rw'
 const drbd = (point: string, flags = 'rw', superFlags = 'rw') =>

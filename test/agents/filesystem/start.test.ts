@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { mountHint, readAccess, readCheck } from '../../../src/agents/filesystem/start.ts'
-import type { End, Ran } from '../../../src/agents/results.ts'
+import type { End, Ran } from '../../../src/system/ran.ts'
 
 const exited = (code: number, output = ''): Partial<Ran> => ({ end: { by: 'exit', code }, output })
 

@@ -3,10 +3,10 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { onTestFinished } from 'vitest'
-import type { BindContext, Host } from '../../../src/agents/agent.ts'
-import { textFiles } from '../../../src/agents/durableFiles.ts'
+import type { BindContext, Host } from '../../../src/agents/base/agent.ts'
 import { type Folder, type Kept, readFolder } from '../../../src/agents/keep/folder.ts'
-import type { GroupName, NodeId } from '../../../src/types.ts'
+import type { GroupName, NodeId } from '../../../src/common/types.ts'
+import { textFiles } from '../../../src/system/durableFiles.ts'
 
 export const context: BindContext = {
   resource: 'keep',

@@ -3,10 +3,10 @@ import { chmodSync, chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { readCredentials } from '../../../src/agents/mysqlrole/credentials.ts'
-import { keys } from '../../../src/agents/mysqlrole/settings.ts'
+import { readCredentials } from '../../../src/agents/mysql/credentials.ts'
+import { keys } from '../../../src/agents/mysql/settings.ts'
 import { type KeyValue, operationsWith } from '../../../src/config/operations.ts'
-import { hostFacts } from '../../../src/daemon/files/readFiles.ts'
+import { hostFacts } from '../../../src/files/readFiles.ts'
 import { haCfWith, read } from '../../config/reading.ts'
 
 let dir: string

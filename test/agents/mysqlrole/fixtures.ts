@@ -1,8 +1,8 @@
 /** States of databases for tests. Each test sets only what matters to it. */
-import { type DatabaseState, stateOf } from '../../../src/agents/mysqlrole/databaseState.ts'
-import type { Sighting } from '../../../src/agents/mysqlrole/memory.ts'
-import type { Situation } from '../../../src/agents/mysqlrole/promotionRule.ts'
-import type { Row } from '../../../src/agents/mysqlrole/session.ts'
+import { type DatabaseState, stateOf } from '../../../src/agents/mysql/databaseState.ts'
+import type { Sighting } from '../../../src/agents/mysql/memory.ts'
+import type { Situation } from '../../../src/agents/mysql/promotionRule.ts'
+import type { Row } from '../../../src/agents/mysql/session.ts'
 
 export interface Options {
   readonly id?: number

@@ -9,7 +9,7 @@ import {
   parseGtids,
   subtract,
   union,
-} from '../../../src/agents/mysqlrole/gtids.ts'
+} from '../../../src/agents/mysql/gtids.ts'
 
 const uuid = '3e11fa47-71ca-11e1-9e33-c80aa9429562'
 const other = '4350f323-7565-4e59-8763-4b1b83a0ce0e'

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fc, test as property } from '@fast-check/vitest'
 import { afterAll, describe, expect, test } from 'vitest'
-import { readOptionFile } from '../../../src/agents/mysqlrole/optionFile.ts'
+import { readOptionFile } from '../../../src/agents/mysql/optionFile.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'tandem-options-'))
 afterAll(() => rmSync(dir, { recursive: true }))

@@ -5,7 +5,7 @@ import {
   decidePromotion,
   hasAppliedAll,
   type Situation,
-} from '../../../src/agents/mysqlrole/promotionRule.ts'
+} from '../../../src/agents/mysql/promotionRule.ts'
 import { healthyRow, healthySighting, mariadb, orphanRow, situation } from './fixtures.ts'
 
 const alpha = (made: Parameters<typeof mariadb>[0]) => new Map([['alpha', mariadb({ state: '0-1-50', ...made })]])

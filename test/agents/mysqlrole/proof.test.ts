@@ -1,9 +1,9 @@
 /** What a replica must show before its promotion, and answers of servers that are easy to misread. */
 import { expect, test } from 'vitest'
-import { nextStep } from '../../../src/agents/mysqlrole/promote.ts'
-import { decidePromotion, type Situation } from '../../../src/agents/mysqlrole/promotionRule.ts'
-import { statusOf } from '../../../src/agents/mysqlrole/status.ts'
-import { sightingOf } from '../../../src/agents/mysqlrole/upkeep.ts'
+import { nextStep } from '../../../src/agents/mysql/promote.ts'
+import { decidePromotion, type Situation } from '../../../src/agents/mysql/promotionRule.ts'
+import { statusOf } from '../../../src/agents/mysql/status.ts'
+import { sightingOf } from '../../../src/agents/mysql/upkeep.ts'
 import { healthyRow, healthySighting, mariadb, mysqlReplica, orphanRow, situation } from './fixtures.ts'
 
 const uuid = 'a83a584b-0120-11f2-b520-02fc00000001'

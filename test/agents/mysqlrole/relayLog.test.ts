@@ -1,6 +1,6 @@
 /** The steps that apply all received transactions before a promotion. */
 import { expect, test } from 'vitest'
-import { nextStep, type Step, type Target } from '../../../src/agents/mysqlrole/promote.ts'
+import { nextStep, type Step, type Target } from '../../../src/agents/mysql/promote.ts'
 import { healthyRow, mariadb, orphanRow } from './fixtures.ts'
 
 const step = (row: Readonly<Record<string, unknown>>, target: Target = 'received', applied = '0-1-50'): Step => {

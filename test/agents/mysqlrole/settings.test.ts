@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { keys, readMysqlSettings } from '../../../src/agents/mysqlrole/settings.ts'
+import { keys, readMysqlSettings } from '../../../src/agents/mysql/settings.ts'
 import type { KeyValue } from '../../../src/config/operations.ts'
 import { operationsWith } from '../../../src/config/operations.ts'
 

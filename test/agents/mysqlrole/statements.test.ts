@@ -1,7 +1,7 @@
 /** The form of the statements. `npm run test:mysql` runs them on real servers. */
 import { describe, expect, test } from 'vitest'
-import { stateOf } from '../../../src/agents/mysqlrole/databaseState.ts'
-import { flavourOf, statementsFor, unsupported } from '../../../src/agents/mysqlrole/statements.ts'
+import { stateOf } from '../../../src/agents/mysql/databaseState.ts'
+import { flavourOf, statementsFor, unsupported } from '../../../src/agents/mysql/statements.ts'
 
 const source = { host: '10.0.0.1', port: 3306, user: 'repl', password: "it's" }
 const mariadb = '10.11.19-MariaDB-0+deb12u1-log'

@@ -1,9 +1,9 @@
 /** What a node does with its own database, what it records about the primary, and what status shows. */
 import { describe, expect, test } from 'vitest'
-import type { GroupPresence } from '../../../src/agents/agent.ts'
-import type { Situation } from '../../../src/agents/mysqlrole/promotionRule.ts'
-import { statusOf } from '../../../src/agents/mysqlrole/status.ts'
-import { nextTask, sightingOf } from '../../../src/agents/mysqlrole/upkeep.ts'
+import type { GroupPresence } from '../../../src/agents/base/agent.ts'
+import type { Situation } from '../../../src/agents/mysql/promotionRule.ts'
+import { statusOf } from '../../../src/agents/mysql/status.ts'
+import { nextTask, sightingOf } from '../../../src/agents/mysql/upkeep.ts'
 import { healthyRow, healthySighting, mariadb, orphanRow, situation } from './fixtures.ts'
 
 const primary = (made: Parameters<typeof mariadb>[0] = {}) =>

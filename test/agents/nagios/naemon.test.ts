@@ -3,14 +3,16 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, utimesSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { dirname } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import type { BindContext, Host, RunRequest } from '../../../src/agents/agent.ts'
-import { monotonicClock } from '../../../src/agents/clock.ts'
+import type { BindContext, Host } from '../../../src/agents/base/agent.ts'
+import { isProblem } from '../../../src/agents/base/results.ts'
 import { checkHealth, judgeHealth } from '../../../src/agents/nagios/health.ts'
 import { loadMainConfig, type MainConfig } from '../../../src/agents/nagios/mainConfig.ts'
 import { lackingPrograms, neededPrograms } from '../../../src/agents/nagios/programs.ts'
 import { findWarnings } from '../../../src/agents/nagios/warnings.ts'
-import { isProblem, type Ran } from '../../../src/agents/results.ts'
-import { runner } from '../../../src/agents/runner.ts'
+import { monotonicClock } from '../../../src/system/clock.ts'
+import type { Ran } from '../../../src/system/ran.ts'
+import type { RunRequest } from '../../../src/system/runner.ts'
+import { runner } from '../../../src/system/runner.ts'
 
 const root = realpathSync(mkdtempSync(`${tmpdir()}/tandem-naemon-`))
 afterAll(() => rmSync(root, { recursive: true }))

@@ -1,9 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import type { BindContext, Bound, Host, RunRequest } from '../../../src/agents/agent.ts'
+import type { BindContext, Bound, Host } from '../../../src/agents/base/agent.ts'
+import { isProblem } from '../../../src/agents/base/results.ts'
 import { judgeHealth } from '../../../src/agents/nagios/health.ts'
 import { readMainConfig } from '../../../src/agents/nagios/mainConfig.ts'
 import { nagios } from '../../../src/agents/nagios/nagios.ts'
-import { isProblem, type Ran } from '../../../src/agents/results.ts'
+import type { Ran } from '../../../src/system/ran.ts'
+import type { RunRequest } from '../../../src/system/runner.ts'
 
 const ran = (output: string, code = 0): Ran =>
   ({ ok: code === 0, end: { by: 'exit', code }, output, command: 'perl' }) as unknown as Ran

@@ -2,10 +2,10 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { afterAll, expect, test } from 'vitest'
-import type { Host } from '../../../src/agents/agent.ts'
-import { monotonicClock } from '../../../src/agents/clock.ts'
+import type { Host } from '../../../src/agents/base/agent.ts'
 import { lackingPrograms, neededPrograms } from '../../../src/agents/nagios/programs.ts'
-import { runner } from '../../../src/agents/runner.ts'
+import { monotonicClock } from '../../../src/system/clock.ts'
+import { runner } from '../../../src/system/runner.ts'
 
 const dir = realpathSync(mkdtempSync(`${tmpdir()}/tandem-programs-`))
 afterAll(() => rmSync(dir, { recursive: true }))

@@ -6,10 +6,11 @@ import { createServer as createTcp } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { AskWeb, BindContext, Bound, Host, RunRequest } from '../../../src/agents/agent.ts'
-import { isProblem } from '../../../src/agents/results.ts'
-import { askWeb, checkPort, isStatusList, judgeAnswer, webui } from '../../../src/agents/webui.ts'
+import type { AskWeb, BindContext, Bound, Host } from '../../../src/agents/base/agent.ts'
+import { isProblem } from '../../../src/agents/base/results.ts'
+import { askWeb, checkPort, isStatusList, judgeAnswer, webui } from '../../../src/agents/webui/webui.ts'
 import { usualOperations } from '../../../src/config/operations.ts'
+import type { RunRequest } from '../../../src/system/runner.ts'
 
 const closing: (() => void)[] = []
 afterEach(() => {

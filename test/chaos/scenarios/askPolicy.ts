@@ -3,7 +3,7 @@
  * and no node may take a group from a peer that may be alive.
  */
 
-import { between } from '../../../src/simulator/random.ts'
+import { between } from '../../../src/forecast/hosts/random.ts'
 import { inNetwork } from '../../hosts/place.ts'
 import { nowMs, run, sleep, until } from '../../hosts/shell.ts'
 import { status, type TestNode } from '../../integration/nodeLab.ts'

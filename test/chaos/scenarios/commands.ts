@@ -1,6 +1,6 @@
 /** Commands of the administrator, also contradictory ones, and the replacement of the key. */
 
-import { between, pick } from '../../../src/simulator/random.ts'
+import { between, pick } from '../../../src/forecast/hosts/random.ts'
 import { nowMs, sleep, until } from '../../hosts/shell.ts'
 import { behave, configure, misbehave, status } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, nodesRunning, nodesWithAddress, waitUntilStable } from '../check.ts'

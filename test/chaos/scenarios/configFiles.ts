@@ -1,7 +1,7 @@
 /** Configuration changes that reach the nodes one after the other, in random order, while other events happen. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { between, pick } from '../../../src/simulator/random.ts'
+import { between, pick } from '../../../src/forecast/hosts/random.ts'
 import { longestGap } from '../../hosts/observer.ts'
 import { nowMs, peek, sleep, until } from '../../hosts/shell.ts'
 import { type TestNode, type } from '../../integration/nodeLab.ts'

@@ -1,6 +1,6 @@
 /** Faults of single links. While some heartbeats arrive, nothing may move. */
 
-import { between, pick } from '../../../src/simulator/random.ts'
+import { between, pick } from '../../../src/forecast/hosts/random.ts'
 import { inNetwork } from '../../hosts/place.ts'
 import { nowMs, run, sleep } from '../../hosts/shell.ts'
 import { status, type TestNode } from '../../integration/nodeLab.ts'

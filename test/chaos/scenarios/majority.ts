@@ -1,6 +1,6 @@
 /** Three nodes. A node that most others do not hear must stop its groups before the others take them over. */
 
-import { between, chance, pick } from '../../../src/simulator/random.ts'
+import { between, chance, pick } from '../../../src/forecast/hosts/random.ts'
 import { nowMs, sleep, until } from '../../hosts/shell.ts'
 import type { TestNode } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, nodesWithAddress, nothingActive, waitUntilStable } from '../check.ts'

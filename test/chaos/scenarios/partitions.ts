@@ -4,7 +4,7 @@
  * reach the ping node but nothing passes between them.
  */
 
-import { between, chance, pick } from '../../../src/simulator/random.ts'
+import { between, chance, pick } from '../../../src/forecast/hosts/random.ts'
 import { nowMs, sleep, until } from '../../hosts/shell.ts'
 import { logMark, type TestNode } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, nodesRunning, nodesWithAddress, overlapsSince, waitUntilStable } from '../check.ts'

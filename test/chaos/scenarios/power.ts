@@ -1,6 +1,6 @@
 /** Power losses and a full disk. */
 
-import { between, chance, pick } from '../../../src/simulator/random.ts'
+import { between, chance, pick } from '../../../src/forecast/hosts/random.ts'
 import { nowMs, sleep, until } from '../../hosts/shell.ts'
 import { pidOf, runIn, status } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, nodesWithAddress, waitUntilStable } from '../check.ts'

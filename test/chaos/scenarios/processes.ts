@@ -1,6 +1,6 @@
 /** Killed and paused programs. The services on the node continue to run. */
 
-import { between, pick } from '../../../src/simulator/random.ts'
+import { between, pick } from '../../../src/forecast/hosts/random.ts'
 import { nowMs, peek, sleep } from '../../hosts/shell.ts'
 import { checkNothingMoved, overlapsSince, waitUntilStable } from '../check.ts'
 import { describeOverlap } from '../overlaps.ts'

@@ -1,6 +1,6 @@
 /** Regular starts and stops of nodes. The scenarios and their names come from CTS, the test suite of Linux-HA. */
 
-import { between, type Random } from '../../../src/simulator/random.ts'
+import { between, type Random } from '../../../src/forecast/hosts/random.ts'
 import { processesOf } from '../../hosts/host.ts'
 import { nowMs, sleep } from '../../hosts/shell.ts'
 import type { TestNode } from '../../integration/nodeLab.ts'

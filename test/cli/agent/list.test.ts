@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
+import { isProblem } from '../../../src/agents/base/results.ts'
 import { resolve } from '../../../src/agents/resolve.ts'
-import { isProblem } from '../../../src/agents/results.ts'
 import { type AgentFiles, catalog } from '../../../src/cli/agent/list.ts'
-import { readMetaData } from '../../../src/cli/metaData.ts'
-import type { GroupName, NodeId } from '../../../src/types.ts'
+import { readMetaData } from '../../../src/cli/agent/metaData.ts'
+import type { GroupName, NodeId } from '../../../src/common/types.ts'
 
 /** @param paths executable if they end in `*` */
 function diskOf(...paths: readonly string[]): AgentFiles {

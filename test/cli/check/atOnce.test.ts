@@ -2,10 +2,10 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import type { RunRequest } from '../../../src/agents/agent.ts'
-import { monotonicClock } from '../../../src/agents/clock.ts'
-import { runner } from '../../../src/agents/runner.ts'
 import { withHost } from '../../../src/cli/check/live.ts'
+import { monotonicClock } from '../../../src/system/clock.ts'
+import type { RunRequest } from '../../../src/system/runner.ts'
+import { runner } from '../../../src/system/runner.ts'
 
 test('a check of the manager does not read what a command asks at the same time', async () => {
   const runDir = mkdtempSync(join(tmpdir(), 'tandem-at-once-'))

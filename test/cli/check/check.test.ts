@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { describeSettings, runCheck } from '../../../src/cli/check/check.ts'
-import { hostFacts, readFiles, scriptFinder } from '../../../src/daemon/files/readFiles.ts'
+import { hostFacts, readFiles, scriptFinder } from '../../../src/files/readFiles.ts'
 import { goodHaCf, goodKeys, goodResources, haCfWith, settingsOf } from '../../config/reading.ts'
 
 let dir = ''

@@ -2,12 +2,12 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { parseInstant, renderTimeline } from '../../../src/cli/history/commands.ts'
-import { explain, renderExplain } from '../../../src/cli/history/explain.ts'
-import { renderHistory } from '../../../src/cli/history/records.ts'
-import type { GroupStatus } from '../../../src/daemon/control/protocol.ts'
-import type { HistoryRecord } from '../../../src/daemon/records/record.ts'
-import { timelineOf } from '../../../src/daemon/records/timeline.ts'
+import { parseInstant, renderTimeline } from '../../../src/features/history/commands.ts'
+import { explain, renderExplain } from '../../../src/features/history/explain.ts'
+import { renderHistory } from '../../../src/features/history/records.ts'
+import type { HistoryRecord } from '../../../src/protocol/record.ts'
+import type { GroupStatus } from '../../../src/protocol/status.ts'
+import { timelineOf } from '../../../src/protocol/timeline.ts'
 import { says, type, withDaemon } from '../fake.ts'
 
 interface Story {

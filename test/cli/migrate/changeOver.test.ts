@@ -1,9 +1,9 @@
 /** The order of the steps of `tandem migrate`, with a failure or a lost connection at each of them. */
 import { describe, expect, test } from 'vitest'
-import { changeOver } from '../../../src/cli/migrate/changeOver.ts'
-import type { Helper } from '../../../src/cli/migrate/helperClient.ts'
-import type { Order } from '../../../src/cli/migrate/orders.ts'
-import type { Manager } from '../../../src/cli/migrate/tandemService.ts'
+import { changeOver } from '../../../src/tools/migrate/changeOver.ts'
+import type { Helper } from '../../../src/tools/migrate/helperClient.ts'
+import type { Order } from '../../../src/tools/migrate/orders.ts'
+import type { Manager } from '../../../src/tools/migrate/tandemService.ts'
 
 type Name = 'first' | 'second'
 interface Fault {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { unreadableLines, withoutOwnDirectives } from '../../../src/cli/migrate/foreignLines.ts'
-import type { FilesReport, RunningReport } from '../../../src/cli/migrate/nodeReport.ts'
-import { type Node, planFor } from '../../../src/cli/migrate/plan.ts'
+import { unreadableLines, withoutOwnDirectives } from '../../../src/tools/migrate/foreignLines.ts'
+import type { FilesReport, RunningReport } from '../../../src/tools/migrate/nodeReport.ts'
+import { type Node, planFor } from '../../../src/tools/migrate/plan.ts'
 
 /** @param groups for each group of alpha, one letter for each of its resources: r is running, s is stopped. */
 function node(

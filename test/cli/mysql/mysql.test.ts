@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { progressBar, progressText, report } from '../../../src/cli/mysql/repair.ts'
-import { findPair } from '../../../src/cli/mysql/switchover.ts'
+import { progressBar, progressText, report } from '../../../src/features/mysql/repair.ts'
+import { findPair } from '../../../src/features/mysql/switchover.ts'
 import { newTerminal, type } from '../fake.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'tandem-mysql-cli-'))

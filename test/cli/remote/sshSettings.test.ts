@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { parseSshSettings } from '../../../src/cli/remote/sshSettings.ts'
+import { parseSshSettings } from '../../../src/remote/sshSettings.ts'
 
 const account = { name: 'anna', home: '/home/anna', uid: 1000, gid: 1000, env: { SSH_AUTH_SOCK: '/run/agent' } }
 const parse = (...lines: string[]) =>

@@ -1,19 +1,19 @@
 /** The decisions of `tandem setup`. `npm run test:firsthour` runs the whole command on virtual machines. */
 import { describe, expect, test } from 'vitest'
-import type { Answers } from '../../../src/cli/setup/answers.ts'
-import { filesFor, mistakesIn } from '../../../src/cli/setup/files.ts'
-import { hostsSteps } from '../../../src/cli/setup/hosts.ts'
-import { type Machine, whyNotFree, whyUnlike } from '../../../src/cli/setup/machine.ts'
+import { readInterfaces } from '../../../src/common/hostNetwork.ts'
+import type { Answers } from '../../../src/tools/setup/answers.ts'
+import { filesFor, mistakesIn } from '../../../src/tools/setup/files.ts'
+import { hostsSteps } from '../../../src/tools/setup/hosts.ts'
+import { type Machine, whyNotFree, whyUnlike } from '../../../src/tools/setup/machine.ts'
 import {
   heartbeatNetworks,
   type Network,
   type Pair,
   readServiceAddress,
   type ServiceAddress,
-} from '../../../src/cli/setup/networks.ts'
-import { readServices, suggestServices } from '../../../src/cli/setup/services.ts'
-import { carryOut, type Step } from '../../../src/cli/setup/steps.ts'
-import { readInterfaces } from '../../../src/hostNetwork.ts'
+} from '../../../src/tools/setup/networks.ts'
+import { readServices, suggestServices } from '../../../src/tools/setup/services.ts'
+import { carryOut, type Step } from '../../../src/tools/setup/steps.ts'
 import { newTerminal } from '../fake.ts'
 
 function machine(name: string, addresses: Record<string, string>, more: Partial<Machine> = {}): Machine {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { answersOf, answerText } from '../../../src/cli/status/answers.ts'
-import type { NodeStatus, Status } from '../../../src/daemon/control/protocol.ts'
+import type { NodeStatus, Status } from '../../../src/protocol/status.ts'
+import { answersOf, answerText } from '../../../src/views/answers.ts'
 
 const local = (text: string): string => new Date(text).toISOString()
 const well: Status = {

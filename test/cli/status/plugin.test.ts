@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { fc, test as prop } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
 import { pluginOutput } from '../../../src/cli/status/plugin.ts'
-import type { Status } from '../../../src/daemon/control/protocol.ts'
+import type { Status } from '../../../src/protocol/status.ts'
 import { says, type, withDaemon } from '../fake.ts'
 
 const folder = new URL('./stories/', import.meta.url)

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { renderLinks } from '../../../src/cli/status/renderLinks.ts'
-import type { HearingRow, LinkStatus, NodeStatus, Status } from '../../../src/daemon/control/protocol.ts'
+import type { HearingRow, LinkStatus, NodeStatus, Status } from '../../../src/protocol/status.ts'
 import { says, type, withDaemon } from '../fake.ts'
 
 const up: LinkStatus = { name: 'bcast eth0', state: 'up', received: 40_000, lost: 0, lastS: 0.4, longestGapS: 1.1 }

@@ -2,8 +2,8 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { fc, test as prop } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
 import { renderStatus } from '../../../src/cli/status/statusCommand.ts'
-import { clean } from '../../../src/cli/terminal.ts'
-import type { GroupState, NodeState, Status } from '../../../src/daemon/control/protocol.ts'
+import { clean } from '../../../src/common/untrustedText.ts'
+import type { GroupState, NodeState, Status } from '../../../src/protocol/status.ts'
 
 const folder = new URL('./stories/', import.meta.url)
 const stories = readdirSync(folder)

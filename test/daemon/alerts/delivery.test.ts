@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { monotonicClock as clock } from '../../../src/agents/clock.ts'
 import type { AlertWay } from '../../../src/config/settings.ts'
-import { firstAccepted, openSend } from '../../../src/daemon/alerts/alerts.ts'
-import type { Message } from '../../../src/daemon/alerts/message.ts'
-import { type Outbox, openOutbox } from '../../../src/daemon/alerts/outbox.ts'
+import { firstAccepted, openSend } from '../../../src/features/alerts/alerts.ts'
+import type { Message } from '../../../src/features/alerts/message.ts'
+import { type Outbox, openOutbox } from '../../../src/features/alerts/outbox.ts'
+import { monotonicClock as clock } from '../../../src/system/clock.ts'
 
 const lacksCurl = spawnSync('curl', ['-V']).error !== undefined // of Debian's curl
 

@@ -1,11 +1,11 @@
 /** Which messages people get: alpha watches web, which runs here, and db, which runs on beta. */
 import { describe, expect, test } from 'vitest'
 import type { AlertWay } from '../../../src/config/settings.ts'
-import { programFor } from '../../../src/daemon/alerts/alerts.ts'
-import { calmMs, newWatch } from '../../../src/daemon/alerts/incidents.ts'
-import type { LinkStatus, StatusProblem } from '../../../src/daemon/control/protocol.ts'
-import { newRecorder, newStamp } from '../../../src/daemon/records/recorder.ts'
-import { statusOf } from '../../../src/daemon/status.ts'
+import { statusOf } from '../../../src/daemon/status/status.ts'
+import { programFor } from '../../../src/features/alerts/alerts.ts'
+import { calmMs, newWatch } from '../../../src/features/alerts/incidents.ts'
+import { newRecorder, newStamp } from '../../../src/features/history/recorder.ts'
+import type { LinkStatus, StatusProblem } from '../../../src/protocol/status.ts'
 import { beta, type Core, db, newCore, web } from '../cores.ts'
 
 const link = (name: string, state: LinkStatus['state']): LinkStatus => ({

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { openAlertFile } from '../../../src/daemon/alerts/outbox.ts'
+import { openAlertFile } from '../../../src/features/alerts/outbox.ts'
 
 let dir: string
 let said: string[]

@@ -1,8 +1,8 @@
 /** `failed_stop fence`, with the real core on alpha. beta reports that it could not stop db. */
 import { expect, test } from 'vitest'
+import type { Report } from '../../../src/common/types.ts'
+import type { ClusterConfig, Order } from '../../../src/core/events.ts'
 import { type FailedStopOptions, watchFailedStops } from '../../../src/daemon/fencing/failedStops.ts'
-import type { ClusterConfig, Order } from '../../../src/events.ts'
-import type { Report } from '../../../src/types.ts'
 import { fakeClock } from '../../agents/fakes.ts'
 import { beta, type Core, db, groups, newCore, web } from '../cores.ts'
 

@@ -3,12 +3,12 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { monotonicClock as clock } from '../../../src/agents/clock.ts'
-import { findProgram } from '../../../src/agents/program.ts'
 import type { FenceDevice } from '../../../src/config/settings.ts'
 import { startAttempt } from '../../../src/daemon/fencing/attempt.ts'
 import { type CallDevice, openFencePrograms, sayDevice } from '../../../src/daemon/fencing/fenceProgram.ts'
 import { openPowerSwitch, openProvenFile } from '../../../src/daemon/fencing/powerSwitch.ts'
+import { monotonicClock as clock } from '../../../src/system/clock.ts'
+import { findProgram } from '../../../src/system/program.ts'
 import { beta } from '../cores.ts'
 
 let dir: string

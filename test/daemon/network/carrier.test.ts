@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest'
+import type { Group, GroupName } from '../../../src/common/types.ts'
 import { type CarrierEvent, type CarrierWatch, watchCarrier } from '../../../src/daemon/network/interfaces.ts'
-import type { Group, GroupName } from '../../../src/types.ts'
 import { type FakeClock, fakeClock } from '../../agents/fakes.ts'
 import { type FakeProbes, fakeProbes } from './fakeProbes.ts'
 

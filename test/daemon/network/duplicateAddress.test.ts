@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import type { Group, GroupName } from '../../../src/common/types.ts'
 import { type DuplicateWatch, watchDuplicates } from '../../../src/daemon/network/networkWatch.ts'
-import type { ProbeEvents } from '../../../src/daemon/network/probe.ts'
-import type { Group, GroupName } from '../../../src/types.ts'
+import type { ProbeEvents } from '../../../src/system/probe.ts'
 import { ethernet } from './fakeProbes.ts'
 
 let eth0 = ethernet('eth0', '10.0.0.9/32')

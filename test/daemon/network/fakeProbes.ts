@@ -1,6 +1,7 @@
 /** Programs that ask, made of functions, and what they print. */
-import type { ProbeEvents, StartProbe } from '../../../src/daemon/network/probe.ts'
-import { fromActiveInterfaces, type Interface } from '../../../src/hostNetwork.ts'
+
+import { fromActiveInterfaces, type Interface } from '../../../src/common/hostNetwork.ts'
+import type { ProbeEvents, StartProbe } from '../../../src/system/probe.ts'
 
 export interface FakeProbe {
   readonly command: string

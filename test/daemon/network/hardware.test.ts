@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
+import type { Group, GroupName, NodeId } from '../../../src/common/types.ts'
 import { learnHardwareAddresses, type PeerHardwareAddresses } from '../../../src/daemon/network/hardware.ts'
 import type { Peer } from '../../../src/membership/membership.ts'
-import type { Group, GroupName, NodeId } from '../../../src/types.ts'
 import { type FakeClock, fakeClock } from '../../agents/fakes.ts'
 import { ethernet, type FakeProbes, fakeProbes } from './fakeProbes.ts'
 

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { ChildEvents, SpawnChild } from '../../../src/agents/longLived.ts'
 import { openPings, type PingEvent, type Pings } from '../../../src/daemon/network/pings.ts'
+import type { ChildEvents, SpawnChild } from '../../../src/system/longLived.ts'
 import { type FakeClock, fakeClock } from '../../agents/fakes.ts'
 
 interface FakePing {

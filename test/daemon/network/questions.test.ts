@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { parseServiceAddress, type ServiceAddress } from '../../../src/agents/address/serviceAddress.ts'
+import type { Interface, Route } from '../../../src/common/hostNetwork.ts'
 import { answerIn, questionsFor as choose, decisive, findingIn } from '../../../src/daemon/network/questions.ts'
-import type { Interface, Route } from '../../../src/hostNetwork.ts'
 import { answerByArp, answerByPing, ethernet, nothingByArp, nothingByPing } from './fakeProbes.ts'
 
 const wanted = (text: string): ServiceAddress => parseServiceAddress(text) as ServiceAddress

@@ -1,9 +1,9 @@
 import { beforeEach, expect, test } from 'vitest'
+import type { NodeId } from '../../../src/common/types.ts'
 import { type Rehearsals, startRehearsals } from '../../../src/daemon/network/rehearsals.ts'
 import type { Rehearsal } from '../../../src/daemon/network/rehearse.ts'
 import { nothingKnown } from '../../../src/daemon/network/silentPeer.ts'
 import type { Membership, Peer } from '../../../src/membership/membership.ts'
-import type { NodeId } from '../../../src/types.ts'
 import { type FakeClock, fakeClock } from '../../agents/fakes.ts'
 
 const beta = 'beta' as NodeId

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest'
+import type { Interface } from '../../../src/common/hostNetwork.ts'
+import type { Group, GroupName, LinkName, NodeId } from '../../../src/common/types.ts'
 import type { Link } from '../../../src/config/settings.ts'
 import { type AskedEvent, nothingKnown, openPeerCheck, type PeerCheck } from '../../../src/daemon/network/silentPeer.ts'
-import type { Interface } from '../../../src/hostNetwork.ts'
-import type { Group, GroupName, LinkName, NodeId } from '../../../src/types.ts'
 import { type FakeClock, fakeClock } from '../../agents/fakes.ts'
 import {
   answerByArp,

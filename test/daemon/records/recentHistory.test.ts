@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import type { Status } from '../../../src/daemon/control/protocol.ts'
-import { newRecentHistory, recentCodes } from '../../../src/daemon/records/recentHistory.ts'
-import type { HistoryRecord } from '../../../src/daemon/records/record.ts'
-import { timelineOf } from '../../../src/daemon/records/timeline.ts'
+import { newRecentHistory, recentCodes } from '../../../src/features/history/recentHistory.ts'
+import type { HistoryRecord } from '../../../src/protocol/record.ts'
+import type { Status } from '../../../src/protocol/status.ts'
+import { timelineOf } from '../../../src/protocol/timeline.ts'
 
 const story = (name: string): { event: string; records: HistoryRecord[] } =>
   JSON.parse(readFileSync(`test/cli/history/stories/${name}.json`, 'utf8'))

@@ -13,8 +13,8 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { HistoryRecord } from '../../../src/daemon/records/record.ts'
-import { openRecords, readRecords, recordPaths } from '../../../src/daemon/records/recordFiles.ts'
+import { openRecords, readRecords, recordPaths } from '../../../src/files/recordFiles.ts'
+import type { HistoryRecord } from '../../../src/protocol/record.ts'
 
 const folders: string[] = []
 function folder(): string {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import type { HistoryRecord } from '../../../src/daemon/records/record.ts'
-import { recordOnce } from '../../../src/daemon/records/repeatedRecords.ts'
+import { recordOnce } from '../../../src/features/history/repeatedRecords.ts'
+import type { HistoryRecord } from '../../../src/protocol/record.ts'
 
 const move = (event: string, to = 'beta'): HistoryRecord =>
   ({ code: 'assigned', event, move: { to } }) as unknown as HistoryRecord

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { newGapSamples } from '../../../src/daemon/timing/gapCurves.ts'
+import { newGapSamples } from '../../../src/features/timing/gapCurves.ts'
 
 const link = {
   name: 'bcast eth0',

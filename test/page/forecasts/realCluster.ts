@@ -1,9 +1,9 @@
 /** Real daemons in network namespaces for one round: starts them, lets the failure happen, and measures what a client sees. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { ask } from '../../../src/cli/client.ts'
-import type { Order } from '../../../src/events.ts'
-import type { Action } from '../../../src/simulator/whatIf/types.ts'
+import { ask } from '../../../src/cli/frame/client.ts'
+import type { Order } from '../../../src/core/events.ts'
+import type { Action } from '../../../src/forecast/types.ts'
 import { type Host, processesOf, runIn } from '../../hosts/host.ts'
 import { clientAddress, crash, cut, cutHeartbeatLink, hostNamed, type Lab, openLab } from '../../hosts/lab.ts'
 import { endInput, inNetwork, startReady } from '../../hosts/place.ts'

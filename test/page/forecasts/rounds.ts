@@ -1,6 +1,6 @@
 /** The random rounds of the comparison: a cluster, and one failure. A seed determines them. */
-import { pick, type Random, randomFor, shuffled, whole } from '../../../src/simulator/random.ts'
-import type { Action } from '../../../src/simulator/whatIf/types.ts'
+import { pick, type Random, randomFor, shuffled, whole } from '../../../src/forecast/hosts/random.ts'
+import type { Action } from '../../../src/forecast/types.ts'
 
 /** pair: two nodes and nothing else. The others add a ping node, a third node, a witness, or power switches. */
 export type Shape = 'pair' | 'ping' | 'three' | 'witness' | 'fenced'

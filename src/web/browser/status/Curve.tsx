@@ -1,6 +1,6 @@
 /** The silences of one heartbeat link as a small curve. Its upper edge is deadtime, and its right edge is the present. */
-import { span } from '../../../cli/terminal.ts'
-import type { LinkStatus, Status } from '../../../daemon/control/protocol.ts'
+import { span } from '../../../common/duration.ts'
+import type { LinkStatus, Status } from '../../../protocol/status.ts'
 import { Text } from './Text.tsx'
 
 interface Props {

@@ -1,7 +1,7 @@
 /** A move as a picture: a bar for each phase, which begins where the one before it has ended. */
-import { fineSpan } from '../../../cli/terminal.ts'
-import type { Phase } from '../../../daemon/records/timeline.ts'
-import type { Overview } from '../../../daemon/status/overview.ts'
+import { fineSpan } from '../../../common/duration.ts'
+import type { Overview } from '../../../protocol/overview.ts'
+import type { Phase } from '../../../protocol/timeline.ts'
 import { Text } from './Text.tsx'
 
 export interface Bar extends Omit<Phase, 'name'> {

@@ -1,5 +1,5 @@
 /** Text with an optional sign before it. */
-import { Mark, type Sign } from '../Mark.tsx'
+import { Mark, type Sign } from '../shared/Mark.tsx'
 
 /** Keeps each number on one line with its unit. */
 export const bound = (text: string): string =>

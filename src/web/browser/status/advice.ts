@@ -1,11 +1,11 @@
 /** Commands to copy: those in the advice of tandemd, and those that make sense in the present state. */
 
-import { successorOf } from '../../../cli/status/answers.ts'
+import { shellWord } from '../../../common/shellWord.ts'
 import { briefName } from '../../../config/groupNames.ts'
-import type { Status } from '../../../daemon/control/protocol.ts'
-import type { Overview } from '../../../daemon/status/overview.ts'
-import { isWell } from '../../../daemon/status/standing.ts'
-import { shellWord } from '../../../shellWord.ts'
+import type { Overview } from '../../../protocol/overview.ts'
+import type { Status } from '../../../protocol/status.ts'
+import { successorOf } from '../../../views/answers.ts'
+import { isWell } from '../../../views/verdicts.ts'
 
 export interface Step {
   readonly text: string

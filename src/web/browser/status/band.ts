@@ -1,13 +1,14 @@
 /** The band at the top of the status view: whether an operator must act, why, and what helps. The first rule that applies decides. */
 
-import { momentOf, someOf } from '../../../cli/status/answers.ts'
-import { clockOf, list } from '../../../cli/terminal.ts'
-import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../../daemon/control/protocol.ts'
-import type { Overview } from '../../../daemon/status/overview.ts'
-import { isDown, isFailed, isServing } from '../../../daemon/status/standing.ts'
-import { shellWord } from '../../../shellWord.ts'
-import type { Connection } from '../connection.ts'
-import type { Sign } from '../Mark.tsx'
+import { shellWord } from '../../../common/shellWord.ts'
+import { listed } from '../../../common/words.ts'
+import type { Overview } from '../../../protocol/overview.ts'
+import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../../protocol/status.ts'
+import { momentOf, someOf } from '../../../views/answers.ts'
+import { clockOf } from '../../../views/localTime.ts'
+import { isDown, isFailed, isServing } from '../../../views/verdicts.ts'
+import type { Connection } from '../shared/connection.ts'
+import type { Sign } from '../shared/Mark.tsx'
 
 export interface Band {
   readonly sign: Sign
@@ -75,7 +76,7 @@ function withErrors({ problems, headline }: Status, band: Omit<Band, 'headline'>
 const twice: Rule = ({ status }) => {
   const groups = status.groups.filter(({ on }) => on.length > 1)
   if (groups.length === 0 || !groups.some(isServing)) return undefined
-  const reasons = unique(groups.map(({ name, on }) => `${name} runs, or might run, on ${list(on)}.`))
+  const reasons = unique(groups.map(({ name, on }) => `${name} runs, or might run, on ${listed(on)}.`))
   return withErrors(status, { sign: 'now', title: subject(groups, 'runs twice', 'run twice'), reasons, fixes: [] })
 }
 

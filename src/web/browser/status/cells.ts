@@ -1,9 +1,10 @@
 /** What the board says in each cell. Nodes are its columns; groups, resources and checks are its rows. */
-import { successorOf } from '../../../cli/status/answers.ts'
-import { span } from '../../../cli/terminal.ts'
-import type { GroupStatus, NodeStatus, Status } from '../../../daemon/control/protocol.ts'
-import { isFailed, isHeard, isServing } from '../../../daemon/status/standing.ts'
-import type { Sign } from '../Mark.tsx'
+
+import { span } from '../../../common/duration.ts'
+import type { GroupStatus, NodeStatus, Status } from '../../../protocol/status.ts'
+import { successorOf } from '../../../views/answers.ts'
+import { isFailed, isHeard, isServing } from '../../../views/verdicts.ts'
+import type { Sign } from '../shared/Mark.tsx'
 
 export interface Cell {
   readonly text: string

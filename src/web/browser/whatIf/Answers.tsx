@@ -1,6 +1,6 @@
 /** The question and its answer above the scene, and the details of the answer below the decisions. */
-import type { Answer } from '../../../simulator/whatIf/types.ts'
-import { Mark, type Sign } from '../Mark.tsx'
+import type { Answer } from '../../../forecast/types.ts'
+import { Mark, type Sign } from '../shared/Mark.tsx'
 import type { Plan } from './plan.ts'
 import { unbroken } from './time.ts'
 

@@ -1,5 +1,5 @@
 /** The cables of one network, and the heartbeats on them as dots. */
-import type { ModelNetwork } from '../../../model.ts'
+import type { ModelNetwork } from '../../../common/model.ts'
 import { classes, columnsOf, isBroken, type Moment, partOf, percent } from './moment.ts'
 import { PartButton } from './PartButton.tsx'
 

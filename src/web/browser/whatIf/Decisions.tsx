@@ -1,6 +1,6 @@
 /** Each action and each decision with its reason. Choosing one goes to its time. */
 import { useEffect, useRef } from 'preact/hooks'
-import type { Forecast } from '../../../simulator/whatIf/types.ts'
+import type { Forecast } from '../../../forecast/types.ts'
 import { classes } from './moment.ts'
 import { seconds, unbroken } from './time.ts'
 import type { Player } from './usePlayer.ts'

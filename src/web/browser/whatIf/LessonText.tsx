@@ -1,5 +1,5 @@
 /** The list of the lessons, and the text and the files of one lesson. */
-import type { Model } from '../../../model.ts'
+import type { Model } from '../../../common/model.ts'
 import { type Lesson, lessons } from './lessons.ts'
 import { linkTo } from './route.ts'
 import { unbroken } from './time.ts'

@@ -1,6 +1,6 @@
 /** What can be done to a part. The menu of a group also leads to its resources. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { Choice, Part } from '../../../simulator/whatIf/types.ts'
+import type { Choice, Part } from '../../../forecast/types.ts'
 
 export interface Opened {
   readonly part: Part

@@ -1,5 +1,5 @@
 /** One node: its state, its groups, how long it has not heard its peers, and its fence device. */
-import type { FencingFrame, GroupFrame, GroupOnNode, NodeFrame } from '../../../simulator/whatIf/types.ts'
+import type { FencingFrame, GroupFrame, GroupOnNode, NodeFrame } from '../../../forecast/types.ts'
 import { classes, isBroken, type Moment, partOf, percent } from './moment.ts'
 import { PartButton } from './PartButton.tsx'
 import { seconds } from './time.ts'

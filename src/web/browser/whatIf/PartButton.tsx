@@ -1,6 +1,6 @@
 /** A part of the scene that the reader can break or repair. */
 import type { ComponentChildren, CSSProperties } from 'preact'
-import type { Part } from '../../../simulator/whatIf/types.ts'
+import type { Part } from '../../../forecast/types.ts'
 import type { Moment } from './moment.ts'
 
 interface Props {

@@ -1,5 +1,5 @@
 /** The cluster at one moment: the network of the clients above the nodes, the other networks below them. */
-import type { ModelNetwork } from '../../../model.ts'
+import type { ModelNetwork } from '../../../common/model.ts'
 import { Cables, DirectCable } from './Cables.tsx'
 import { classes, columnsOf, isBroken, type Moment, partOf } from './moment.ts'
 import { NodeCard } from './NodeCard.tsx'

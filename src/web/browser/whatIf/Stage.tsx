@@ -1,7 +1,7 @@
 /** The parts of the view that change with time: the scene, the time line and the decisions. */
 import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { Choice, Model, Part } from '../../../simulator/whatIf/types.ts'
+import type { Choice, Model, Part } from '../../../forecast/types.ts'
 import { Decisions } from './Decisions.tsx'
 import { Menu, type Opened } from './Menu.tsx'
 import type { Plan } from './plan.ts'

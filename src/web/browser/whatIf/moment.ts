@@ -1,5 +1,5 @@
 /** What all parts of the scene need to draw one moment of a forecast. */
-import type { Forecast, Frame, Model, Part } from '../../../simulator/whatIf/types.ts'
+import type { Forecast, Frame, Model, Part } from '../../../forecast/types.ts'
 
 export interface Moment {
   readonly model: Model

@@ -1,5 +1,5 @@
 /** Times in a forecast: how they are written, and what is true at one of them. */
-import type { Forecast, Frame } from '../../../simulator/whatIf/types.ts'
+import type { Forecast, Frame } from '../../../forecast/types.ts'
 
 /** Formats milliseconds as `10.6 s`. The blank does not break, so that a number stays with its unit. */
 export const seconds = (ms: number): string => `${(Math.max(0, ms) / 1000).toFixed(1)}\u00a0s`

@@ -1,6 +1,6 @@
 /** Fetches the model of the running cluster from the server of the page. */
 import { useEffect, useState } from 'preact/hooks'
-import type { Model } from '../../../model.ts'
+import type { Model } from '../../../common/model.ts'
 
 interface Fetched {
   readonly model?: Model

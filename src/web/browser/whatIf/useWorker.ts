@@ -1,6 +1,6 @@
 /** Gives a component a worker of its own, so that a long table never delays the answer to an action. */
 import { useEffect, useRef } from 'preact/hooks'
-import { startWorker } from '../startWorker.ts'
+import { startWorker } from './startWorker.ts'
 import type { Question, Reply } from './worker.ts'
 
 /** Asks each time that `question` is another object. A worker that is still busy with the question before is ended. */

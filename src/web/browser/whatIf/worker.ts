@@ -1,6 +1,6 @@
 /** Runs the core and the simulator outside the thread that draws the page. */
-import { rowsAfter } from '../../../simulator/whatIf/matrix.ts'
-import type { MatrixRow, Model } from '../../../simulator/whatIf/types.ts'
+import { rowsAfter } from '../../../forecast/matrix.ts'
+import type { MatrixRow, Model } from '../../../forecast/types.ts'
 import { actionsOf, type Plan, planOf } from './plan.ts'
 import type { Step } from './route.ts'
 

@@ -1,0 +1,8 @@
+/** What the manager tells agents about the cluster. */
+import type { Epoch, GroupName, NodeId } from '../../common/types.ts'
+
+export interface ClusterView {
+  /** The epoch of the group; undefined if this node is not its owner. */
+  ownEpoch(group: GroupName): Epoch | undefined
+  isAlive(node: NodeId): boolean
+}

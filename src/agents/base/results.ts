@@ -1,0 +1,57 @@
+/** What agents and the programs that they run return. */
+import type { Outcome, Status } from '../../common/types.ts'
+
+export const done: Outcome = { ok: true }
+export const failed = (why: string): Outcome => ({ ok: false, why })
+
+/** The status of a resource. `why` explains an unknown or unexpected status. */
+export interface Seen {
+  readonly status: Status
+  readonly why?: string
+  /** Set if the status is only assumed, because the resource has no agent or its script does not know the argument `status`. */
+  readonly blind?: true
+  /** Set if the script said explicitly that the resource is stopped, which proves that it supports the argument `status`. */
+  readonly plain?: true
+  /** Set with the status `unknown` if the resource has certainly failed, but is not stopped: processes of it still run. */
+  readonly isBroken?: true
+}
+
+/** Why the arguments of a resource cannot be used, and what to write instead. */
+export interface ResourceProblem {
+  readonly problem: string
+}
+
+export const isProblem = (value: unknown): value is ResourceProblem =>
+  typeof value === 'object' && value !== null && 'problem' in value
+
+/** Why a stopped resource could not start on this node, or a warning that a program other than Tandem might start it. */
+export interface Hindrance {
+  /** error: a start would fail now. warning: a start might fail, or a program other than Tandem might start the resource. */
+  readonly level: 'error' | 'warning'
+  /** What is wrong, and what to do about it. */
+  readonly text: string
+  /**
+   * Set if the problem is that the host starts the resource at boot, without Tandem. This is reported for running resources too.
+   */
+  readonly atBoot?: true
+  /** Set if the resource would start, but would not do all of its work. */
+  readonly startsAnyway?: true
+}
+
+/** A program or module that a resource needs on each node that can run it. */
+export interface NeededProgram {
+  readonly path: string
+  /** Its state on this node. */
+  readonly state: 'present' | 'missing' | 'not-executable'
+  /** What needs it, as a clause: `14 services use it`. */
+  readonly use: string
+  /** True if the resource cannot start without it. */
+  readonly preventsStart: boolean
+}
+
+/** A finding of `tandem check --live`. A note is only information, not a problem. */
+export type Advice = Hindrance | { readonly level: 'note'; readonly text: string }
+
+export const cannot = (text: string): Hindrance => ({ level: 'error', text })
+export const might = (text: string): Hindrance => ({ level: 'warning', text })
+export const startsAtBoot = (text: string): Hindrance => ({ level: 'warning', text, atBoot: true })

@@ -1,8 +1,0 @@
-/** What the manager tells agents about the cluster. */
-import type { Epoch, GroupName, NodeId } from '../types.ts'
-
-export interface ClusterView {
-  /** The epoch of the group; undefined if this node is not its owner. */
-  ownEpoch(group: GroupName): Epoch | undefined
-  isAlive(node: NodeId): boolean
-}

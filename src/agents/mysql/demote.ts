@@ -1,0 +1,102 @@
+/** Makes a primary read-only for every account, so that no transaction is added after the demotion. */
+import type { Outcome } from '../../common/types.ts'
+import { done, failed } from '../base/results.ts'
+import { type DatabaseState, readState } from './databaseState.ts'
+import { formatGtids, isWrittenBy } from './gtids.ts'
+import { executeSlowly, type Pair, pause, readOthers, recorded, withOwn } from './pair.ts'
+import { livingNodes } from './promotionRule.ts'
+import { DatabaseError, type Session } from './session.ts'
+import { type Statements, statementsFor } from './statements.ts'
+
+const checks = 40
+const checkAgainMs = 100
+/** How long running statements of clients can delay the switch to read-only before Tandem kills the sessions of all clients. */
+const patienceMs = 1_000
+
+/**
+ * Makes the database of this node read-only. Also succeeds if no database server runs. Fails if the server does not answer, because
+ * it might accept writes again later. Throws a DatabaseError if the server reports an error.
+ */
+export async function demote(pair: Pair): Promise<Outcome> {
+  try {
+    return await withOwn(pair, session => demoteWith(pair, session))
+  } catch (error) {
+    if (!(error instanceof DatabaseError)) throw error
+    if (error.kind === 'not-running') return done
+    if (error.kind === 'error') throw error
+    return failed(
+      `${error.message}. The database may accept writes when it answers again, so kill its process on ${pair.node}: systemctl kill -s KILL mariadb (or mysql)`,
+    )
+  }
+}
+
+async function demoteWith(pair: Pair, session: Session): Promise<Outcome> {
+  const before = await readState(session)
+  // A read-only replica needs no demotion. A read-only database that is not a replica does: an earlier stop might have failed
+  // before it disconnected the privileged clients, which can still write.
+  if (before.readOnly && before.replica !== undefined) return done
+  await setReadOnly(pair, statementsFor(before.version))
+  await killClients(pair, session)
+  let last: string | undefined
+  for (let check = 0; check < checks; check += 1) {
+    const state = await readState(session)
+    const written = writtenHere(state)
+    if (state.readOnly && written === last) return finish(pair)
+    if (last !== undefined) await killClients(pair, session)
+    last = written
+    await pause(pair, checkAgainMs)
+  }
+  return failed(
+    `clients still write although the database is read-only: ${await nameClients(pair, session)}; stop them, or revoke READ_ONLY ADMIN from their accounts`,
+  )
+}
+
+/** The transactions that this server wrote itself, not those that it received as a replica. */
+function writtenHere({ flavour, gtids, server }: DatabaseState): string {
+  return formatGtids(flavour, new Map([...gtids].filter(([name]) => isWrittenBy(flavour, name, server))))
+}
+
+/**
+ * Ends a demotion. If another database answers, that one might be promoted next and get newer data. So this node then changes the
+ * recorded role of its own database from `primary` to `unknown`.
+ */
+async function finish(pair: Pair): Promise<Outcome> {
+  if (livingNodes(await readOthers(pair)).length > 0) await recorded(pair, pair.memory.remember({ role: 'unknown' }))
+  return done
+}
+
+/**
+ * Makes the server read-only. The server first waits for running statements; if they take too long, this kills the client sessions.
+ */
+async function setReadOnly(pair: Pair, statements: Statements): Promise<void> {
+  const setting = withOwn(pair, session => executeSlowly(pair, session, ...statements.readOnly(true)))
+  const ended = setting.then(
+    () => true,
+    () => true, // `await setting` below throws the error
+  )
+  const inTime = await Promise.race([ended, pause(pair, patienceMs).then(() => false)])
+  if (!inTime) await withOwn(pair, session => killClients(pair, session))
+  await setting
+}
+
+/** Selects the sessions of clients: all except threads of the server, replicas and Tandem. */
+const clients = `SELECT ID AS id, USER AS user, HOST AS host FROM information_schema.PROCESSLIST
+  WHERE ID <> CONNECTION_ID() AND USER NOT IN ('system user', 'event_scheduler', ?) AND COMMAND NOT LIKE 'Binlog Dump%'
+  AND COMMAND <> 'Daemon'`
+
+/** Ends the sessions of all clients: privileged accounts can write to a read-only database, and commit open transactions. */
+async function killClients({ settings }: Pair, session: Session): Promise<void> {
+  for (const row of await session.query(clients, [settings.user])) {
+    try {
+      await session.query(`KILL ${Number(row['id'])}`)
+    } catch (error) {
+      if (!(error instanceof DatabaseError) || error.kind !== 'error') throw error // KILL fails if the session has just ended
+    }
+  }
+}
+
+async function nameClients({ settings }: Pair, session: Session): Promise<string> {
+  const rows = await session.query(clients, [settings.user])
+  const names = [...new Set(rows.map(row => `${row['user']}@${String(row['host']).replace(/:\d+$/, '')}`))]
+  return names.slice(0, 3).join(', ') || 'none is connected now'
+}

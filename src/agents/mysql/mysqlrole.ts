@@ -1,0 +1,152 @@
+/** The agent mysqlrole. A database server runs on every node; the agent makes one the primary, and the others replicate from it. */
+
+import { findProgram, notInstalled } from '../../system/program.ts'
+import { type Agent, type BindContext, type Bound, type Host, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import { cannot, failed, type Hindrance, isProblem, might, type Seen } from '../base/results.ts'
+import { adviceFor, readState } from './databaseState.ts'
+import { demote } from './demote.ts'
+import { memoryFiles } from './memory.ts'
+import { type Pair, readOthers, situationOf, withOwn } from './pair.ts'
+import { promote } from './promote.ts'
+import { explainDamage, findPrimary, type Situation } from './promotionRule.ts'
+import { accessDenied, tryReplicationLogin, whyPasswordIsTooLong } from './replicationAccount.ts'
+import { DatabaseError } from './session.ts'
+import { keys, type MysqlSettings, readMysqlSettings, usage } from './settings.ts'
+import { statementsFor, unsupported } from './statements.ts'
+import { findSuccessors } from './status.ts'
+import { tend } from './upkeep.ts'
+
+/**
+ * A start promotes a replica, which first applies all received transactions. That can take twice drain_timeout (agents.ini), and
+ * MySQL may need another minute to stop replication.
+ */
+const timeouts: Timeouts = { startMs: 180_000, stopMs: 60_000, monitorMs: 20_000 }
+
+export const mysqlrole: Agent = {
+  meta: {
+    name: 'mysqlrole',
+    summary:
+      'MariaDB or MySQL servers that run on all nodes and replicate; Tandem makes one of them the primary, which accepts writes',
+    usage,
+    timeouts,
+    keys,
+    movesData: true,
+  },
+  bind(args, context) {
+    const { operations } = context
+    // There are no settings when `tandem check` checks haresources alone, without agents.ini.
+    if (operations === undefined) return bound(undefined, context)
+    const settings = readMysqlSettings(args, context.resource, context.node, operations)
+    return isProblem(settings) ? settings : bound(settings, context)
+  },
+}
+
+function bound(settings: MysqlSettings | undefined, context: BindContext): Bound {
+  const { resource, node } = context
+  const pairOn = (host: Host): Pair => {
+    if (settings === undefined) throw new Error(`${resource} cannot run without its settings from agents.ini`)
+    return { host, resource, node, settings, memory: memoryFiles(host, settings.name) }
+  }
+  return {
+    resource,
+    kind: 'database',
+    timeouts: timeoutsFor(timeouts, context),
+    start: host => promote(pairOn(host)).catch(error => failed(messageOf(error))),
+    stop: host => demote(pairOn(host)).catch(error => failed(messageOf(error))),
+    monitor: host => monitor(pairOn(host)),
+    ...(settings === undefined
+      ? {}
+      : {
+          ready: host => readiness(pairOn(host)),
+          tending: { everyMs: settings.lookEveryMs, tend: (host, stand) => tend(pairOn(host), stand) },
+        }),
+  }
+}
+
+async function monitor(pair: Pair): Promise<Seen> {
+  try {
+    const { readOnly, replica } = await withOwn(pair, readState)
+    if (readOnly) return { status: 'stopped' }
+    if (replica === undefined) return { status: 'running' }
+    return { status: 'unknown', why: `the database of ${pair.node} accepts writes although it is a replica` }
+  } catch (error) {
+    const isStopped = error instanceof DatabaseError && error.kind === 'not-running'
+    return { status: isStopped ? 'stopped' : 'unknown', why: messageOf(error) }
+  }
+}
+
+/** Returns the message of a database error. Any other error is a bug in Tandem, and is thrown again. */
+function messageOf(error: unknown): string {
+  if (error instanceof DatabaseError) return error.message
+  throw error
+}
+
+/** Checks whether the database of this node could become the primary if the present one died now. */
+export async function readiness(pair: Pair): Promise<readonly Hindrance[]> {
+  try {
+    const others = await readOthers(pair)
+    const situation = situationOf(pair, await withOwn(pair, readState), others)
+    const primary = findPrimary(others.others)?.[0]
+    const login = primary === undefined ? undefined : await tryReplicationLogin(pair, primary)
+    const password = whyPasswordIsTooLong(pair.settings, situation.own)
+    return [
+      ...checkServer(situation),
+      ...(password === undefined ? [] : [cannot(password)]),
+      ...[...(others.errors ?? [])].map(([node, error]) =>
+        cannot(
+          `the database of ${pair.node} would not be promoted while that of ${node} answers with an error: ${error}`,
+        ),
+      ),
+      ...(primary === undefined ? [] : checkPromotion(situation, primary)),
+      ...(login === undefined ? [] : [might(login)]),
+      ...checkPrograms(situation.own.version),
+    ]
+  } catch (error) {
+    if (error instanceof DatabaseError) return [cannot(explainError(pair, error))]
+    throw error
+  }
+}
+
+function explainError({ settings, node }: Pair, { kind, message, errno }: DatabaseError): string {
+  if (kind === 'not-running') return `${message}: start the database server of ${node}, and enable it at boot`
+  if (accessDenied.includes(errno))
+    return `${message}: correct user and password in ${settings.place}, or create the account ${settings.user} on ${node}`
+  return message
+}
+
+function checkServer({ own, node, settings, memory }: Situation): Hindrance[] {
+  const old = unsupported(own.version)
+  return [
+    ...(old === undefined ? [] : [cannot(old)]),
+    ...adviceFor(own, settings.semiSync).map(might),
+    ...(memory.damaged === undefined ? [] : [cannot(explainDamage(node, memory.damaged))]),
+    ...(own.readOnly ? [] : [might(`the database of ${node} accepts writes, but its group does not run there`)]),
+  ]
+}
+
+function checkPromotion(situation: Situation, primary: string): Hindrance[] {
+  const { memory, node } = situation
+  if (memory.errant !== undefined)
+    return [
+      cannot(
+        `the database of ${node} has transactions that ${primary} does not have; to replace its data by a copy of the primary, type on ${node}: tandem mysql reseed`,
+      ),
+    ]
+  if (memory.lacks !== undefined)
+    return [
+      cannot(
+        `the database of ${node} is not yet a copy of the database of ${primary}; to replace its data by a copy, type on ${node}: tandem mysql reseed`,
+      ),
+    ]
+  const why = findSuccessors(situation, primary).find(([name]) => name === node)?.[1]
+  return why === undefined ? [] : [cannot(`the database of ${node} would not be promoted: ${why}`)]
+}
+
+/** Checks that the client programs are installed. They apply relay logs, save errant transactions, and copy databases. */
+function checkPrograms(version: string): Hindrance[] {
+  const { client, binlog, dump } = statementsFor(version).programs
+  const missing = [client, binlog, dump].filter(names => !names.some(name => findProgram(name) !== undefined))
+  return missing.map(([name = '']) =>
+    might(`Tandem may need ${name} to promote or rebuild a replica: ${notInstalled(name)}`),
+  )
+}

@@ -1,0 +1,191 @@
+/** The agent that delays the start of a group until a database on other servers accepts writes. */
+import { type AgentKey, usualOperations } from '../../config/operations.ts'
+import {
+  type Agent,
+  type BindContext,
+  type Bound,
+  type DataReport,
+  type Host,
+  type Timeouts,
+  timeoutsFor,
+} from '../base/agent.ts'
+import { cannot, done, failed, type Hindrance, isProblem, might, type ResourceProblem } from '../base/results.ts'
+import { type Credentials, credentialsKey, readCredentials } from './credentials.ts'
+import { meansReadOnly } from './databaseState.ts'
+import { DatabaseError } from './session.ts'
+
+const usage = 'mysqlwait::ADDRESS[:PORT]'
+
+/**
+ * A start may take five minutes, because the database might be in a fail-over of its own cluster. That cluster must first notice
+ * the failure, and the new primary must then apply all changes that it has received.
+ */
+const timeouts: Timeouts = { startMs: 300_000, stopMs: 20_000, monitorMs: 20_000 }
+/** The interval between two requests to the database while a start waits. */
+const askAgainMs = 1_000
+/** How often the database is asked, so that `tandem status` can show whether it accepts writes. */
+const lookEveryMs = 5_000
+
+export const keys: readonly AgentKey[] = [
+  credentialsKey,
+  {
+    name: 'user',
+    kind: 'text',
+    default: 'tandem',
+    summary:
+      'the database account with which Tandem checks whether the database accepts writes; it needs no privileges',
+  },
+  { name: 'password', kind: 'secret', default: undefined, summary: 'the password of the database account' },
+  {
+    name: 'answer_within',
+    kind: 'time',
+    default: '5s',
+    summary: 'how long the database may take to answer; if it needs longer, Tandem treats it as not ready',
+  },
+]
+
+/**
+ * After a successful start the resource counts as running, even if the database fails later: a move of the group would not help,
+ * and the application must reconnect by itself.
+ */
+export const mysqlwait: Agent = {
+  meta: {
+    name: 'mysqlwait',
+    summary:
+      'The resources after this one start only when the MariaDB or MySQL server at the given address accepts writes',
+    usage,
+    timeouts,
+    keys,
+  },
+  bind(args, context) {
+    const database = readDatabase(args, context)
+    return isProblem(database) ? database : bound(database, context)
+  },
+}
+
+interface Database extends Pick<Credentials, 'user' | 'password' | 'tls'> {
+  /** Host and port, for messages. */
+  readonly place: string
+  /** The file, or the section of agents.ini, that sets the account; for messages. */
+  readonly accountPlace: string
+  readonly host: string
+  readonly port: number
+  readonly answerWithinMs: number
+}
+
+function readDatabase(args: readonly string[], { resource, operations }: BindContext): Database | ResourceProblem {
+  // haresources separates arguments by `::`, which an IPv6 address may contain: join the parts again.
+  const word = args.join('::')
+  const [, bracketed, plain, digits = '3306'] = /^(?:\[([^\]]+)\]|([A-Za-z0-9_.-]+))(?::(\d+))?$/.exec(word) ?? []
+  const host = bracketed ?? plain
+  const port = Number(digits)
+  if (host === undefined || port < 1 || port > 65_535)
+    return {
+      problem: `${resource}: "${word}" is not the address of a database; write ${usage}, as in mysqlwait::10.0.0.50:3306`,
+    }
+  const account = readCredentials(resource, operations ?? usualOperations)
+  if (isProblem(account)) return account
+  return {
+    place: `${host.includes(':') ? `[${host}]` : host}:${port}`,
+    host,
+    port,
+    user: account.user,
+    password: account.password,
+    tls: account.tls,
+    accountPlace: account.place,
+    answerWithinMs: Number(operations?.own.get('answer_within') ?? 5_000),
+  }
+}
+
+function bound(database: Database, context: BindContext): Bound {
+  const { resource } = context
+  const limits = timeoutsFor(timeouts, context)
+  const file = `${resource.replace(/[^A-Za-z0-9.-]+/g, '_')}.json`
+  const isUp = (host: Host): boolean => host.sinceBoot.read(file) === up
+  return {
+    resource,
+    kind: 'database',
+    timeouts: limits,
+    async start(host) {
+      const failure = isUp(host) ? undefined : await waitFor(database, resource, limits.startMs, host)
+      if (failure !== undefined) return failed(failure)
+      await host.sinceBoot.write(file, up)
+      return done
+    },
+    async stop(host) {
+      host.sinceBoot.remove(file)
+      return done
+    },
+    monitor: async host => ({ status: isUp(host) ? 'running' : 'stopped' }),
+    ready: async host => hindrances(await ask(host, database)),
+    tending: {
+      everyMs: lookEveryMs,
+      tend: async (host, stand) => statusOf(database, await ask(host, database), stand() === 'held'),
+    },
+  }
+}
+
+const up = '"up"\n'
+
+interface Answer {
+  /** Why the database accepts no writes; undefined: it accepts them. */
+  readonly notReady: string | undefined
+  /** Advice for the operator; set if the database runs, but refuses the login. */
+  readonly fix?: string | undefined
+}
+
+/** Advice for a refused login, by the error number of the server. 1698 means that the account does not use a password. */
+function fixOf({ user, accountPlace }: Database, errno: number): string | undefined {
+  if (errno === 1045 || errno === 1698) return `correct the password of the account ${user} in ${accountPlace}`
+  return errno === 1130
+    ? `on that database server, create the account ${user} and let it log in from this host`
+    : undefined
+}
+
+/** Asks the database whether it accepts writes. A failed connection or query is returned as `notReady`, not thrown. */
+async function ask({ openDatabase }: Pick<Host, 'openDatabase'>, database: Database): Promise<Answer> {
+  const { place, host, port, user, password, tls, answerWithinMs } = database
+  try {
+    const session = await openDatabase({ host, port, user, password, tls }, answerWithinMs)
+    try {
+      const rows = await session.query("SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only', 'super_read_only')")
+      if (rows.length === 0) return { notReady: `the database at ${place} does not tell whether it is read-only` }
+      const isReadOnly = rows.some(row => meansReadOnly(String(row['Value'])))
+      return { notReady: isReadOnly ? `the database at ${place} is read-only` : undefined }
+    } finally {
+      session.close()
+    }
+  } catch (error) {
+    if (!(error instanceof DatabaseError)) throw error
+    return { notReady: error.message, fix: fixOf(database, error.errno) }
+  }
+}
+
+/** Waits until the database accepts writes, and returns undefined. If the time limit passes first, returns an error message. */
+async function waitFor(database: Database, resource: string, limitMs: number, host: Host): Promise<string | undefined> {
+  const untilMs = host.clock.nowMs() + limitMs
+  let last: string | undefined
+  for (;;) {
+    const { notReady } = await ask(host, database)
+    if (notReady === undefined) {
+      if (last !== undefined) host.note(`${resource}: the database accepts writes now, so the start continues`)
+      return undefined
+    }
+    if (notReady !== last) host.note(`${resource}: the start waits until the database accepts writes: ${notReady}`)
+    last = notReady
+    if (host.clock.nowMs() + askAgainMs > untilMs)
+      return `the database accepted no writes within start_timeout ${limitMs / 1_000} s: ${notReady}`
+    await new Promise<void>(resolve => void host.clock.after(askAgainMs, resolve))
+  }
+}
+
+const statusOf = ({ place }: Database, { notReady }: Answer, held: boolean): DataReport => ({
+  lines: [notReady ?? `the database at ${place} accepts writes`],
+  problems: held && notReady ? [notReady] : [],
+})
+
+function hindrances({ notReady, fix }: Answer): readonly Hindrance[] {
+  if (notReady === undefined) return []
+  if (fix !== undefined) return [cannot(`${notReady}: ${fix}`)]
+  return [might(`a start would wait until the database accepts writes: ${notReady}`)]
+}

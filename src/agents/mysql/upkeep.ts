@@ -1,0 +1,367 @@
+/**
+ * What each node does regularly with its own database. If the database is not the primary, the node keeps it read-only and
+ * replicating, and records the state of the primary.
+ */
+import { createHash } from 'node:crypto'
+import { join } from 'node:path'
+import { explain } from '../../system/ran.ts'
+import type { DataReport, GroupPresence } from '../base/agent.ts'
+import { type DatabaseState, hasApplierFailed, type Replica, readState, replicationFailure } from './databaseState.ts'
+import { demote } from './demote.ts'
+import { formatGtids, type Gtids, subtract } from './gtids.ts'
+import type { SavedTransactions, Sighting } from './memory.ts'
+import {
+  execute,
+  executeSlowly,
+  listDatabases,
+  type Pair,
+  readOthers,
+  recorded,
+  situationOf,
+  whyNotRecorded,
+  withDatabaseOf,
+  withOwn,
+} from './pair.ts'
+import { semiSyncOfPrimary } from './promote.ts'
+import { findPrimary, livingNodes, type Situation, sourceNode } from './promotionRule.ts'
+import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from './replicationAccount.ts'
+import { DatabaseError, type Session } from './session.ts'
+import { type Flavour, type Statement, statementsFor } from './statements.ts'
+import { statusOf, statusWithoutAnswer } from './status.ts'
+
+export type Task =
+  | { readonly do: 'nothing' }
+  /** The database accepts writes, but its group does not run here. */
+  | { readonly do: 'make-read-only' }
+  | { readonly do: 'start-replica' }
+  /** The source refuses the replica, perhaps because the password or its use of TLS has changed. */
+  | { readonly do: 'log-in-again'; readonly source: string }
+  | {
+      readonly do: 'replicate'
+      readonly source: string
+      /** The database was not a replica before. */
+      readonly wasPrimary: boolean
+      /** The database has no transactions, so GTIDs cannot show whether it is a copy of the source. */
+      readonly isEmpty: boolean
+    }
+  /** The database has transactions that the primary does not have: it must not become a replica. */
+  | { readonly do: 'save-errant'; readonly source: string; readonly gtids: Gtids }
+  /** A replica has connected: from now on commits wait for it. */
+  | { readonly do: 'enable-semi-sync' }
+
+const nothing: Task = { do: 'nothing' }
+
+export function nextTask(situation: Situation, stand: GroupPresence): Task {
+  const { own } = situation
+  if (stand === 'leave-alone') return nothing
+  if (stand === 'held') return own.readOnly ? nothing : taskOfPrimary(situation)
+  if (!own.readOnly) return { do: 'make-read-only' }
+  const primary = findPrimary(situation.others)
+  return primary === undefined ? nothing : taskOfReplica(situation, ...primary)
+}
+
+function taskOfPrimary({ own, others, settings, node }: Situation): Task {
+  if (!settings.semiSync || own.semiSync === undefined || own.semiSync.sourceEnabled) return nothing
+  const isReady = ({ replica, semiSync }: DatabaseState): boolean =>
+    replica?.receiver === 'running' && semiSync?.replicaEnabled === true && sourceNode({ settings }, replica) === node
+  return [...others.values()].some(other => other && isReady(other)) ? { do: 'enable-semi-sync' } : nothing
+}
+
+function taskOfReplica(situation: Situation, source: string, primary: DatabaseState): Task {
+  const { own, memory } = situation
+  const hasSource = own.replica !== undefined && sourceNode(situation, own.replica) === source
+  if (memory.role === 'rebuilding' || memory.damaged !== undefined) return nothing
+  const isRefused = hasSource && isLoginRefused(own.replica!)
+  if (hasSource && !isRefused && own.replica!.receiver !== 'stopped' && own.replica!.applier === 'running')
+    return nothing
+  const errant = subtract(own.gtids, primary.gtids)
+  if (errant.size > 0) return { do: 'save-errant', source, gtids: errant }
+  if (isRefused) return { do: 'log-in-again', source }
+  if (!hasSource)
+    return { do: 'replicate', source, wasPrimary: own.replica === undefined, isEmpty: own.gtids.size === 0 }
+  return replicationFailure(own.replica!) === undefined ? { do: 'start-replica' } : nothing
+}
+
+/** Errors of a login: a wrong password, a blocked host or account, and TLS that one side demands and the other does not use. */
+const loginErrors = new Set([1045, 1129, 1698, 1862, 2026, 2061, 3118, 3159, 4151])
+
+const isLoginRefused = (replica: Replica): boolean =>
+  replica.receiver !== 'running' && loginErrors.has(replica.receiverErrno) && !hasApplierFailed(replica)
+
+/** The state of the primary as this node has just seen it, to be saved for a later promotion. Undefined: keep the saved state. */
+export function sightingOf(situation: Situation, nowMs: number): Sighting | undefined {
+  const { own, others, sighting } = situation
+  const primary = findPrimary(others)
+  if (own.replica === undefined || primary === undefined) return sightingOfLost(situation, nowMs)
+  const [source, state] = primary
+  if (sourceNode(situation, own.replica) !== source)
+    return sighting?.source === source ? undefined : sightingOfLost(situation, nowMs)
+  const receiving = own.replica.receiver === 'running'
+  return {
+    source,
+    writer: state.server,
+    atMs: nowMs,
+    receiving,
+    inSync: receiving && state.semiSync?.sourceOn === true && own.semiSync?.replicaOn === true,
+    lagMs: lagOf(situation, state, nowMs),
+    has: [...state.gtids].flatMap(([name, all]) => all.map(one => formatInterval(state, name, one))).join(','),
+    needs: neededOf(own.replica, state),
+    replicaStartedAtS: own.startedAtS,
+  }
+}
+
+/**
+ * MariaDB: the position that covers all commits which clients of the primary have seen. If the replica has received them, anything
+ * beyond its position is still on its way, and a crash at this moment must not prevent the takeover.
+ */
+function neededOf(
+  { readTo, received, usesGtid }: Replica,
+  { committedTo, position }: DatabaseState,
+): string | undefined {
+  if (committedTo === undefined) return undefined
+  const numberOf = (file: string): number => Number(/\d+$/.exec(file)?.[0] ?? 0)
+  const ahead = numberOf(readTo.file) - numberOf(committedTo.file) || readTo.offset - committedTo.offset
+  return usesGtid && ahead >= 0 ? received : position
+}
+
+const formatInterval = ({ flavour }: DatabaseState, name: string, [first, last]: readonly [number, number]): string =>
+  flavour === 'MariaDB' ? `${name}-${last}` : `${name}:${first}-${last}`
+
+/**
+ * Updates the record of a primary that is no longer seen writable. If it does not answer, it may still accept writes. If it
+ * answers with an error, it is alive now. If it is read-only or stopped, it may have accepted writes until now, but accepts no more.
+ */
+function sightingOfLost({ sighting, others, notRunning, errors }: Situation, nowMs: number): Sighting | undefined {
+  if (sighting === undefined) return undefined
+  const { source, lostAtMs = nowMs } = sighting
+  if (notRunning.has(source) || others.get(source)?.readOnly === true)
+    return { ...sighting, lostAtMs: sighting.lost === 'silent' ? nowMs : lostAtMs, closedAtMs: nowMs, lost: 'closed' }
+  if (errors?.has(source)) {
+    const { closedAtMs: _, ...open } = sighting
+    return { ...open, lostAtMs: nowMs, lost: 'silent' }
+  }
+  return sighting.lost === 'silent' ? undefined : { ...sighting, lostAtMs, lost: 'silent' }
+}
+
+/**
+ * How far this replica is behind the primary. The server reports its lag only while it is connected. If it is disconnected and
+ * lacks transactions, the lag is that of the previous check plus the time since then.
+ */
+function lagOf({ own, sighting }: Situation, primary: DatabaseState, nowMs: number): number {
+  const replica = own.replica!
+  const reportedMs = (replica.behindS ?? 0) * 1_000
+  if (replica.receiver === 'running' || subtract(primary.gtids, own.gtids).size === 0) return reportedMs
+  return Math.max(reportedMs, (sighting?.lagMs ?? 0) + (nowMs - (sighting?.atMs ?? nowMs)))
+}
+
+/**
+ * Checks all databases, does what the database of this node needs next, and returns the status, including database errors.
+ * @param stand tells whether the group runs on this node. It is a function so that it can be asked after the databases have
+ * answered: the group might start or stop while they are being read.
+ */
+export async function tend(pair: Pair, stand: () => GroupPresence): Promise<DataReport> {
+  try {
+    return await withOwn(pair, async session => {
+      const others = await readOthers(pair)
+      const own = await readState(session)
+      await replaceDamagedMemory(pair, own, stand())
+      const situation = situationOf(pair, own, others)
+      const sighting = sightingOf(situation, pair.host.clock.nowMs())
+      if (sighting !== undefined) await pair.memory.saveSighting(sighting)
+      const unrecorded = await whyNotRecorded(recordSuccessors(pair, situation, stand()))
+      const now = stand()
+      if (needsSuperReadOnly(situation, now)) await execute(session, ...statementsFor(own.version).readOnly(true))
+      const failure = await perform(pair, session, situation, nextTask(situation, now))
+      const told = statusOf({ ...situation, memory: pair.memory.memory() }, now)
+      const failures = [failure, unrecorded].flatMap(why => (why === undefined ? [] : `${pair.node}: ${why}`))
+      return { ...told, problems: [...failures, ...told.problems] }
+    })
+  } catch (error) {
+    if (!(error instanceof DatabaseError)) throw error
+    return statusWithoutAnswer(pair.node, error.message)
+  }
+}
+
+/** Whether MySQL must be closed to privileged accounts too. Their writes, also those of scheduled events, would spoil a replica. */
+function needsSuperReadOnly({ own, memory, others }: Situation, stand: GroupPresence): boolean {
+  const isSecond = own.replica !== undefined || findPrimary(others) !== undefined
+  return stand === 'not-held' && isSecond && own.readOnly && own.letsPrivilegedWrite && memory.role !== 'rebuilding'
+}
+
+/** Replaces a damaged record if the role is plain to see. A half rebuilt database is neither a replica nor writable. */
+async function replaceDamagedMemory(pair: Pair, own: DatabaseState, stand: GroupPresence): Promise<void> {
+  const { damaged } = pair.memory.memory()
+  const isPrimary = stand === 'held' && !own.readOnly
+  if (damaged === undefined || (!isPrimary && own.replica === undefined)) return
+  pair.host.note(`${pair.resource}: ${damaged} was damaged; Tandem writes it again from the state of the database`)
+  // `recordSuccessors` makes it `primary`, together with the nodes that could take over.
+  await recorded(pair, pair.memory.begin(isPrimary ? 'unknown' : 'replica'))
+}
+
+/**
+ * While this node runs the primary, records which other nodes could take over if it crashed. After a crash, this node is not
+ * promoted again until their databases answer, because they might have newer data. A node stays in the record for twice
+ * semi_sync_timeout after its last answer: its replica refuses to take over after one such timeout, and the second is a margin.
+ */
+async function recordSuccessors({ memory, settings, host }: Pair, situation: Situation, stand: GroupPresence) {
+  const { own, others } = situation
+  if (stand === 'not-held' && memory.memory().role === 'primary' && findPrimary(others) !== undefined)
+    return memory.remember({ role: 'unknown' })
+  if (stand !== 'held' || own.readOnly) return
+  const nowMs = host.clock.nowMs()
+  const answering = livingNodes(situation).map(node => [node, nowMs] as const)
+  const answers = { ...memory.answers(), ...Object.fromEntries(answering) }
+  await memory.saveAnswers(answers)
+  const isRecent = (node: string): boolean => nowMs - answers[node]! <= 2 * settings.semiSyncTimeoutMs
+  // Save the role with each check, because saving it during the promotion might have failed on a full disk.
+  await memory.remember({ role: 'primary', successors: Object.keys(answers).filter(isRecent) })
+}
+
+/** Performs the task. Returns why it failed, for `tandem status`, or undefined. */
+async function perform(
+  pair: Pair,
+  session: Session,
+  { own, memory, others }: Situation,
+  task: Task,
+): Promise<string | undefined> {
+  const { host, resource } = pair
+  const statements = statementsFor(own.version)
+  switch (task.do) {
+    case 'nothing':
+      return
+    case 'make-read-only': {
+      host.note(
+        `${resource}: the database of ${pair.node} accepted writes, but its group does not run there: Tandem makes it read-only`,
+      )
+      const outcome = await demote(pair)
+      return outcome.ok ? undefined : outcome.why
+    }
+    case 'start-replica':
+      await execute(session, ...semiSyncOfReplica(pair, own), statements.startReplica)
+      // The primary has them after all: MySQL lists a transaction only when its commit has stopped waiting for a replica.
+      if (memory.errant !== undefined) await recorded(pair, pair.memory.begin('replica'))
+      return
+    case 'enable-semi-sync':
+      await execute(session, ...semiSyncOfPrimary(pair, own.semiSync!.names, true))
+      host.note(`${resource}: a replica has connected, so commits wait from now on until a replica has received them`)
+      return
+    case 'save-errant': {
+      const gtids = formatGtids(own.flavour, task.gtids)
+      if (memory.errant?.gtids === gtids && 'file' in memory.errant) return
+      const saved = await saveErrant(pair, session, own, task.gtids)
+      await pair.memory.remember({ role: 'replica', errant: { gtids, ...saved } })
+      if ('file' in saved)
+        host.note(
+          `${resource}: the database has transactions that ${task.source} lacks (${gtids}), so it is not made a replica; they are saved in ${saved.file}`,
+        )
+      return
+    }
+    case 'log-in-again': {
+      const failure = whyPasswordIsTooLong(pair.settings, own) ?? (await tryReplicationLogin(pair, task.source))
+      if (failure !== undefined) return failure
+      const source = sourceAddress(pair.settings, own, [task.source, others.get(task.source)!])
+      await executeSlowly(pair, session, statements.stopReplica)
+      await execute(
+        session,
+        ...semiSyncOfReplica(pair, own),
+        ...statements.replicateFrom(source, false),
+        statements.startReplica,
+      )
+      return
+    }
+    case 'replicate':
+      return replicate(pair, session, own, others.get(task.source)!, task)
+  }
+}
+
+/** The semi-sync settings of a replica. They are sent at each start of replication, because a server restart resets them. */
+function semiSyncOfReplica({ settings }: Pair, own: DatabaseState): readonly Statement[] {
+  if (own.semiSync === undefined) return []
+  const semiSync = own.semiSync.names
+  return [
+    [`SET GLOBAL ${semiSync.sourceEnabled}=OFF`],
+    [`SET GLOBAL ${semiSync.replicaEnabled}=${settings.semiSync ? 'ON' : 'OFF'}`],
+  ]
+}
+
+async function replicate(
+  pair: Pair,
+  session: Session,
+  own: DatabaseState,
+  primary: DatabaseState,
+  { source, wasPrimary, isEmpty }: Extract<Task, { do: 'replicate' }>,
+): Promise<string | undefined> {
+  const { host, resource, memory, settings } = pair
+  const missing = isEmpty ? await missingDatabases(pair, session, source) : ''
+  if (missing !== '') {
+    await memory.remember({ lacks: { source, databases: missing } })
+    return undefined
+  }
+  const tooLong = whyPasswordIsTooLong(settings, own)
+  if (tooLong !== undefined) return tooLong
+  const statements = statementsFor(own.version)
+  if (own.replica !== undefined) await executeSlowly(pair, session, statements.stopReplica, statements.removeSource)
+  await execute(session, ...semiSyncOfReplica(pair, own))
+  const account = sourceAddress(settings, own, [source, primary])
+  await execute(session, ...statements.replicateFrom(account, wasPrimary), statements.startReplica)
+  await recorded(pair, memory.begin('replica'))
+  host.note(`${resource}: the database of ${pair.node} is now a replica of ${source}`)
+  return undefined
+}
+
+/**
+ * Lists the databases that the primary has and this node lacks. Replication cannot copy those that are older than the binary log.
+ */
+async function missingDatabases(pair: Pair, session: Session, source: string): Promise<string> {
+  const [here, there] = [await listDatabases(session), await withDatabaseOf(pair, source, listDatabases)]
+  return there.filter(name => !here.includes(name)).join(', ')
+}
+
+const script = `
+set -e
+binlog=$1 file=$2
+shift 2
+umask 077
+mkdir -p "$(dirname "$file")"
+"$binlog" --no-defaults "$@" >"$file.new" || { code=$?; rm -f "$file.new"; exit $code; }
+mv "$file.new" "$file"
+`
+
+/** Saves the transactions that the primary lacks (`gtids`) as SQL in a file. With MariaDB, the file also has all later ones. */
+async function saveErrant(pair: Pair, session: Session, own: DatabaseState, gtids: Gtids): Promise<SavedTransactions> {
+  const { host, resource, settings } = pair
+  const whole = formatGtids(own.flavour, gtids).replace(/[^A-Za-z0-9-]+/g, '_')
+  // Long sets often begin alike, and must not overwrite each other's file.
+  const name =
+    whole.length <= 80 ? whole : `${whole.slice(0, 70)}-${createHash('sha256').update(whole).digest('hex').slice(0, 9)}`
+  const file = host.lasting.path(`mysqlrole-${settings.name}-errant-${name}.sql`)
+  const { binlogs, programs } = statementsFor(own.version)
+  const [row] = await session.query('SELECT @@log_bin_basename AS base')
+  const logs = await session.query(binlogs[0])
+  const folder = String(row?.['base'] ?? '').replace(/[^/]*$/, '')
+  const files = logs.map(log => join(folder, String(log['Log_name'])))
+  const program = programs.binlog[0]!
+  // --verbose adds the rows as comments, so that an operator can read them.
+  const args = ['--verbose', ...selectionOf(own.flavour, gtids), ...files]
+  const ran = await host.run({
+    resource,
+    action: 'keep-errant',
+    file: '/bin/sh',
+    args: ['-c', script, 'sh', program, file, ...args],
+    timeoutMs: 120_000,
+  })
+  return ran.ok ? { file } : { unsaved: explain({ ...ran, command: program }) }
+}
+
+/**
+ * The options of mysqlbinlog that select `gtids`. MySQL selects exactly these; MariaDB can only set a start in each GTID domain.
+ */
+function selectionOf(flavour: Flavour, gtids: Gtids): string[] {
+  if (flavour === 'MySQL') return [`--include-gtids=${formatGtids(flavour, gtids)}`]
+  const starts = new Map<string, string>()
+  for (const [name, [[first] = [1]]] of gtids as ReadonlyMap<string, readonly (readonly [number, number])[]>) {
+    const [domain = '', server = ''] = name.split('-')
+    if (first > 1) starts.set(domain, `${domain}-${server}-${first - 1}`)
+  }
+  return starts.size > 0 ? [`--start-position=${[...starts.values()].join(',')}`] : []
+}

@@ -1,0 +1,348 @@
+/** OCF resource agents: how haresources names them, how they are called, and what their exit codes mean. */
+import { usualOperations } from '../../config/operations.ts'
+import { explain, type Ran } from '../../system/ran.ts'
+import { type BindContext, type Bound, type Host, scriptTimeouts, timeoutsFor } from '../base/agent.ts'
+import { cannot, done, failed, might, type ResourceProblem, type Seen } from '../base/results.ts'
+import { type Action, lastStopOf, limitOf, outcomeOf, runScript, type Script } from '../scripts/scripts.ts'
+import { type InstanceRecord, instanceNames, instanceRecord, lastingParameters } from './instance.ts'
+import { needsOf, refusalOf, sentenceOf } from './needs.ts'
+
+export const ocfRoot = '/usr/lib/ocf'
+
+export interface OcfAgent {
+  readonly provider: string
+  readonly type: string
+  readonly parameters: Readonly<Record<string, string>>
+}
+
+export const ocfPath = ({ provider, type }: Pick<OcfAgent, 'provider' | 'type'>): string =>
+  `${ocfRoot}/resource.d/${provider}/${type}`
+
+/** Reads `ocf::PROVIDER:TYPE::NAME=VALUE...`; the provider is `heartbeat` if left out. */
+export function parseOcf([name = '', ...pairs]: readonly string[]): OcfAgent | ResourceProblem {
+  const match = /^(?:([A-Za-z0-9_.-]+):)?([A-Za-z0-9_-][A-Za-z0-9_.-]*)$/.exec(name)
+  if (!match)
+    return {
+      problem: `"${name}" is not the name of an OCF agent; write PROVIDER:TYPE, as in ocf::heartbeat:Filesystem::device=/dev/sdb1`,
+    }
+  const parameters: Record<string, string> = {}
+  for (const pair of pairs) {
+    const at = pair.indexOf('=')
+    const key = pair.slice(0, at)
+    if (at < 1 || !/^[A-Za-z_][A-Za-z0-9_]*$/.test(key)) return { problem: `"${pair}" is not NAME=VALUE` }
+    parameters[key] = pair.slice(at + 1)
+  }
+  return { provider: match[1] ?? 'heartbeat', type: match[2]!, parameters }
+}
+
+/** An OCF resource agent, API 1.0 or 1.1. */
+export function ocf(agent: OcfAgent, context: BindContext): Bound {
+  const { resource } = context
+  const timeouts = timeoutsFor(scriptTimeouts, context)
+  const file = ocfPath(agent)
+  const names = instanceNames(resource, agent.type)
+  const parameters = { ...lastingParameters(agent.type, agent.parameters, names), ...agent.parameters }
+  const scriptAs = (instance: string, intervalMs = 0): Script => ({
+    resource,
+    file,
+    timeouts,
+    args: action => [action],
+    env: action =>
+      ocfEnvironment({ ...agent, parameters }, context, {
+        action,
+        instance,
+        intervalMs,
+        limitMs: limitOf(timeouts, action),
+      }),
+  })
+  const probe = async (host: Host, instance: string): Promise<Seen> =>
+    judgeOcf(await runScript(host, scriptAs(instance), 'monitor'))
+  const { monitorIntervalMs } = context.operations ?? usualOperations
+  /** Why the agent cannot start this resource without Pacemaker, if so. */
+  const refusal = (): string | undefined => refusalOf(agent, file)
+  /** True if the last start failed with exit code 5: a program that the agent needs is not installed. */
+  let refused = false
+  /** True from a start, or from a check that found the resource running, to a stop. The checks in that time are no probes. */
+  let shouldRun = false
+
+  /** Returns the name for a start. The storage of the group is there by now, so the agent can see files under the long name. */
+  async function nameToStart(host: Host, record: InstanceRecord): Promise<string | Ran> {
+    if (await record.settle(true)) {
+      const { status } = await probe(host, names.long)
+      if (status === 'running') return names.long
+      // For example a pid file that a crashed node has left.
+      const cleanUp = status === 'unknown' ? await runScript(host, scriptAs(names.long), 'stop') : undefined
+      if (cleanUp?.ok === false) return cleanUp
+      await record.stopped()
+    }
+    await record.runsAsShort()
+    return names.short
+  }
+
+  async function check(host: Host): Promise<Seen> {
+    const record = instanceRecord(resource, host)
+    const isProbe = !shouldRun || monitorIntervalMs === 'off'
+    const ask = async (instance: string): Promise<Seen> =>
+      isProbe
+        ? probe(host, instance)
+        : judgeOcf(await runScript(host, scriptAs(instance, monitorIntervalMs), 'monitor'))
+    if (await record.settle()) {
+      const seen = await ask(names.long)
+      // A probe goes on with the short name: in a full run folder, the record of that start is missing.
+      if (seen.status !== 'stopped' || !isProbe) return seen
+    }
+    const seen = await ask(names.short)
+    if (seen.status === 'running' && isProbe) await record.runsAsShort()
+    return seen
+  }
+
+  /** Counts starts and stops. A check that overlaps one says nothing about the time after it. */
+  let changes = 0
+  return {
+    resource,
+    kind: 'ocf',
+    from: file,
+    timeouts,
+    lastStop(host) {
+      const record = instanceRecord(resource, host)
+      if (!record.mayBeLong()) return lastStopOf(scriptAs(names.short))
+      // The resource may be restarted under its short name after this command has been saved.
+      const choose = '[ ! -e "$TANDEM_RECORD" ] || OCF_RESOURCE_INSTANCE=$TANDEM_SHORT; exec "$0" "$@"'
+      const long = scriptAs(names.long)
+      return lastStopOf({
+        ...long,
+        file: '/bin/sh',
+        args: action => ['-c', choose, file, action],
+        env: action => ({ ...long.env(action), TANDEM_RECORD: record.path, TANDEM_SHORT: names.short }),
+      })
+    },
+    async start(host) {
+      const why = refusal()
+      if (why !== undefined) return failed(why)
+      changes += 1
+      const instance = await nameToStart(host, instanceRecord(resource, host))
+      const ran = typeof instance === 'string' ? await runScript(host, scriptAs(instance), 'start') : instance
+      refused = isRefusal(ran)
+      shouldRun = ran.ok
+      return outcomeOf(ran, explainOcf)
+    },
+    async stop(host) {
+      changes += 1
+      shouldRun = false
+      const record = instanceRecord(resource, host)
+      const instance = (await record.settle()) ? names.long : names.short
+      // The stop of such an agent may wait for Pacemaker until its time is up.
+      const isNeedless = refusal() !== undefined && (await probe(host, instance)).status === 'stopped'
+      const ran = isNeedless ? undefined : await runScript(host, scriptAs(instance), 'stop')
+      // If the start failed because a program is not installed, the stop may fail for the same reason. Treat that as a successful
+      // stop. A failed stop would block the group on all nodes, even on those that have the program.
+      if (ran?.ok === false && !(refused && isRefusal(ran))) return failed(explainOcf(ran))
+      await record.stopped()
+      return done
+    },
+    async monitor(host, purpose) {
+      if (purpose === 'probe') shouldRun = false
+      const before = changes
+      const seen = await check(host)
+      if (changes === before && seen.status !== 'unknown') shouldRun = seen.status === 'running'
+      return seen
+    },
+    ready: async () => [refusal() ?? []].flat().map(cannot),
+    advice: async () => (refusal() === undefined ? needsOf(agent, file).map(need => might(sentenceOf(need))) : []),
+  }
+}
+
+const isRefusal = ({ end }: Ran): boolean => end.by === 'exit' && end.code === 5
+
+/** Environment variables that some OCF agents need under Tandem, by agent type. Parameters in haresources override them. */
+const needed: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  // By default, the agent Delay sleeps for 30 s in each status check, which exceeds Tandem's time limit for that check.
+  Delay: { OCF_RESKEY_mondelay: '0' },
+  // When the agent IPsrcaddr stops, it expects `ip` to list only one primary address on the interface: the host's own. But the
+  // kernel also counts Tandem's service addresses as primary, because they have the mask /32. So the agent calls `ip` through this
+  // Perl wrapper, which hides the service addresses. The Perl code has no blanks, because the agent splits the variable at blanks.
+  IPsrcaddr: {
+    IP2UTIL: 'perl -e print(grep{$ARGV[-1]ne"primary"||!/deprecated|lft\\s\\dsec/}`ip\\x20@ARGV`);exit($?>>8) --',
+  },
+}
+
+interface Call {
+  readonly action: Action
+  readonly instance: string
+  readonly intervalMs: number
+  readonly limitMs: number
+}
+
+/**
+ * The environment variables for an OCF agent. Those that Pacemaker sets for clones and promotable resources are left out: they
+ * would switch agents such as IPaddr2 to a mode in which the resource runs on several nodes at once.
+ */
+function ocfEnvironment(
+  { provider, type, parameters }: OcfAgent,
+  context: BindContext,
+  { action, instance, intervalMs, limitMs }: Call,
+): Readonly<Record<string, string>> {
+  return {
+    ...needed[type],
+    ...Object.fromEntries(Object.entries(parameters).map(([name, value]) => [`OCF_RESKEY_${name}`, value])),
+    OCF_ROOT: ocfRoot,
+    OCF_RA_VERSION_MAJOR: '1',
+    OCF_RA_VERSION_MINOR: '1',
+    OCF_RESOURCE_INSTANCE: instance,
+    OCF_RESOURCE_PROVIDER: provider,
+    OCF_RESOURCE_TYPE: type,
+    OCF_CHECK_LEVEL: '0',
+    // An interval of 0 tells the agent that a status check is a one-time "probe", for which a stopped resource is not an error.
+    OCF_RESKEY_CRM_meta_interval: String(intervalMs),
+    OCF_RESKEY_CRM_meta_timeout: String(limitMs),
+    OCF_RESKEY_CRM_meta_name: action,
+    HA_LOGFACILITY: context.directives.get('logfacility') ?? 'none',
+    HA_LOGFILE: context.directives.get('logfile') ?? '',
+    HA_DEBUGLOG: context.directives.get('debugfile') ?? '',
+  }
+}
+
+const codes: Readonly<Record<number, string>> = {
+  1: 'failed',
+  2: 'invalid arguments',
+  3: 'not implemented',
+  4: 'insufficient rights',
+  5: 'a program that the agent needs is not installed on this node',
+  6: 'the parameters of the resource are wrong',
+  7: 'not running',
+  8: 'running as promoted',
+  9: 'failed as promoted',
+}
+
+export function explainOcf(ran: Ran): string {
+  if (ran.end.by !== 'exit') return explain(ran)
+  const reason = exitReason(ran.output)
+  const meaning = codes[ran.end.code]
+  const code = `exit code ${ran.end.code}${meaning ? ` (${meaning})` : ''}`
+  return reason ? `${ran.command}: ${code}: ${reason}` : meaning ? `${explain(ran)} (${meaning})` : explain(ran)
+}
+
+/** Returns the error message of an OCF agent: the text after `ocf-exit-reason:` on the last line that has this prefix. */
+export function exitReason(output: string): string | undefined {
+  return output
+    .split('\n')
+    .findLast(line => line.includes('ocf-exit-reason:'))
+    ?.split('ocf-exit-reason:')[1]
+    ?.trim()
+}
+
+export function judgeOcf(ran: Ran): Seen {
+  if (ran.end.by !== 'exit') return { status: 'unknown', why: explain(ran) }
+  switch (ran.end.code) {
+    case 0:
+    case 8:
+      return { status: 'running' }
+    case 190:
+    case 191:
+      return { status: 'running', why: `degraded: ${exitReason(ran.output) ?? 'no reason given'}` }
+    case 5: // If the program of a resource is not installed, the resource cannot be running.
+      return { status: 'stopped', why: explainOcf(ran) }
+    case 7:
+      return { status: 'stopped' }
+    default:
+      return { status: 'unknown', why: explainOcf(ran) }
+  }
+}
+
+type Parameters = Readonly<Record<string, string>>
+
+/**
+ * The resource scripts of Linux-HA Heartbeat were wrappers around OCF agents of the same name. This says how the arguments of such
+ * a script become parameters of the OCF agent.
+ */
+interface HeartbeatScript {
+  readonly usage: string
+  /** The OCF parameters for the positional arguments. */
+  readonly parameters: readonly string[]
+  /** How many arguments must be written. */
+  readonly required: number
+  /**
+   * Converts the arguments of the script to OCF parameters. Only for scripts whose arguments do not match `parameters` one to one.
+   */
+  translate?(args: readonly string[]): Parameters | undefined
+}
+
+/** The scripts in /etc/ha.d/resource.d of Heartbeat 3.0.6, except IPaddr, IPaddr2, IPv6addr and Filesystem: Tandem has its own. */
+const scripts: Readonly<Record<string, HeartbeatScript>> = {
+  AudibleAlarm: {
+    usage: 'AudibleAlarm[::NODE...]',
+    parameters: [],
+    required: 0,
+    translate: args => ({ nodelist: args.join(' ') }),
+  },
+  Delay: {
+    usage: 'Delay[::SECONDS[::STOP-SECONDS]]',
+    parameters: ['startdelay', 'stopdelay'],
+    required: 0,
+  },
+  ICP: { usage: 'ICP::DRIVE-ID::DEVICE', parameters: ['driveid', 'device'], required: 2 },
+  IPsrcaddr: { usage: 'IPsrcaddr::ADDRESS', parameters: ['ipaddress'], required: 1 },
+  LVM: { usage: 'LVM::VOLUME-GROUP', parameters: ['volgrpname'], required: 1 },
+  LinuxSCSI: { usage: 'LinuxSCSI::HOST:CHANNEL:TARGET[:LUN]', parameters: ['scsi'], required: 1 },
+  MailTo: { usage: 'MailTo::EMAIL[::SUBJECT]', parameters: ['email', 'subject'], required: 1 },
+  Raid1: { usage: 'Raid1::CONFIG-FILE::DEVICE', parameters: ['raidconf', 'raiddev'], required: 2 },
+  SendArp: {
+    usage: 'SendArp::ADDRESS/INTERFACE',
+    parameters: ['ip'],
+    required: 1,
+    translate([place = '']) {
+      const [ip = '', ...rest] = place.split('/')
+      return { ip, nic: rest.join('/') }
+    },
+  },
+  ServeRAID: {
+    usage: 'ServeRAID::SERVERAID::MERGE-GROUP',
+    parameters: ['serveraid', 'mergegroup'],
+    required: 2,
+  },
+  WAS: {
+    usage: 'WAS[::CONFIG-FILE-OR-PORT]',
+    parameters: ['config'],
+    required: 0,
+    translate: ([word = '']) => (/^\d+$/.test(word) ? { port: word } : undefined),
+  },
+  WinPopup: {
+    usage: 'WinPopup[::HOST-FILE]',
+    parameters: ['hostfile'],
+    required: 0,
+    translate: args => (args.length > 0 ? undefined : { hostfile: 'hosts' }),
+  },
+  Xinetd: { usage: 'Xinetd::SERVICE', parameters: ['service'], required: 1 },
+  apache: { usage: 'apache[::CONFIG-FILE]', parameters: ['configfile'], required: 0 },
+  db2: { usage: 'db2::INSTANCE', parameters: ['instance'], required: 1 },
+  ids: {
+    usage: 'ids[::INFORMIXDIR::INFORMIXSERVER::ONCONFIG]',
+    parameters: ['informixdir', 'informixserver', 'onconfig'],
+    required: 0,
+  },
+  portblock: {
+    usage: 'portblock::udp|tcp::PORT[,PORT]::block|unblock',
+    parameters: ['protocol', 'portno', 'action'],
+    required: 3,
+  },
+}
+
+export const translatedNames: readonly string[] = Object.keys(scripts)
+
+/** How the script is written in haresources; undefined if Heartbeat had no script of this name. */
+export const usageOf = (name: string): string | undefined =>
+  Object.hasOwn(scripts, name) ? scripts[name]!.usage : undefined
+
+/** The OCF agent that replaces a script of Heartbeat; undefined if Heartbeat had no script of this name. */
+export function translate(name: string, args: readonly string[]): OcfAgent | ResourceProblem | undefined {
+  const known = Object.hasOwn(scripts, name) ? scripts[name] : undefined
+  if (!known) return undefined
+  const { parameters, required, usage } = known
+  const most = name === 'AudibleAlarm' ? Number.POSITIVE_INFINITY : parameters.length
+  const partOfAll = name === 'ids' && args.length !== 0 && args.length !== most
+  if (args.length < required || args.length > most || partOfAll) {
+    return { problem: `${[name, ...args].join('::')} has ${args.length} arguments; write ${usage}` }
+  }
+  const translated = known.translate?.(args) ?? Object.fromEntries(args.map((arg, i) => [parameters[i]!, arg]))
+  return { provider: 'heartbeat', type: name, parameters: translated }
+}

@@ -1,0 +1,141 @@
+/** Systemd units as resources. A unit runs if it and its parts run, and is stopped if none of them has a process: see family.ts. */
+
+import { shellWord } from '../../common/shellWord.ts'
+import type { Outcome } from '../../common/types.ts'
+import { type BindContext, type Bound, type Host, type ResourceTrouble, timeoutsFor } from '../base/agent.ts'
+import { cannot, done, failed, might, type Seen } from '../base/results.ts'
+import { watchDeaths } from './deaths.ts'
+import { broken, companions, type Family, findFamily, judgeFamily, notGone } from './family.ts'
+import { ownLimitMs, unitTimeouts } from './limits.ts'
+import { runsSystemd } from './lookup.ts'
+import { adviceOn, emptyText, isEmptyShell, obstacleProperties, obstacles, refusal } from './obstacles.ts'
+import { type Asker, isChanging, isUnknown, listed, pause, systemctl, type Unknown } from './show.ts'
+import { startUnit } from './start.ts'
+import { starterProperties, starters } from './starters.ts'
+import { stopUnit } from './stop.ts'
+import type { Work } from './work.ts'
+
+export { judgeUnit } from './family.ts'
+export { unitTimeouts } from './limits.ts'
+export { runsSystemd, unitExists, unitFolders, unitName } from './lookup.ts'
+export { readUnit } from './show.ts'
+export { stopCommands } from './stop.ts'
+
+const lookAgainMs = 250
+const readyMs = 20_000
+/** Time limit of `systemctl daemon-reload`. */
+const reloadMs = 60_000
+
+export function systemd(unit: string, context: BindContext): Bound {
+  const { resource, operations } = context
+  const written = { start: operations?.startTimeoutMs, stop: operations?.stopTimeoutMs }
+  /** Each look at the unit updates the limits that agents.ini does not set. */
+  const timeouts = { ...timeoutsFor(unitTimeouts, context) }
+  const deaths = watchDeaths()
+  let last: Family | undefined
+  const asking = (host: Host): Asker => ({ host, resource, action: 'monitor', timeoutMs: timeouts.monitorMs })
+  const checking = (host: Host): Asker => ({ host, resource, action: 'ready', timeoutMs: readyMs })
+
+  async function look(host: Host): Promise<Family | Unknown> {
+    const family = await findFamily(asking(host), unit)
+    if (isUnknown(family)) return family
+    last = family
+    for (const action of ['start', 'stop'] as const)
+      timeouts[`${action}Ms`] = written[action] ?? ownLimitMs(family, action) ?? unitTimeouts[`${action}Ms`]
+    return family
+  }
+
+  const known = async (host: Host): Promise<Family | undefined> => (isUnknown(await look(host)) ? undefined : last)
+
+  function workOf(host: Host, action: 'start' | 'stop'): Work {
+    const ms = timeouts[`${action}Ms`]
+    const isOwn = written[action] === undefined && last !== undefined && ownLimitMs(last, action) !== undefined
+    const doer = { host, resource, action, timeoutMs: ms }
+    return {
+      unit,
+      look: () => look(host),
+      asker: asking(host),
+      doer,
+      limit: { ms, isOwn },
+      beganMs: host.clock.nowMs(),
+    }
+  }
+
+  async function start(host: Host): Promise<Outcome> {
+    let before = await known(host)
+    if (before !== undefined && isEmptyShell(before, host, context)) {
+      // A generator may find the parts only now, in files on a disk of the group.
+      await systemctl({ host, resource, action: 'start', timeoutMs: reloadMs }, 'daemon-reload')
+      before = await known(host)
+    }
+    const refused = before && refusal(unit, before, context)
+    if (refused !== undefined) return failed(refused)
+    if (before !== undefined && deaths.hollow(before) !== undefined) await stop(host)
+    const outcome = await startUnit(workOf(host, 'start'), before)
+    deaths.forget()
+    if (!outcome.ok || last === undefined) return outcome
+    await deaths.since(asking(host), last)
+    return isEmptyShell(last, host, context) ? failed(emptyText(last)) : done
+  }
+
+  async function stop(host: Host): Promise<Outcome> {
+    const before = await known(host)
+    if (before?.main.load === 'not-found' && notGone(before, host).length === 0) return done
+    return stopUnit(workOf(host, 'stop'), before)
+  }
+
+  async function monitor(host: Host): Promise<Seen> {
+    const untilMs = host.clock.nowMs() + timeouts.monitorMs
+    for (;;) {
+      const family = await look(host)
+      if (isUnknown(family)) return { status: 'unknown', why: family.unknown }
+      if (!broken(family).some(isChanging) || host.clock.nowMs() >= untilMs) {
+        const seen = judgeFamily(family, host)
+        const why = seen.status === 'running' ? await deaths.since(asking(host), family) : undefined
+        return why === undefined ? seen : { status: 'unknown', why, isBroken: true }
+      }
+      await pause(host, lookAgainMs)
+    }
+  }
+
+  return {
+    resource,
+    kind: 'systemd',
+    from: unit,
+    timeouts,
+    lastStop() {
+      const others = last === undefined ? [] : companions(last)
+      return { by: 'unit', unit, limitMs: timeouts.stopMs, ...(others.length > 0 && { others }) }
+    },
+    start,
+    stop,
+    monitor,
+    troubles: () => (last === undefined ? [] : failedJobs(resource, last)),
+    async ready(host) {
+      const asker = checking(host)
+      const family = await findFamily(asker, unit, [...obstacleProperties, ...starterProperties])
+      if (isUnknown(family)) return [might(`the state of ${unit} is unknown: ${family.unknown}`)]
+      if (!('LoadState' in family.main.has) && !runsSystemd(host)) return [cannot('systemd does not run on this host')]
+      const found = await obstacles(asker, unit, family, context)
+      return family.main.load === 'loaded' ? [...found, ...(await starters(asker, unit, family))] : found
+    },
+    async advice(host) {
+      const family = await findFamily(checking(host), unit, obstacleProperties)
+      return isUnknown(family) ? [] : adviceOn(checking(host), family)
+    },
+  }
+}
+
+/** A timer or socket still works if its service has failed, and a move would rarely help. So this is only a warning. */
+function failedJobs(resource: string, family: Family): readonly ResourceTrouble[] {
+  if (broken(family).length > 0) return []
+  const triggered = family.all.flatMap(unit => listed(unit, 'Triggers'))
+  return family.all
+    .filter(({ id, active }) => active === 'failed' && triggered.includes(id))
+    .map(({ id, result }) => ({
+      level: 'warning',
+      code: 'UNIT',
+      text: `${resource}: the last run of ${id} failed (${result})`,
+      fix: `to see why, type: journalctl -u ${shellWord(id)}`,
+    }))
+}

@@ -1,0 +1,80 @@
+/**
+ * Reads the XML in which OCF agents and fence programs describe themselves (ra-api-1). Only the command line imports this file, so
+ * that the daemons do not load an XML parser.
+ */
+import { spawnSync } from 'node:child_process'
+import { XMLParser } from 'fast-xml-parser'
+import type { MetaData, Parameter } from '../../config/inputs.ts'
+import { fixedEnvironment } from '../../system/program.ts'
+
+/** An XML element: its attributes in `$`, its text in `_`, and a list of children for each tag. */
+type Element = { readonly $?: Readonly<Record<string, string>>; readonly _?: string } & {
+  readonly [tag in Tag]?: readonly Element[]
+}
+type Tag = 'resource-agent' | 'shortdesc' | 'parameters' | 'parameter' | 'content' | 'option' | 'actions' | 'action'
+
+const parser = new XMLParser({
+  ignoreAttributes: false,
+  attributeNamePrefix: '',
+  attributesGroupName: '$',
+  textNodeName: '_',
+  alwaysCreateTextNode: true,
+  parseTagValue: false,
+  isArray: (_tag, _path, _isLeaf, isAttribute) => !isAttribute,
+  stopNodes: ['*.longdesc'], // do not parse <longdesc>: it is not needed, and some agents have a bare "<" in it
+})
+
+/** Parses the XML in which an agent or fence program describes itself. Returns undefined for any other text. */
+export function readMetaData(xml: string): MetaData | undefined {
+  const agent = parse(xml)['resource-agent']?.[0]
+  if (agent === undefined) return undefined
+  const actions = (agent.actions?.[0]?.action ?? []).map(({ $ = {} }) => $)
+  return {
+    summary: summaryOf(agent),
+    parameters: (agent.parameters?.[0]?.parameter ?? []).map(readParameter),
+    actions: actions.flatMap(({ name }) => name ?? []),
+    needsUnfencing: actions.some(({ automatic }) => isTrue(automatic)),
+  }
+}
+
+function parse(xml: string): Element {
+  try {
+    return parser.parse(xml)
+  } catch {
+    return {}
+  }
+}
+
+function readParameter(element: Element): Parameter {
+  const { name = '', required, obsoletes } = element.$ ?? {}
+  const [content] = element.content ?? []
+  return {
+    name,
+    required: isTrue(required),
+    default: oneLine(content?.$?.['default']) || undefined,
+    summary: summaryOf(element),
+    type: content?.$?.['type'],
+    choices: content?.option?.flatMap(({ $ }) => $?.['value'] ?? []),
+    obsoletes,
+  }
+}
+
+const isTrue = (text = ''): boolean => /^(1|true|yes)$/.test(text)
+const oneLine = (text = ''): string => text.replace(/\s+/g, ' ').trim()
+const summaryOf = ({ shortdesc }: Element): string => oneLine(shortdesc?.[0]?._)
+
+/**
+ * Runs a fence program to get its description of itself, without passing it an address or a password. Returns undefined if the
+ * program fails, prints no description, or takes longer than 20 s.
+ */
+export function fenceMetaData(path: string): MetaData | undefined {
+  const limits = { timeout: 20_000, killSignal: 'SIGKILL' } as const
+  const ran = spawnSync(path, {
+    input: 'action=metadata\n',
+    encoding: 'utf8',
+    cwd: '/',
+    env: fixedEnvironment(),
+    ...limits,
+  })
+  return ran.status === 0 ? readMetaData(ran.stdout) : undefined
+}

@@ -1,0 +1,255 @@
+/**
+ * Sends requests to the daemon over its unix socket and reads the answers. Each request has a time limit, so a hanging daemon
+ * cannot block the command. For an order, such as a move, this file also prints the progress and the result.
+ */
+
+import { connect } from 'node:net'
+import { join } from 'node:path'
+import { span } from '../../common/duration.ts'
+import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { usualFolders } from '../../common/folders.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import { clean } from '../../common/untrustedText.ts'
+import type { Order } from '../../core/events.ts'
+import {
+  acceptMs,
+  type ControlRequest,
+  type ControlResponse,
+  type FileProblem,
+  reloadMs,
+} from '../../protocol/requests.ts'
+import type { Terminal } from '../../system/terminal.ts'
+import { clockOf, dayOf } from '../../views/localTime.ts'
+
+export const defaultRunDir = usualFolders.runDir
+
+/** The longest line that is accepted from the daemon. For comparison: the status of 100 groups of 100 resources is about 1 MB. */
+const longestLine = 8 * 1024 * 1024
+
+export type Reply =
+  | { readonly ok: true; readonly answer: ControlResponse }
+  | { readonly ok: false; readonly code: ExitCode; readonly why: string }
+
+export interface AskOptions {
+  /** Time limit from the request to the last line of the answer. */
+  readonly timeoutMs: number
+  /** Called with each progress line. */
+  readonly onNote?: (note: string) => void
+}
+
+/**
+ * Sends one request to the daemon and waits for its final answer. If this user has no permission for control.sock, a request that
+ * only reads is sent to monitor.sock instead. After a failure, `code` in the reply is the exit code: 3 no daemon, 4 no permission,
+ * 5 no answer in time, 1 no valid answer.
+ */
+export async function ask(runDir: string, request: ControlRequest, options: AskOptions): Promise<Reply> {
+  const reply = await reach(runDir, request, options)
+  if (reply.ok || reply.code !== exit.notRunning || runDir !== defaultRunDir) return reply
+  const why = await fileErrorText(usualFolders.configDir)
+  return why === undefined ? reply : { ...reply, why }
+}
+
+async function reach(runDir: string, request: ControlRequest, options: AskOptions): Promise<Reply> {
+  const first = await talk(join(runDir, 'control.sock'), runDir, request, options)
+  const reading = ['status', 'model', 'parameter', 'records', 'timing'].includes(request.verb)
+  if (first.ok || first.code !== exit.refused || !reading) return first
+  return talk(join(runDir, 'monitor.sock'), runDir, request, options)
+}
+
+function talk(
+  path: string,
+  runDir: string,
+  request: ControlRequest,
+  { timeoutMs, onNote }: AskOptions,
+): Promise<Reply> {
+  return new Promise(resolve => {
+    const end = (reply: Reply): void => {
+      clearTimeout(timer)
+      socket.destroy()
+      resolve(reply)
+    }
+    const fail = (code: ExitCode, why: string): void => end({ ok: false, code, why })
+    const timer = setTimeout(() => fail(exit.timedOut, noAnswer(request, timeoutMs)), timeoutMs)
+    const socket = connect(path)
+    let pending = ''
+    socket.setEncoding('utf8')
+    socket.on('connect', () => socket.write(`${JSON.stringify(request)}\n`))
+    socket.on('error', (error: NodeJS.ErrnoException) => {
+      const [code, why] = unreachable(error, path, runDir)
+      fail(code, why)
+    })
+    socket.on('close', () =>
+      fail(exit.failed, 'the daemon closed the connection without an answer; to see the state, type: tandem status'),
+    )
+    socket.on('data', (chunk: string) => {
+      const lines = chunk.split('\n')
+      lines[0] = pending + lines[0]
+      pending = lines.pop() ?? ''
+      if (pending.length > longestLine) return fail(exit.failed, nonsense(path, pending))
+      for (const text of lines) {
+        const line = parse(text)
+        if (line === undefined) return fail(exit.failed, nonsense(path, text))
+        if (line['done'] === true) return end({ ok: true, answer: line as unknown as ControlResponse })
+        if (typeof line['note'] === 'string') onNote?.(line['note'])
+      }
+    })
+  })
+}
+
+function parse(text: string): Record<string, unknown> | undefined {
+  try {
+    const value: unknown = JSON.parse(text)
+    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined
+  } catch {
+    return undefined
+  }
+}
+
+function unreachable(error: NodeJS.ErrnoException, path: string, runDir: string): [ExitCode, string] {
+  if (error.code === 'ENOENT' || error.code === 'ECONNREFUSED') {
+    const start =
+      runDir === defaultRunDir
+        ? 'start it with "systemctl start tandemd"; if it does not start, see "journalctl -u tandemd"'
+        : `start it with "tandemd --foreground --run-dir ${runDir}", or name another folder with --run-dir`
+    return [exit.notRunning, `the daemon is not running on this node (no answer at ${path}): ${start}`]
+  }
+  if (error.code === 'EACCES' || error.code === 'EPERM')
+    return [exit.refused, `no permission for ${path}: run this as root, for instance with sudo`]
+  return [exit.failed, `cannot connect to the daemon at ${path}: ${error.message}`]
+}
+
+function noAnswer(request: ControlRequest, timeoutMs: number): string {
+  const after = `no answer from the daemon within ${timeoutMs / 1000} s`
+  return request.verb === 'order'
+    ? `${after}; the order might still be in progress; to follow it, type: tandem status --watch`
+    : `${after}; for the reason, see "journalctl -u tandemd"; to restart the daemon, type: systemctl restart tandemd (resources keep running)`
+}
+
+function nonsense(path: string, text: string): string {
+  const beginning = JSON.stringify(text.slice(0, 60))
+  return `the answer at ${path} is not from tandemd: ${beginning}; to see which program listens there, type: ss -xlp`
+}
+
+/**
+ * Returns a message about the first error in the configuration files, to explain why the daemon is not running. Returns undefined
+ * if the files that this user can read have no errors.
+ */
+export async function fileErrorText(configDir: string): Promise<string | undefined> {
+  // Loaded only when needed, because the code that reads the files is a large part of the program.
+  const { problemPlace, readPresent } = await import('../../files/configuration.ts')
+  const { problems } = readPresent(configDir, undefined)
+  const errors = problems.filter(({ level, why }) => level === 'error' && why !== 'permission denied')
+  const [first, ...more] = errors
+  if (first === undefined) return undefined
+  const rest = more.length === 0 ? '' : ` (and ${more.length} more)`
+  return `the daemon is not running on this node, and its configuration files have errors: ${problemPlace(first)}: ${first.text}${rest}; type "tandem check", correct what it shows, then type "systemctl start tandemd"`
+}
+
+export interface OrderOptions {
+  readonly runDir: string
+  /** False: return as soon as the daemon has accepted or refused the order. */
+  readonly wait: boolean
+  readonly timeoutS: number
+  /** Print only failures. */
+  readonly quiet: boolean
+  /** Print what would happen, and change nothing. */
+  readonly dryRun?: boolean
+}
+
+/** When an order times out, the daemon itself reports that. The command waits this much longer, so that it gets the report. */
+const graceMs = 3000
+
+/** Sends an order to the daemon, prints its progress and result, and returns the exit code: done, failed, refused or timed out. */
+export async function orderCommand(order: Order, options: OrderOptions, terminal: Terminal): Promise<number> {
+  const timeoutMs = Math.round(options.timeoutS * 1000)
+  const say = (line: string): void => {
+    if (!options.quiet) terminal.out(`${/^ */.exec(line)![0]}${clean(line)}\n`)
+  }
+  const reply = await ask(
+    options.runDir,
+    { verb: 'order', order, wait: options.wait, timeoutMs, ...(options.dryRun ? { dryRun: true } : {}) },
+    { timeoutMs: options.wait ? timeoutMs + graceMs : acceptMs, onNote: say },
+  )
+  if (!reply.ok) {
+    terminal.err(`tandem: ${reply.why}\n`)
+    return reply.code
+  }
+  const code = reply.answer.code ?? exit.done
+  const { moved, text } = resultOf(order, reply.answer)
+  moved.forEach(say)
+  if (code === exit.done) text.forEach(say)
+  else terminal.err(`tandem: ${text.map(clean).join('; ') || failures[code] || `failed with code ${code}`}\n`)
+  const hint = undoHint(order)
+  if (code === exit.done && hint !== undefined && !options.dryRun) say(hint)
+  return code
+}
+
+/** How the operator can undo the order. */
+function undoHint(order: Order): string | undefined {
+  switch (order.verb) {
+    case 'standby':
+      return 'to undo: tandem unstandby'
+    case 'disarm':
+      return `disarm ends by itself at about ${clockAfter(order.forMs)}; to end it now, type: tandem arm`
+    case 'maintenance-on':
+      return `maintenance ends by itself at about ${clockAfter(order.forMs)}; to end it now, type: tandem maintenance off${order.group === undefined ? '' : ` ${shellWord(order.group)}`}`
+    default:
+      return undefined
+  }
+}
+
+/** The time of day after this delay, such as `14:05:10`; with the date if it is not today. */
+function clockAfter(ms: number): string {
+  const [now, then] = [new Date(), new Date(Date.now() + ms)]
+  const day = now.toDateString() === then.toDateString() ? '' : `${dayOf(then.toISOString())} `
+  return `${day}${clockOf(then.toISOString()).slice(0, 8)}`
+}
+
+/** The message for each exit code of an unsuccessful order. Used only if the daemon sends no text. */
+const failures: Readonly<Record<number, string>> = {
+  [exit.failed]: 'the order failed; to see the reason, type: tandem status',
+  [exit.refused]: 'the daemon refused the order and gave no reason; see "journalctl -u tandemd"',
+  [exit.timedOut]: 'the order is not done yet, but still in progress; to follow it, type: tandem status --watch',
+}
+
+/**
+ * The lines to print after an order. `moved`: one line for each group that has moved. `text`: the daemon's own message, which is
+ * left out after a successful move because it would say the same.
+ */
+function resultOf(
+  order: Order,
+  { moved = [], text = '', code = exit.done }: ControlResponse,
+): { moved: string[]; text: string[] } {
+  const moving = order.verb !== 'clear' && order.verb !== 'unstandby'
+  const lines = moving
+    ? moved.map(({ group, owner, ms }) => `group ${group} active on ${owner} after ${after(ms)}`)
+    : []
+  const told = code === exit.done && lines.length > 0
+  return { moved: lines, text: told ? [] : text.split('\n').filter(line => line !== '') }
+}
+
+function after(ms: number): string {
+  return ms < 100 ? `${Math.round(ms)} ms` : span(ms / 1000)
+}
+
+/** `tandem reload`: prints the problems of the files. With an error in a file the old settings stay in force. */
+export async function reloadCommand(runDir: string, quiet: boolean, terminal: Terminal): Promise<number> {
+  const onNote = (note: string): void => {
+    if (!quiet) terminal.out(`${clean(note)}\n`)
+  }
+  const reply = await ask(runDir, { verb: 'reload' }, { timeoutMs: reloadMs, onNote })
+  if (!reply.ok) {
+    terminal.err(`tandem: ${reply.why}\n`)
+    return reply.code
+  }
+  const { code = exit.done, text = '', problems = [] } = reply.answer
+  for (const problem of problems) terminal.err(`${problemLine(problem)}\n`)
+  if (code !== exit.done) terminal.err(`tandem: ${clean(text) || 'reload failed; the old settings stay in force'}\n`)
+  else if (!quiet) terminal.out(`${clean(text) || 'reloaded'}\n`)
+  return code
+}
+
+function problemLine({ file, line, column, level, code, text, fix }: FileProblem): string {
+  const place = [file, line, column].filter(part => part !== undefined).join(':')
+  return `${place === '' ? '' : `${place}: `}${level}[${code}]: ${clean(text)}${fix ? `\n    fix: ${clean(fix)}` : ''}`
+}

@@ -1,0 +1,4 @@
+/** Where Tandem keeps its files. */
+
+/** The default folders of the manager and the command. */
+export const usualFolders = { configDir: '/etc/ha.d', stateDir: '/var/lib/tandem', runDir: '/run/tandem' } as const

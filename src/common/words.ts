@@ -1,0 +1,5 @@
+/** Small parts of sentences. */
+
+/** Joins words for a sentence: `a`, `a and b`, `a, b and c`. */
+export const listed = (words: readonly string[]): string =>
+  words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} and ${words.at(-1)}`

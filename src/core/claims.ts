@@ -1,0 +1,75 @@
+/** What each node reports of itself and of its groups. The state of this node is available in the same form. */
+
+import {
+  type Claim,
+  type Group,
+  type GroupName,
+  type NodeFlags,
+  type NodeId,
+  noNodeFlags,
+  type Report,
+} from '../common/types.ts'
+import { claimState, holds } from '../resources/run.ts'
+import type { Cluster } from './state.ts'
+
+export const flagsHere = (c: Cluster): NodeFlags => ({
+  ...noNodeFlags,
+  ...Object.fromEntries([...c.flags].map(flag => [flag, true])),
+  standby: c.standby,
+  leaving: c.leaving !== undefined,
+  left: c.leaving?.leftAtMs !== undefined && ![...c.groups.values()].some(group => holds(group.run)),
+  unwritable: !c.disk.writable, // rule: no-takeover-without-state-folder
+  startsNothing: c.standing.startsNothing,
+  oldFiles: c.config.oldFiles === true,
+  fences: c.config.fencing,
+  reversed: c.config.reversed === true,
+})
+
+/** What this node reports about a group, without the hash of its resources. `report.ts` adds that while haresources differs. */
+export function claimHere(c: Cluster, { name, resources }: Group): Claim {
+  const { assignment, run, halt } = c.groups.get(name)!
+  return {
+    assignment,
+    state: claimState(run, resources.length),
+    failed: run.failed !== undefined,
+    noCarrier: c.connectivity.noCarrier.has(name),
+    newest: c.newest.has(name),
+    unready: c.unready.has(name),
+    outdated: c.outdated.has(name),
+    halts: halt.count,
+  }
+}
+
+/** What a node reports of a group; undefined: it has not reported yet, or its files do not list the group. */
+export const claimOf = (c: Cluster, group: Group, node: NodeId): Claim | undefined =>
+  node === c.config.self ? claimHere(c, group) : c.members.peers.get(node)?.report?.claims.get(group.name)
+
+/** Nodes on which any part of the group may run, this one included. */
+export function holders(c: Cluster, group: Group): readonly NodeId[] {
+  const others = [...c.members.peers.values()].filter(peer => {
+    const state = peer.report?.claims.get(group.name)?.state
+    return peer.health !== 'dead' && state !== undefined && state !== 'stopped'
+  })
+  const here = holds(c.groups.get(group.name)!.run)
+  return [...(here ? [c.config.self] : []), ...others.map(peer => peer.node)]
+}
+
+/**
+ * Returns a function that tells, for a group, whether the nodes that may run it (`holders`) may have changed between two states.
+ * Returns undefined if they have changed for no group.
+ */
+export function holdersChanged(was: Cluster, now: Cluster): ((group: GroupName) => boolean) | undefined {
+  const words: (readonly [Claims | undefined, Claims | undefined])[] = []
+  if (was.members.peers !== now.members.peers) {
+    for (const { node, health, report } of now.members.peers.values()) {
+      const before = was.members.peers.get(node)
+      if (before?.health !== health) return () => true
+      if (before.report?.claims !== report?.claims) words.push([before.report?.claims, report?.claims])
+    }
+  }
+  if (was.groups === now.groups && words.length === 0) return undefined
+  return group =>
+    was.groups.get(group) !== now.groups.get(group) || words.some(([a, b]) => a?.get(group) !== b?.get(group))
+}
+
+type Claims = Report['claims']

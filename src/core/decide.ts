@@ -1,0 +1,275 @@
+/**
+ * Third phase of a step: turns what this node knows into actions. The event that caused the step does not matter any more. The
+ * phase is left out if nothing has changed that a decision depends on.
+ */
+
+import { leaseSeconds } from '../common/lease.ts'
+import type { Group, GroupName, Job, Next, NodeId } from '../common/types.ts'
+import type { Peer } from '../membership/membership.ts'
+import { sameReport } from '../membership/report.ts'
+import { begin, nextJob, type Want } from '../resources/run.ts'
+import { isOnlyHere, sameKnown } from './changedFiles.ts'
+import type { Effect, Event, Saved } from './events.ts'
+import { expireFailures, failuresToSave, successorAfterFailures } from './failures.ts'
+import { fence } from './fencing.ts'
+import { heldUntilMs, lookForDuplicates } from './heldAddresses.ts'
+import { leavesToOthers, successors } from './hosting.ts'
+import { forgetReadiness, namesOf } from './learn.ts'
+import { assign, isAnyUnseen, movesToSave, runsOnlyHere } from './moves.ts'
+import { newestToSave, updateNewest } from './newestData.ts'
+import { isStoppedByOperator, mayStartByDisk, stopsToSave } from './operatorStops.ts'
+import { whyOtherFiles } from './refusals.ts'
+import { retry } from './retries.ts'
+import { mightStart, nextAskMs } from './silence.ts'
+import { obstacles } from './starting.ts'
+import {
+  type Cluster,
+  epochReserve,
+  highestEpochCounter,
+  isLagging,
+  isUnmoved,
+  neverAsked,
+  nextSaveMs,
+  note,
+  withGroup,
+} from './state.ts'
+import { isInMaintenance } from './suspension.ts'
+import { byMajority, exemptToSave, updateExempt } from './votes.ts'
+
+export function decide(c: Cluster, nowMs: number): Next<Cluster, Effect> {
+  const effects: Effect[] = []
+  let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat: false } // rule: no-decision-on-old-tick
+  next = updateExempt(updateNewest(next), nowMs)
+  for (const group of c.config.groups) {
+    next = expireFailures(next, group, nowMs)
+    next = retry(next, group, nowMs, effects)
+    const [assigned, moved] = assign(next, group, nowMs)
+    if (moved !== undefined) effects.push(note(moved))
+    next = assigned
+    next = advance(next, group, nowMs, effects)
+  }
+  next = ask(next, nowMs, effects)
+  next = lookForDuplicates(next, nowMs, effects)
+  next = fence(next, nowMs, effects)
+  next = save(next, nowMs, effects)
+  return [next, effects]
+}
+
+export function wanted(c: Cluster, group: Group): Want {
+  const { run, assignment } = c.groups.get(group.name)!
+  if (c.standby || c.leaving !== undefined || c.standing.isolated || isStoppedByOperator(c, group.name)) return 'stop' // rule: stop-on-standby-isolation-or-order
+  if (assignment.owner === c.config.self && run.givenUp !== undefined)
+    return !c.lagging && successorAfterFailures(c, group) ? 'stop' : 'stay' // rule: failed-group-stops-only-for-successor
+  if (assignment.owner === c.config.self) {
+    if (leavesToOthers(c, group)) return 'stop'
+    const against = c.lagging ? undefined : obstacles(c, group)
+    if (against?.length === 0) return mayStartByDisk(c, group) ? 'run' : 'keep' // rule: no-start-without-clearance
+    // Another node has the newest data and must start the group. But it waits until this node reports the group as stopped, and
+    // some resources might still run here. So stop them.
+    if (run.up === 0 && against?.some(({ code }) => code === 'newest-data') === true) return 'stop'
+    return against !== undefined && mustStopPartialGroup(c, group) ? 'stop' : 'keep'
+  }
+  // The group was already running here when this manager started. Keep it running until it is clear which node should run it.
+  const isUndecided = run.live > 0 && isUnmoved(c, group) && (isAnyUnseen(c) || runsOnlyHere(c, group) !== undefined)
+  if (isUndecided) return 'keep' // rule: keep-running-until-peers-are-known
+  // A group that has lost its address here serves no client, and as long as it runs here, its owner cannot start it.
+  const isUseless = c.lapsed.has(group.name) && whyOtherFiles(c, group) !== undefined // rule: group-without-address-is-released
+  return isOnlyHere(c, group) && !isUseless ? 'keep' : 'stop'
+}
+
+/**
+ * Whether to stop a group that runs only in part while this node is not allowed to start the rest. It is stopped if its stop has
+ * already begun, if it has lost an address, or if another node can take it over. Otherwise it keeps running, because a part of the
+ * service is better than none.
+ */
+function mustStopPartialGroup(c: Cluster, group: Group): boolean {
+  const { run } = c.groups.get(group.name)!
+  if (!c.standing.startsNothing || !run.known) return false
+  if (run.up > run.had) return true // rule: begun-stop-is-completed
+  return c.lapsed.has(group.name) || (run.up < group.resources.length && mayPassOn(c, group)) // rule: part-stops-only-for-successor
+}
+
+/** Can another node take the group? A node that this one does not hear counts too, unless a majority calls it dead. */
+const mayPassOn = (c: Cluster, group: Group): boolean =>
+  successors(c, group).length > 0 || group.homes.some(node => c.standing.silences.get(node) === 'outvoted') // rule: part-stops-for-node-heard-by-others
+
+/** The kernel counts leases in whole seconds. */
+const shortestLeaseMs = 1_000
+
+/** Run the next job of a group: start, stop or probe. */
+function advance(c: Cluster, group: Group, nowMs: number, effects: Effect[]): Cluster {
+  const want = wanted(c, group)
+  const before = c.groups.get(group.name)!
+  // The group is stopped, and will not be restarted here. Reset `had`, so that other nodes may take the group.
+  const staysStopped = want === 'stop' && before.run.live === 0 && before.run.had > 0 && before.run.job === undefined
+  if (staysStopped) return withGroup(c, group.name, { ...before, run: { ...before.run, had: 0 } })
+  const state = before
+  const draft = nextJob(state.run, group, want)
+  // Maintenance forbids starts and stops, but not status checks.
+  if (draft !== undefined && draft.op !== 'probe' && isInMaintenance(c, group.name)) return c // rule: no-jobs-in-maintenance
+  if (draft === undefined) return awaitsEcho(c, group) ? { ...c, awaitsHeartbeat: true } : c
+  const leased = draft.op === 'start' && group.resources[draft.first]!.address && leaseSeconds(c.config.timing) > 0
+  const holdUntilMs = leased ? heldUntilMs(c) : undefined
+  // The address would expire within a second, for example because a peer that has just come up has not acknowledged a heartbeat of
+  // this node yet. Put off the start until the next heartbeat arrives.
+  if (holdUntilMs !== undefined && holdUntilMs - nowMs < shortestLeaseMs) return { ...c, awaitsHeartbeat: true }
+  const job: Job = { ...draft, id: c.nextJob, group: group.name, holdUntilMs }
+  const resources = namesOf(
+    job,
+    group.resources.map(resource => resource.name),
+  )
+  effects.push(note({ code: 'job-started', job, resources }), { type: 'run', job })
+  // During repeated attempts the result of the readiness check stays, so that the next good result shows a repair.
+  const begun = job.op === 'start' && state.run.retry.attempts === 0 ? forgetReadiness(c, group.name) : c
+  return withGroup({ ...begun, nextJob: c.nextJob + 1 }, group.name, {
+    ...state,
+    run: begin(state.run, job),
+  })
+}
+
+/** Once per keepalive, probes silent peers on the service network, as long as a decision depends on whether they are alive. */
+function ask(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
+  let { outside } = c
+  for (const peer of c.members.peers.values()) {
+    if (nowMs < nextAskMs(c, peer)) continue
+    const before = outside.inquiries.get(peer.node) ?? neverAsked
+    outside = { ...outside, inquiries: new Map(outside.inquiries).set(peer.node, { ...before, askedAtMs: nowMs }) }
+    effects.push({ type: 'ask', node: peer.node, groups: askedAbout(c, peer.node) })
+  }
+  return outside === c.outside ? c : { ...c, outside }
+}
+
+/**
+ * The groups to check when a peer is silent: does any machine answer for their addresses? First come the groups of that peer,
+ * then groups that do not run here, then the rest. Even groups that run here are checked: their addresses may have expired during
+ * a pause of this node, and the peer may have taken them.
+ */
+function askedAbout(c: Cluster, node: NodeId): readonly GroupName[] {
+  const urgency = (group: Group): number =>
+    c.groups.get(group.name)!.assignment.owner === node ? 0 : mightStart(c, group, node) ? 1 : 2
+  return [...c.config.groups].sort((a, b) => urgency(a) - urgency(b)).map(({ name }) => name)
+}
+
+/**
+ * True if the start of the group waits until a peer acknowledges one of our heartbeats. `decide` must then run at each heartbeat,
+ * even if nothing else has changed.
+ */
+const awaitsEcho = (c: Cluster, group: Group): boolean => {
+  const { run, assignment } = c.groups.get(group.name)!
+  return (
+    assignment.owner === c.config.self &&
+    run.job === undefined &&
+    run.up < group.resources.length &&
+    obstacles(c, group).some(({ code }) => code === 'deaf' || code === 'promised')
+  )
+}
+
+/** Saves what must survive a restart, and reserves numbers for future moves. Also saves at intervals, to notice a full disk. */
+function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
+  const { disk } = c
+  const due = nowMs >= nextSaveMs(c)
+  if (disk.asked !== undefined && !due) return c
+  const highest = highestEpochCounter(c)
+  const short = disk.saved.epochCeiling < highest + epochReserve / 2
+  const { known } = c
+  const exempt = exemptToSave(c)
+  const want: Saved = {
+    known,
+    epochCeiling: short ? highest + epochReserve : disk.saved.epochCeiling,
+    standby: c.standby,
+    newestData: newestToSave(c),
+    halts: stopsToSave(c),
+    failures: failuresToSave(c),
+    moves: movesToSave(c),
+    ...(exempt === undefined ? {} : { exempt }),
+    ...(c.suspension === undefined ? {} : { suspension: c.suspension }), // rule: suspension-is-saved
+  }
+  const changed =
+    !sameKnown(known, disk.saved.known) ||
+    want.epochCeiling !== disk.saved.epochCeiling ||
+    want.standby !== disk.saved.standby ||
+    want.newestData !== disk.saved.newestData ||
+    want.halts !== disk.saved.halts ||
+    want.failures !== disk.saved.failures ||
+    want.moves !== disk.saved.moves ||
+    exempt !== disk.saved.exempt ||
+    want.suspension !== disk.saved.suspension
+  if (!due && !(changed && disk.writable)) return c
+  effects.push({ type: 'save', saved: want })
+  return { ...c, disk: { ...disk, asked: want, askedAtMs: nowMs } }
+}
+
+/** `decide` is skipped if only these fields of the state have changed. A field that is added later makes it run by default. */
+const ignored: ReadonlySet<string> = new Set<keyof Cluster>([
+  'outside',
+  'silentHolders',
+  'lastReport',
+  'nextJob',
+  'heldAtMs',
+  'isLeaseShort',
+  'fencing',
+  'watch',
+  'decidedAtMs',
+  'turnWasLate',
+  'lagging',
+  'awaitsHeartbeat',
+])
+
+/** An optimisation: returns false if `decide` would change nothing, so that it can be skipped. */
+export function mustDecide(before: Cluster, c: Cluster, event: Event, nowMs: number): boolean {
+  if (event.type === 'tick' || isLagging(c, nowMs) !== c.lagging) return true
+  if (c.members !== before.members && (c.awaitsHeartbeat || !samePeers(before, c))) return true
+  let key: keyof Cluster
+  for (key in c) if (c[key] !== before[key] && key !== 'members' && !ignored.has(key)) return true
+  return false
+}
+
+const samePeers = (a: Cluster, b: Cluster): boolean =>
+  a.members.peers === b.members.peers || (countsVotesInStanding(b) && samePeersButVotes(a, b))
+
+/**
+ * True if `decide` can be skipped when a peer has changed only its list of dead nodes, because `assess` has already evaluated that
+ * list. This saves time in a large cluster, where all peers report a death at the same moment. With fencing, during `tandem disarm`
+ * and on the witness, `decide` reads the list itself, and must run.
+ */
+const countsVotesInStanding = ({ config, standing }: Cluster): boolean =>
+  !config.fencing && !standing.disarmed && config.self !== config.witness
+
+const samePeersButVotes = (a: Cluster, b: Cluster): boolean =>
+  [...b.members.peers.values()].every(peer => sameButVotes(a.members.peers.get(peer.node)!, peer))
+
+function sameButVotes(a: Peer, b: Peer): boolean {
+  if (a === b) return true
+  if (a.report === undefined || b.report === undefined || a.report.claims !== b.report.claims) return false
+  const { report, ...rest } = b
+  return (
+    sameReport(a.report, { ...report, dead: a.report.dead }) &&
+    Object.entries(rest).every(([key, value]) => a[key as keyof Peer] === value)
+  )
+}
+
+/**
+ * True if nothing is going on in the cluster, so that the heartbeat process may collect unchanged heartbeats and pass them to the
+ * manager once per keepalive. That saves processor time only with three or more nodes. Addresses are then renewed up to a keepalive
+ * later, so their leases must be long enough.
+ */
+export function isCalm(c: Cluster): boolean {
+  const { keepaliveMs } = c.config.timing
+  const leaseMs = leaseSeconds(c.config.timing) * 1_000
+  if (!byMajority(c) || (leaseMs > 0 && leaseMs < shortestLease * keepaliveMs)) return false
+  if (
+    c.leaving !== undefined ||
+    c.lagging ||
+    c.awaitsHeartbeat ||
+    c.standing.isolated ||
+    c.connectivity.differences.size > 0
+  )
+    return false
+  for (const { health, doubtful, sick, hearsUs } of c.members.peers.values())
+    if (health !== 'up' || doubtful || sick || !hearsUs) return false
+  for (const { run } of c.groups.values()) if (!run.known || run.job !== undefined) return false
+  return true
+}
+
+/** The heartbeat process may delay heartbeats (see `isCalm`) only if address leases last at least this many keepalives. */
+const shortestLease = 5

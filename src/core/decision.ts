@@ -1,0 +1,150 @@
+/** Records why a group moved. This happens at the moment of the move, because the facts behind it change afterwards. */
+
+import { seconds } from '../common/duration.ts'
+import { becauseOf, fencedText } from '../common/reasons.ts'
+import type { Assignment, Group, NodeId } from '../common/types.ts'
+import type { Peer } from '../membership/membership.ts'
+import { claimState } from '../resources/run.ts'
+import { lacksCarrier, pingsReachedBy } from './connectivity.ts'
+import { whyUnable } from './hosting.ts'
+import { type Decision, eventId, type Move, type NodeView, type Rejected } from './note.ts'
+import { silence as silenceOf, silenceText } from './silence.ts'
+import { type Cluster, groupOf } from './state.ts'
+import { byMajority, pingedAtMs, votesAgainst } from './votes.ts'
+
+/**
+ * Records the facts behind a move.
+ * @param c the state of this node before the move.
+ * @param toldBy the node that reported the move; undefined: this node decided.
+ */
+export function decisionOf(c: Cluster, group: Group, now: Assignment, toldBy?: NodeId): Decision {
+  const { timing, autoFailback, fencing, splitPolicy } = c.config
+  return {
+    event: eventId(group.name, now.epoch),
+    rule: now.because,
+    settings: { deadtimeMs: timing.deadtimeMs, autoFailback, fencing, splitPolicy },
+    inputs: c.config.nodes.map(node => viewOf(c, group, node)),
+    rejected: toldBy === undefined ? rejectedFor(c, group, now) : [],
+    ...(toldBy === undefined ? {} : { toldBy }),
+  }
+}
+
+/** The moves of groups that an operator's order has made, found by comparing the states before and after it. */
+export function movesBetween(before: Cluster, after: Cluster): readonly Move[] {
+  if (before.groups === after.groups) return []
+  return [...after.groups].flatMap(([name, { assignment: now }]) => {
+    const was = before.groups.get(name)!.assignment
+    if (was === now) return []
+    return [{ group: name, was, now, decision: decisionOf(before, groupOf(before, name), now) }]
+  })
+}
+
+function viewOf(c: Cluster, group: Group, node: NodeId): NodeView {
+  const peer = c.members.peers.get(node)
+  const why = peer?.health === 'dead' ? undefined : whyUnable(c, group, node)
+  const remarks = [...(why === undefined ? [] : [why]), ...(lacksCarrier(c, group, node) ? [noCarrierText] : [])]
+  if (peer !== undefined) return peerView(c, group, peer, remarks)
+  const { run } = c.groups.get(group.name)!
+  return {
+    node,
+    here: true,
+    ...(c.config.pings.length === 0 ? {} : { ...pingView(c), pings: c.connectivity.pings }),
+    claim: claimState(run, group.resources.length),
+    ...(remarks.length === 0 ? {} : { remarks }),
+    ...onlyTrue({
+      failed: run.failed !== undefined,
+      standby: c.standby,
+      leaving: c.leaving !== undefined,
+      unwritable: !c.disk.writable,
+      dark: lacksCarrier(c, group, node),
+    }),
+  }
+}
+
+const onlyTrue = (flags: { readonly [Name in keyof NodeView]?: boolean | undefined }): Partial<NodeView> =>
+  Object.fromEntries(Object.entries(flags).filter(([, is]) => is))
+
+function peerView(c: Cluster, group: Group, peer: Peer, against: readonly string[]): NodeView {
+  const { node, health, report } = peer
+  const claim = report?.claims.get(group.name)
+  const silentMs = Math.max(0, Math.round(c.members.turnAtMs - c.members.traces.get(node)!.heardAtMs))
+  const silence =
+    health === 'dead' ? (silenceText(c, node, silenceOf(c, peer)) ?? 'its groups may be taken') : undefined
+  const remarks = [
+    ...against,
+    ...(silence === undefined || peer.left ? [] : [silence]),
+    ...(peer.left ? ['has been shut down'] : []),
+    ...(peer.fenced ? [`was ${fencedText(peer.fenced)}`] : []),
+    ...(peer.doubtful ? ['has not been heard since this node was paused, restarted or cut off'] : []),
+    ...(health === 'up' && !peer.hearsUs ? ['does not hear this node'] : []),
+  ]
+  return {
+    node,
+    health,
+    silentMs,
+    ...(health === 'dead' && byMajority(c) ? { votes: votesAgainst(c, node, c.decidedAtMs) } : {}),
+    ...(report === undefined || c.config.pings.length === 0 ? {} : { pings: report.pings }),
+    ...(claim === undefined ? {} : { claim: claim.state }),
+    ...(remarks.length === 0 ? {} : { remarks }),
+    ...(health === 'dead' && !peer.left ? { silence: silenceOf(c, peer) } : {}),
+    ...onlyTrue({
+      failed: claim?.failed,
+      standby: report?.standby,
+      leaving: report?.leaving,
+      left: peer.left,
+      fenced: Boolean(peer.fenced),
+      sick: peer.sick,
+      doubtful: peer.doubtful,
+      deaf: health === 'up' && !peer.hearsUs,
+      unwritable: report?.unwritable,
+      dark: lacksCarrier(c, group, node),
+    }),
+  }
+}
+
+/** `pingMs` is missing if no ping node has ever answered. */
+function pingView(c: Cluster): Pick<NodeView, 'pingMs'> {
+  const ms = c.members.turnAtMs - pingedAtMs(c)
+  return Number.isFinite(ms) ? { pingMs: Math.max(0, Math.round(ms)) } : {}
+}
+
+/** Why the group did not stay on its node, and why it did not go to one of the other nodes that may run it. */
+function rejectedFor(c: Cluster, group: Group, now: Assignment): readonly Rejected[] {
+  const was = c.groups.get(group.name)!.assignment.owner
+  const others = group.homes.filter(node => node !== was && node !== now.owner)
+  return [
+    ...(was === now.owner ? [] : [{ choice: 'stay', node: was, why: whyNotStay(c, group, was, now) } as const]),
+    ...others.map(node => ({ choice: 'go', node, why: `${node} ${whyNotThere(c, group, node, now)}` }) as const),
+  ]
+}
+
+/** Why the group did not stay on the node `was`: the reason for the move, with details of the death or failure if known. */
+function whyNotStay(c: Cluster, group: Group, was: NodeId, { owner, because }: Assignment): string {
+  const { failed } = c.groups.get(group.name)!.run
+  const text = becauseOf(because, owner, was)
+  if (because === 'owner-dead') return `${text}: ${deathOf(c, was)}`
+  const isFailure = because === 'start-failed' || because === 'resource-failed'
+  return isFailure && failed !== undefined ? `${text}: ${failed}` : text
+}
+
+function deathOf({ config, members }: Cluster, node: NodeId): string {
+  const { gen, fenced } = members.peers.get(node)!
+  const { initdeadMs, deadtimeMs } = config.timing
+  const silent = `silent for ${seconds(members.turnAtMs - members.traces.get(node)!.heardAtMs)}`
+  const limit = gen === 0 ? `initdead is ${seconds(initdeadMs)}` : `deadtime is ${seconds(deadtimeMs)}`
+  return `${silent}, ${limit}${fenced ? `; it was ${fencedText(fenced)}` : ''}`
+}
+
+const noCarrierText = 'has no carrier on an interface with addresses of the group'
+
+/** Why a node that may run the group did not get it. */
+function whyNotThere(c: Cluster, group: Group, node: NodeId, { owner, because }: Assignment): string {
+  const why = whyUnable(c, group, node)
+  if (why !== undefined) return why
+  if (because === 'takeover' || because === 'moved') return `could take it, but an operator moved it to ${owner}`
+  if (because === 'adopted') return `could take it, but it runs on ${owner}`
+  if (lacksCarrier(c, group, node) && !lacksCarrier(c, group, owner)) return noCarrierText
+  if (because === 'ping-lost' && pingsReachedBy(c, node) < pingsReachedBy(c, owner))
+    return `reaches ${pingsReachedBy(c, node)} of ${c.config.pings.length} ping nodes`
+  return `could take it, but comes after ${owner} in haresources`
+}

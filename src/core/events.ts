@@ -1,0 +1,291 @@
+/**
+ * Input and output of the function `step` in `cluster.ts`, which makes all decisions of a node: the events that the node
+ * receives, and the effects that the daemon carries out.
+ */
+
+import type {
+  Assignment,
+  Group,
+  GroupName,
+  Halts,
+  Job,
+  LinkName,
+  NodeFlag,
+  NodeId,
+  Outcome,
+  Report,
+  Retry,
+  SplitPolicy,
+  Suspension,
+  Timing,
+} from '../common/types.ts'
+import type { Heard } from '../membership/membership.ts'
+import type { Note } from './note.ts'
+
+/**
+ * Which groups an order is for, as in Heartbeat's `hb_takeover`. The home of a group is the first node of its line in
+ * haresources. local: groups with this node as home. foreign: all other groups. failback: groups that return to their home.
+ */
+export const scopes = ['all', 'local', 'foreign', 'failback'] as const
+export type Scope = (typeof scopes)[number]
+
+/** Risks that an operator accepts to override a safety check: `--accept-two-holders` and so on. */
+export const damages = ['two-holders', 'stale-disk', 'outage'] as const
+export type Risk = (typeof damages)[number]
+
+export type Order =
+  /** This node takes these groups. If a safety check forbids that, `accept` must name the risk. */
+  | { readonly verb: 'takeover'; readonly scope: Scope; readonly accept?: Risk; readonly reason?: string }
+  /**
+   * Moves the group to node `to`. `accept` overrides the safety checks on this node only: if `to` is another node, that node still
+   * makes its own checks before it starts the group.
+   */
+  | {
+      readonly verb: 'move'
+      readonly group: GroupName
+      readonly to: NodeId
+      readonly accept?: Risk
+      readonly reason?: string
+    }
+  /** This node gives these groups to another node, once (`hb_standby`). */
+  | { readonly verb: 'give-away'; readonly scope: Scope }
+  /** This node gives all its groups to other nodes, and starts none until `unstandby`, even after a restart. */
+  | { readonly verb: 'standby' }
+  | { readonly verb: 'unstandby' }
+  /** Forgets the failures of groups on this node. If the stop of a group had failed, its status is checked again. */
+  | { readonly verb: 'clear'; readonly group?: GroupName }
+  /** A dead node counts as fenced on this node, because an operator has checked that it is off. */
+  | { readonly verb: 'fence-confirm'; readonly node: NodeId; readonly reason: string }
+  /** No node runs that group until `start`. */
+  | { readonly verb: 'stop'; readonly group: GroupName; readonly reason?: string }
+  | { readonly verb: 'start'; readonly group: GroupName; readonly reason?: string }
+  | SuspensionOrder
+
+/** Orders that suspend fail-over (`disarm`) or the management of groups (`maintenance`) on all nodes, or end that early. */
+export type SuspensionOrder =
+  /** No node takes over from a silent node, and a node that is cut off keeps its groups. */
+  | { readonly verb: 'disarm'; readonly forMs: number; readonly reason?: string }
+  /** Ends `disarm`. With `accept`, groups may be taken at once even from a silent node that still relies on `disarm`. */
+  | { readonly verb: 'arm'; readonly accept?: Extract<Risk, 'two-holders'>; readonly reason?: string }
+  /** Tandem does not start, stop or move `group` for `forMs`. Without `group`, this applies to all groups. */
+  | {
+      readonly verb: 'maintenance-on'
+      readonly group?: GroupName
+      readonly forMs: number
+      readonly reason?: string
+    }
+  | { readonly verb: 'maintenance-off'; readonly group?: GroupName }
+
+/** The current `tandem disarm` or `tandem maintenance` order, with details that this node stores and does not report. */
+export interface OwnSuspension extends Suspension {
+  /**
+   * The latest planned end of all earlier `disarm` and `maintenance` orders. An unreachable node may still rely on such an order.
+   * So no node takes its groups before this time, unless it has confirmed the newest order.
+   */
+  readonly boundEndMs: number
+  /**
+   * For each other node: the `disarm` or `maintenance` order that it reported last, with end times by the clock of this node. After
+   * a restart, this node relies on the saved entry until it hears that node again.
+   */
+  readonly promises: readonly { readonly node: NodeId; readonly reported: Suspension }[]
+  /** The `--reason` texts of `tandem disarm` and `tandem maintenance`. Only the node where the order was typed has them. */
+  readonly disarmedWhy?: string
+  readonly maintainedWhy?: string
+}
+
+/** Whether operators have stopped a group. The reason is known on the node where the order was given. */
+export interface Halt {
+  readonly count: Halts
+  readonly why?: string
+}
+
+/** The saved form of the failures of a group on this node. It names the resources, because new files may change their order. */
+export interface GroupFailures {
+  readonly failed: string | undefined
+  /** Why a stop failed. Then the group starts on no node until an operator has checked it. */
+  readonly blocked: string | undefined
+  readonly givenUp: string | undefined
+  /** `atMs` is a time of this node's monotonic clock. */
+  readonly failures: readonly { readonly resource: string; readonly atMs: number }[]
+  readonly retry?: Retry | undefined
+}
+
+/**
+ * The settings in ha.cf of this node, as the other nodes know them. After a change of ha.cf, these are the old values until the
+ * other nodes have received the new ones; see `changedFiles.ts`.
+ */
+export interface Known extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
+  /** ha.cf listed ping nodes. */
+  readonly pings: boolean
+  /** With these settings, this node may have promised its peers to start no groups (flag `startsNothing`). */
+  readonly promises: boolean
+  readonly splitPolicy: SplitPolicy
+  /** The other node of a pair. After a third node is added, this stays set until the other node has the new ha.cf too. */
+  readonly partner?: string | undefined
+}
+
+/** The state that must be on disk before it takes effect. */
+export interface Saved {
+  /** The settings of this node that its peers know. Undefined until one of them has received a heartbeat. */
+  readonly known?: Known
+  /** This node may number its moves of groups up to this number. For a higher one, it must first save a new limit. */
+  readonly epochCeiling: number
+  readonly standby: boolean
+  /** Groups with their newest data on this node: it ran them while the other node of the pair was dead or shut down. */
+  readonly newestData: readonly GroupName[]
+  /** For each group that an operator has ever stopped: how many `tandem stop` and `tandem start` orders it has had. */
+  readonly halts: ReadonlyMap<GroupName, Halt>
+  /** Failures since the last reboot. The daemon drops older ones. */
+  readonly failures: ReadonlyMap<GroupName, GroupFailures>
+  /** For each group of this node: the move that brought it here. Saved only while no other node is up, and void after a reboot. */
+  readonly moves: ReadonlyMap<GroupName, Assignment>
+  /** Nodes that this node has promised not to call dead; see `updateExempt`. Missing: none. */
+  readonly exempt?: readonly NodeId[]
+  /** The current `disarm` or `maintenance` order. Its end times are monotonic times, which the daemon converts after a reboot. */
+  readonly suspension?: OwnSuspension
+}
+
+/**
+ * The result of probing a silent node on the service network. answered: an address of its groups answers, or cannot be probed.
+ * alive: no such address answers, but its host does, or cannot be probed. silent: no answer at all. unable: no probe could be made.
+ */
+export type AskOutcome = 'answered' | 'alive' | 'silent' | 'unable'
+
+export type Event =
+  | { readonly type: 'tick' }
+  /**
+   * The heartbeat process has read all its sockets. It reports that at least once per keepalive. `atMs`: when it had read them;
+   * `lateMs`: how much later than planned it woke up.
+   */
+  | { readonly type: 'turn'; readonly atMs: number; readonly lateMs: number }
+  | { readonly type: 'heard'; readonly heard: Heard }
+  /** Heartbeats of `peer` arrive, but show that `peer` does not hear this node. `nodes`: the nodes in the ha.cf of `peer`. */
+  | { readonly type: 'unproven'; readonly peer: NodeId; readonly atMs: number; readonly nodes: readonly NodeId[] }
+  /** Another machine sends heartbeats under the name of this node, and has been running for longer than this node. */
+  | { readonly type: 'twin'; readonly atMs: number }
+  /** A heartbeat of the peer is correctly signed, but of a version that this node cannot read. */
+  | { readonly type: 'unreadable'; readonly peer: NodeId; readonly atMs: number }
+  /** Whether heartbeats arrive that are not signed with a key of this node. */
+  | { readonly type: 'wrong-key'; readonly is: boolean }
+  | { readonly type: 'link'; readonly peer: NodeId; readonly link: LinkName; readonly up: boolean }
+  | { readonly type: 'done'; readonly job: number; readonly outcome: Outcome }
+  | { readonly type: 'saved'; readonly saved: Saved }
+  | { readonly type: 'not-saved'; readonly why: string }
+  | { readonly type: 'fenced'; readonly node: NodeId }
+  /**
+   * The heartbeats of `node` are late, and its power switch reports that it is off. `askedAtMs`: when the switch was asked. `boot`:
+   * the boot ID in the last heartbeat that `node` sent before then.
+   */
+  | { readonly type: 'off'; readonly node: NodeId; readonly boot: string; readonly askedAtMs: number }
+  /** The ping node `name` has answered a probe. `atMs`: when that probe was sent. */
+  | { readonly type: 'ping'; readonly name: string; readonly atMs: number }
+  /**
+   * An interface with addresses of these groups has lost its carrier, or has it again. Until the first event, every interface
+   * counts as connected.
+   */
+  | { readonly type: 'carrier'; readonly device: string; readonly up: boolean; readonly groups: readonly GroupName[] }
+  /** The result of probing a silent node. `atMs`: when the probe began. `by`: what answered, or why no probe could be made. */
+  | {
+      readonly type: 'asked'
+      readonly node: NodeId
+      readonly atMs: number
+      readonly outcome: AskOutcome
+      readonly by?: string
+    }
+  /** A status check found resource number `at` of a running group stopped or broken. */
+  | { readonly type: 'resource-failed'; readonly group: GroupName; readonly at: number; readonly why: string }
+  /** A check found a resource of the group running here, although this node does not run the group. */
+  | { readonly type: 'stray-copy'; readonly group: GroupName }
+  /** The result of a check whether the group could start on this node. `is`: true if it could not, false if it could or runs. */
+  | { readonly type: 'unready'; readonly group: GroupName; readonly is: boolean }
+  /** Whether the data of the group on this node are outdated. */
+  | { readonly type: 'outdated'; readonly group: GroupName; readonly is: boolean }
+  /** Whether a running group lacks one of its addresses, because this node did not renew it in time or an operator removed it. */
+  | { readonly type: 'lapsed'; readonly group: GroupName; readonly is: boolean }
+  /** All flags that the daemon measures, such as `lowDisk`. */
+  | { readonly type: 'flags'; readonly flags: readonly NodeFlag[] }
+  /** `held`: whether another machine answers for an address of this group, which runs here. */
+  | { readonly type: 'duplicate-address'; readonly group: GroupName; readonly held: boolean }
+  | { readonly type: 'order'; readonly id: number; readonly order: Order }
+  /**
+   * The new configuration files no longer list some resources of this group. The daemon stops these resources itself, and no
+   * other job of the group is started until that is done.
+   */
+  | { readonly type: 'removing'; readonly group: GroupName }
+  | { readonly type: 'leave' }
+
+export type Answer =
+  | {
+      readonly ok: true
+      /** The groups that will move. */
+      readonly groups: readonly GroupName[]
+      /** What to print if nothing moves. */
+      readonly text?: string
+    }
+  | { readonly ok: false; readonly why: string }
+
+export type Effect =
+  /** The heartbeat process sends this report at once, and then in each heartbeat. */
+  | { readonly type: 'publish'; readonly report: Report }
+  | { readonly type: 'run'; readonly job: Job }
+  /**
+   * Renew the service addresses of this node, so that the kernel keeps them until `untilMs` and no longer. Add an expired address
+   * again only if its group is in `restore`. The other groups are being stopped, or might run on another node.
+   */
+  | {
+      readonly type: 'hold'
+      readonly untilMs: number
+      readonly restore: readonly GroupName[]
+      /** Groups in maintenance. This node may keep their addresses until this later time. */
+      readonly longer?: { readonly untilMs: number; readonly groups: readonly GroupName[] }
+    }
+  /** Announce the addresses of this group to the network again, because another machine may have announced them last. */
+  | { readonly type: 'announce'; readonly group: GroupName }
+  | { readonly type: 'save'; readonly saved: Saved }
+  /**
+   * Switch off a silent node. If it still has power, wait for `holdOffMs` first, so that two nodes do not switch each other off at
+   * the same time. If `holdOffMs` is infinite, only ask the power switch whether the node is off.
+   */
+  | { readonly type: 'fence'; readonly node: NodeId; readonly holdOffMs: number }
+  /** Ask on the service network whether that node is alive, and whether any machine holds the addresses of these groups. */
+  | { readonly type: 'ask'; readonly node: NodeId; readonly groups: readonly GroupName[] }
+  /** Check whether another machine answers for an address of these groups, which run here. */
+  | { readonly type: 'watch'; readonly groups: readonly GroupName[] }
+  | { readonly type: 'answer'; readonly id: number; readonly answer: Answer }
+  | { readonly type: 'note'; readonly note: Note }
+  /** Everything is stopped and the other nodes know it: the daemon may end. */
+  | { readonly type: 'exit' }
+
+export interface ClusterConfig {
+  readonly self: NodeId
+  /** Sorted by code point, this node included. */
+  readonly nodes: readonly NodeId[]
+  /** The third node beside a pair: it votes and runs no groups. On the witness itself, `groups` is empty. */
+  readonly witness?: NodeId | undefined
+  readonly timing: Timing
+  readonly groups: readonly Group[]
+  readonly autoFailback: boolean
+  readonly fencing: boolean
+  /** Only for two nodes with fencing: ha.cf lists them in reverse alphabetical order. The order decides which one fences first. */
+  readonly reversed?: true
+  /** Only for a cluster of two nodes. Three nodes and more decide by majority. */
+  readonly splitPolicy: SplitPolicy
+  /** False: a group with data is never taken over from a silent node that has not been fenced. */
+  readonly unfencedTakeover?: boolean
+  /**
+   * Names of the ping nodes and ping groups: hosts outside the cluster, such as the gateway. With two nodes, they show which node
+   * is cut off.
+   */
+  readonly pings: readonly string[]
+  /** A ping node that has not answered for this time is dead. */
+  readonly deadpingMs: number
+  /** A node that reaches fewer ping nodes than another one gives its groups away. */
+  readonly ipfail: boolean
+  readonly configDigest: number
+  readonly groupsDigest: number
+  /**
+   * This node uses an older copy of its configuration files, because the current ones have errors. It starts only groups that no
+   * other node can run.
+   */
+  readonly oldFiles?: boolean
+}

@@ -1,0 +1,187 @@
+/**
+ * The service addresses of this node: until when it may hold them, and what it does if another machine holds one of them too.
+ *
+ * When the lease of an address is over, the kernel removes it. Even so, two nodes that do not hear each other may both hold an
+ * address. So with `split_policy ask`, a node whose peer is dead keeps checking whether another machine answers for its addresses.
+ * If one does, the node that is not the home of the group stops the group, and the home announces the addresses again.
+ */
+
+import {
+  type Contact,
+  holdUntil,
+  holdWhileAwake,
+  holdWhileSupported,
+  leaseMarginMs,
+  leaseSeconds,
+} from '../common/lease.ts'
+import type { Group, GroupName, Next, NodeId, Report } from '../common/types.ts'
+import type { Peer } from '../membership/membership.ts'
+import { safetyClass } from '../resources/safetyClass.ts'
+import { holdingTimes, obeysPings } from './changedFiles.ts'
+import type { Effect, Event } from './events.ts'
+import { acceptanceOf, type Cluster, note } from './state.ts'
+import { isInMaintenance, mayHoldOnUntilMs, mayKeepUntilMs, releaseMs } from './suspension.ts'
+import { byMajority, pingedAtMs, safeUntilMs, supportedAtMs } from './votes.ts'
+
+/**
+ * Until when this node may keep its addresses. That is always less than a deadtime from now, even while `tandem disarm` forbids
+ * take-overs, because an operator may allow them again at any time.
+ */
+export function heldUntilMs(c: Cluster): number {
+  const awakeMs = holdWhileAwake(c.config.timing, c.members.beatAtMs)
+  return Math.max(byContact(c), Math.min(mayHoldOnUntilMs(c), awakeMs)) // rule: lease-lasts-while-disarmed
+}
+
+/**
+ * The time from which another node may start the groups that still run here, so their stop must be done by then. Undefined (no
+ * deadline) if this node is not cut off. Also undefined if all other nodes are dead, because they have taken no group so far.
+ */
+export function takenAtMs(c: Cluster): number | undefined {
+  const isAlone = [...c.members.peers.values()].every(({ health }) => health === 'dead')
+  if (c.standing.isolated === false || isAlone) return undefined
+  const { timing } = c.config
+  const atMs = Math.max(
+    heldUntilMs(c) + leaseMarginMs(leaseSeconds(timing)),
+    mayHoldOnUntilMs(c) + releaseMs(timing),
+    ...(byMajority(c) ? [] : [...c.members.peers.values()].map(peer => safeUntilMs(c, peer))),
+  )
+  return Number.isFinite(atMs) ? atMs : undefined
+}
+
+/** The groups in maintenance, and until when this node may keep their addresses. Undefined if no longer than other addresses. */
+export function heldLonger(c: Cluster): { untilMs: number; groups: readonly GroupName[] } | undefined {
+  const groups = [...c.standing.maintained].filter(group => c.groups.has(group) && isInMaintenance(c, group))
+  const awakeMs = holdWhileAwake(c.config.timing, c.members.beatAtMs)
+  const untilMs = Math.min(awakeMs, ...groups.map(group => mayKeepUntilMs(c, group)))
+  return groups.length === 0 || untilMs <= heldUntilMs(c) ? undefined : { untilMs, groups }
+}
+
+/** Until when this node may hold its addresses, judged only by its contact with the other nodes. */
+function byContact(c: Cluster): number {
+  const timing = holdingTimes(c)
+  const { beatAtMs } = c.members
+  if (byMajority(c)) return holdWhileSupported(supportedAtMs(c), timing, beatAtMs) // rule: lease-needs-majority
+  const contacts: Contact[] = []
+  for (const peer of c.members.peers.values()) {
+    const { heartbeatAtMs } = c.members.traces.get(peer.node)!
+    const away = peer.boot === '' || (peer.left && !peer.doubtful) // never heard, or shut down: it takes nothing
+    const heardAtMs = away ? Number.NEGATIVE_INFINITY : heartbeatAtMs // rule: lease-without-peer-needs-ping-node
+    contacts.push({ heardAtMs, safeUntilMs: safeUntilMs(c, peer) })
+  }
+  return holdUntil(contacts, timing, beatAtMs, obeysPings(c) ? pingedAtMs(c) : undefined)
+}
+
+const holdsAddress = (c: Cluster): boolean => c.config.groups.some(group => holdsAddressOf(c, group))
+
+function holdsAddressOf(c: Cluster, { name, resources }: Group): boolean {
+  const { live } = c.groups.get(name)!.run
+  for (let i = 0; i < live; i++) if (resources[i]!.address) return true
+  return false
+}
+
+/**
+ * How often to renew the leases: once per keepalive, but at most once a second and at least three times per lease. If these limits
+ * conflict, three times per lease wins.
+ */
+function renewEveryMs(c: Cluster): number {
+  const thirdMs = (leaseSeconds(c.config.timing) * 1000) / 3
+  return Math.max(Math.min(1_000, thirdMs), Math.min(c.config.timing.keepaliveMs, thirdMs))
+}
+
+/** Whether a lease within that time would not outlast a missed renewal. The kernel takes only whole seconds. */
+export const isShortLease = (c: Cluster, allowedMs: number): boolean =>
+  Math.floor(allowedMs / 1_000) * 1_000 < 2 * renewEveryMs(c)
+
+/** After a short lease, the next heartbeat or answer to a ping may allow a whole one, and must be used before the short one ends. */
+const renewSoonMs = (c: Cluster): number => Math.min(renewEveryMs(c), Math.max(100, c.config.timing.keepaliveMs / 2))
+
+/** When to renew the address leases next. Infinity if this node has no leases, or the heartbeat process has not reported yet. */
+export const nextHoldAtMs = (c: Cluster): number =>
+  leaseSeconds(c.config.timing) > 0 && holdsAddress(c) && Number.isFinite(c.members.beatAtMs)
+    ? c.heldAtMs + (c.isLeaseShort ? renewSoonMs(c) : renewEveryMs(c))
+    : Number.POSITIVE_INFINITY
+
+/** How many groups are checked for duplicate addresses at once. The number is small because each check starts a process. */
+const mostAtOnce = 4
+
+/** The dead peer that may hold the same addresses as this node. Only a pair with `split_policy ask` and no fencing checks that. */
+function silentPeer({ config, members }: Cluster): Peer | undefined {
+  if (config.nodes.length !== 2 || config.splitPolicy !== 'ask' || config.fencing) return undefined
+  return [...members.peers.values()].find(({ health, left }) => health === 'dead' && !left)
+}
+
+const watched = (c: Cluster): readonly GroupName[] =>
+  silentPeer(c) === undefined ? [] : c.config.groups.filter(group => holdsAddressOf(c, group)).map(({ name }) => name)
+
+export const nextDuplicateLookMs = (c: Cluster): number =>
+  watched(c).length === 0 ? Number.POSITIVE_INFINITY : c.watch.atMs + c.config.timing.deadtimeMs / 4
+
+/** Check the next few groups for duplicate addresses, if it is time for that. */
+export function lookForDuplicates(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
+  const groups = watched(c)
+  const duplicateAddresses =
+    c.duplicateAddresses.size === 0
+      ? c.duplicateAddresses
+      : new Set([...c.duplicateAddresses].filter(name => groups.includes(name)))
+  const next = duplicateAddresses.size === c.duplicateAddresses.size ? c : { ...c, duplicateAddresses }
+  if (nowMs < nextDuplicateLookMs(c)) return next
+  const from = (c.watch.round * mostAtOnce) % groups.length
+  effects.push({ type: 'watch', groups: groups.slice(from, from + mostAtOnce) }) // rule: look-for-duplicates
+  return { ...next, watch: { atMs: nowMs, round: from + mostAtOnce < groups.length ? c.watch.round + 1 : 0 } }
+}
+
+/** Another machine answers for an address of that group, or no longer does. */
+export function learnDuplicate(
+  c: Cluster,
+  { group, held }: Extract<Event, { type: 'duplicate-address' }>,
+): Next<Cluster, Effect> {
+  const peer = silentPeer(c)
+  if (peer === undefined || held === c.duplicateAddresses.has(group) || !watched(c).includes(group)) return [c, []]
+  const duplicateAddresses = new Set(c.duplicateAddresses)
+  if (held) duplicateAddresses.add(group)
+  else duplicateAddresses.delete(group) // rule: forget-duplicate-that-is-gone
+  const { node } = peer
+  const effects: Effect[] = [{ type: 'note', note: { code: held ? 'both-hold' : 'both-hold-over', group, node } }]
+  if (!held) effects.push({ type: 'announce', group }) // clients may still send to the other machine
+  return [{ ...c, duplicateAddresses }, effects]
+}
+
+/** Returns the silent peer if it is the home of the group and both nodes seem to have its address. The group then goes there. */
+export function homeOfDuplicate(c: Cluster, group: Group): NodeId | undefined {
+  const peer = silentPeer(c)
+  const home = group.homes[0] // rule: home-keeps-duplicate-address
+  if (peer === undefined || home !== peer.node || !c.duplicateAddresses.has(group.name)) return undefined
+  if (c.groups.get(group.name)!.assignment.owner === home || safetyClass(group) === 'at-most-one') return undefined // rule: duplicate-moves-no-data
+  return c.accepted.has(acceptanceOf('two-holders', group.name, peer)) ? undefined : home
+}
+
+/**
+ * Records and logs when another node begins or ceases to run a group that runs here too. If the group belongs here, this node then
+ * announces its addresses again, because clients may have been sending to the other node.
+ */
+export function updateRunningTwice(
+  c: Cluster,
+  name: GroupName,
+  node: NodeId,
+  was: Report | undefined,
+  report: Report,
+  effects: Effect[],
+): Cluster {
+  const key = `${name}/${node}`
+  const { run } = c.groups.get(name)!
+  const theirs = report.claims.get(name)?.state
+  const both = run.live > 0 && theirs !== undefined && theirs !== 'stopped' && theirs !== 'unknown'
+  if (both === c.runningTwice.has(key)) return c
+  const runningTwice = new Set(c.runningTwice)
+  if (both) {
+    runningTwice.add(key)
+    effects.push(note({ code: 'both-hold', group: name, node }))
+  } else {
+    runningTwice.delete(key)
+    effects.push(note({ code: 'both-hold-over', group: name, node }))
+  }
+  const { assignment } = c.groups.get(name)!
+  const keeps = run.live > 0 && assignment.owner === c.config.self // only the node that keeps the group may attract the clients
+  if (keeps && was !== undefined) effects.push({ type: 'announce', group: name })
+  return { ...c, runningTwice }
+}

@@ -1,0 +1,166 @@
+/**
+ * Which nodes can run a group, the best first, and why the others cannot.
+ *
+ * Each reason against a node is one entry in `reasons`: when it applies, its text, and what the operator should type. The first
+ * entry that applies counts. Automatic moves, orders, `tandem status` and `tandem explain` all use this list. `starting.ts` decides
+ * whether the group may start now.
+ */
+
+import { shellWord } from '../common/shellWord.ts'
+import {
+  type Claim,
+  type Group,
+  type GroupName,
+  type Health,
+  type NodeFlag,
+  type NodeFlags,
+  type NodeId,
+  noNodeFlags,
+} from '../common/types.ts'
+import { warntimeOf } from '../membership/membership.ts'
+import { holds } from '../resources/run.ts'
+import { claimOf, flagsHere } from './claims.ts'
+import { startsHereFirst } from './newestData.ts'
+import type { Cluster } from './state.ts'
+import { voteAgeMs } from './votes.ts'
+
+/** What this node knows about one node of the cluster, and about the state of one group there. */
+interface Host {
+  readonly health: Health
+  readonly left: boolean
+  readonly sick: boolean
+  /** Missing: the node has not reported yet. */
+  readonly flags: NodeFlags | undefined
+  readonly claim: Claim | undefined
+}
+
+interface Reason {
+  readonly when: (host: Host) => boolean | undefined
+  /** The reason in words that follow the name of the node, such as `is in standby`. */
+  readonly says: string
+  /** What to do about it. */
+  readonly fix?: (node: NodeId, group: GroupName) => string
+  /** This reason prevents only automatic moves: an operator can still move the group to the node. */
+  readonly yieldsToOrder?: true
+  /** The group failed on that node. If that is this node, the message also says what failed. */
+  readonly hasCause?: true
+}
+
+const reasons: readonly Reason[] = [
+  { when: host => host.left, says: 'has been shut down' },
+  { when: host => host.health === 'unseen', says: 'has not been seen yet' },
+  { when: host => host.health === 'dead', says: 'is dead' },
+  { when: host => host.flags === undefined, says: 'has not been heard yet' },
+  { when: host => host.flags?.standby, says: 'is in standby', fix: () => 'type there: tandem unstandby' },
+  { when: host => host.flags?.leaving, says: 'is shutting down' },
+  { when: host => host.flags?.unwritable, says: 'cannot write its state folder', fix: () => 'repair that first' },
+  { when: host => host.flags?.startsNothing, says: 'does not hear all other nodes, and starts nothing' },
+  {
+    when: host => host.flags?.oldFiles,
+    says: 'uses an older copy of its configuration files, because the current ones have errors',
+    yieldsToOrder: true,
+  },
+  { when: host => host.sick, says: 'does not respond: tandemd hangs or is down there' },
+  { when: host => host.claim === undefined, says: 'does not list this group in its haresources' },
+  { when: host => host.claim?.state === 'blocked', says: 'could not stop the group, so it may still run there' },
+  {
+    when: host => host.claim?.failed,
+    says: 'failed to run it',
+    fix: (node, group) => `repair the cause, then type on ${node}: tandem clear ${shellWord(group)}`,
+    hasCause: true,
+  },
+]
+
+function hostOf(c: Cluster, group: Group, node: NodeId): Host | undefined {
+  const claim = claimOf(c, group, node)
+  if (node === c.config.self) {
+    // This node's own promise to start no groups does not rule it out here: `starting.ts` checks that for each group.
+    const flags = { ...flagsHere(c), startsNothing: false, oldFiles: leavesToOthers(c, group) }
+    return { health: 'up', left: false, sick: false, flags, claim }
+  }
+  const peer = c.members.peers.get(node)
+  return peer && { health: peer.health, left: peer.left, sick: peer.sick, flags: peer.report, claim }
+}
+
+function reasonAgainst(c: Cluster, group: Group, node: NodeId, isOrder = false): Reason | undefined {
+  const host = hostOf(c, group, node)
+  if (host === undefined) return { when: () => true, says: 'is not a node of this cluster' }
+  return reasons.find(reason => !(isOrder && reason.yieldsToOrder) && reason.when(host))
+}
+
+export const canRun = (c: Cluster, group: Group, node: NodeId): boolean => reasonAgainst(c, group, node) === undefined
+
+/** Why a node cannot run a group, as the end of a sentence that begins with its name; undefined: it can. */
+export function whyUnable(c: Cluster, group: Group, node: NodeId, withCause = true): string | undefined {
+  const reason = reasonAgainst(c, group, node)
+  return reason && reason.says + (withCause ? causeOf(c, group, node, reason) : '')
+}
+
+/** Why an order to run a group on that node is refused, as a sentence with what to do about it; undefined: it is not. */
+export function whyNotOrdered(c: Cluster, group: Group, node: NodeId): string | undefined {
+  const reason = reasonAgainst(c, group, node, true)
+  const fix = reason?.fix?.(node, group.name)
+  return reason && `${node} ${reason.says}${causeOf(c, group, node, reason)}${fix === undefined ? '' : `; ${fix}`}`
+}
+
+/** The details of a failure, for a message. They are known only on the node where it happened. */
+function causeOf({ groups, config }: Cluster, { name }: Group, node: NodeId, reason: Reason): string {
+  const { failed } = groups.get(name)!.run
+  return reason.hasCause && node === config.self && failed !== undefined ? `: ${failed}` : ''
+}
+
+/**
+ * A node with one of these flags is the last choice for a group, and gets none back by auto_failback. Each text follows the name
+ * of the node.
+ */
+const shortages: Readonly<Partial<Record<NodeFlag, string>>> = {
+  lowDisk: 'has almost no free disk space',
+  lowMemory: 'has almost no free memory',
+}
+
+export const shortagesOf = (flags: NodeFlags): readonly string[] =>
+  Object.entries(shortages).flatMap(([flag, says]) => (flags[flag as NodeFlag] ? [says] : []))
+
+export const lacksCapacity = (c: Cluster, node: NodeId): boolean =>
+  shortagesOf(node === c.config.self ? flagsHere(c) : (c.members.peers.get(node)?.report ?? noNodeFlags)).length > 0
+
+/**
+ * The nodes that can run a group, the best first. They are in the order of `group.homes`, but three kinds of nodes go to the end,
+ * in this order: those without carrier, those where a check found that the group could not start, and those short of disk space or
+ * memory. They stay in the list because these reports may be out of date.
+ */
+export function candidates(c: Cluster, group: Group, except?: NodeId): readonly NodeId[] {
+  const able = group.homes.filter(node => node !== except && canRun(c, group, node)) // rule: home-must-be-able
+  const penalty = (node: NodeId): number => {
+    const claim = claimOf(c, group, node)
+    const short = lacksCapacity(c, node) ? 4 : 0
+    return short + (claim?.unready ? 2 : claim?.noCarrier ? 1 : 0) // rule: prefer-home-with-carrier
+  }
+  return able.length < 2 ? able : able.toSorted((a, b) => penalty(a) - penalty(b))
+}
+
+/** The nodes that cannot run a group only because it failed there. They try it again if no other node is left. */
+export const lastResorts = (c: Cluster, group: Group): readonly NodeId[] =>
+  group.homes.filter(node => reasonAgainst(c, group, node)?.hasCause)
+
+/** The nodes to which this node can give the group. They must hear this node, or they would not learn of the move. */
+export const successors = (c: Cluster, group: Group): readonly NodeId[] =>
+  candidates(c, group, c.config.self).filter(node => isHeardThere(c, node))
+
+function isHeardThere({ members, config: { timing } }: Cluster, node: NodeId): boolean {
+  const { echoedSentAtMs = Number.NEGATIVE_INFINITY } = members.traces.get(node)!
+  const warntimeMs = warntimeOf({ timing }, members.peers.get(node)!)
+  return members.beatAtMs - echoedSentAtMs < Math.max(warntimeMs, voteAgeMs(timing))
+}
+
+/**
+ * True if another node should start the group, because the configuration files here have errors and this node uses an older copy.
+ * It does not apply if the group already runs here, an operator moved it here, the newest data are here, or no other node can run
+ * it.
+ */
+export function leavesToOthers(c: Cluster, group: Group): boolean {
+  if (c.config.oldFiles !== true) return false
+  const { run, assignment } = c.groups.get(group.name)!
+  const ordered = assignment.owner === c.config.self && assignment.by === 'operator'
+  return !holds(run) && !ordered && !startsHereFirst(c, group) && successors(c, group).length > 0
+}

@@ -1,0 +1,262 @@
+/**
+ * The rules for all moves of groups that no operator ordered. They are tried in order. The first rule that returns a node moves the
+ * group there, and its name is recorded as the reason for the move.
+ */
+
+import type { Reason } from '../common/reasons.ts'
+import type { Assignment, Group, GroupName, NodeId } from '../common/types.ts'
+import type { Peer } from '../membership/membership.ts'
+import { forgetFailures, holds, type Run, waitsAfterKill } from '../resources/run.ts'
+import { describesOtherwise, isOnlyHere, isOnUnlistedNode, otherLines } from './changedFiles.ts'
+import { claimOf } from './claims.ts'
+import { betterThere, isAsGood, pingsReachedBy } from './connectivity.ts'
+import { decisionOf } from './decision.ts'
+import type { Saved } from './events.ts'
+import { successorAfterFailures } from './failures.ts'
+import { homeOfDuplicate } from './heldAddresses.ts'
+import { candidates, canRun, lacksCapacity, lastResorts, leavesToOthers, successors } from './hosting.ts'
+import { mayTakeNewest, startsHereFirst } from './newestData.ts'
+import type { Note } from './note.ts'
+import { isStoppedByOperator } from './operatorStops.ts'
+import { waitsForOrder } from './retries.ts'
+import { isFree, silence } from './silence.ts'
+import { isReleasedBy, obstacles } from './starting.ts'
+import { acceptanceOf, type Cluster, groupOf, isUnmoved, nextCounter, withGroup } from './state.ts'
+import { isInMaintenance } from './suspension.ts'
+import { voteAgeMs } from './votes.ts'
+
+type To = (c: Cluster, group: Group, nowMs: number) => NodeId | undefined
+
+const rules: readonly (readonly [because: Reason, to: To])[] = [
+  ['adopted', foundHere],
+  ['adopted', completedHere],
+  ['newest-data', hasNewestData], // rule: group-goes-to-newest-data
+  ['duplicate-address', homeOfDuplicate], // rule: duplicate-goes-to-its-home
+  // Another node owns the group and no longer runs it.
+  ['owner-left', takenFrom(owner => owner.left)],
+  ['owner-dead', takenFrom(owner => !owner.left && owner.health === 'dead')],
+  ['owner-isolated', takenFrom(owner => owner.health !== 'dead')],
+  // This node owns the group and cannot keep it.
+  ['leaving', given(c => c.leaving !== undefined)],
+  ['standby', given(c => c.standby)],
+  ['start-failed', given((_, __, run) => run.failed !== undefined && run.givenUp === undefined && !holds(run))],
+  ['resource-failed', given((c, group, run) => !holds(run) && successorAfterFailures(c, group) !== undefined)],
+  ['ran-last', hadStorageLast], // rule: storage-returns-to-last-node
+  ['old-files', given((c, group, run) => run.failed === undefined && leavesToOthers(c, group))],
+  ['other-files', runsOtherLines], // rule: group-follows-other-lines
+  // Another node can serve the group better, or is its home.
+  ['carrier-lost', servedBetter('carrier-lost')],
+  ['ping-lost', servedBetter('ping-lost')],
+  ['failback', homeThatIsBack],
+]
+
+/** Moves the group if one of the rules says so. The move is put off until this node has reserved a number for it on disk. */
+export function assign(c: Cluster, group: Group, nowMs: number): readonly [Cluster, Note?] {
+  if (c.lagging || isInMaintenance(c, group.name) || (c.standing.isolated && c.leaving === undefined)) return [c] // rule: no-move-in-maintenance
+  if (isElsewhere(c, group)) return [c] // rule: no-move-from-unlisted-node
+  const state = c.groups.get(group.name)!
+  if (!state.run.known && isUnmoved(c, group)) return [c] // wait for the status check: a group that already runs here stays
+  const assignment = moveBeforeRestart(c, group)
+  if (assignment !== undefined) return [withGroup(c, group.name, { ...state, assignment })]
+  const move = moveDue(c, group, nowMs)
+  const counter = move && nextCounter(c, state.assignment)
+  if (counter === undefined) return [c]
+  const now: Assignment = { ...move!, epoch: { counter, minter: c.config.self }, by: 'policy' }
+  const decision = decisionOf(c, group, now)
+  const note: Note = { code: 'assigned', group: group.name, was: state.assignment, now, mintedHere: true, decision }
+  const run = now.owner === c.config.self ? forgetFailures(state.run) : withoutReturn(state.run)
+  return [withGroup(c, group.name, { ...state, run, assignment: now }), note]
+}
+
+const withoutReturn = (run: Run): Run =>
+  run.retry.returnTo === undefined ? run : { ...run, retry: { ...run.retry, returnTo: undefined } }
+
+/**
+ * True if a living peer reports that the group belongs to a node that our ha.cf does not list. This node must not move such a
+ * group: the move would replace that assignment, which is the only sign that the group may still run on that node.
+ */
+const isElsewhere = (c: Cluster, group: Group): boolean =>
+  [...c.members.peers.values()].some(peer => peer.health !== 'dead' && isOnUnlistedNode(c, group, peer))
+
+function moveDue(c: Cluster, group: Group, nowMs: number): Pick<Assignment, 'owner' | 'because'> | undefined {
+  for (const [because, to] of rules) {
+    const owner = to(c, group, nowMs)
+    if (owner !== undefined) return { owner, because }
+  }
+  return undefined
+}
+
+const ownerOf = (c: Cluster, group: Group): NodeId => c.groups.get(group.name)!.assignment.owner
+
+/** Returns this node if the group has never been moved and was found running only here. It then stays here, away from its home. */
+export function runsOnlyHere(c: Cluster, group: Group): NodeId | undefined {
+  const { run, assignment } = c.groups.get(group.name)!
+  const { self } = c.config
+  if (!run.known || run.live === 0 || assignment.owner === self || !isUnmoved(c, group) || isAnyUnseen(c))
+    return undefined
+  const elsewhere = [...c.members.peers.values()].some(peer => {
+    const state = peer.report?.claims.get(group.name)?.state
+    return peer.health !== 'dead' && state !== undefined && state !== 'stopped' && state !== 'unknown'
+  })
+  return elsewhere ? undefined : self
+}
+
+/**
+ * Returns this node if the group was found running only here. If its first resource does not run here, this node first waits until
+ * its peers have checked the status of the group: a peer with a different haresources may run the missing resources.
+ */
+function foundHere(c: Cluster, group: Group): NodeId | undefined {
+  const isChecking = ({ health, report }: Peer): boolean =>
+    health !== 'dead' && report?.claims.get(group.name)?.state === 'unknown'
+  const waits = c.groups.get(group.name)!.run.up === 0 && [...c.members.peers.values()].some(isChecking) // rule: part-is-not-adopted-during-check
+  return waits ? undefined : runsOnlyHere(c, group)
+}
+
+/**
+ * The saved move that brought the group here before this manager restarted. It is restored if the group still runs only here and no
+ * peer knows of any move. That way the restart does not undo a move by an operator.
+ */
+function moveBeforeRestart(c: Cluster, group: Group): Assignment | undefined {
+  const { nodes, self } = c.config
+  const move = c.disk.saved.moves.get(group.name) // rule: moves-survive-restart
+  const isValid = move?.owner === self && nodes.includes(move.epoch.minter) // peers ignore moves decided by a node not in ha.cf
+  return isValid && runsOnlyHere(c, group) === self ? move : undefined
+}
+
+/**
+ * The moves to save on disk; the saved map itself if nothing has changed. This node saves its moves only while all peers are dead.
+ * A living peer would report them to this node after a restart of this manager.
+ */
+export function movesToSave(c: Cluster): Saved['moves'] {
+  const { moves } = c.disk.saved
+  const isAlone = [...c.members.peers.values()].every(({ health }) => health === 'dead')
+  const wanted = c.config.groups.flatMap(group => {
+    const { assignment } = c.groups.get(group.name)!
+    const move = isUnmoved(c, group) ? moves.get(group.name) : isAlone ? assignment : undefined
+    return move?.owner === c.config.self ? [[group.name, move] as const] : []
+  })
+  const same = wanted.length === moves.size && wanted.every(([name, move]) => moves.get(name) === move)
+  return same ? moves : new Map(wanted)
+}
+
+/**
+ * Returns this node if a part of the group runs here, and its owner cannot start it because haresources differs there. This node
+ * then takes the group and starts the missing part, such as an address that expired while the manager restarted.
+ */
+function completedHere(c: Cluster, group: Group): NodeId | undefined {
+  const { run } = c.groups.get(group.name)!
+  const { self } = c.config
+  const isPart = run.known && run.job === undefined && run.up < group.resources.length
+  return isPart && isOnlyHere(c, group) && canRun(c, group, self) && obstacles(c, group).length === 0 ? self : undefined
+}
+
+/** Is there a peer that this node has not heard yet? Such a peer may know of a newer move. */
+export const isAnyUnseen = (c: Cluster): boolean => [...c.members.peers.values()].some(peer => peer.health === 'unseen')
+
+/** After both nodes were off: this node takes the group if it has the newest data. */
+function hasNewestData(c: Cluster, group: Group): NodeId | undefined {
+  const { self } = c.config
+  if (ownerOf(c, group) === self || !mayTakeNewest(c, group)) return undefined
+  return group.homes.includes(self) && canRun(c, group, self) ? self : undefined
+}
+
+/**
+ * Makes a rule for a group whose owner, another node, meets `isSo` and no longer runs the group. This node takes the group if it is
+ * the best node for it. All nodes rank the nodes alike, so only one takes it. A node where the group has failed is chosen only if
+ * no other is left: the cause of the failure may be gone by now.
+ */
+function takenFrom(isSo: (owner: Peer) => boolean): To {
+  return (c, group, nowMs) => {
+    const owner = c.members.peers.get(ownerOf(c, group))
+    if (owner === undefined || !isSo(owner) || !hasReleased(c, group, owner)) return undefined
+    if (owner.health !== 'dead' && nowMs < settledAtMs(c, owner)) return undefined // rule: first-heartbeats-release-nothing
+    // To take a group that has failed on its owner too is a new attempt. A mere restart of the owner must not lift their limits.
+    const isBarred = owner.left ? waitsForOrder(c, group) : waitsAfterKill(c.groups.get(group.name)!.run, group)
+    if (isBarred && owner.report?.claims.get(group.name)?.failed) return undefined // rule: last-resort-obeys-limits-of-attempts
+    const [best] = [...candidates(c, group), ...lastResorts(c, group)] // rule: failed-node-is-last-resort
+    return best === c.config.self ? best : undefined
+  }
+}
+
+/** A node that was isolated still says so in the first heartbeats that arrive from it. By this time it has heard this node. */
+export const settledAtMs = ({ config: { timing } }: Cluster, { upSinceMs }: Peer): number =>
+  upSinceMs + Math.max(timing.warntimeMs, voteAgeMs(timing))
+
+/** Is the owner dead (and fenced, if fencing is configured), or shut down, or isolated with the group stopped? */
+function hasReleased(c: Cluster, group: Group, owner: Peer): boolean {
+  // The owner is alive, but has promised to start no groups. If this node has promised the same, it leaves the group there:
+  // otherwise the two nodes would take it from each other without end.
+  if (owner.health !== 'dead') return !c.standing.startsNothing && isReleasedBy(c, group, owner)
+  if (silence(c, owner) === 'disarmed') return false
+  return isFree(c, group, owner) || c.accepted.has(acceptanceOf('two-holders', group.name, owner)) // rule: no-takeover-from-unclear-silence
+}
+
+/** This node may give away a group that it owns, unless it has the newest data and has not started the group yet. */
+const mayGive = (c: Cluster, group: Group): boolean => ownerOf(c, group) === c.config.self && !startsHereFirst(c, group) // rule: newest-data-stay-until-started
+
+/** Makes a rule: if `isSo` is true for a group of this node, the group goes to the best other node. */
+function given(isSo: (c: Cluster, group: Group, run: Run) => boolean): To {
+  return (c, group) =>
+    isSo(c, group, c.groups.get(group.name)!.run) && mayGive(c, group) ? successors(c, group)[0] : undefined
+}
+
+/** A group with storage that has failed on all nodes goes back to the one that had its storage last; see `withReturn`. */
+function hadStorageLast(c: Cluster, group: Group): NodeId | undefined {
+  const { run } = c.groups.get(group.name)!
+  if (run.retry.returnTo === undefined || holds(run) || !mayGive(c, group)) return undefined
+  return lastResorts(c, group).find(node => node === run.retry.returnTo)
+}
+
+/**
+ * While haresources differs between two nodes, all groups that they define differently must run on the same node. Returns the peer
+ * that already runs one of them, so that this group moves there too. A group that came here by this rule is not moved by it again.
+ */
+function runsOtherLines(c: Cluster, group: Group): NodeId | undefined {
+  const { run, assignment } = c.groups.get(group.name)!
+  if (holds(run) || assignment.because === 'other-files' || !mayGive(c, group)) return undefined
+  if (isStoppedByOperator(c, group.name)) return undefined
+  return successors(c, group).find(node => {
+    const lines = otherLines(c, c.members.peers.get(node)!)
+    const runsThere = (name: GroupName): boolean => {
+      const state = claimOf(c, groupOf(c, name), node)?.state
+      return name !== group.name && (state === 'running' || state === 'starting')
+    }
+    return lines.includes(group.name) && lines.some(runsThere) && !lines.some(name => holds(c.groups.get(name)!.run))
+  })
+}
+
+/** True if that node could start the group, and lists the same resources for it. Optional moves, such as a failback, need that. */
+const isReady = (c: Cluster, group: Group, node: NodeId): boolean =>
+  !claimOf(c, group, node)?.unready && !describesOtherwise(c, group, c.members.peers.get(node)!) // rule: no-optional-move-to-other-line
+
+/**
+ * Makes a rule that moves a group to a node with a better network connection. Nodes with carrier rank first, then those that reach
+ * the most ping nodes, then those earlier in `homes`. The move waits until later reports of the best node confirm that it is
+ * better. If meanwhile another node has been better than this one for a deadtime, that node gets the group.
+ */
+function servedBetter(because: 'carrier-lost' | 'ping-lost'): To {
+  return (c, group) => {
+    if (c.connectivity.differences.size === 0 || !mayGive(c, group)) return undefined
+    const better = (node: NodeId) => betterThere(c, group, node)
+    const rank = (node: NodeId): number => (claimOf(c, group, node)?.noCarrier ? -1 : pingsReachedBy(c, node))
+    const able = successors(c, group).filter(node => isReady(c, group, node) && better(node) !== undefined)
+    const [best, ...others] = able.toSorted((a, b) => rank(b) - rank(a)) // rule: hand-over-to-best-node
+    if (best === undefined) return undefined
+    const to = better(best)!.is !== 'new' ? best : others.find(node => better(node)!.is === 'old') // rule: wait-for-best-but-not-forever
+    return to !== undefined && better(to)!.because === because ? to : undefined
+  }
+}
+
+/**
+ * auto_failback: the group returns to its home if the home has been up for a deadtime and can serve the group at least as well as
+ * this node. A group that an operator moved stays.
+ */
+function homeThatIsBack(c: Cluster, group: Group, nowMs: number): NodeId | undefined {
+  const home = group.homes[0]!
+  const peer = c.members.peers.get(home)
+  if (!c.config.autoFailback || peer === undefined || !mayGive(c, group)) return undefined
+  if (c.groups.get(group.name)!.assignment.by === 'operator') return undefined // rule: no-failback-against-order
+  const isFit = !lacksCapacity(c, home) && isReady(c, group, home) && isAsGood(c, group, home) // rule: failback-only-to-fit-home
+  const isLongUp = nowMs >= peer.upSinceMs + c.config.timing.deadtimeMs
+  return isFit && isLongUp && successors(c, group).includes(home) ? home : undefined
+}

@@ -1,0 +1,190 @@
+/**
+ * New configuration files for a running node: when they are refused, and which groups stay stopped.
+ *
+ * Some groups must not be started now: an operator stopped them, they are in maintenance, or a stop of them failed. This node
+ * remembers them by name. But new files may list one of their resources in the line of another group, which would start it. Such
+ * files are refused. Exception: if a group that an operator stopped only gets a new name, the files are accepted, and the group
+ * stays stopped.
+ */
+
+import { identityOf } from '../common/digest.ts'
+import { shellWord } from '../common/shellWord.ts'
+import type { Group, GroupName, NodeId, Resource } from '../common/types.ts'
+import type { Peer } from '../membership/membership.ts'
+import { holds } from '../resources/run.ts'
+import type { Saved } from './events.ts'
+import type { Cluster } from './state.ts'
+
+/** The settings from the new configuration files that this node checks before it accepts them. */
+interface NewFiles {
+  readonly self: NodeId
+  readonly nodes: readonly NodeId[]
+  readonly groups: readonly Group[]
+}
+
+const doing = { start: 'started', stop: 'stopped', probe: 'checked' } as const
+
+/**
+ * Why this node cannot go on with the new files, as a sentence; undefined: it can.
+ *
+ * @param gone messages about resources that may run here but whose scripts are missing, so the new settings could not stop them.
+ */
+export function whyRefused(c: Cluster, next: NewFiles, atMs: number, gone: readonly string[] = []): string | undefined {
+  if (next.self !== c.config.self)
+    return `the name of this node has changed from ${c.config.self} to ${next.self}; restart the daemon to use the new name`
+  if (c.leaving !== undefined) return 'this node is shutting down'
+  if (gone.length > 0) return `${gone.join('; ')}; tandem status shows what to do`
+  for (const peer of c.members.peers.values()) {
+    const { node, health, left } = peer
+    if (!next.nodes.includes(node) && health !== 'dead' && !left && !standsAside(c, peer))
+      return `${node} is running, and the new ha.cf does not list it; to remove it from the cluster, type: tandem node remove ${node}`
+  }
+  for (const group of c.config.groups) {
+    const { run } = c.groups.get(group.name)!
+    if (run.job !== undefined) return `${group.name} is being ${doing[run.job.op]}; try again when that is over`
+    const why = whyNotRemoved(c, group, next.groups, atMs)
+    if (why !== undefined) return why
+  }
+  return wouldStart(c.disk.saved, c.config.groups, next.groups, atMs)
+}
+
+/**
+ * True if that peer is the witness or in standby, and neither runs nor owns a group. It may be dropped from ha.cf while it runs: it
+ * starts nothing, and the nodes that still list it need it for their majority.
+ */
+const standsAside = ({ groups, config }: Cluster, { node, health, doubtful, report }: Peer): boolean =>
+  health === 'up' &&
+  !doubtful &&
+  report !== undefined &&
+  (report.standby || node === config.witness) &&
+  [...report.claims.values()].every(({ state }) => state === 'stopped') &&
+  [...groups.values()].every(({ assignment }) => assignment.owner !== node)
+
+/**
+ * Why this node refuses new files that drop resources of a group that runs here; undefined: it accepts them. If the whole line of
+ * the group is gone, that may be a mistake, so the operator must stop the group first. Exception: a group of addresses is named
+ * after its first address, so a new address makes it appear under a new name.
+ */
+function whyNotRemoved(c: Cluster, group: Group, next: readonly Group[], atMs: number): string | undefined {
+  const { name, resources } = group
+  const lost = removed(group, next)
+  if (!holds(c.groups.get(name)!.run) || lost.length === 0) return undefined
+  const what = resources[lost[0]!]!.name
+  const isNew = (one: Group): boolean => !c.config.groups.some(known => known.name === one.name)
+  const goesOn = next.some(one => one.name === name || (resources.every(({ address }) => address) && isNew(one)))
+  if (lost.length === resources.length && !goesOn)
+    return `${what} runs here, and the new haresources does not list it; if that is intended, type first: tandem stop ${shellWord(name)}`
+  const still = standstills(c.disk.saved, atMs).find(one => one.name === name)
+  if (still === undefined) return undefined
+  return `${what} may run here, the new haresources does not list it, and ${name} ${still.is}; type first: ${still.type}`
+}
+
+/** The positions of those resources of the group that the new haresources lists in no line at all. */
+function removed({ resources }: Group, next: readonly Group[]): readonly number[] {
+  const listed = new Set(next.flatMap(group => group.resources.map(({ name }) => name)))
+  return resources.flatMap(({ name }, at) => (listed.has(name) ? [] : [at]))
+}
+
+/** Resources of a group that must stop before new files take effect, the last one first. */
+export interface Removal {
+  readonly group: GroupName
+  readonly at: readonly number[]
+}
+
+/**
+ * The resources to stop because they run here and the new haresources no longer lists them. An address is stopped alone. Any other
+ * resource may be in use by those after it in the line, so these are stopped first, and start again with the new files.
+ */
+export const removals = (c: Cluster, next: readonly Group[]): readonly Removal[] =>
+  c.config.groups.flatMap(group => {
+    const lost = removed(group, next)
+    if (!holds(c.groups.get(group.name)!.run) || lost.length === 0) return []
+    const first = lost.find(at => !group.resources[at]!.address) ?? group.resources.length
+    const at = [...group.resources.keys()].filter(one => one >= first || lost.includes(one))
+    return [{ group: group.name, at: at.reverse() }]
+  })
+
+/** A group that must not be started now. */
+interface Standstill {
+  readonly name: GroupName
+  readonly is: string
+  /** The command that permits the start. */
+  readonly type: string
+  readonly isHalt?: boolean
+}
+
+function standstills({ halts, failures, suspension }: Saved, nowMs: number): readonly Standstill[] {
+  const halted = [...halts].filter(([, { count }]) => count % 2 === 1).map(([name]) => name)
+  const blocked = [...failures].filter(([, one]) => one.blocked !== undefined).map(([name]) => name)
+  const maintained = suspension !== undefined && suspension.maintainedEndMs > nowMs ? suspension.groups : []
+  return [
+    ...halted.map(name => ({
+      name,
+      is: 'was stopped by an operator',
+      type: `tandem start ${shellWord(name)}`,
+      isHalt: true,
+    })),
+    ...blocked.map(name => ({ name, is: 'could not be stopped', type: `tandem clear ${shellWord(name)}` })),
+    ...maintained.map(name => ({ name, is: 'is in maintenance', type: `tandem maintenance off ${shellWord(name)}` })),
+  ]
+}
+
+/**
+ * If the new haresources renames a group that an operator has stopped, this copies the stop to the new name, so that the group
+ * stays stopped. Returns the same map if no such group is renamed.
+ *
+ * @param was the groups of the present files.
+ */
+export function carriedHalts(halts: Saved['halts'], was: readonly Group[], next: readonly Group[]): Saved['halts'] {
+  const carried = [...halts].flatMap(([name, halt]) => {
+    if (next.some(group => group.name === name)) return []
+    const things = thingsOf(was, name)
+    const successors = next.filter(
+      group =>
+        !was.some(one => one.name === group.name) &&
+        sharedOf(group, things) !== undefined &&
+        !isOtherService(was, name, group),
+    )
+    return successors.map(successor => [successor.name, halt] as const)
+  })
+  return carried.length === 0 ? halts : new Map([...halts, ...carried])
+}
+
+/** Does the new line only inherit addresses from the former one, while each has services of its own? Then it is no new name. */
+function isOtherService(was: readonly Group[], name: GroupName, next: Group): boolean {
+  const servicesOf = (group: Group | undefined): readonly string[] =>
+    group?.resources.filter(({ address }) => !address).map(identityOf) ?? []
+  const [former, present] = [servicesOf(was.find(group => group.name === name)), servicesOf(next)]
+  return former.length > 0 && present.length > 0 && !present.some(one => former.includes(one))
+}
+
+const thingsOf = (groups: readonly Group[], name: GroupName): ReadonlySet<string> =>
+  new Set(groups.find(group => group.name === name)?.resources.map(identityOf))
+
+const sharedOf = ({ resources }: Group, things: ReadonlySet<string>): Resource | undefined =>
+  resources.find(resource => things.has(identityOf(resource)))
+
+/**
+ * Why new files would start a group that must not start, as a sentence; undefined: they would not.
+ *
+ * @param was the groups of the present files. `saved` refers to them by name.
+ * @param nowMs the current time by the monotonic clock, which the times in `saved` use too.
+ */
+export function wouldStart(
+  saved: Saved,
+  was: readonly Group[],
+  next: readonly Group[],
+  nowMs: number,
+): string | undefined {
+  const still = standstills({ ...saved, halts: carriedHalts(saved.halts, was, next) }, nowMs)
+  for (const { name, is, type, isHalt } of still) {
+    const things = thingsOf(was, name)
+    for (const other of next) {
+      const resource = sharedOf(other, things)
+      if (isHalt && !next.some(one => one.name === name) && isOtherService(was, name, other)) continue
+      if (resource === undefined || still.some(one => one.name === other.name)) continue
+      return `${name} ${is}, and the new haresources lists ${resource.name} in the line of ${other.name}, so Tandem would start it; leave ${resource.name} in the line of ${name}, or type first: ${type}`
+    }
+  }
+  return undefined
+}

@@ -1,0 +1,126 @@
+/**
+ * After both of two nodes were off: which one has the newest data?
+ *
+ * A node that kept running after the other one died or was shut down saves that fact, and reports it when both are back. A group
+ * with data starts on that node first. If both nodes report it, neither has priority. A larger cluster needs none of this: it
+ * decides by majority, so no single node can have kept running alone. A witness has no data and does not count here.
+ */
+
+import type { Group, GroupName } from '../common/types.ts'
+import type { Peer } from '../membership/membership.ts'
+import { safetyClass } from '../resources/safetyClass.ts'
+import type { ClusterConfig, Saved } from './events.ts'
+import { seemsOff, silence, waitsUnfenced } from './silence.ts'
+import { acceptanceOf, type Cluster } from './state.ts'
+import { isPair, partners } from './votes.ts'
+
+const withData = (config: ClusterConfig): readonly Group[] =>
+  isPair(config) ? config.groups.filter(group => safetyClass(group) === 'at-most-one') : [] // rule: newest-data-only-for-data-groups
+
+/** The groups of which this node has the newest data when its manager starts, by the saved state. */
+export const newestAtStart = (config: ClusterConfig, saved: Saved): ReadonlySet<GroupName> =>
+  new Set(groupNames(withData(config).filter(({ name }) => saved.newestData.includes(name))))
+
+const groupNames = (groups: readonly Group[]): readonly GroupName[] => groups.map(({ name }) => name)
+
+/**
+ * Updates for which groups this node claims to have the newest data. A claim ends when the group has started on either node.
+ *
+ * While the peer is away, this node also claims each group whose data it may have changed. Otherwise the peer could return with an
+ * older claim, and start the group on old data. If the peer returns without a claim, this node drops these claims, and the groups
+ * stay where they are.
+ */
+export function updateNewest(c: Cluster): Cluster {
+  const peers = partners(c).filter(isInContact)
+  const { saved } = c.disk
+  const counts =
+    peers.length === 0
+      ? ({ name }: Group) => saved.newestData.includes(name) || (c.ranLast && c.newest.has(name)) // rule: survivor-keeps-newest-data-claim
+      : (group: Group) => (c.ranLast || isNewestThere(c, group)) && c.newest.has(group.name) && !hasStarted(c, group) // rule: newest-data-claim-ends-at-start
+  const newest = withData(c.config).filter(counts)
+  const ranLast = c.ranLast && (peers.length === 0 || newest.length > 0)
+  if (ranLast === c.ranLast && newest.length === c.newest.size) return c
+  return { ...c, ranLast, newest: new Set(groupNames(newest)) }
+}
+
+/** Is the peer alive, and was it heard after the last pause, restart or isolation of this node? */
+const isInContact = ({ gen, health, doubtful }: Peer): boolean => gen > 0 && health !== 'dead' && !doubtful // rule: isolated-node-has-met-no-peer
+
+/** Does another node claim the newest data of the group? */
+const isNewestThere = ({ members }: Cluster, { name }: Group): boolean =>
+  [...members.peers.values()].some(({ report }) => report?.claims.get(name)?.newest)
+
+function hasStarted(c: Cluster, { name, resources }: Group): boolean {
+  if (c.groups.get(name)!.run.up === resources.length) return true
+  return [...c.members.peers.values()].some(({ health, report }) => {
+    const state = report?.claims.get(name)?.state
+    // Only `running` proves that the group has started. Any other state may just mean that its status could not be read.
+    return health !== 'dead' && state === 'running'
+  })
+}
+
+/** Must the group start on this node first? */
+export const startsHereFirst = (c: Cluster, group: Group): boolean =>
+  c.ranLast && c.newest.has(group.name) && !isNewestThere(c, group) // rule: two-newest-data-claims-cancel-out
+
+/** Has an operator moved the group to its present owner? Then it stays there, even if another node has newer data. */
+const isOrdered = (c: Cluster, group: Group): boolean => c.groups.get(group.name)!.assignment.by === 'operator'
+
+/**
+ * May this node take the group, because it has the newest data? Only if no node runs the group, no operator moved it, and all
+ * other nodes have reported.
+ */
+export function mayTakeNewest(c: Cluster, group: Group): boolean {
+  const { run } = c.groups.get(group.name)!
+  if (!startsHereFirst(c, group) || isOrdered(c, group) || !run.known || run.live > 0) return false
+  return partners(c).every(
+    ({ health, doubtful, report }) =>
+      (health === 'up' || health === 'late') && !doubtful && report?.claims.get(group.name)?.state === 'stopped',
+  )
+}
+
+/** Must the group start on that living peer first? Not if an operator has moved it to another node. */
+export function startsThereFirst(c: Cluster, group: Group, { node, report }: Peer): boolean {
+  const claim = report?.claims.get(group.name)
+  if (claim?.newest !== true || c.newest.has(group.name) || !withData(c.config).includes(group)) return false // rule: no-wait-between-two-newest-data-claims
+  const { assignment, run } = c.groups.get(group.name)!
+  return (assignment.owner === node || !isOrdered(c, group)) && run.up === 0 && claim.state !== 'running'
+}
+
+/**
+ * Groups of which this node has the newest data, to be saved.
+ *
+ * While no peer is heard, the saved groups stay in the list, and this node adds those whose data it may have changed since its peer
+ * died or was shut down. When the peer is back, a group stays in the list until it has started, because the power may fail again
+ * before that.
+ *
+ * @returns the saved list itself if nothing changed.
+ */
+export function newestToSave(c: Cluster): readonly GroupName[] {
+  const saved = c.disk.saved.newestData
+  const two = isPair(c.config)
+  const names = groupNames(c.config.groups.filter(group => two && (c.newest.has(group.name) || isNewestHere(c, group)))) // rule: newest-data-claim-is-saved-per-group
+  return names.length === saved.length && names.every((name, at) => name === saved[at]) ? saved : names
+}
+
+function isNewestHere(c: Cluster, group: Group): boolean {
+  const peers = partners(c)
+  if (peers.some(isInContact)) return false
+  return (
+    (peers.length > 0 && peers.every(peer => isOutlived(c, group, peer))) ||
+    c.disk.saved.newestData.includes(group.name)
+  )
+}
+
+function isOutlived(c: Cluster, group: Group, peer: Peer): boolean {
+  const { name } = group
+  if (peer.health !== 'dead') return false
+  const { live, failed } = c.groups.get(name)!.run
+  const runs = live > 0 // rule: newest-data-claim-needs-running-group
+  const why = silence(c, peer)
+  const free = peer.left || (runs ? seemsOff(why) : why === 'free')
+  if (!runs && (c.standby || failed !== undefined)) return false // rule: newest-data-claim-needs-able-node
+  if (!runs && waitsUnfenced(c, group, peer)) return false // rule: newest-data-stay-with-silent-node
+  if (free && peer.gen > 0) return true // rule: newest-data-claim-needs-met-peer
+  return runs && (free || c.accepted.has(acceptanceOf('two-holders', name, peer))) // rule: accepted-takeover-has-newest-data
+}

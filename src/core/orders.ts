@@ -1,0 +1,289 @@
+/** Orders of an operator. Each is answered at once: with the groups that will move, or with the reason for the refusal. */
+
+import { isolatedText } from '../common/reasons.ts'
+import { shellWord } from '../common/shellWord.ts'
+import type { Group, GroupName, Next, NodeId } from '../common/types.ts'
+import { listed } from '../common/words.ts'
+import { closestWord } from '../config/problem.ts'
+import { afterClear, claimState, forgetFailures, holds } from '../resources/run.ts'
+import { movesBetween } from './decision.ts'
+import type { Effect, Order, Scope, SuspensionOrder } from './events.ts'
+import { confirmFenced } from './fencing.ts'
+import { successors, whyNotOrdered, whyUnable } from './hosting.ts'
+import { startsHereFirst } from './newestData.ts'
+import type { Note } from './note.ts'
+import { isStoppedByOperator, start, stop } from './operatorStops.ts'
+import {
+  give,
+  newestHereText,
+  noEpoch,
+  noGroup,
+  refuse,
+  unreadyText,
+  type Verdict,
+  whyBlocked,
+  whyOtherFiles,
+  whyOtherLine,
+} from './refusals.ts'
+import { accepting, whyNotTaken } from './starting.ts'
+import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
+import { maintainedText } from './suspensionOrders.ts'
+
+export function obey(c: Cluster, id: number, order: Exclude<Order, SuspensionOrder>): Next<Cluster, Effect> {
+  const words = wordsOf(order)
+  const against = whyNoOrders(c)
+  const [next, answer] = against === undefined ? carryOut(c, order) : [c, refuse(against)]
+  const note: Note = answer.ok
+    ? { code: 'ordered', words, groups: answer.groups, moves: movesBetween(c, next) }
+    : { code: 'refused', words, why: answer.why }
+  return [
+    next,
+    [{ type: 'note', note }, ...(next.members === c.members ? [] : fencedNotes(order)), { type: 'answer', id, answer }],
+  ]
+}
+
+function whyNoOrders({ config: { self, nodes, witness }, leaving }: Cluster): string | undefined {
+  if (leaving !== undefined) return 'this node is shutting down; give the order on another node'
+  if (self !== witness) return undefined
+  return `this node is the witness: it votes and runs no groups; give the order on ${nodes.filter(node => node !== self).join(' or ')}`
+}
+
+const fencedNotes = (order: Order): readonly Effect[] =>
+  order.verb === 'fence-confirm'
+    ? [{ type: 'note', note: { code: 'fenced', node: order.node, how: { by: 'operator', reason: order.reason } } }]
+    : []
+
+function wordsOf(order: Exclude<Order, SuspensionOrder>): string {
+  const accepting = 'accept' in order ? ` --accept-${order.accept}` : ''
+  const reason = 'reason' in order ? ` (${order.reason})` : ''
+  if (order.verb === 'fence-confirm') return `fence confirm ${order.node}${reason}`
+  if (order.verb === 'move') return `move ${order.group} --to ${order.to}${accepting}${reason}`
+  if (order.verb === 'stop' || order.verb === 'start') return `${order.verb} ${order.group}${reason}`
+  return 'scope' in order ? `${order.verb} ${order.scope}${accepting}${reason}` : order.verb
+}
+
+function carryOut(c: Cluster, order: Exclude<Order, SuspensionOrder>): Verdict {
+  const suspended = maintainedText(c, groupsOf(c, order))
+  if (suspended !== undefined) return [c, refuse(suspended)] // rule: no-orders-in-maintenance
+  switch (order.verb) {
+    case 'takeover':
+      return takeover(c, order)
+    case 'move':
+      return move(c, order)
+    case 'give-away':
+      return giveAway(c, order.scope)
+    case 'standby':
+      return standby(c)
+    case 'unstandby':
+      return [
+        { ...c, standby: false },
+        { ok: true, groups: [] },
+      ]
+    case 'clear':
+      return clear(c, order.group)
+    case 'fence-confirm':
+      return confirmFenced(c, order)
+    case 'stop':
+      return stop(c, order)
+    case 'start':
+      return start(c, order)
+  }
+}
+
+/** The groups that the order would change. */
+function groupsOf(c: Cluster, order: Exclude<Order, SuspensionOrder>): readonly GroupName[] {
+  const isMine = ({ name }: Group): boolean => c.groups.get(name)!.assignment.owner === c.config.self
+  const affected = (group: Group): boolean => {
+    switch (order.verb) {
+      case 'takeover':
+        return !isMine(group) && inScope(c, group, order.scope === 'failback' ? 'local' : order.scope)
+      case 'give-away':
+        return isMine(group) && inScope(c, group, order.scope)
+      case 'standby':
+        return isMine(group)
+      case 'unstandby':
+      case 'fence-confirm':
+        return false
+      case 'clear':
+      case 'move':
+      case 'stop':
+      case 'start':
+        return order.group === group.name
+    }
+  }
+  return c.config.groups.filter(affected).map(({ name }) => name)
+}
+
+function inScope(c: Cluster, group: Group, scope: Scope): boolean {
+  const athome = group.homes[0] === c.config.self
+  return scope === 'all' || (scope === 'local' ? athome : !athome)
+}
+
+/** Handles the order that this node takes groups. With the scope `failback`, it takes those that have this node as their home. */
+function takeover(c: Cluster, { scope, accept }: Extract<Order, { verb: 'takeover' }>): Verdict {
+  if (c.standing.isolated) return [c, refuse(isolatedText(c.standing.isolated))]
+  if (!c.disk.writable) return [c, refuse('the state folder of this node cannot be written; repair that first')]
+  const wanted = c.config.groups.filter(
+    group =>
+      group.homes.includes(c.config.self) &&
+      inScope(c, group, scope === 'failback' ? 'local' : scope) &&
+      !isStoppedByOperator(c, group.name),
+  )
+  for (const group of wanted) {
+    const comes = c.groups.get(group.name)!.assignment.owner !== c.config.self
+    const notTaken = whyNotTaken(c, group, accept)
+    const against =
+      whyBlocked(c, group) ?? // rule: no-takeover-of-blocked-group
+      (notTaken && `${group.name} cannot be taken: ${notTaken}`) ??
+      (comes ? (whyOtherFiles(c, group) ?? unreadyText(c, group, c.config.self, accept)) : undefined) // rule: no-takeover-with-other-files
+    if (against !== undefined) return [c, refuse(against)]
+  }
+  let next: Cluster = { ...c, standby: false, accepted: accepting(c, wanted, accept) }
+  const moved: GroupName[] = []
+  for (const group of wanted) {
+    const state = next.groups.get(group.name)!
+    const run = forgetFailures(state.run)
+    next = run === state.run ? next : withGroup(next, group.name, { ...state, run })
+    if (state.assignment.owner === c.config.self) continue
+    const given = give(next, group, c.config.self, scope === 'failback' ? 'failback-order' : 'takeover')
+    if (given === undefined) return [c, refuse(noEpoch)]
+    next = given
+    moved.push(group.name)
+  }
+  return [next, { ok: true, groups: moved }]
+}
+
+/** Handles the order that this node gives groups away. With the scope `failback`, each goes to its home if that can run it. */
+function giveAway(c: Cluster, scope: Scope): Verdict {
+  const mine = c.config.groups.filter(
+    group => c.groups.get(group.name)!.assignment.owner === c.config.self && inScope(c, group, scope),
+  )
+  let next = c
+  for (const group of mine) {
+    const able = successors(c, group)
+    const home = scope === 'failback' ? able.find(node => node === group.homes[0]) : undefined
+    const successor = home ?? able[0]
+    if (successor === undefined) return [c, refuse(noHeir(c, group))]
+    const against = startsHereFirst(c, group)
+      ? newestHereText(c, group, successor)
+      : (whyOtherLine(c, group) ?? unreadyText(c, group, successor, undefined)) // rule: no-give-away-with-other-line
+    if (against !== undefined) return [c, refuse(against)]
+    const given = give(next, group, successor, home === undefined ? 'give-away' : 'failback-order')
+    if (given === undefined) return [c, refuse(noEpoch)]
+    next = given
+  }
+  return [next, { ok: true, groups: mine.map(group => group.name) }]
+}
+
+function standby(c: Cluster): Verdict {
+  const mine = c.config.groups.filter(group => c.groups.get(group.name)!.assignment.owner === c.config.self)
+  const stuck = mine.find(group => holds(c.groups.get(group.name)!.run) && successors(c, group).length === 0)
+  if (stuck !== undefined) return [c, refuse(noHeir(c, stuck))]
+  for (const group of mine) {
+    const [successor] = successors(c, group)
+    if (successor === undefined) continue
+    if (startsHereFirst(c, group)) return [c, refuse(newestHereText(c, group, successor))] // rule: no-standby-before-newest-data-ran
+    const against = unreadyText(c, group, successor, undefined)
+    if (against !== undefined) return [c, refuse(against)]
+  }
+  if (mine.some(group => nextCounter(c, c.groups.get(group.name)!.assignment) === undefined))
+    return [c, refuse(noEpoch)]
+  return [
+    { ...c, standby: true },
+    { ok: true, groups: mine.filter(group => successors(c, group).length > 0).map(group => group.name) },
+  ]
+}
+
+export function clear(c: Cluster, name: GroupName | undefined): Verdict {
+  const wanted = c.config.groups.filter(group => name === undefined || group.name === name)
+  if (wanted.length === 0) return [c, refuse(noGroup(c, name ?? ''))]
+  let next = c
+  const cleared: GroupName[] = []
+  const declaredStopped = new Set(c.declaredStopped)
+  for (const group of wanted) {
+    const state = next.groups.get(group.name)!
+    const run = afterClear(state.run)
+    if (run !== state.run) {
+      next = withGroup(next, group.name, { ...state, run })
+      cleared.push(group.name)
+    }
+    for (const peer of c.members.peers.values()) {
+      if (peer.health !== 'dead' || peer.report?.claims.get(group.name)?.state !== 'blocked') continue
+      // The group may still run on the dead node. So the operator must name the group in the order, after checking that it is
+      // stopped.
+      if (name === undefined) return [c, refuse(blockedThere(group.name, peer.node))]
+      declaredStopped.add(keyOnBoot(group.name, peer)) // rule: clear-covers-dead-node
+      if (!cleared.includes(group.name)) cleared.push(group.name)
+    }
+  }
+  return [
+    declaredStopped.size === c.declaredStopped.size ? next : { ...next, declaredStopped },
+    { ok: true, groups: cleared },
+  ]
+}
+
+const blockedThere = (group: GroupName, node: NodeId): string =>
+  `${group} is blocked on ${node}, which is dead: once you have checked that it is stopped there, type here: tandem clear ${shellWord(group)}`
+
+function noHeir(c: Cluster, group: Group): string {
+  const others = group.homes.filter(node => node !== c.config.self)
+  return `no other node can take ${group.name}: ${others.map(node => `${node} ${whyUnable(c, group, node) ?? 'does not hear this node'}`).join(', ')}`
+}
+
+/**
+ * Handles `tandem move`. This only assigns the group to the new node: the present owner then stops it, and the new node starts it
+ * when that is safe. So the new node must be alive.
+ */
+export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Verdict {
+  const group = c.config.groups.find(({ name }) => name === order.group)
+  if (group === undefined) return [c, refuse(noGroup(c, order.group))]
+  const to = c.config.nodes.find(node => node === order.to)
+  if (to === undefined) return [c, refuse(noNode(c, order.to))]
+  const { assignment } = c.groups.get(group.name)!
+  const words = `move ${shellWord(group.name)} --to ${to}`
+  const isThere = assignment.owner === to && stateOn(c, group, to) === 'running'
+  const against =
+    whyBlocked(c, group) ??
+    whyNever(c, group, to) ??
+    (c.standing.isolated ? isolatedText(c.standing.isolated) : undefined) ??
+    whyNotNow(c, group, to) ?? // rule: move-needs-able-node
+    (startsHereFirst(c, group) && to !== c.config.self ? newestHereText(c, group, to) : undefined) ?? // rule: no-move-before-newest-data-ran
+    (isThere
+      ? undefined
+      : (whyNotTaken(c, group, order.accept, words) ?? // rule: move-needs-certain-owner
+        whyOtherFiles(c, group) ??
+        unreadyText(c, group, to, order.accept)))
+  if (against !== undefined) return [c, refuse(against)]
+  const informed = to === c.config.self && !isThere ? { ...c, accepted: accepting(c, [group], order.accept) } : c
+  const sticks = assignment.owner === to && assignment.by === 'operator' // rule: move-to-owner-is-remembered
+  const given = sticks ? informed : give(informed, group, to, 'moved')
+  if (given === undefined) return [c, refuse(noEpoch)]
+  if (!isThere) return [given, { ok: true, groups: [group.name] }]
+  const text = `${group.name} is on ${to} already; it stays there until ${to} dies or an operator moves it`
+  return [given, { ok: true, groups: [], text }]
+}
+
+function stateOn(c: Cluster, group: Group, node: NodeId): string | undefined {
+  if (node === c.config.self) return claimState(c.groups.get(group.name)!.run, group.resources.length)
+  return c.members.peers.get(node)?.report?.claims.get(group.name)?.state
+}
+
+/** Why the group can never move to that node: haresources and ha.cf do not allow the node to run it. */
+function whyNever({ config }: Cluster, { name, homes }: Group, to: NodeId): string | undefined {
+  if (homes.includes(to)) return undefined
+  if (to === config.witness) return `${to} is the witness: it votes and runs no groups`
+  return `only ${listed(homes)} may run ${name}; to allow ${to} too, write "spare ${to}" in ha.cf on all nodes, then type on each: tandem reload`
+}
+
+/** Why that node cannot take the group now, and what to do about it. */
+function whyNotNow(c: Cluster, group: Group, to: NodeId): string | undefined {
+  const why = whyNotOrdered(c, group, to)
+  const peer = c.members.peers.get(to)
+  const isDeaf = peer?.health === 'up' && !peer.hearsUs
+  return why ?? (isDeaf ? `${to} does not hear this node; give the order on ${to}` : undefined)
+}
+
+function noNode({ config }: Cluster, name: string): string {
+  const meant = closestWord(name, config.nodes)
+  return `no node ${name}; ${meant === undefined ? `ha.cf lists ${config.nodes.join(', ')}` : `did you mean ${meant}?`}`
+}

@@ -1,0 +1,184 @@
+/** Last phase of a step: report changes to the other nodes, renew the leases, and end the daemon when everything is stopped. */
+
+import { contentsOf } from '../common/digest.ts'
+import type { Claim, GroupName, Next, NodeId, Report } from '../common/types.ts'
+import { sameClaim } from '../membership/claims.ts'
+import type { Peer } from '../membership/membership.ts'
+import { sameNodes } from '../membership/report.ts'
+import { holds } from '../resources/run.ts'
+import { areUnlistedSettled, isOnlyHere, mustDescribeGroups } from './changedFiles.ts'
+import { claimHere, flagsHere } from './claims.ts'
+import { wanted } from './decide.ts'
+import type { Effect } from './events.ts'
+import { heldLonger, heldUntilMs, isShortLease, nextHoldAtMs } from './heldAddresses.ts'
+import { keptReport } from './learn.ts'
+import type { Note } from './note.ts'
+import { whyOtherFiles } from './refusals.ts'
+import { listsOtherNodes, silence } from './silence.ts'
+import type { Cluster } from './state.ts'
+import { isInMaintenance, updateSilentHolders } from './suspension.ts'
+import { exemptToReport } from './votes.ts'
+
+export function report(before: Cluster, c: Cluster, nowMs: number): Next<Cluster, Effect> {
+  const effects: Effect[] = []
+  let next = depart(updateSilentHolders(before, c), nowMs, effects)
+  next = publish(before, next, effects)
+  next = hold(next, nowMs, effects)
+  return [next, effects]
+}
+
+/** The state that this node sends in its heartbeats. Pass `claims` if they are known to be unchanged. */
+export function reportOf(c: Cluster, claims = claimsOf(c)): Report {
+  return {
+    ...flagsHere(c),
+    unlistedSettled: areUnlistedSettled(c),
+    nodes: c.config.nodes,
+    splitPolicy: c.config.splitPolicy,
+    configDigest: c.config.configDigest,
+    groupsDigest: c.config.groupsDigest,
+    dead: deadOf(c),
+    idle: idleOf(c),
+    exempt: exemptToReport(c),
+    suspension: c.disk.saved.suspension, // rule: confirm-suspension-after-saving
+    pings: c.connectivity.pings,
+    claims,
+  }
+}
+
+function claimsOf(c: Cluster): Report['claims'] {
+  const claims = new Map<GroupName, Claim>()
+  for (const group of c.config.groups) {
+    const claim = { ...claimHere(c, group), ...(mustDescribeGroups(c) ? { contents: contentsOf(group) } : {}) }
+    const lastReport = c.lastReport?.claims.get(group.name)
+    claims.set(group.name, lastReport !== undefined && sameClaim(lastReport, claim) ? lastReport : claim)
+  }
+  return claims
+}
+
+/**
+ * The peers that this node reports as dead, including those that were shut down cleanly. A node that started after such a shutdown
+ * has missed the notice, so it can take over only if a majority reports the peer as dead.
+ */
+function deadOf(c: Cluster): ReadonlySet<NodeId> {
+  const dead = new Set<NodeId>()
+  for (const peer of c.members.peers.values()) if (peer.health === 'dead' && mayVote(c, peer)) dead.add(peer.node) // rule: vote-on-node-that-left
+  return dead
+}
+
+/**
+ * May this node report that peer as dead? If ha.cf of the peer lists other nodes, the peer may follow the rules for two nodes and
+ * keep its groups, so its silence alone is not enough.
+ */
+function mayVote(c: Cluster, peer: Peer): boolean {
+  if (c.exempt.has(peer.node)) return false // rule: exempt-node-is-not-reported-dead
+  const why = silence(c, peer)
+  return !listsOtherNodes(c, peer) || why === 'free' || why === 'outvoted'
+}
+
+function idleOf({ members }: Cluster): ReadonlySet<NodeId> {
+  const idle = new Set<NodeId>()
+  for (const { node, health, report } of members.peers.values())
+    if (health !== 'dead' && report?.startsNothing === true) idle.add(node)
+  return idle
+}
+
+function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
+  const { lastReport } = c
+  const same =
+    c.groups === before.groups &&
+    c.standby === before.standby &&
+    c.flags === before.flags &&
+    c.leaving === before.leaving &&
+    c.disk === before.disk &&
+    c.newest === before.newest &&
+    c.unready === before.unready &&
+    c.outdated === before.outdated &&
+    c.connectivity === before.connectivity &&
+    c.exempt === before.exempt &&
+    c.standing === before.standing
+  const sameDetail = c.members.peers === before.members.peers || mustDescribeGroups(c) === mustDescribeGroups(before)
+  // `peers` is a new object after each new report of a peer. So compare only the facts about peers that our own report contains.
+  const samePeers =
+    c.members.peers === before.members.peers ||
+    (lastReport?.unlistedSettled === areUnlistedSettled(c) &&
+      sameNodes(deadOf(c), lastReport.dead) &&
+      sameNodes(idleOf(c), lastReport.idle))
+  if (lastReport !== undefined && same && samePeers && sameDetail) return c // rule: report-deaths-at-once
+  const sameClaims =
+    sameDetail &&
+    c.groups === before.groups &&
+    c.connectivity.noCarrier === before.connectivity.noCarrier &&
+    c.newest === before.newest &&
+    c.unready === before.unready &&
+    c.outdated === before.outdated
+  const report = keptReport(lastReport, reportOf(c, sameClaims ? lastReport?.claims : undefined))
+  if (report === lastReport) return c
+  effects.push({ type: 'publish', report })
+  return { ...c, lastReport: report }
+}
+
+function hold(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
+  if (nowMs < nextHoldAtMs(c)) return c
+  const restore = c.config.groups.filter(group => {
+    const { run } = c.groups.get(group.name)!
+    const want = wanted(c, group)
+    // Find the groups whose expired addresses this node may add again. Besides those that should run here, these are groups that
+    // run on without a failed resource (`stay`), and groups that surely run only here while haresources differs (`isSurelyHere`).
+    const isSurelyHere = isOnlyHere(c, group) && areReportsFresh(c) && whyOtherFiles(c, group) === undefined // rule: no-address-back-with-other-files
+    const keeps = (want === 'run' && run.failed === undefined) || want === 'stay' || isSurelyHere
+    // In maintenance, do not add a missing address again: an operator may have removed it by hand.
+    return keeps && run.job?.op !== 'stop' && !isInMaintenance(c, group.name) // rule: no-lease-renewal-while-stopping
+  })
+  const longer = heldLonger(c)
+  const untilMs = heldUntilMs(c)
+  effects.push({
+    type: 'hold',
+    untilMs,
+    restore: restore.map(group => group.name),
+    ...(longer === undefined ? {} : { longer }),
+  })
+  return { ...c, heldAtMs: nowMs, isLeaseShort: isShortLease(c, untilMs - nowMs) }
+}
+
+/** Does the last report of each living peer still show what runs there? */
+const areReportsFresh = ({ members }: Cluster): boolean =>
+  [...members.peers.values()].every(({ health, doubtful }) => health === 'dead' || (health === 'up' && !doubtful)) // rule: no-address-back-by-old-report
+
+/**
+ * Orderly shutdown: when everything is stopped, report that, and end the daemon as soon as all living peers know it. If they do
+ * not confirm it in time, end anyway.
+ */
+function depart(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
+  if (c.leaving === undefined) return c
+  const note = (note: Note): Effect => ({ type: 'note', note })
+  const { leftAtMs, giveUpAtMs } = c.leaving
+  const all = [...c.groups]
+  const stays = all.filter(([name, { run }]) => holds(run) && isInMaintenance(c, name)).map(([name]) => name)
+  const waits = ([name, { run }]: (typeof all)[number]): boolean =>
+    run.job !== undefined || (holds(run) && run.blocked === undefined && !stays.includes(name)) // rule: stop-before-leaving
+  // Check again at each step until the daemon exits: if the maintenance of a group ends meanwhile, the group must be stopped too.
+  const stopsAgain = all.some(([, { run }]) => run.blocked !== undefined && run.retry.dueAtMs !== undefined)
+  if (all.some(waits) || stopsAgain || owesExemption(c))
+    return leftAtMs === undefined ? c : { ...c, leaving: { ...c.leaving, leftAtMs: undefined } }
+  if (leftAtMs === undefined) {
+    // A group that could not be stopped, or one in maintenance, may still run here. Then this node does not tell its peers that it
+    // has stopped everything, but it still waits until they have received its last report.
+    if (!all.some(([, { run }]) => holds(run))) effects.push(note({ code: 'left' }))
+    if (stays.length > 0) effects.push(note({ code: 'left-running', groups: stays }))
+    const lastMs = nowMs + 2 * c.config.timing.keepaliveMs + 1_000
+    return { ...c, leaving: { ...c.leaving, leftAtMs: nowMs, giveUpAtMs: lastMs } }
+  }
+  const heardByAll = [...c.members.peers.values()].every(
+    ({ node, health }) =>
+      health === 'dead' || health === 'unseen' || (c.members.traces.get(node)!.echoedSentAtMs ?? 0) >= leftAtMs,
+  )
+  if (heardByAll || nowMs >= giveUpAtMs) effects.push({ type: 'exit' })
+  return c
+}
+
+/**
+ * True while this node has promised not to declare a peer dead, but has not saved the promise yet. A shutdown waits until it is
+ * saved, because only then is it reported, and the peer needs it to keep its groups running alone.
+ */
+const owesExemption = ({ disk, exempt }: Cluster): boolean =>
+  disk.writable && [...exempt.keys()].some(node => !disk.saved.exempt?.includes(node)) // rule: exempt-before-leaving

@@ -1,0 +1,339 @@
+/**
+ * May groups be taken from a node that is silent?
+ *
+ * With three nodes or more, a group is taken from a silent node only when a majority calls that node dead. Two nodes have no
+ * majority, so a ping node shows which of them is cut off. If both still reach a ping node, each might take over from the other. So
+ * with `split_policy ask`, a node first checks on the service network whether the silent node is alive.
+ */
+
+import { silentAfterMs } from '../common/lease.ts'
+import { silentAlive } from '../common/reasons.ts'
+import { type Group, type NodeId, type Report, type SplitPolicy, splitPolicies, type Timing } from '../common/types.ts'
+import { deadtimeOf, type Heard, hasOtherVersion, type Peer, warntimeOf } from '../membership/membership.ts'
+import { hasData, safetyClass } from '../resources/safetyClass.ts'
+import { holdingTimes } from './changedFiles.ts'
+import type { Risk } from './events.ts'
+import { isStoppedByOperator } from './operatorStops.ts'
+import type { Cluster, Inquiry, Silence } from './state.ts'
+import { isProtected, mayRun } from './suspension.ts'
+import { disarmedText } from './suspensionOrders.ts'
+import { byMajority, isExempt, isPair, majorityOf, pingedAtMs, votesAgainst } from './votes.ts'
+
+/** Why groups must not be taken from that dead peer; `free` if they may, or if the peer is not dead. */
+export const silence = (c: Cluster, peer: Peer): Silence => c.standing.silences.get(peer.node) ?? 'free'
+
+/** True if it is safe to assume that the dead peer runs no resource of this group. */
+export const isFree = (c: Cluster, group: Group, peer: Peer): boolean => silenceFor(c, group, peer) === 'free'
+
+/**
+ * Why this group must not be taken from that dead peer, or `free`. Two exceptions free a single group: during `tandem disarm`, the
+ * peer is known not to run it; or the host of the peer is alive, but the group has only addresses, and none answers.
+ */
+export function silenceFor(c: Cluster, group: Group, peer: Peer): Silence {
+  const told = silence(c, peer)
+  const why = told === 'disarmed' && !mayRun(c, group.name, peer) ? verdictOn(c, peer, c.decidedAtMs) : told
+  const mine = group.homes[0] === c.config.self
+  const unheld = (why === 'deserted' || (why === 'alive' && mine)) && !byMajority(c) && !hasPromised(c, peer) // rule: only-home-takes-beside-live-host
+  if (unheld && safetyClass(group) === 'at-least-one') return 'free' // rule: no-data-taken-from-live-host
+  return seemsOff(why) && waitsUnfenced(c, group, peer) ? 'waits' : why // rule: no-data-taken-without-fencing
+}
+
+/** Nothing indicates that the silent peer is alive. */
+export const seemsOff = (why: Silence): boolean => why === 'free' || why === 'promised'
+
+/** With `unfenced_takeover no`, a group with data stays with a silent node, because that node may still write to the data. */
+export function waitsUnfenced(c: Cluster, group: Group, peer: Peer): boolean {
+  if (c.config.unfencedTakeover !== false || c.config.fencing || !hasData(group)) return false
+  return peer.health === 'dead' && !peer.left && !peer.fenced && mayHold(c, group, peer)
+}
+
+/** Might that silent node be running the group? In a pair, always: an operator may have moved it there unknown to this node. */
+function mayHold({ config, groups }: Cluster, { name }: Group, { node, report }: Peer): boolean {
+  if (isPair(config)) return node !== config.witness
+  const claim = report?.claims.get(name)
+  return groups.get(name)!.assignment.owner === node || claim?.state !== 'stopped' || claim.assignment.owner === node
+}
+
+export function silenceOf(c: Cluster, peer: Peer, nowMs: number): Silence {
+  if (peer.node === c.config.witness) return 'free' // rule: witness-holds-nothing
+  const bound = !peer.left && !peer.fenced && isProtected(c, peer)
+  return bound ? 'disarmed' : verdictOn(c, peer, nowMs)
+}
+
+/**
+ * True if that peer was fenced or shut down. A shutdown notice from before this manager started counts only with fencing. The peer
+ * may be up again by now, but with fencing it cannot start the groups of this node without first switching this node off.
+ */
+export const isGone = ({ config }: Cluster, { left, fenced, report }: Peer): boolean =>
+  left || fenced !== undefined || (config.fencing && report?.left === true) // rule: no-fencing-after-shutdown
+
+/** Whether groups may be taken from that silent peer (`free`), or why not. `tandem disarm` is not considered here. */
+function verdictOn(c: Cluster, peer: Peer, nowMs: number): Silence {
+  if (isGone(c, peer)) return 'free' // rule: node-that-left-holds-nothing
+  if (c.config.fencing && !byMajority(c) && reachesNoPing(c)) return 'no-ping' // rule: fencing-needs-ping-node
+  if (c.config.fencing) return 'not-fenced' // rule: fence-before-takeover
+  if (isExempt(c, peer.node)) return 'exempt' // rule: exempt-node-keeps-its-groups
+  const why = decidesAlone(c, peer) ? verdictAlone(c, peer) : 'free' // rule: two-node-rules-not-for-majority
+  if (why !== 'free') return why
+  if (byMajority(c) && votesAgainst(c, peer.node, nowMs) < majorityOf(c.config.nodes.length)) return 'outvoted' // rule: majority-confirms-death
+  return hasPromised(c, peer) ? 'promised' : 'free'
+}
+
+/**
+ * Do recent heartbeats show that the peer lives, but does not hear this node? After a boot the first ones always do, so a later
+ * proper heartbeat outdates them. The peer is then dead no earlier than they would have expired.
+ */
+export function isUnproven({ members }: Cluster, peer: Peer): boolean {
+  const { unprovenAtMs, heardAtMs } = members.traces.get(peer.node)!
+  const isRecent = unprovenAtMs > heardAtMs && members.turnAtMs - unprovenAtMs < deadtimeOf(members, peer)
+  return isRecent || hasOtherVersion(members, peer)
+}
+
+/** The peers that may take over because they cannot read the heartbeats of this node. A witness takes nothing over. */
+export const otherVersions = ({ members, config }: Cluster): readonly NodeId[] =>
+  [...members.peers.values()]
+    .filter(peer => peer.node !== config.witness && hasOtherVersion(members, peer))
+    .map(({ node }) => node)
+
+export const hasPromised = ({ members, standing }: Cluster, peer: Peer): boolean =>
+  standing.startsNothing ||
+  members.turnAtMs - Math.max(standing.idleUntilMs, standing.promiseEndedMs) < deadtimeOf(members, peer)
+
+export const isOtherList = ({ config }: Cluster, nodes: readonly NodeId[]): boolean =>
+  nodes.length !== config.nodes.length || nodes.some((node, at) => node !== config.nodes[at])
+
+/** Returns the report of a peer. The witness has no haresources, so if it sends or receives, the hash of groups is set to ours. */
+export function comparable({ config }: Cluster, { from, report }: Heard): Report {
+  const { self, witness, groupsDigest } = config
+  const hasNone = self === witness || (from === witness && report.claims.size === 0)
+  return hasNone ? { ...report, groupsDigest } : report
+}
+
+/**
+ * Does ha.cf of that peer list other nodes than ha.cf here? Each heartbeat contains that list. If none has arrived, a peer that
+ * used to form a pair with this node is assumed to still have the old ha.cf.
+ */
+export function listsOtherNodes(c: Cluster, peer: Peer): boolean {
+  const { unprovenAtMs, unprovenNodes, heardAtMs } = c.members.traces.get(peer.node)!
+  const nodes = unprovenAtMs > heardAtMs ? unprovenNodes : peer.report?.nodes // rule: unheard-peer-may-have-other-nodes
+  if (nodes === undefined) return byMajority(c) && peer.node === c.known.partner // rule: former-partner-may-list-a-pair
+  return isOtherList(c, nodes)
+}
+
+/**
+ * True if this node must judge that silent peer by the rules for two nodes, without a majority vote. That also applies in a larger
+ * cluster if the ha.cf of the peer lists other nodes, because the peer may believe that it is one of a pair.
+ */
+export const decidesAlone = (c: Cluster, peer: Peer): boolean => !byMajority(c) || listsOtherNodes(c, peer)
+
+/**
+ * The `split_policy` of this node or of that peer, whichever is more careful. A peer that this manager has not heard may still
+ * use the `split_policy` from before the last change of ha.cf.
+ */
+export function policyTowards(c: Cluster, peer: Peer): SplitPolicy {
+  const least = listsOtherNodes(c, peer) ? 'ask' : 'take'
+  const all = [least, c.config.splitPolicy, peer.report?.splitPolicy ?? c.known.splitPolicy] as const
+  return splitPolicies[Math.max(...all.map(policy => splitPolicies.indexOf(policy)))]!
+}
+
+function verdictAlone(c: Cluster, peer: Peer): Silence {
+  if (isUnproven(c, peer)) return 'unproven'
+  if (reachesNoPing(c)) return 'no-ping' // rule: takeover-needs-ping-node
+  const policy = policyTowards(c, peer)
+  if (policy === 'take') return 'free' // rule: split-policy-decides
+  return policy === 'wait' ? 'waits' : answerOf(c, peer)
+}
+
+const reachesNoPing = (c: Cluster): boolean =>
+  c.config.pings.length > 0 && c.members.turnAtMs - pingedAtMs(c) >= c.config.timing.warntimeMs
+
+/**
+ * Whether a silent peer is alive, judging by the probes (ARP, ping) on the service network. After an answer it counts as alive for
+ * a deadtime. It counts as dead only if a recent probe got no answer.
+ */
+function answerOf(c: Cluster, peer: Peer): Silence {
+  const { node, gen } = peer
+  const inquiry = c.outside.inquiries.get(node)
+  const { keepaliveMs } = c.config.timing
+  const deadtimeMs = deadtimeOf(c.members, peer)
+  const { turnAtMs, bornAtMs } = c.members
+  if (inquiry?.outcome === undefined) return 'asking'
+  if (turnAtMs - inquiry.answeredAtMs < deadtimeMs) return 'answers' // rule: answer-proves-life
+  if (takeoverGoesOn(c, peer)) return 'free' // rule: failed-probe-pauses-no-takeover
+  if (inquiry.outcome === 'unable') return isAsking(c, inquiry) ? 'unable-to-ask' : 'asking' // rule: unable-to-ask-proves-nothing
+  // The peer may have answered a probe just before this manager started. So probe for a whole deadtime before it counts as off.
+  if (turnAtMs - bornAtMs < deadtimeMs) return 'asking' // rule: new-manager-waits-for-answers
+  if (turnAtMs - inquiry.sentAtMs > answerAgeMs(c.config.timing) + delayMs(inquiry)) return 'asking' // rule: inquiry-expires
+  if (turnAtMs - inquiry.aliveAtMs < deadtimeMs) {
+    if (gen === 0) return 'answers' // its host is up but was never heard, so it may be about to start the groups too
+    const lastSignMs = Math.max(inquiry.answeredAtMs, c.members.traces.get(node)!.heardAtMs)
+    return turnAtMs - lastSignMs < deadtimeMs + 3 * keepaliveMs ? 'alive' : 'deserted'
+  }
+  return 'free'
+}
+
+/**
+ * True if unanswered probes have allowed a take-over from that peer, and nothing has answered since. A probe that is late or fails
+ * changes nothing then: the starts themselves load the host. This ends when this node stops probing, and while an operator holds
+ * back the groups, so that a later start needs new evidence.
+ */
+export function takeoverGoesOn(c: Cluster, { node }: Peer): boolean {
+  const inquiry = c.outside.inquiries.get(node)
+  if (c.standing.silences.get(node) !== 'free' || inquiry === undefined) return false // rule: takeover-needs-complete-round
+  if (inquiry.outcome !== 'silent' && inquiry.outcome !== 'unable') return false // rule: answer-ends-takeover
+  const waiting = c.config.groups.filter(group => mightStart(c, group, node))
+  if (waiting.length > 0 && waiting.every(({ name }) => isStoppedByOperator(c, name))) return false // rule: order-ends-takeover
+  return isAsking(c, inquiry) // rule: takeover-ends-with-probing
+}
+
+const isAsking = ({ members, config }: Cluster, { askedAtMs }: Inquiry): boolean =>
+  members.turnAtMs - askedAtMs <= answerAgeMs(config.timing)
+
+/** Programs that start late send their probes late. So the result of a slow round is newer than the beginning of that round. */
+function delayMs({ tookMs = 0 }: Inquiry): number {
+  return tookMs > longestRoundMs ? 0 : Math.max(0, tookMs - 1_000) // rule: slow-round-counts
+}
+
+/**
+ * How long an unanswered probe of a silent peer is valid as evidence. A new probe begins at each keepalive, and takes at most a
+ * keepalive and a second.
+ */
+export const answerAgeMs = ({ keepaliveMs }: Timing): number => 2 * keepaliveMs + 1_000
+
+/** On a busy host the probe programs start late, and are repeated. After this time the round of probes has failed. */
+export const longestRoundMs = 6_000
+
+/**
+ * Has the peer been silent for so long that this node probes whether it is alive? Probing begins before deadtime: if the peer is
+ * alive, this node promises not to take over, and the peer must get that promise before its addresses expire.
+ */
+export const isSilent = (c: Cluster, peer: Peer): boolean =>
+  c.members.turnAtMs - c.members.traces.get(peer.node)!.heardAtMs >= silentAfterMs(holdingTimes(c)) + slowerMs(c, peer)
+
+/** How much longer than our own warntime that peer may be silent, because it sends heartbeats less often than this node. */
+function slowerMs(c: Cluster, peer: Peer): number {
+  const timing = holdingTimes(c)
+  return warntimeOf({ timing }, peer) - timing.warntimeMs
+}
+
+/**
+ * Must this node check whether the silent peer is alive? Only if the result decides whether this node may start a group, or
+ * whether it must record that it has the newest data.
+ */
+export function mustAsk(c: Cluster, peer: Peer): boolean {
+  const { config } = c
+  if (config.fencing || peer.left || !isSilent(c, peer)) return false
+  if (!decidesAlone(c, peer) || policyTowards(c, peer) !== 'ask') return false
+  const unsettled = config.groups.some(({ name }) => !c.disk.saved.newestData.includes(name))
+  const outlived = peer.health === 'dead' && peer.gen > 0 && unsettled
+  return outlived || config.groups.some(group => mightStart(c, group, peer.node))
+}
+
+/**
+ * Might this node have to start resources of the group if that node is dead? Yes if that node owns it, or not all run here, or an
+ * address must be added again.
+ */
+export function mightStart(c: Cluster, { name, resources }: Group, node: NodeId): boolean {
+  const { assignment, run } = c.groups.get(name)!
+  if (c.lapsed.has(name)) return true // rule: lost-address-needs-probes
+  return assignment.owner === node || run.up < resources.length
+}
+
+export const nextAskMs = (c: Cluster, peer: Peer): number =>
+  mustAsk(c, peer)
+    ? (c.outside.inquiries.get(peer.node)?.askedAtMs ?? Number.NEGATIVE_INFINITY) + c.config.timing.keepaliveMs
+    : Number.POSITIVE_INFINITY
+
+/** A reason why this node must not start a group: the sentence for operators, and how they can override it. */
+export interface Text {
+  readonly says: (c: Cluster, node: NodeId, group: Group) => string
+  /** The reason goes away by itself, so no order is refused because of it. */
+  readonly passes?: true
+  /** The risk that an operator must accept to start the group in spite of this reason. */
+  readonly override?: Risk
+  /** Messages do not suggest `override` for this reason. But if an operator has accepted that risk earlier, it applies here too. */
+  readonly isNotOffered?: true
+}
+
+type SilenceText = Text & { readonly says: (c: Cluster, node: NodeId) => string }
+
+const foundBy = (c: Cluster, node: NodeId, otherwise: string): string => c.outside.inquiries.get(node)?.by ?? otherwise
+
+const mayLive: SilenceText = {
+  says: (c, node) =>
+    `${node} is silent, but its host may be alive: ${foundBy(c, node, 'it answers')}; this node cannot check what still runs there`,
+  override: 'two-holders',
+}
+
+function notFencedText(c: Cluster, node: NodeId): string {
+  if (isExempt(c, node)) return `${silences.exempt.says(c, node)}; so this node does not switch ${node} off`
+  return c.members.peers.get(node)!.gen === 0 && c.config.nodes.length === 2
+    ? `${node} has not been heard since this node started, and might be running after fencing this node; so this node does not switch ${node} off`
+    : `${node} is dead, and it is not confirmed yet that it is off`
+}
+
+/** Why groups must not be taken from a silent node, in words for operators. */
+export const silences: Readonly<Record<Exclude<Silence, 'free'>, SilenceText>> = {
+  disarmed: { says: disarmedText },
+  'not-fenced': {
+    says: (c, node) =>
+      `${notFencedText(c, node)}; once you have checked that ${node} is off, type: tandem fence confirm ${node} --reason WHY`,
+  },
+  unproven: {
+    says: (_, node) =>
+      `${node} is alive, but it does not hear this node: check whether a firewall drops the heartbeats of this node, and whether ha.cf on ${node} lists it`,
+    override: 'two-holders',
+  },
+  outvoted: {
+    says: (c, node) =>
+      `${node} is silent, but only ${votesAgainst(c, node, c.decidedAtMs)} of ${c.config.nodes.length} nodes call it dead; a take-over needs ${majorityOf(c.config.nodes.length)}`,
+    override: 'two-holders',
+    isNotOffered: true,
+  },
+  exempt: {
+    says: (_, node) =>
+      `${node} is silent, but might still run its groups: it was allowed to continue alone after it lost contact with another host`,
+    override: 'two-holders',
+  },
+  'no-ping': {
+    says: (_, node) =>
+      `${node} is silent, and no ping node answers: this node may be the isolated one; check its network`,
+    override: 'two-holders',
+    isNotOffered: true,
+  },
+  waits: {
+    says(c, node) {
+      const former = c.config.splitPolicy === 'wait' ? '' : ` in the ha.cf that ${node} may still use`
+      const isForAll = c.standing.silences.get(node) === 'waits'
+      return isForAll
+        ? `${node} is silent, and "split_policy wait"${former} forbids an automatic take-over`
+        : `${node} is silent, and "unfenced_takeover no" forbids an automatic take-over of groups with data`
+    },
+    override: 'two-holders',
+  },
+  asking: {
+    says: (_, node) => `${node} is silent; this node is using the clients' network to check whether it is alive`,
+    override: 'two-holders',
+    isNotOffered: true,
+  },
+  answers: {
+    says: (c, node) => `${node} is silent, but it is alive: ${foundBy(c, node, 'something answers')}; ${silentAlive}`,
+    override: 'two-holders',
+  },
+  alive: mayLive,
+  deserted: mayLive,
+  promised: {
+    says: (_, node) =>
+      `this node has just told ${node} that it starts no groups, and ${node} may rely on that; so this node waits until deadtime has passed`,
+    override: 'two-holders',
+  },
+  'unable-to-ask': {
+    says: (c, node) =>
+      `${node} is silent, and this node cannot check whether it is alive (${foundBy(c, node, 'unknown')})`,
+    override: 'two-holders',
+  },
+}
+
+/** Why groups must not be taken from a silent node, as a sentence; undefined: they may be taken. */
+export const silenceText = (c: Cluster, node: NodeId, silence: Silence): string | undefined =>
+  silence === 'free' ? undefined : silences[silence].says(c, node)

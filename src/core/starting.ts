@@ -1,0 +1,300 @@
+/**
+ * May this node start a group now? Only when every other node has stopped it and agrees, or is certainly gone.
+ *
+ * Each obstacle to a start is one entry in `constraints`: when it applies, its text, and which `--accept-...` option overrides it.
+ * For each peer, the first entry that applies counts. Starts, orders, `tandem status`, `--dry-run` and the log all use this list.
+ */
+
+import { shellWord } from '../common/shellWord.ts'
+import type { Claim, Group, NodeId } from '../common/types.ts'
+import { deadtimeOf, type Peer } from '../membership/membership.ts'
+import { sameEpoch } from '../resources/epoch.ts'
+import { safetyClass } from '../resources/safetyClass.ts'
+import { hasOtherFiles, isOnUnlistedNode, mayUnlistedStop, otherFilesText } from './changedFiles.ts'
+import { claimOf } from './claims.ts'
+import type { Risk } from './events.ts'
+import { whyUnable } from './hosting.ts'
+import { startsThereFirst } from './newestData.ts'
+import { silenceFor, silences, type Text } from './silence.ts'
+import { acceptanceOf, type Cluster, keyOnBoot, type Silence } from './state.ts'
+import { byMajority, isPair, knowsWeStart, safeUntilMs, supportedAtMs } from './votes.ts'
+
+/** The facts for deciding whether one peer prevents this node from starting one group. */
+interface Case {
+  readonly c: Cluster
+  readonly group: Group
+  readonly peer: Peer
+  readonly claim: Claim | undefined
+  readonly kind: Kind
+  /** For a dead node: may the group be taken from it? */
+  readonly silence: Silence
+  /** The peer has stopped the group and promised to start nothing, so this node may start it before the peer confirms the move. */
+  readonly isReleased: boolean
+}
+
+/** The state of a peer. `unseen`: not heard yet. `gone`: shut down or fenced. */
+type Kind = 'unseen' | 'alive' | 'dead' | 'gone'
+
+interface Constraint extends Text {
+  readonly code: string
+  /** Applies only to nodes of this kind; missing: to all. */
+  readonly of?: Kind
+  /** The obstacle prevents even the restart of a resource in a group that this node already runs. */
+  readonly always?: true
+  readonly when: (x: Case) => boolean
+}
+
+/**
+ * A stop of the group failed on another node. If that node is dead, an operator types `tandem clear` on this node to declare that
+ * the group is stopped there.
+ */
+const blocked = (where: 'here' | 'there') =>
+  ({
+    code: 'blocked',
+    says: (_, node, group) =>
+      `a stop failed on ${node}, so the group may still run there; make sure that it is stopped there, then type ${where}: tandem clear ${shellWord(group.name)}`,
+  }) satisfies Partial<Constraint>
+
+const blockedOnDead: Constraint = {
+  ...blocked('here'),
+  of: 'dead',
+  when: ({ c, group, peer, claim }) =>
+    claim?.state === 'blocked' && !c.declaredStopped.has(keyOnBoot(group.name, peer)), // rule: failed-stop-outlives-silence
+}
+
+const otherNodes: Constraint = {
+  code: 'other-nodes',
+  when: ({ c, group, peer }) => isOnUnlistedNode(c, group, peer), // rule: group-may-run-on-unlisted-node
+  says: (_, node) =>
+    `ha.cf on ${node} lists a node that ha.cf here does not, and the group might run there: make the "node" lines equal, then type on both: tandem reload`,
+}
+
+const constraints: readonly Constraint[] = [
+  {
+    code: 'doubtful',
+    always: true,
+    when: ({ peer, isReleased }) => peer.doubtful && !isReleased, // rule: no-start-on-doubtful-report
+    says: (_, node) => `this node was paused, restarted or cut off; it waits for the next heartbeat of ${node}`,
+    passes: true,
+  },
+  {
+    code: 'unseen',
+    always: true,
+    when: ({ kind }) => kind === 'unseen', // rule: no-start-before-peer-was-seen
+    says: (c, node) =>
+      `waits for the first heartbeat of ${node}; if none arrives, this node starts the group after initdead (${c.config.timing.initdeadMs / 1000} s)`,
+    passes: true,
+  },
+  // The entries below advise an override, which does not lift a failed stop. A fence does, so with fence lines they come first.
+  { ...blockedOnDead, when: x => !x.c.config.fencing && blockedOnDead.when(x) },
+  ...Object.entries(silences).map(([code, text]) => ({
+    ...text,
+    code,
+    when: ({ silence }: Case) => silence === code, // rule: silent-peer-forbids-start
+  })),
+  {
+    code: 'unwritable',
+    of: 'dead',
+    when: ({ c, group, peer }) => reliesOnFullDisk(c, peer) && c.groups.get(group.name)!.run.live === 0, // rule: no-start-with-full-disk-beside-silent-peer
+    says: (_, node) =>
+      `this node cannot write its state folder, so it has reported that it takes nothing over; ${node} is silent, and might rely on that and still run the group; repair the state folder`,
+    override: 'two-holders',
+  },
+  {
+    code: 'stale',
+    of: 'dead',
+    when: ({ c, group, peer }) => mayBeStale(c, group, peer), // rule: no-start-on-stale-data
+    says: (_, node) => `${node} has not been heard since this node started, and may have newer data`,
+    override: 'stale-disk',
+  },
+  blockedOnDead,
+  { ...blocked('there'), of: 'alive', always: true, when: ({ claim }) => claim?.state === 'blocked' },
+  {
+    code: 'still-held',
+    of: 'alive',
+    always: true,
+    when: ({ claim }) => claim !== undefined && claim.state !== 'stopped', // rule: peer-has-stopped
+    says: (c, node, group) =>
+      `waits until ${node} has stopped the group (state there: ${claimOf(c, group, node)?.state})`,
+    passes: true,
+  },
+  { ...silences.promised, code: 'promised', of: 'alive', when: ({ c, peer }) => mayTakeOurs(c, peer) },
+  {
+    code: 'other-files',
+    of: 'alive',
+    when: ({ c, group, peer }) => hasOtherFiles(c, group, peer),
+    says: (_, node) => otherFilesText(node),
+  },
+  { ...otherNodes, of: 'alive' },
+  { ...otherNodes, of: 'alive', when: ({ c, peer }) => mayUnlistedStop(c, peer) }, // rule: wait-for-stop-on-unlisted-node
+  { ...otherNodes, of: 'dead', override: 'two-holders' },
+  { ...otherNodes, of: 'gone', override: 'two-holders' },
+  {
+    code: 'newest-data',
+    of: 'alive',
+    when: ({ c, group, peer }) => startsThereFirst(c, group, peer), // rule: newest-data-start-first
+    says(c, node, group) {
+      const why = whyUnable(c, group, node)
+      return `${node} was running when this node was not, and may have newer data, so ${node} must start the group first${why === undefined ? '' : `, but ${why}`}`
+    },
+    override: 'stale-disk',
+  },
+  {
+    code: 'not-agreed',
+    of: 'alive',
+    when: ({ c, group, claim, isReleased }) => !isReleased && !isAgreed(c, group, claim), // rule: peer-agrees-on-assignment
+    says: (_, node) => `waits for ${node} to confirm that the group has moved here`,
+    passes: true,
+  },
+  {
+    code: 'deaf',
+    of: 'alive',
+    when: ({ c, peer, isReleased }) => !isReleased && !isSafeFromTakeover(c, peer),
+    says: (_, node) => `waits until ${node} hears this node again: until then ${node} might start the group too`,
+    passes: true,
+  },
+]
+
+interface Obstacle extends Text {
+  readonly code: string
+  readonly node: NodeId
+}
+
+/**
+ * What prevents this node from starting a group.
+ *
+ * @param goesOn true if this node only restarts resources of a group that it has run all along. No other node was allowed to start
+ * the group meanwhile, so only the obstacles marked `always` apply.
+ */
+export function obstacles(c: Cluster, group: Group, goesOn = isToRestart(c, group)): readonly Obstacle[] {
+  const found: Obstacle[] = []
+  for (const peer of c.members.peers.values()) {
+    const constraint = against(caseOf(c, group, peer, goesOn), goesOn)
+    if (constraint !== undefined) found.push({ ...constraint, node: peer.node })
+  }
+  return found
+}
+
+function caseOf(c: Cluster, group: Group, peer: Peer, goesOn: boolean): Case {
+  const { health } = peer
+  const kind = peer.left || peer.fenced ? 'gone' : health === 'late' || health === 'up' ? 'alive' : health
+  const silence = kind === 'dead' && !goesOn ? silenceFor(c, group, peer) : 'free'
+  const claim = peer.report?.claims.get(group.name)
+  return { c, group, peer, claim, kind, silence, isReleased: isReleasedBy(c, group, peer) }
+}
+
+const against = (x: Case, goesOn: boolean): Constraint | undefined =>
+  constraints.find(
+    ({ of = x.kind, always = false, override, when }) =>
+      of === x.kind && (always || !goesOn) && when(x) && !(override && isAccepted(x, override)),
+  )
+
+const isAccepted = ({ c, group, peer }: Case, damage: Risk): boolean =>
+  c.accepted.has(acceptanceOf(damage, group.name, peer))
+
+function isToRestart(c: Cluster, { name }: Group): boolean {
+  const { run } = c.groups.get(name)!
+  return run.toRestart !== undefined || run.up < run.had // rule: restart-beside-silent-peer
+}
+
+/** True if this node cannot write its state folder, and so reports that it takes nothing over. The silent peer may rely on that. */
+const reliesOnFullDisk = (c: Cluster, { gen }: Peer): boolean => !c.disk.writable && !byMajority(c) && gen > 0
+
+/** Does the report of a peer (`claim`) show the same owner and the same last move of the group as this node knows? */
+function isAgreed(c: Cluster, { name }: Group, claim: Claim | undefined): boolean {
+  const ours = c.groups.get(name)!.assignment
+  const theirs = claim?.assignment ?? ours
+  return sameEpoch(theirs.epoch, ours.epoch) && theirs.owner === ours.owner
+}
+
+/** Might the peer have newer data? After both nodes of a pair were off, the peer may be the one that ran last. */
+function mayBeStale(c: Cluster, group: Group, peer: Peer): boolean {
+  const { splitPolicy, witness } = c.config
+  if (!isPair(c.config) || peer.node === witness || peer.gen > 0) return false
+  if (splitPolicy === 'take' && witness === undefined) return false // rule: witness-keeps-old-data-from-starting
+  if (c.disk.saved.newestData.includes(group.name)) return false
+  return safetyClass(group) === 'at-most-one' && c.groups.get(group.name)!.run.up === 0
+}
+
+/** Has that node stopped the group, and reported that it starts nothing? */
+export function isReleasedBy({ members, config }: Cluster, { name }: Group, { node, health, report }: Peer): boolean {
+  const { startsNothingAtMs } = members.traces.get(node)!
+  const { keepaliveMs, deadtimeMs } = config.timing
+  const isFresh = startsNothingAtMs + deadtimeMs > members.beatAtMs + keepaliveMs
+  return health !== 'dead' && report?.startsNothing === true && isFresh && report.claims.get(name)?.state === 'stopped'
+}
+
+/**
+ * Might that peer take over a group that is stopped here? It might while this node promises to start no groups. After the promise
+ * ends, it still might, until it confirms the end or a deadtime has passed.
+ */
+function mayTakeOurs(c: Cluster, peer: Peer): boolean {
+  const { startsNothing, promiseEndedMs } = c.standing
+  return startsNothing || (!knowsWeStart(c, peer) && c.members.turnAtMs - promiseEndedMs < deadtimeOf(c.members, peer))
+}
+
+/**
+ * True if our heartbeats were acknowledged so recently that no other node can declare this node dead within the next keepalive.
+ */
+function isSafeFromTakeover(c: Cluster, peer: Peer): boolean {
+  const { keepaliveMs, deadtimeMs } = c.config.timing
+  const untilMs = byMajority(c) ? supportedAtMs(c) + deadtimeMs : safeUntilMs(c, peer)
+  return untilMs > c.members.beatAtMs + keepaliveMs
+}
+
+const seen: Readonly<Record<Risk, (node: NodeId) => string>> = {
+  'two-holders': node => `${node} is off, or has stopped the group`,
+  'stale-disk': node => `${node} has no newer data`,
+  outage: node => `${node} can run it`,
+}
+
+/** Says why the group cannot start, and which command overrides that. `words`: that command without `tandem` and `--accept-...`. */
+export function obstacleText(
+  c: Cluster,
+  group: Group,
+  { says, node, override, isNotOffered }: Obstacle,
+  words = 'takeover all',
+): string {
+  const text = says(c, node, group)
+  if (override === undefined || isNotOffered) return text
+  if (c.outside.wrongKey && c.members.peers.get(node)?.health === 'dead')
+    return `${text}; heartbeats with a wrong signature arrive, so ${node} may be alive: make authkeys equal on all nodes, then type on each: tandem reload`
+  return `${text}; once you have checked that ${seen[override](node)}, type: tandem ${words} --accept-${override} --reason WHY`
+}
+
+/** Why an order to run a group here is refused. Undefined if nothing prevents it, or the operator has accepted the risk. */
+export function whyNotTaken(c: Cluster, group: Group, accept: Risk | undefined, words?: string): string | undefined {
+  const { assignment, run } = c.groups.get(group.name)!
+  if (assignment.owner === c.config.self && run.up === group.resources.length) return undefined
+  const [first] = obstacles(c, group).filter(
+    ({ passes, override, isNotOffered }) => !passes && (isNotOffered || override === undefined || override !== accept),
+  )
+  return first && obstacleText(c, group, first, words)
+}
+
+/** Records that an operator accepts a risk (`--accept-...`). It covers the peers that are silent now, until they return. */
+export function accepting(c: Cluster, groups: readonly Group[], damage: Risk | undefined): Cluster['accepted'] {
+  if (damage === undefined || damage === 'outage') return c.accepted
+  const accepted = new Set(c.accepted)
+  for (const peer of c.members.peers.values()) {
+    const isUnfenced = c.config.fencing && !peer.left && !peer.fenced
+    if (damage === 'two-holders' && isUnfenced) continue
+    for (const { name } of groups) {
+      const isNewest = damage === 'stale-disk' && peer.report?.claims.get(name)?.newest
+      if (peer.health === 'dead' || isNewest) accepted.add(acceptanceOf(damage, name, peer))
+    }
+  }
+  return accepted
+}
+
+/**
+ * A silent node is heard again: forget what operators accepted or declared because of its silence, so that it does not apply to
+ * the next silence. Only `--accept-stale-disk` stays in effect.
+ */
+export function endAcceptance(c: Cluster, peer: Peer): Cluster {
+  if (c.accepted.size + c.declaredStopped.size === 0 || peer.health === 'dead') return c
+  const isOver = (key: string): boolean => key.endsWith(`/${peer.node}/${peer.boot}`) && !key.startsWith('stale-disk/')
+  const others = (keys: ReadonlySet<string>): ReadonlySet<string> =>
+    [...keys].some(isOver) ? new Set([...keys].filter(key => !isOver(key))) : keys
+  return { ...c, accepted: others(c.accepted), declaredStopped: others(c.declaredStopped) }
+}

@@ -1,0 +1,291 @@
+/** What one node knows: of itself, of the other nodes, and of each group. */
+
+import type { Isolation, Reason } from '../common/reasons.ts'
+import type { Assignment, Epoch, Group, GroupName, NodeFlag, NodeId, Report } from '../common/types.ts'
+import { laggingAfterMs, type Membership, type Peer } from '../membership/membership.ts'
+import { compareEpochs } from '../resources/epoch.ts'
+import type { Run } from '../resources/run.ts'
+import type { AskOutcome, ClusterConfig, Effect, Halt, Known, OwnSuspension, Risk, Saved } from './events.ts'
+import type { Note } from './note.ts'
+
+interface GroupState {
+  readonly assignment: Assignment
+  readonly run: Run
+  readonly halt: Halt
+}
+
+interface Disk {
+  /** What is known to be on disk. */
+  readonly saved: Saved
+  /** The state that is being saved now. The write is not confirmed yet. */
+  readonly asked: Saved | undefined
+  readonly askedAtMs: number
+  readonly writable: boolean
+  /** Earlier managers of this node may have used all move numbers (epoch counters) up to this one. New moves get higher ones. */
+  readonly epochFloor: number
+}
+
+export interface Cluster {
+  readonly config: ClusterConfig
+  readonly members: Membership
+  readonly outside: Outside
+  readonly standing: Standing
+  readonly known: Known
+  /** Which ping nodes and interfaces this node can use, and how the other nodes compare. */
+  readonly connectivity: Connectivity
+  /** Risks that operators have accepted (`--accept-...`) for a group and a silent node. Each key is `risk/group/node/boot`. */
+  readonly accepted: ReadonlySet<string>
+  readonly groups: ReadonlyMap<GroupName, GroupState>
+  readonly disk: Disk
+  /**
+   * What operators have suspended with `tandem disarm` or `tandem maintenance`. Reported to the other nodes once it is on disk.
+   */
+  readonly suspension: OwnSuspension | undefined
+  /**
+   * Groups that may still run on a peer, because it owned them and has not reported them as stopped since. Each key is
+   * `group/node`. Kept only once an operator has used `tandem disarm` or `tandem maintenance`.
+   */
+  readonly silentHolders: ReadonlySet<string>
+  readonly standby: boolean
+  /** All flags that the daemon measures, such as `lowDisk`. */
+  readonly flags: ReadonlySet<NodeFlag>
+  /**
+   * True if both nodes of a pair were off and, by its saved state, this node was the last one running, so that it has the newest
+   * data. It becomes false when the groups with data have started.
+   */
+  readonly ranLast: boolean
+  /** Groups of which this node has the newest data, as far as it knows, and that have not started since. */
+  readonly newest: ReadonlySet<GroupName>
+  /** Groups that do not run here and could not start here, by the last readiness check. */
+  readonly unready: ReadonlySet<GroupName>
+  /** Groups with outdated data on this node. */
+  readonly outdated: ReadonlySet<GroupName>
+  /** Groups that run here without one of their addresses. */
+  readonly lapsed: ReadonlySet<GroupName>
+  /** Set during a shutdown. `leftAtMs`: when all groups were stopped. `giveUpAtMs`: when to exit even if no peer confirms that. */
+  readonly leaving:
+    | { readonly sinceMs: number; readonly leftAtMs: number | undefined; readonly giveUpAtMs: number }
+    | undefined
+  /** The last report to the others. */
+  readonly lastReport: Report | undefined
+  readonly nextJob: number
+  /** When the leases of the service addresses were last renewed. */
+  readonly heldAtMs: number
+  /** Whether that renewal gave no lease, or one that would end if the next renewal failed. */
+  readonly isLeaseShort: boolean
+  /** The open requests to switch off dead nodes. */
+  readonly fencing: ReadonlyMap<NodeId, PendingFence>
+  /** Nodes that this node has promised not to declare dead, each with the time when it withdrew the promise, or else infinity. */
+  readonly exempt: ReadonlyMap<NodeId, number>
+  /** Groups that an operator has declared stopped on a dead node, where a stop had failed. Each key is `group/node/boot`. */
+  readonly declaredStopped: ReadonlySet<string>
+  /** Groups that run on this node and on another one at the same time. Each key is `group/node`. */
+  readonly runningTwice: ReadonlySet<string>
+  /** Groups of this node with an address that another machine answers for, while the peer is dead. */
+  readonly duplicateAddresses: ReadonlySet<GroupName>
+  /** When this node last checked whether another machine has its addresses. `round` selects the few groups to check next. */
+  readonly watch: { readonly atMs: number; readonly round: number }
+  readonly decidedAtMs: number
+  /** This manager has fallen behind in reading the messages of the heartbeat process, so newer heartbeats may still be unread. */
+  readonly turnWasLate: boolean
+  /** True if the last news from the heartbeat process was too old at the last decision, so that no group was moved or started. */
+  readonly lagging: boolean
+  /** Something waits until a peer acknowledges a heartbeat of this node, such as a start. So `decide` runs at every heartbeat. */
+  readonly awaitsHeartbeat: boolean
+}
+
+export interface PendingFence {
+  /** The boot ID of the node when fencing was requested. If the node starts again, the ID changes and the request is void. */
+  readonly boot: string
+  readonly firstAskedAtMs: number
+  /** When to repeat the request to switch off the node: at the start of the next time slot for fencing (see `nextTurn`). */
+  readonly againAtMs: number
+}
+
+/** May groups be taken from a dead peer? `free`: yes. Any other value is the reason against it. */
+export type Silence =
+  | 'free'
+  /** `tandem disarm` forbids take-overs. Or it has ended early, but the peer may not know that and may keep its groups. */
+  | 'disarmed'
+  | 'not-fenced'
+  /** The heartbeats of the peer arrive, but show that it does not hear this node. */
+  | 'unproven'
+  /** No majority calls the peer dead. */
+  | 'outvoted'
+  | 'exempt'
+  /** No ping node answers this node, so this node may be the isolated one. */
+  | 'no-ping'
+  /** ha.cf forbids the take-over: "split_policy wait" on either node, or "unfenced_takeover no" for a group with data. */
+  | 'waits'
+  | 'asking'
+  /** An address that belongs to a group of the peer answers on the service network, or cannot be checked. */
+  | 'answers'
+  /**
+   * The host of the peer may be alive, but no address of its groups answers. So a group that contains only addresses may be taken,
+   * but only by its home, the first node of its line in haresources.
+   */
+  | 'alive'
+  /** Like `alive`, but for so long that the home of such a group would have taken it by now. So another node may take it too. */
+  | 'deserted'
+  /** Less than a deadtime ago this node reported that it starts nothing. The silent node may rely on that and keep its groups. */
+  | 'promised'
+  | 'unable-to-ask'
+
+/** Whether this node is cut off, and whether it may start and take over groups. The object is replaced only when that changes. */
+export interface Standing {
+  /** Why this node is isolated and stops everything before the others take over; false: it is not isolated. */
+  readonly isolated: Isolation | false
+  /** This node starts no groups, and reports that to the other nodes; see `nodeFlags` in `types.ts`. */
+  readonly startsNothing: boolean
+  /** When this node last withdrew its promise to start no groups (`startsNothing`). */
+  readonly promiseEndedMs: number
+  /** This node takes no groups, because `startsNothing` is true, or it is in standby, or it cannot write its state. */
+  readonly isIdle: boolean
+  /** When `isIdle` last ended. */
+  readonly idleUntilMs: number
+  /** For each dead peer: may groups be taken from it? */
+  readonly silences: ReadonlyMap<NodeId, Silence>
+  /** `tandem disarm` is in effect: no node takes over from a silent one. */
+  readonly disarmed: boolean
+  /** Groups in maintenance. */
+  readonly maintained: ReadonlySet<GroupName>
+}
+
+/** The checks on the service network whether a silent peer is alive. */
+export interface Inquiry {
+  readonly askedAtMs: number
+  /** The last finished check: when it began, and its result. */
+  readonly sentAtMs: number
+  readonly outcome: AskOutcome | undefined
+  /** How long that check took. */
+  readonly tookMs?: number
+  /** When a service address of the peer last answered, and when only its host last did, by the clock of this node. */
+  readonly answeredAtMs: number
+  readonly aliveAtMs: number
+  /** What answered, or why nothing could be checked. */
+  readonly by: string | undefined
+}
+
+export const neverAsked: Inquiry = {
+  askedAtMs: Number.NEGATIVE_INFINITY,
+  sentAtMs: Number.NEGATIVE_INFINITY,
+  outcome: undefined,
+  answeredAtMs: Number.NEGATIVE_INFINITY,
+  aliveAtMs: Number.NEGATIVE_INFINITY,
+  by: undefined,
+}
+
+/** What this node knows besides the heartbeats of its peers. */
+export interface Outside {
+  /** For each ping node: when the newest answered probe was sent. */
+  readonly pings: ReadonlyMap<string, number>
+  /** Interfaces without carrier, with the groups that have addresses on them. */
+  readonly noCarrier: ReadonlyMap<string, readonly GroupName[]>
+  readonly inquiries: ReadonlyMap<NodeId, Inquiry>
+  /** Heartbeats arrive that are not signed with a key of this node. Their sender may be a node that seems silent. */
+  readonly wrongKey: boolean
+}
+
+export const nothingKnown: Outside = { pings: new Map(), noCarrier: new Map(), inquiries: new Map(), wrongKey: false }
+
+/** Why another node can serve a group better than this one. */
+export interface Better {
+  readonly because: Extract<Reason, 'ping-lost' | 'carrier-lost'>
+  /** How certain it is that the node is better. new: just noticed. sure: a later report confirms it. old: true for a deadtime. */
+  readonly is: 'new' | 'sure' | 'old'
+}
+
+export interface Connectivity {
+  /** Ping nodes that answer this node. */
+  readonly pings: number
+  /** How many ping nodes this node might reach: `pings`, or all of them just after a start or pause, while answers are pending. */
+  readonly mostPings: number
+  /** Groups with an address on an interface without carrier. */
+  readonly noCarrier: ReadonlySet<GroupName>
+  /**
+   * How peers compare with this node, if they differ or differed lately. The key is `node` for the number of ping nodes that they
+   * reach, and `group/node` for the carrier of network interfaces.
+   */
+  readonly differences: ReadonlyMap<string, Difference>
+  /** Groups that an operator moved to this node, and since when they are here. */
+  readonly ordered: ReadonlyMap<GroupName, { readonly epoch: Epoch; readonly hereSinceMs: number }>
+}
+
+/** A peer compared with this node. */
+export interface Difference {
+  readonly is: 'better' | 'worse' | 'level'
+  readonly changedAtMs: number
+  /** How certain `is` is. new: just noticed. sure: a later report of the peer confirms it. old: it has lasted for a deadtime. */
+  readonly age: Better['is']
+}
+
+/** The saved state of a node that was never started. */
+export const nothingSaved: Saved = {
+  epochCeiling: 0,
+  standby: false,
+  newestData: [],
+  halts: new Map(),
+  failures: new Map(),
+  moves: new Map(),
+}
+
+/** The state is saved at this interval even if nothing changed, so that a full disk is noticed early. */
+const saveAgainMs = 30_000
+
+const retrySaveMs = 5_000
+
+/** The length of one attempt to switch off a node. If the node is not confirmed to be off by then, the request is repeated. */
+export const fenceAgainMs = 30_000
+
+export const nextSaveMs = ({ disk }: Cluster): number =>
+  disk.askedAtMs + (disk.writable || disk.asked !== undefined ? saveAgainMs : retrySaveMs)
+
+/** How many move numbers (epoch counters) this node reserves on disk in advance, so that a take-over need not wait for a write. */
+export const epochReserve = 16
+
+export const initialAssignment = (group: Group): Assignment => ({
+  owner: group.homes[0]!,
+  epoch: { counter: 0, minter: group.homes[0]! },
+  by: 'policy',
+  because: 'home',
+})
+
+export const withGroup = (c: Cluster, name: GroupName, state: GroupState): Cluster => ({
+  ...c,
+  groups: new Map(c.groups).set(name, state),
+})
+
+export const groupOf = (c: Cluster, name: GroupName): Group => c.config.groups.find(group => group.name === name)!
+
+/**
+ * The heartbeat process reports every keepalive that it has read all its sockets (event `turn`). Is the newest of these reports
+ * so old that this node must not take or start anything?
+ */
+export const isLagging = (c: Cluster, nowMs: number): boolean =>
+  c.turnWasLate || nowMs - c.members.turnAtMs > laggingAfterMs(c.config.timing)
+
+/**
+ * The key for what an operator has declared about a group on a dead node. It contains `boot`, a random number that changes at
+ * each start of that node, so the declaration no longer counts after the node has started again.
+ */
+export const keyOnBoot = (group: GroupName, { node, boot }: Peer): string => `${group}/${node}/${boot}`
+
+export const acceptanceOf = (damage: Risk, group: GroupName, peer: Peer): string =>
+  `${damage}/${keyOnBoot(group, peer)}` // rule: acceptance-ends-when-peer-returns
+
+/** The counter of the next move of a group; undefined: that number is not reserved on disk yet. */
+export function nextCounter(c: Cluster, now: Assignment): number | undefined {
+  const counter = Math.max(now.epoch.counter, c.disk.epochFloor) + 1 // rule: epochs-only-grow
+  return counter <= c.disk.saved.epochCeiling ? counter : undefined // rule: epoch-is-reserved-on-disk
+}
+
+/** The highest move number (epoch counter) that any group has reached, or that an earlier manager of this node may have used. */
+export const highestEpochCounter = (c: Cluster): number =>
+  [...c.groups.values()].reduce((most, group) => Math.max(most, group.assignment.epoch.counter), c.disk.epochFloor)
+
+/** Has this group never been moved, as far as this node knows? */
+export const isUnmoved = (c: Cluster, group: Group): boolean =>
+  compareEpochs(c.groups.get(group.name)!.assignment.epoch, initialAssignment(group).epoch) === 0
+
+export const noEffects: readonly Effect[] = []
+export const note = (note: Note): Effect => ({ type: 'note', note })

@@ -1,0 +1,123 @@
+/**
+ * All decisions of a node, as the pure function `step`: it gets the state, an event and the time, and returns the new state and
+ * the effects that the daemon carries out.
+ *
+ * A step has four phases. `learn` stores what the event says. `assess` finds out whether this node is cut off, and whether it may
+ * take groups from silent nodes. `decide` turns the stored state into actions, without looking at the event. So a lost message
+ * can delay a decision, but cannot change it. `report` tells the other nodes what changed.
+ */
+
+import type { Next } from '../common/types.ts'
+import { join } from '../membership/membership.ts'
+import { forgetAtMs } from '../resources/run.ts'
+import { assess, judge, standingAtStart } from './assess.ts'
+import { knownAtStart, takingTimes } from './changedFiles.ts'
+import { noConnectivity } from './connectivity.ts'
+import { decide, mustDecide } from './decide.ts'
+import type { ClusterConfig, Effect, Event, Saved } from './events.ts'
+import { runAtStart } from './failures.ts'
+import { nextDuplicateLookMs, nextHoldAtMs } from './heldAddresses.ts'
+import { learn } from './learn.ts'
+import { settledAtMs } from './moves.ts'
+import { newestAtStart } from './newestData.ts'
+import { neverStopped } from './operatorStops.ts'
+import { report } from './report.ts'
+import { nextAskMs } from './silence.ts'
+import { type Cluster, initialAssignment, nextSaveMs, noEffects, nothingKnown } from './state.ts'
+import { silentHoldersAtStart } from './suspension.ts'
+
+export type { Cluster } from './state.ts'
+
+/** The state when the manager starts: no other node has been heard yet, and every group may still be running here. */
+export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluster {
+  const others = config.nodes.filter(node => node !== config.self)
+  const known = knownAtStart(config, saved)
+  const cluster: Cluster = {
+    config,
+    members: join(takingTimes(config.timing, known), others, nowMs),
+    known,
+    outside: nothingKnown,
+    standing: standingAtStart(config, known, nowMs),
+    connectivity: noConnectivity,
+    accepted: new Set(),
+    groups: new Map(
+      config.groups.map(group => [
+        group.name,
+        {
+          assignment: initialAssignment(group),
+          run: runAtStart(group, saved), // rule: fail-counts-survive-restart
+          halt: saved.halts.get(group.name) ?? neverStopped, // rule: operator-stops-survive-restart
+        },
+      ]),
+    ),
+    disk: {
+      saved,
+      asked: undefined,
+      askedAtMs: Number.NEGATIVE_INFINITY,
+      writable: true,
+      epochFloor: saved.epochCeiling,
+    },
+    suspension: saved.suspension,
+    silentHolders: new Set(),
+    // A witness refuses `tandem unstandby`, so it must not inherit a standby from its time as an ordinary node.
+    standby: saved.standby && config.self !== config.witness, // rule: standby-survives-restart
+    flags: new Set(),
+    ranLast: saved.newestData.length > 0,
+    newest: newestAtStart(config, saved),
+    unready: new Set(),
+    outdated: new Set(),
+    lapsed: new Set(),
+    leaving: undefined,
+    lastReport: undefined,
+    nextJob: 1,
+    heldAtMs: Number.NEGATIVE_INFINITY,
+    isLeaseShort: false,
+    fencing: new Map(),
+    exempt: new Map(saved.exempt?.filter(node => others.includes(node)).map(node => [node, Number.POSITIVE_INFINITY])), // rule: exemption-survives-restart
+    declaredStopped: new Set(),
+    runningTwice: new Set(),
+    duplicateAddresses: new Set(),
+    watch: { atMs: Number.NEGATIVE_INFINITY, round: 0 },
+    decidedAtMs: Number.NEGATIVE_INFINITY,
+    turnWasLate: false,
+    lagging: false,
+    awaitsHeartbeat: false,
+  }
+  return { ...cluster, standing: judge(cluster, nowMs), silentHolders: silentHoldersAtStart(cluster) }
+}
+
+export function step(before: Cluster, event: Event, nowMs: number): Next<Cluster, Effect> {
+  const [learned, news] = learn(before, event, nowMs)
+  const [assessed, verdicts] = assess(before, learned, nowMs)
+  const [decided, actions] = mustDecide(before, assessed, event, nowMs)
+    ? decide(assessed, nowMs)
+    : [assessed, noEffects]
+  const [reported, messages] = report(before, decided, nowMs)
+  const isSilent = news.length + verdicts.length + actions.length + messages.length === 0
+  return [reported, isSilent ? noEffects : [...news, ...verdicts, ...actions, ...messages]]
+}
+
+/** When `step` needs the next `tick` event. An earlier tick does no harm. */
+export function nextStepMs(c: Cluster): number {
+  let atMs = Math.min(nextHoldAtMs(c), nextSaveMs(c), nextDuplicateLookMs(c))
+  for (const { againAtMs } of c.fencing.values()) if (againAtMs > c.decidedAtMs) atMs = Math.min(atMs, againAtMs)
+  for (const peer of c.members.peers.values()) {
+    atMs = Math.min(atMs, nextAskMs(c, peer))
+    if (peer.report?.startsNothing && settledAtMs(c, peer) > c.decidedAtMs) atMs = Math.min(atMs, settledAtMs(c, peer))
+  }
+  if (c.config.autoFailback) {
+    for (const peer of c.members.peers.values()) {
+      const welcomeAtMs = peer.upSinceMs + c.config.timing.deadtimeMs
+      if (peer.health === 'up' && welcomeAtMs > c.decidedAtMs) atMs = Math.min(atMs, welcomeAtMs)
+    }
+  }
+  for (const group of c.config.groups) {
+    const { run } = c.groups.get(group.name)!
+    const forgetMs = forgetAtMs(run, group)
+    if (forgetMs !== undefined && forgetMs > c.decidedAtMs) atMs = Math.min(atMs, forgetMs)
+    const { dueAtMs } = run.retry
+    if (dueAtMs !== undefined && dueAtMs > c.decidedAtMs) atMs = Math.min(atMs, dueAtMs)
+  }
+  if (c.leaving?.leftAtMs !== undefined) atMs = Math.min(atMs, c.leaving.giveUpAtMs)
+  return atMs
+}

@@ -1,0 +1,147 @@
+/**
+ * Votes: each node reports which silent nodes it calls dead. Clusters of three nodes and more decide by majority.
+ *
+ * A pair with a witness is a cluster of three nodes. Its last working node has no majority, but should keep its groups, for example
+ * while its partner is under repair and the witness restarts. So a node that hears only one other node exempts that node: it
+ * promises, and saves on disk, not to call it dead. It keeps the promise until the exempt node has heard that it is withdrawn.
+ *
+ * The witness also exempts a node that has lost its partner and has a writable DRBD copy, even if the witness hears both. The partner
+ * then cannot take over with old data, so DRBD may go on writing.
+ */
+
+import type { NodeId, Report, Timing } from '../common/types.ts'
+import type { Peer } from '../membership/membership.ts'
+import { holdingTimes } from './changedFiles.ts'
+import type { ClusterConfig, Saved } from './events.ts'
+import type { Cluster } from './state.ts'
+
+export const byMajority = (c: Cluster): boolean => c.config.nodes.length > 2
+
+/** How many nodes must call another one dead. */
+export const majorityOf = (nodes: number): number => Math.floor(nodes / 2) + 1 // rule: majority-is-more-than-half
+
+/**
+ * A vote (a peer's report that a node is dead) counts for 4 keepalives: 2 for heartbeats in transit, 1 for a lost one, 1 for the
+ * manager. That must be less than a deadtime. If the voter hears the node again, the node assumes that it is safe for a deadtime,
+ * so the old vote must not lead to a take-over.
+ */
+export const voteAgeMs = ({ keepaliveMs }: Timing): number => 4 * keepaliveMs
+
+/** How many nodes call `node` dead now, this one included. Only recent votes count, because a vote may have been withdrawn. */
+export function votesAgainst(c: Cluster, node: NodeId, nowMs: number, mostMs = voteAgeMs(c.config.timing)): number {
+  const { members } = c
+  let votes = 1
+  for (const peer of members.peers.values()) {
+    if (peer.node === node || peer.doubtful || (peer.health !== 'up' && peer.health !== 'late')) continue
+    const ageMs = Math.max(nowMs, members.turnAtMs) - members.traces.get(peer.node)!.saidAtMs // rule: vote-needs-live-manager
+    if (ageMs < mostMs && peer.report?.dead.has(node) === true) votes++ // rule: vote-is-recent-and-explicit
+  }
+  return votes
+}
+
+/**
+ * When this node sent the newest heartbeat that enough peers have acknowledged. Enough means that the remaining peers are too few
+ * to form a majority. So for a deadtime after that time, no majority can declare this node dead.
+ */
+export function supportedAtMs({ config, members }: Cluster): number {
+  const { self, witness } = config
+  const isExemptBy = (node: NodeId): boolean => members.peers.get(node)!.report?.exempt?.includes(self) === true
+  const counted: number[] = []
+  for (const [node, trace] of members.traces) {
+    const atMs = witness !== undefined && isExemptBy(node) ? Number.POSITIVE_INFINITY : trace.countedAtMs // rule: exempt-node-needs-no-support
+    // An insertion sort: this runs at each heartbeat, and `sort` is slow for a few numbers.
+    let at = counted.length
+    for (; at > 0 && counted[at - 1]! > atMs; at--) counted[at] = counted[at - 1]!
+    counted[at] = atMs
+  }
+  return counted[majorityOf(config.nodes.length) - 1] ?? Number.POSITIVE_INFINITY // rule: support-needs-majority
+}
+
+/**
+ * The earliest time at which that peer may take over our groups: a deadtime after the last heartbeat of ours that it acknowledged,
+ * or after its last promise to start nothing. If the nodes have different deadtimes, the longer one applies.
+ */
+export function safeUntilMs(c: Cluster, { node, deadtimeMs }: Peer): number {
+  const { countedAtMs, startsNothingAtMs } = c.members.traces.get(node)!
+  return Math.max(countedAtMs, startsNothingAtMs) + Math.max(holdingTimes(c).deadtimeMs, deadtimeMs)
+}
+
+/** Has that peer learned that our promise to start no groups has ended? Until then it may take groups that are stopped here. */
+export function knowsWeStart({ members, standing, config }: Cluster, { node, report }: Peer): boolean {
+  const { echoedSentAtMs = Number.NEGATIVE_INFINITY } = members.traces.get(node)!
+  return !standing.startsNothing && echoedSentAtMs > standing.promiseEndedMs && report?.idle.has(config.self) === false
+}
+
+/** The time at which this node sent the newest ping that any ping node has answered. */
+export const pingedAtMs = ({ outside }: Cluster): number =>
+  Math.max(Number.NEGATIVE_INFINITY, ...outside.pings.values())
+
+/** Does this node or another one promise not to call that node dead? */
+export const isExempt = ({ exempt, members }: Cluster, node: NodeId): boolean =>
+  exempt.has(node) || [...members.peers.values()].some(({ report }) => report?.exempt?.includes(node))
+
+/** The peers that can run groups: all but the witness. */
+export const partners = ({ config, members }: Cluster): readonly Peer[] =>
+  [...members.peers.values()].filter(({ node }) => node !== config.witness)
+
+/** True if exactly two nodes can run groups. A witness does not count. */
+export const isPair = ({ nodes, witness }: Pick<ClusterConfig, 'nodes' | 'witness'>): boolean =>
+  nodes.length === (witness === undefined ? 2 : 3)
+
+const isAway = ({ health, report }: Peer): boolean => health === 'dead' || report?.leaving === true
+
+/**
+ * Used by the witness: true if that node writes to DRBD without replication, and either calls its partner dead or already has the
+ * promise of the witness not to be declared dead.
+ */
+function writesAlone({ config, exempt }: Cluster, { node, health, doubtful, report }: Peer): boolean {
+  if (config.self !== config.witness || report?.unreplicated !== true) return false
+  if (exempt.has(node)) return true // rule: exemption-lasts-until-replication
+  return health === 'up' && !doubtful && [...report.dead].some(one => one !== config.self)
+}
+
+/** Makes and withdraws this node's promises not to declare a peer dead. Such a promise lets the peer keep its groups alone. */
+export function updateExempt(c: Cluster, nowMs: number): Cluster {
+  const { config, members } = c
+  if (config.witness === undefined && c.exempt.size === 0) return c
+  const exempt = new Map(c.exempt)
+  const peers = [...members.peers.values()]
+  for (const peer of peers) {
+    const { node, health, doubtful, left } = peer
+    const others = peers.filter(one => one !== peer)
+    const endedAtMs = exempt.get(node)
+    const isLast = config.witness !== undefined && node !== config.witness && others.every(isAway)
+    if (left) exempt.delete(node)
+    else if (isLast && health === 'up' && !doubtful && !isAway(peer)) exempt.set(node, Number.POSITIVE_INFINITY)
+    else if (writesAlone(c, peer))
+      exempt.set(node, Number.POSITIVE_INFINITY) // rule: witness-exempts-sole-writer
+    else if (endedAtMs === undefined || isLast) continue
+    else if (endedAtMs === Number.POSITIVE_INFINITY) {
+      const isOver = health !== 'dead' && others.some(one => one.health === 'up')
+      if (config.witness === undefined || isOver) exempt.set(node, nowMs)
+    } else if (knowsSince(c, node, endedAtMs)) exempt.delete(node)
+    else if (health === 'dead' && config.witness !== undefined) exempt.set(node, Number.POSITIVE_INFINITY) // rule: exemption-outlives-node
+  }
+  const same = exempt.size === c.exempt.size && [...exempt].every(([node, atMs]) => c.exempt.get(node) === atMs)
+  const awaitsHeartbeat = c.awaitsHeartbeat || [...exempt.values()].some(Number.isFinite)
+  return same && awaitsHeartbeat === c.awaitsHeartbeat ? c : { ...c, exempt: same ? c.exempt : exempt, awaitsHeartbeat }
+}
+
+/**
+ * True if that node has acknowledged a heartbeat that this node sent well after `sinceMs`, so it knows what changed then. The
+ * margin gives older heartbeats that are still in transit time to expire.
+ */
+const knowsSince = ({ members, config }: Cluster, node: NodeId, sinceMs: number): boolean =>
+  (members.traces.get(node)!.echoedSentAtMs ?? 0) >= Math.max(sinceMs, members.wokeAtMs) + voteAgeMs(config.timing) // rule: exemption-ends-when-it-is-known
+
+/** The nodes that this node has promised not to declare dead, for its heartbeats. A promise is reported only once it is saved. */
+export function exemptToReport({ exempt, disk }: Cluster): Report['exempt'] {
+  const nodes = disk.saved.exempt?.filter(node => exempt.get(node) === Number.POSITIVE_INFINITY) // rule: exemption-is-saved-first
+  return nodes?.length ? nodes : undefined
+}
+
+/** The nodes that this node has promised not to declare dead, to be saved. Returns the list that is on disk if it is the same. */
+export function exemptToSave({ exempt, disk }: Cluster): Saved['exempt'] {
+  const { exempt: saved = [] } = disk.saved
+  return saved.length === exempt.size && saved.every(node => exempt.has(node)) ? disk.saved.exempt : [...exempt.keys()]
+}

@@ -1,0 +1,116 @@
+/**
+ * The part of tandemd in a change of the files: it notes their versions, reports an unfinished change, and catches up with one.
+ *
+ * A command can end between the reloads of two nodes, because one of them dies. Each node has the checked files by then. So if a
+ * peer already uses the new files, this node installs them too, and the nodes do not keep different settings.
+ */
+
+import type { Settings } from '../../config/settings.ts'
+import type { Level } from '../../core/noteText.ts'
+import type { Cluster } from '../../core/step.ts'
+import { type Change, changeProblem, type Digests, readChange, sameDigests } from '../../files/change.ts'
+import { notePresentVersions } from '../../files/pastVersions.ts'
+import {
+  editedSince,
+  readNamed,
+  settingsFiles,
+  type Versions,
+  versionsOf,
+  writeShared,
+} from '../../files/sharedFiles.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
+
+interface Surroundings {
+  readonly configDir: string
+  readonly stateDir: string
+  readonly settings: () => Settings
+  readonly state: () => Cluster | undefined
+
+  readonly reload: () => Promise<unknown>
+  readonly say: (level: Level, text: string) => void
+}
+
+export interface ChangeWatch {
+  /** Call this when the files on disk have taken effect. */
+  noteReload(): void
+  problems(): readonly StatusProblem[]
+}
+
+const lookMs = 2_000
+/** Scripts take effect without a reload, so their versions are also noted at this interval. */
+const noteMs = 60_000
+/** A command that has not finished after this time counts as interrupted, although its node is alive. */
+const abandonedMs = 120_000
+/** After a refused reload, the next attempt waits this long. */
+const againMs = 30_000
+
+export function watchChanges({ configDir, stateDir, settings, state, reload, say }: Surroundings): ChangeWatch {
+  let loaded: Versions = {}
+  /** From when this node may catch up with the change of this id. Until then its command decides, and may still undo it. */
+  let turn = { id: readChange(stateDir)?.id, atMs: 0 }
+  /** The start of the node with the command, when this node first saw the change. */
+  let driverBoot: string | undefined
+
+  // A full disk is reported elsewhere. Without the versions, `tandem push` refuses rather than overwrites.
+  const noteVersions = (): void => void notePresentVersions(configDir, stateDir).catch(() => undefined)
+
+  function peersUp(): ReadonlyMap<string, Digests> {
+    const peers = [...(state()?.members.peers.values() ?? [])]
+    return new Map(
+      peers.flatMap(({ node, health, report }) =>
+        health === 'up' && report ? [[node, { ...report, nodeCount: report.nodes.length }] as const] : [],
+      ),
+    )
+  }
+
+  function isMyTurn({ id, by }: Change): boolean {
+    const now = performance.now()
+    const driver = [...(state()?.members.peers.values() ?? [])].find(({ node }) => node === by)
+    if (turn.id !== id) [turn, driverBoot] = [{ id, atMs: now + abandonedMs }, undefined]
+    driverBoot ||= driver?.boot
+    // A node that boots fast can be back before this one has seen it dead.
+    const isDriverDead = driver !== undefined && (driver.health === 'dead' || ![driverBoot, ''].includes(driver.boot))
+    if (isDriverDead && turn.atMs > now + againMs) turn = { id, atMs: now }
+    return now >= turn.atMs
+  }
+
+  async function catchUp(): Promise<void> {
+    const change = readChange(stateDir)
+    if (change?.prepared === undefined || !isMyTurn(change)) return
+    const { files, from, digests } = change.prepared
+    if (sameDigests({ ...settings(), nodeCount: settings().nodes.length }, digests)) return
+    const [ahead] = [...peersUp()].find(([node, theirs]) => node !== change.node && sameDigests(theirs, digests)) ?? []
+    if (ahead === undefined || editedSince(configDir, from, files) !== undefined) return
+    turn = { id: change.id, atMs: performance.now() + againMs }
+    say('info', `${ahead} uses the files of the interrupted change "${change.name}"; this node installs them too`)
+    await writeShared(configDir, files)
+    await reload()
+  }
+
+  const failed = (error: Error): void => say('ERROR', `the files of a change cannot be installed: ${error.message}`)
+  setInterval(() => void catchUp().catch(failed), lookMs).unref()
+  setInterval(noteVersions, noteMs).unref()
+
+  /** A file that cannot be read must not end tandemd: it then counts as missing. */
+  function versionsNow(names: readonly string[]): Versions {
+    try {
+      return versionsOf(readNamed(configDir, names))
+    } catch {
+      return {}
+    }
+  }
+
+  return {
+    noteReload() {
+      loaded = versionsNow(settingsFiles)
+      noteVersions()
+    },
+    problems() {
+      const change = readChange(stateDir)
+      if (change === undefined) return []
+      const read = Object.fromEntries(settingsFiles.map(name => [name, loaded[name] ?? 'missing']))
+      const inUse = { ...versionsNow(Object.keys(change.wanted ?? {})), ...read }
+      return [changeProblem(change, { ...settings(), inUse, peers: peersUp() })]
+    },
+  }
+}

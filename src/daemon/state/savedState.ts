@@ -1,0 +1,209 @@
+/**
+ * Converts the saved state of the core to the form in state.json, and back.
+ *
+ * `tandem disarm` and `tandem maintenance` suspend fail-over until a time of the monotonic clock, which restarts at each boot. So
+ * the file also contains the boot ID and the wall-clock time of the write. After a reboot, the wall clock shows how much of the
+ * suspension is left. If the wall clock is now earlier than at the write, no time counts as passed.
+ */
+import * as v from 'valibot'
+import { reasons } from '../../common/reasons.ts'
+import { type Assignment, type GroupName, type NodeId, type Suspension, splitPolicies } from '../../common/types.ts'
+import type { GroupFailures, Halt, OwnSuspension, Saved } from '../../core/events.ts'
+import type { Clocks } from '../../system/clock.ts'
+
+const Name = v.pipe(v.string(), v.minLength(1))
+const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
+
+const StoredReport = v.object({
+  counter: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
+  minter: Name,
+  groups: v.array(Name),
+  disarmedEndMs: v.number(),
+  maintainedEndMs: v.number(),
+})
+type StoredReport = v.InferOutput<typeof StoredReport>
+
+export const StoredSuspension = v.object({
+  ...StoredReport.entries,
+  boundEndMs: v.number(),
+  promises: v.array(v.object({ node: Name, ...StoredReport.entries })),
+  disarmedWhy: v.optional(v.string()),
+  maintainedWhy: v.optional(v.string()),
+  writtenAt: v.object({ boot: v.string(), monotonicMs: v.number(), wallMs: v.number() }),
+})
+export type StoredSuspension = v.InferOutput<typeof StoredSuspension>
+
+const StoredRetry = v.object({
+  attempts: Count,
+  dueAtMs: v.optional(v.number()),
+  failedAtMs: v.optional(v.number()),
+  wellAtMs: v.optional(v.number()),
+  startOf: v.optional(Name),
+  stopOf: v.optional(Name),
+  killed: v.optional(v.boolean()),
+  repaired: v.optional(v.boolean()),
+  returnTo: v.optional(Name),
+})
+
+export const savedSchema = {
+  /** The ha.cf settings of this node as the other nodes last received them. After a change of ha.cf, these are the old values. */
+  known: v.optional(
+    v.object({
+      warntimeMs: v.number(),
+      deadtimeMs: v.number(),
+      pings: v.boolean(),
+      promises: v.optional(v.boolean(), true),
+      splitPolicy: v.optional(v.picklist(splitPolicies), 'take'),
+      partner: v.optional(Name),
+    }),
+  ),
+  /** An upper limit for the epochs (the serial numbers of group moves) that this node has used so far. */
+  epochCeiling: Count,
+  standby: v.boolean(),
+  /** Groups for which this node has the newest data. */
+  newestData: v.optional(v.array(v.string()), []),
+  /**
+   * Groups that operators have stopped or started again. `count`: the number of these orders; if it is odd, the group is stopped.
+   */
+  halts: v.optional(v.array(v.object({ group: Name, count: Count, why: v.optional(v.string()) })), []),
+  /** The groups and resources that have failed on this node. They are ignored after a reboot, when `boot` no longer matches. */
+  failures: v.optional(
+    v.object({
+      boot: v.string(),
+      groups: v.array(
+        v.object({
+          group: Name,
+          failed: v.optional(v.string()),
+          blocked: v.optional(v.string()),
+          givenUp: v.optional(Name),
+          failures: v.array(v.object({ resource: Name, atMs: v.number() })),
+          retry: v.optional(StoredRetry),
+        }),
+      ),
+    }),
+  ),
+  /** The last move of each group that is assigned to this node. These moves are ignored after a reboot. */
+  moves: v.optional(
+    v.object({
+      boot: v.string(),
+      groups: v.array(
+        v.object({
+          group: Name,
+          owner: Name,
+          counter: Count,
+          minter: Name,
+          by: v.picklist(['policy', 'operator']),
+          because: v.fallback(v.picklist(reasons), 'unknown'),
+        }),
+      ),
+    }),
+  ),
+  /** Only in a cluster with a witness: the nodes that this node has promised not to declare dead; see `updateExempt`. */
+  exempt: v.optional(v.array(Name)),
+  suspension: v.optional(StoredSuspension),
+}
+const Kept = v.object(savedSchema)
+export type StoredSaved = v.InferOutput<typeof Kept>
+
+export function storedOf(
+  { known, epochCeiling, standby, newestData, halts, failures, moves, exempt, suspension }: Saved,
+  now: Clocks,
+): StoredSaved {
+  return {
+    ...(known && { known }),
+    epochCeiling,
+    standby,
+    newestData: [...newestData],
+    halts: storedHalts(halts),
+    failures: { boot: now.boot, groups: [...failures].map(([group, one]) => ({ group, ...failuresToKeep(one) })) },
+    moves: { boot: now.boot, groups: [...moves].map(([group, { epoch, ...move }]) => ({ group, ...move, ...epoch })) },
+    ...(exempt && { exempt: [...exempt] }),
+    ...(suspension && { suspension: storedSuspension(suspension, now) }),
+  }
+}
+
+export const storedHalts = (halts: Saved['halts']): StoredSaved['halts'] =>
+  [...halts].map(([group, { count, why }]) => ({ group, count, ...(why === undefined ? {} : { why }) }))
+
+const failuresToKeep = ({ failed, blocked, givenUp, failures, retry }: GroupFailures) => ({
+  ...(failed === undefined ? {} : { failed }),
+  ...(blocked === undefined ? {} : { blocked }),
+  ...(givenUp === undefined ? {} : { givenUp }),
+  failures: failures.map(failure => ({ ...failure })),
+  ...(retry && { retry }),
+})
+
+/**
+ * Converts the content of state.json to the saved state of the core. Drops the failures and moves of groups from before the last
+ * reboot, because the reboot has stopped all groups on this node.
+ */
+export function savedOf(
+  { known, epochCeiling, standby, newestData, halts, failures, moves, exempt, suspension }: StoredSaved,
+  now: Clocks,
+): Saved {
+  const failed = failures?.boot === now.boot ? failures.groups : []
+  const moved = moves?.boot === now.boot ? moves.groups : []
+  return {
+    ...(known && { known }),
+    epochCeiling,
+    standby,
+    newestData: newestData as GroupName[],
+    halts: new Map(
+      halts.map(({ group, count, why }): [GroupName, Halt] => [
+        group as GroupName,
+        { count, ...(why === undefined ? {} : { why }) },
+      ]),
+    ),
+    failures: new Map(
+      failed.map(({ group, failed, blocked, givenUp, failures, retry }): [GroupName, GroupFailures] => [
+        group as GroupName,
+        { failed, blocked, givenUp, failures, ...(retry && { retry }) },
+      ]),
+    ),
+    moves: new Map(
+      moved.map(({ group, owner, counter, minter, by, because }): [GroupName, Assignment] => [
+        group as GroupName,
+        { owner: owner as NodeId, epoch: { counter, minter: minter as NodeId }, by, because },
+      ]),
+    ),
+    ...(exempt && { exempt: exempt as NodeId[] }),
+    ...(suspension && { suspension: restoredSuspension(suspension, now) }),
+  }
+}
+
+export const storedSuspension = (
+  { epoch, groups, promises, ...rest }: OwnSuspension,
+  writtenAt: Clocks,
+): StoredSuspension => ({
+  ...rest,
+  ...epoch,
+  groups: [...groups],
+  promises: promises.map(({ node, reported }) => ({ node, ...reportToKeep(reported) })),
+  writtenAt,
+})
+
+const reportToKeep = ({ epoch, groups, disarmedEndMs, maintainedEndMs }: Suspension): StoredReport => {
+  return { ...epoch, groups: [...groups], disarmedEndMs, maintainedEndMs }
+}
+
+export function restoredSuspension(kept: StoredSuspension, now: Clocks): OwnSuspension {
+  const { writtenAt, boundEndMs, promises, disarmedWhy, maintainedWhy } = kept
+  const passedMs = Math.max(0, now.wallMs - writtenAt.wallMs)
+  const end = (endMs: number): number => {
+    if (endMs === 0 || now.boot === writtenAt.boot) return endMs
+    return Math.max(0, now.monotonicMs + endMs - writtenAt.monotonicMs - passedMs)
+  }
+  const restoredReport = ({ counter, minter, groups, disarmedEndMs, maintainedEndMs }: StoredReport): Suspension => ({
+    epoch: { counter, minter: minter as NodeId },
+    groups: groups as GroupName[],
+    disarmedEndMs: end(disarmedEndMs),
+    maintainedEndMs: end(maintainedEndMs),
+  })
+  return {
+    ...restoredReport(kept),
+    boundEndMs: end(boundEndMs),
+    promises: promises.map(({ node, ...reported }) => ({ node: node as NodeId, reported: restoredReport(reported) })),
+    ...(disarmedWhy === undefined ? {} : { disarmedWhy }),
+    ...(maintainedWhy === undefined ? {} : { maintainedWhy }),
+  }
+}

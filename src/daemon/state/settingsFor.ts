@@ -1,0 +1,62 @@
+/** The parts of the settings that the core, the heartbeat process and `cl_status hbparameter` need. */
+import type { BeatSettings } from '../../beat/lines.ts'
+import type { Keys, Settings } from '../../config/settings.ts'
+import type { ClusterConfig } from '../../core/events.ts'
+import { version } from '../host/options.ts'
+import { serviceAddresses } from '../network/interfaces.ts'
+
+export const coreConfig = (settings: Settings, oldFiles = false): ClusterConfig => ({
+  self: settings.self,
+  nodes: settings.nodes,
+  witness: settings.witness,
+  timing: settings.timing,
+  groups: settings.groups,
+  autoFailback: settings.autoFailback,
+  fencing: settings.fences.size > 0,
+  ...(settings.reversed && { reversed: true }),
+  splitPolicy: settings.splitPolicy,
+  unfencedTakeover: settings.unfencedTakeover !== false,
+  pings: settings.pings.map(({ name }) => name),
+  deadpingMs: settings.deadpingMs,
+  ipfail: settings.ipfail,
+  configDigest: settings.configDigest,
+  groupsDigest: settings.groupsDigest,
+  oldFiles,
+})
+
+/** What tandemd sends to the heartbeat process, which does not read the configuration files itself. */
+export function heartbeatSettings(settings: Settings, gen: number, genGuessed: boolean): BeatSettings {
+  const { clusterName, self, nodes, timing, links, keys, groups } = settings
+  return {
+    clusterName,
+    self,
+    nodes,
+    timing,
+    links,
+    gen,
+    genGuessed,
+    keys: heartbeatKeys(keys),
+    groups: groups.map(group => group.name),
+    avoid: groups.flatMap(serviceAddresses).map(({ address }) => address),
+  }
+}
+
+/** The keys in hexadecimal, for the heartbeat process. Undefined if there are none: that process then keeps its current keys. */
+export function heartbeatKeys({ send, secrets }: Keys): BeatSettings['keys'] {
+  const written = [...secrets].map(([id, secret]) => [id, Buffer.from(secret).toString('hex')] as const)
+  return written.length === 0 ? undefined : { send, secrets: Object.fromEntries(written) }
+}
+
+/** The value in ha.cf, or the default, in the format of `cl_status hbparameter`. */
+export function parameterOf(settings: Settings, name: string): string | undefined {
+  const { keepaliveMs, warntimeMs, deadtimeMs, initdeadMs } = settings.timing
+  const defaults: Readonly<Record<string, string>> = {
+    keepalive: `${keepaliveMs}ms`,
+    warntime: `${warntimeMs}ms`,
+    deadtime: `${deadtimeMs}ms`,
+    initdead: `${initdeadMs}ms`,
+    auto_failback: settings.autoFailback ? 'on' : 'off',
+    hbversion: version,
+  }
+  return settings.directives.get(name) ?? defaults[name]
+}

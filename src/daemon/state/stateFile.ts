@@ -1,0 +1,196 @@
+/** state.json in the state folder: what must survive a restart. It is written whole, synced, and renamed into place. */
+import { mkdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import * as v from 'valibot'
+import { nowMs, withTimeLimit } from '../../system/clock.ts'
+import { writeDurably } from '../../system/durableFiles.ts'
+import { setAside } from '../../system/storedFile.ts'
+import { isJsonObject, withBothNames, withPresentNames } from './firstNames.ts'
+import { savedSchema } from './savedState.ts'
+
+/**
+ * The format of state.json. To change it: raise `version`, and go on reading all earlier versions, because an upgraded node starts
+ * with its old state. Raise `readableBy` only if an older tandem would misread the new format.
+ */
+const format = { version: 2, readableBy: 1 }
+
+/**
+ * The version fields of state.json. Every version of Tandem reads them first, so their meaning must never change. They are
+ * optional, because early versions of Tandem did not write them.
+ */
+const Format = v.object({
+  version: v.optional(v.pipe(v.number(), v.safeInteger()), 1),
+  readableBy: v.optional(v.pipe(v.number(), v.safeInteger()), 1),
+})
+
+const StoredState = v.object({
+  /** Counts the starts of the heartbeat process, so that peers notice a restart. Heartbeat called it hb_generation. */
+  generation: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
+  /** The same count of each peer, from its last heartbeat that this node could read. */
+  peers: v.optional(v.array(v.object({ node: v.string(), generation: v.number() }))),
+  ...savedSchema,
+})
+export type StoredState = v.InferOutput<typeof StoredState>
+
+export interface StateFile {
+  readonly kept: StoredState
+  /** What was wrong with the file at the start, in words; undefined: nothing, or there was no file. */
+  readonly trouble: string | undefined
+  /**
+   * Why this node must not start with this state folder, in words: a later version of tandem wrote the file, and this version
+   * would overwrite it.
+   */
+  readonly refused: string | undefined
+  /**
+   * True if state.json was missing or unreadable. Then this node does not know how often its heartbeat process has started (the
+   * generation), and a peer that remembers the number may correct it.
+   */
+  readonly guessed: boolean
+  /**
+   * Writes the change to state.json. Rejects if the write fails, or is not done after `withinMs` (a disk that hangs returns no
+   * error). The change may still be written later. Writes happen one after the other, each completely or not at all.
+   */
+  save(change: Partial<StoredState>, withinMs?: number): Promise<void>
+  /** Calls `tell` for each write that fails or takes too long. A later call of `watch` replaces `tell`. */
+  watch(tell: (why: string) => void): void
+  /** Tests the disk by rewriting state.json, unless a write has just succeeded. Returns the error text; undefined: success. */
+  test(): Promise<string | undefined>
+}
+
+/** The time limit for a write of state.json. It is long, because a write can take seconds on a busy disk. */
+const writeLimitMs = 5_000
+/** The time limit for the test write of `tandem status`. It is short, because an operator waits for the result. */
+const testLimitMs = 2_000
+/** For this long after a successful write, `test` assumes that the state folder is writable, and does not write again. */
+const testedForMs = 5_000
+const silent = 'the disk does not answer'
+
+/**
+ * Reads state.json. Never rejects: if the state file cannot be read, the node starts with an empty state, and `trouble` has the
+ * reason.
+ */
+export async function openStateFile(stateDir: string): Promise<StateFile> {
+  const file = join(stateDir, 'state.json')
+  const found = await load(stateDir, file)
+  let kept = found.kept
+  /** Changes that are not on disk yet, including those of a failed write. The next write contains them. */
+  let owed: Partial<StoredState> = {}
+  let last: Promise<void> = Promise.resolve()
+  /**
+   * The next write, which waits for the running one. All new changes join it, so that writes do not pile up while the disk hangs.
+   */
+  let next: Promise<void> | undefined
+  let writtenAtMs = Number.NEGATIVE_INFINITY
+  let failed: (why: string) => void = () => undefined
+
+  async function write(): Promise<void> {
+    next = undefined
+    const writing = owed
+    const all = { ...kept, ...writing }
+    const work = writeDurably(file, `${JSON.stringify(withBothNames({ ...format, ...all }))}\n`)
+    withTimeLimit(work, writeLimitMs, silent).catch((error: Error) => failed(error.message))
+    await work
+    kept = all
+    writtenAtMs = nowMs()
+    if (owed === writing) owed = {}
+  }
+
+  function save(change: Partial<StoredState>, withinMs = writeLimitMs): Promise<void> {
+    owed = { ...owed, ...change }
+    next ??= last.then(write)
+    last = next.catch(() => undefined) // a failed write must not fail the next one
+    return withTimeLimit(next, withinMs, silent)
+  }
+
+  return {
+    get kept() {
+      return kept
+    },
+    trouble: found.trouble,
+    refused: found.refused,
+    guessed: found.fresh,
+    save,
+    watch(tell) {
+      failed = tell
+    },
+    async test() {
+      if (nowMs() - writtenAtMs < testedForMs) return undefined
+      return save({}, testLimitMs).then(
+        () => undefined,
+        (error: Error) => error.message,
+      )
+    },
+  }
+}
+
+const nothing: StoredState = { generation: 0, epochCeiling: 0, standby: false, newestData: [], halts: [] }
+
+interface Found {
+  readonly kept: StoredState
+  readonly fresh: boolean
+  readonly trouble?: string
+  readonly refused?: string
+}
+
+async function load(stateDir: string, file: string): Promise<Found> {
+  try {
+    await mkdir(stateDir, { recursive: true, mode: 0o750 })
+    const found = JSON.parse(await readFile(file, 'utf8'))
+    const { version, readableBy } = v.parse(Format, found)
+    if (readableBy > format.version) return { kept: nothing, fresh: true, refused: tooNew(file, version) }
+    const { kept, lost, unknown } = readable(withPresentNames(found))
+    // A later version has said that its new fields may be ignored. It finds them in the copy, if it is installed again.
+    const isLater = version > format.version
+    const faults = [...lost, ...(isLater ? [] : unknown.map(path => `${path}: unknown to this version of Tandem`))]
+    const copy = lost.length + unknown.length > 0 && (await setAside(file))
+    if (faults.length === 0) return { kept, fresh: false }
+    const trouble = `${file}: ${faults.join('; ')}; these values are reset, as on a new node, and all others are kept; ${copy}`
+    return { kept, fresh: kept.generation === 0, trouble }
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { kept: nothing, fresh: true }
+    const why = error instanceof Error ? error.message : String(error)
+    return {
+      kept: nothing,
+      fresh: true,
+      trouble: `${file}: ${why}; this node starts as if it were new: it no longer knows which groups operators have stopped; ${await setAside(file)}`,
+    }
+  }
+}
+
+/**
+ * Reads each value separately. So one unreadable value does not make this node lose the others, for example which groups
+ * operators have stopped.
+ */
+function readable(found: Readonly<Record<string, unknown>>): {
+  readonly kept: StoredState
+  readonly lost: readonly string[]
+  readonly unknown: readonly string[]
+} {
+  const read = Object.entries(StoredState.entries).map(
+    ([name, schema]) => [name, v.safeParse(schema, found[name])] as const,
+  )
+  const values = read.flatMap(([name, { success, output }]) =>
+    success && output !== undefined ? [[name, output]] : [],
+  )
+  const known = { ...found, ...Object.fromEntries(values) }
+  const strange = Object.keys(found).filter(name => !(name in StoredState.entries || name in Format.entries))
+  return {
+    kept: { ...nothing, ...Object.fromEntries(values) },
+    unknown: [...strange, ...droppedFields(found, known, '')],
+    lost: read.flatMap(([name, { issues }]) => (issues === undefined ? [] : [`${name}: ${issues[0].message}`])),
+  }
+}
+
+/** The paths of the fields that parsing has left out, because the schema does not know them. */
+function droppedFields(found: unknown, parsed: unknown, path: string): string[] {
+  if (Array.isArray(found) && Array.isArray(parsed))
+    return found.flatMap((one, at) => droppedFields(one, parsed[at], `${path}[${at}]`))
+  if (!isJsonObject(found) || !isJsonObject(parsed)) return []
+  return Object.entries(found).flatMap(([name, one]) => {
+    const inner = path === '' ? name : `${path}.${name}`
+    return name in parsed ? droppedFields(one, parsed[name], inner) : [inner]
+  })
+}
+
+const tooNew = (file: string, version: number): string =>
+  `${file} has format version ${version}, but this tandem reads only versions up to ${format.version}: install the later tandem that wrote it, or remove the file. If you remove it, this node forgets which groups operators have stopped, and which groups have their newest data here`

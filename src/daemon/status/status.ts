@@ -1,0 +1,327 @@
+/** Builds the answer of `tandem status` from the state of the core (`cluster.ts`) and other facts of the daemon. Pure. */
+import type { DataReport } from '../../agents/base/agent.ts'
+import { leaseSeconds } from '../../common/lease.ts'
+import { fencedText } from '../../common/reasons.ts'
+import type { Group, GroupName, NodeId } from '../../common/types.ts'
+import { type ShortNames, withShortNames } from '../../config/shortNames.ts'
+import { deadtimeForDelay } from '../../config/timing.ts'
+import { otherLines } from '../../core/changedFiles.ts'
+import { shortagesOf } from '../../core/hosting.ts'
+import { differing } from '../../core/learn.ts'
+import { differsText, pushAdvice } from '../../core/noteText.ts'
+import { stoppedText } from '../../core/operatorStops.ts'
+import type { Cluster } from '../../core/step.ts'
+import { disarmText } from '../../core/suspensionOrders.ts'
+import { isExempt } from '../../core/votes.ts'
+import type { Hearing } from '../../membership/beatStats.ts'
+import type { Peer } from '../../membership/membership.ts'
+import type {
+  GroupStatus,
+  HearingStatus,
+  LinkStatus,
+  NodeStatus,
+  Status,
+  StatusProblem,
+} from '../../protocol/status.ts'
+import { type GroupSurroundings, groupStatus } from '../../views/groupStatus.ts'
+import { suspendedStatus, suspensionProblems } from '../../views/suspended.ts'
+import { downText, isDown, isWell } from '../../views/verdicts.ts'
+import type { ClosedLink, Listening } from '../heartbeat/linkStatus.ts'
+import type { Verdict } from '../network/rehearse.ts'
+import { hearingOf, noPeerHeard } from './hearing.ts'
+import { cutWarningOf, rehearsalProblems } from './outlook.ts'
+import { pingStatus, standingProblems } from './standing.ts'
+
+/** The facts for `tandem status` that are not part of the state of the core (`cluster.ts`). */
+export interface Surroundings extends GroupSurroundings {
+  readonly version: string
+  readonly shortNames?: ShortNames | undefined
+  readonly clusterName: string
+  readonly time: Date
+  readonly beat: Status['beat']
+  readonly links: (peer: NodeId) => readonly LinkStatus[]
+  /** Which nodes the peers hear; undefined: the heartbeat process gave no answer. */
+  readonly hearing: Hearing | undefined
+  readonly closedLinks: readonly ClosedLink[]
+  readonly ears: Listening
+  /** Reports of heartbeats that arrive, but that this node refuses because of a mistake in a configuration file. */
+  readonly troubles: readonly StatusProblem[]
+  /** Problems of the network that clients use, for example a `ping` program that fails, or an interface without carrier. */
+  readonly outside: readonly string[]
+  /** What the last rehearsal of a take-over has found on this node. */
+  readonly rehearsed?: Verdict | undefined
+  readonly lowestLeaseS: number | undefined
+  readonly drbd?: Status['drbd']
+  readonly drbdProblems?: readonly StatusProblem[]
+  /** Other problems, for example in the configuration files, or reasons why a group could not start here. Listed last. */
+  readonly standing: readonly StatusProblem[]
+  /** Why the last write to the state folder failed. */
+  readonly diskWhy: string | undefined
+  /** The error of a test write to the state folder just now. The core itself notices the fault only when it next saves. */
+  readonly unwritable?: string | undefined
+  /** Why tandemd does not use the present configuration files; undefined: it uses them. */
+  readonly notInForce?: StatusProblem | undefined
+  /** The last reports of resources with data of their own, such as a replicated database. The key is the name of the resource. */
+  readonly told?: ReadonlyMap<string, DataReport & { readonly group: GroupName }>
+}
+
+export function statusOf(c: Cluster, around: Surroundings): Status {
+  const all = [selfStatus(c, around), ...[...c.members.peers.values()].map(peer => peerStatus(c, peer, around))]
+  const nodes = all.map(node => (node.name === c.config.witness ? { ...node, witness: true as const } : node))
+  nodes.sort((a, b) => (a.name < b.name ? -1 : 1))
+  const groups = c.config.groups.map(group =>
+    withNames(withCutWarning(c, group, withData(groupStatus(c, group, around), around)), around),
+  )
+  const hearing = around.hearing && heard(c, around, around.hearing)
+  const problems = [
+    ...(around.notInForce ? [around.notInForce] : []),
+    ...suspensionProblems(c),
+    ...standingProblems(c, around.nowMs),
+    ...liveProblems(c, around),
+    ...cutProblems(hearing),
+    ...rehearsalProblems(c, around.rehearsed),
+    ...(around.drbdProblems ?? []),
+    ...dataProblems(around),
+    ...around.standing,
+  ].map(one => (around.shortNames ? { ...one, text: withShortNames(one.text, around.shortNames) } : one))
+  const { keepaliveMs, warntimeMs, deadtimeMs, initdeadMs } = c.config.timing
+  const state = groups.some(isDown)
+    ? 'down'
+    : nodes.some(isTroubled) || !groups.every(isWell) || problems.some(p => p.level === 'error')
+      ? 'degraded'
+      : 'ok'
+  const s = (ms: number): number => ms / 1000
+  const suspended = suspendedStatus(c, around.nowMs, around.time)
+  return {
+    schema: 'tandem/status/v1',
+    version: around.version,
+    cluster: around.clusterName,
+    node: c.config.self,
+    time: around.time.toISOString(),
+    state,
+    headline: headlineOf(c, state, nodes, groups, problems),
+    problems,
+    timing: {
+      keepaliveS: s(keepaliveMs),
+      warntimeS: s(warntimeMs),
+      deadtimeS: s(deadtimeMs),
+      initdeadS: s(initdeadMs),
+    },
+    autoFailback: c.config.autoFailback,
+    nodes,
+    groups,
+    ...(suspended && { suspended }),
+    pings: pingStatus(c, around.nowMs),
+    ...(hearing && { hearing }),
+    ...(around.drbd && around.drbd.length > 0 && { drbd: around.drbd }),
+    beat: around.beat,
+    lease: {
+      seconds: leaseSeconds(c.config.timing),
+      ...(around.lowestLeaseS === undefined ? {} : { remainingS: around.lowestLeaseS }),
+    },
+  }
+}
+
+function withNames(status: GroupStatus, { shortNames }: Surroundings): GroupStatus {
+  if (!shortNames || !status.line.some(resource => shortNames.has(resource))) return status
+  const shortLine = status.line.map(resource => shortNames.get(resource) ?? resource)
+  return { ...status, shortLine, ...(status.why !== undefined && { why: withShortNames(status.why, shortNames) }) }
+}
+
+function withCutWarning(c: Cluster, group: Group, status: GroupStatus): GroupStatus {
+  const cutWarning = cutWarningOf(c, group, status.on)
+  return cutWarning === undefined ? status : { ...status, cutWarning }
+}
+
+function withData(status: GroupStatus, { told = new Map() }: Surroundings): GroupStatus {
+  const own = [...told.values()].filter(({ group }) => group === status.name)
+  if (own.length === 0) return status
+  const dataTexts = own.flatMap(({ ifDies }) => ifDies ?? [])
+  const ifDies = status.on.length > 0 ? [status.ifDies, ...dataTexts].join('; data: ') : status.ifDies
+  return { ...status, ifDies, data: own.flatMap(({ lines }) => lines) }
+}
+
+const dataProblems = ({ told = new Map() }: Surroundings): StatusProblem[] =>
+  [...told].flatMap(([resource, { problems }]) =>
+    problems.map((text: string) => ({ level: 'error' as const, code: 'DATA', text: `${resource}: ${text}` })),
+  )
+
+function heard({ config, members }: Cluster, { nowMs, ears }: Surroundings, hearing: Hearing): HearingStatus {
+  const { self, nodes, timing } = config
+  return hearingOf({ self, nodes, timing, forMs: nowMs - members.bornAtMs, hearing, ears })
+}
+
+const cutProblems = (hearing: HearingStatus | undefined): readonly StatusProblem[] =>
+  (hearing?.cuts ?? []).map(({ kind, text, fix }) => ({
+    level: 'error',
+    code: kind === 'one-way' ? 'ONE-WAY' : 'CUT',
+    text,
+    fix,
+  }))
+
+const isTroubled = (node: NodeStatus): boolean => node.state !== 'up' || node.standby || node.leaving
+
+function headlineOf(
+  c: Cluster,
+  state: Status['state'],
+  nodes: readonly NodeStatus[],
+  groups: readonly GroupStatus[],
+  problems: readonly StatusProblem[],
+): string {
+  if (state === 'ok') return 'all well'
+  const down = downText(groups)
+  if (down !== undefined) return `DOWN: ${down}`
+  if (c.config.oldFiles) return `DEGRADED: ${c.config.self} ${oldFilesText}`
+  const node = nodes.find(isTroubled)
+  if (node !== undefined) return `DEGRADED: ${node.name} is ${conditionOf(c, node)}`
+  if (c.standing.disarmed) return `DEGRADED: fail-over ${disarmText(c)}`
+  const group = groups.find(one => !isWell(one))
+  if (group?.state === 'alone') return `DEGRADED: ${group.name} runs, but no other node could take it`
+  if (group?.state === 'halted') return `DEGRADED: ${stoppedText(c, group.name as GroupName)}`
+  if (group?.state === 'running') return `DEGRADED: ${group.name} might run on both ${group.on.join(' and ')}`
+  if (group !== undefined) return `DEGRADED: ${group.name} is ${group.state}`
+  return `DEGRADED: ${problems.find(problem => problem.level === 'error')?.text ?? 'see below'}`
+}
+
+function conditionOf(c: Cluster, node: NodeStatus): string {
+  if (c.members.peers.get(node.name as NodeId)?.left === true) return 'shut down'
+  if (node.state === 'unseen') return 'not heard yet'
+  if (node.state !== 'up') return node.state
+  return node.standby ? 'in standby' : 'shutting down'
+}
+
+const oldFilesText = 'uses an older copy of its configuration files, because the current ones have errors'
+
+function selfStatus(c: Cluster, around: Surroundings): NodeStatus {
+  const why = c.disk.writable
+    ? c.config.oldFiles && oldFilesText
+    : `the state folder cannot be written (${around.diskWhy ?? 'unknown'}): this node takes over no groups until that is repaired`
+  return {
+    name: c.config.self,
+    state: why ? 'sick' : 'up',
+    here: true,
+    ...(why && { why }),
+    standby: c.standby,
+    leaving: c.leaving !== undefined,
+    realtime: around.beat.realtime,
+    links: [],
+  }
+}
+
+function peerStatus(c: Cluster, peer: Peer, around: Surroundings): NodeStatus {
+  const trace = c.members.traces.get(peer.node)!
+  const silentS = round((around.nowMs - trace.heardAtMs) / 1000)
+  const sick = peer.health === 'up' && (peer.sick || peer.report?.unwritable === true || peer.report?.oldFiles === true)
+  const why = whyOf(c, peer, silentS)
+  return {
+    name: peer.node,
+    state: sick ? 'sick' : peer.health,
+    here: false,
+    ...(why === undefined ? {} : { why }),
+    ...(peer.health === 'dead' && { death: deathOf(c, peer) }),
+    standby: peer.report?.standby ?? false,
+    leaving: peer.health !== 'dead' && (peer.report?.leaving ?? false),
+    ...(peer.gen > 0 ? { generation: peer.gen } : {}),
+    silentS,
+    managerAgeS: round((around.nowMs - trace.saidAtMs) / 1000),
+    realtime: peer.realtime,
+    links: peer.left ? [] : around.links(peer.node),
+  }
+}
+
+function deathOf(c: Cluster, peer: Peer): NonNullable<NodeStatus['death']> {
+  if (peer.left) return 'left'
+  if (peer.fenced) return 'fenced'
+  if ((c.standing.silences.get(peer.node) ?? 'free') === 'free') return 'believed'
+  return isExempt(c, c.config.self) ? 'barred' : 'doubted'
+}
+
+function whyOf(c: Cluster, peer: Peer, silentS: number): string | undefined {
+  const { timing } = c.config
+  if (peer.left) return 'was shut down, and had stopped its groups before'
+  if (peer.health === 'dead' && peer.gen === 0)
+    return `no heartbeat since tandemd started on this node, for longer than initdead (${timing.initdeadMs / 1000} s)`
+  if (peer.health === 'dead')
+    return `no heartbeat for ${silentS} s, longer than deadtime (${timing.deadtimeMs / 1000} s)${peer.fenced ? `; ${fencedText(peer.fenced)}` : ''}`
+  if (peer.health === 'late')
+    return `no heartbeat for ${silentS} s, longer than warntime; it counts as dead after ${timing.deadtimeMs / 1000} s`
+  if (peer.health === 'unseen')
+    return `no heartbeat since tandemd started on this node; it counts as dead after initdead (${timing.initdeadMs / 1000} s)`
+  if (peer.sick) return 'its heartbeats arrive, but its tandemd does not respond'
+  if (peer.report?.unwritable === true) return 'cannot write its state folder, and takes over no groups'
+  if (peer.report?.oldFiles === true) return `${oldFilesText}; to see the errors, type there: tandem check`
+  return undefined
+}
+
+const round = (value: number): number => Math.round(value * 10) / 10
+
+/**
+ * Warns if the heartbeat process was recently delayed so much that a somewhat longer delay would make the peers declare this node
+ * dead. To be safe, deadtime must be at least five times the longest delay, plus one keepalive.
+ */
+function delayProblem(c: Cluster, { lateMaxMs, realtime }: Status['beat']): StatusProblem | undefined {
+  const { keepaliveMs, deadtimeMs } = c.config.timing
+  const needMs = deadtimeForDelay(keepaliveMs, lateMaxMs)
+  if (needMs <= deadtimeMs) return undefined
+  const text = `in the last hour, the heartbeat process of this node was delayed by up to ${lateMaxMs} ms: with a deadtime of ${deadtimeMs / 1000} s the other nodes might consider this node dead although it runs`
+  const fix = `write deadtime ${Math.ceil(needMs / 1000)} or more in ha.cf${realtime ? '' : ', or allow the heartbeat process to use real-time priority'}`
+  return { level: 'warning', code: 'LATE', text, fix }
+}
+
+function liveProblems(c: Cluster, around: Surroundings): StatusProblem[] {
+  const found: StatusProblem[] = []
+  if (around.beat.state === 'down')
+    found.push({
+      level: 'error',
+      code: 'BEAT',
+      text: 'the heartbeat process of this node does not answer: after deadtime the other nodes consider this node dead',
+      fix: 'type: systemctl restart tandem-beat; if that does not help, see: journalctl -u tandem-beat',
+    })
+  for (const { node, health, report } of c.members.peers.values()) {
+    if (health !== 'up' || report === undefined) continue
+    for (const says of shortagesOf(report))
+      found.push({
+        level: 'warning',
+        code: 'ROOM',
+        text: `${node} ${says}, so groups move there only if no other node can run them`,
+      })
+  }
+  for (const peer of c.members.peers.values()) {
+    const what = peer.health === 'up' || peer.health === 'late' ? differing(c, peer.report) : undefined
+    if (what === undefined) continue
+    const text = differsText(peer.node, what, otherLines(c, peer))
+    found.push({ level: 'error', code: 'DIFFERS', text, ...(what !== 'nodes' && { fix: pushAdvice }) })
+  }
+  const silence = around.beat.state === 'up' ? noPeerHeard(c, around.nowMs, around.ears) : undefined
+  if (silence !== undefined) found.push({ level: 'error', code: 'SILENCE', ...silence })
+  if (c.disk.writable && around.unwritable !== undefined)
+    found.push({
+      level: 'error',
+      code: 'DISK',
+      text: `the state folder cannot be written (${around.unwritable}): this node cannot take over groups`,
+      fix: 'make room on that disk, or repair it',
+    })
+  const late = delayProblem(c, around.beat)
+  if (late !== undefined) found.push(late)
+  found.push(...around.troubles)
+  for (const text of around.outside) found.push({ level: 'warning', code: 'NETWORK', text })
+  for (const { name, why } of around.closedLinks)
+    found.push({ level: 'error', code: 'LINK', text: `no heartbeats over ${name}: ${why}` })
+  for (const peer of c.members.peers.values()) {
+    if (peer.health !== 'up') continue
+    // The witness (a third node that only votes) need not be on every link: often one is a cable between the two other nodes.
+    const hasAllLinks = peer.node !== c.config.witness && c.config.self !== c.config.witness
+    const settled = hasAllLinks && around.nowMs - peer.upSinceMs > c.config.timing.deadtimeMs
+    for (const { name, state } of around.links(peer.node)) {
+      if (state === 'up' || (state === 'unseen' && !settled)) continue
+      if (around.closedLinks.some(closed => closed.name === name)) continue
+      found.push({
+        level: 'error',
+        code: 'LINK',
+        text: `no heartbeats from ${peer.node} over ${name}`,
+        fix: 'check the cable, the switch and the firewall',
+      })
+    }
+  }
+  return found
+}

@@ -1,0 +1,278 @@
+/**
+ * Finds the problems of the cluster that people must be told of ("conditions"), and writes the alert messages about them. A message
+ * says first what happened, then the present state, then what to do. Pure.
+ */
+
+import { isFailure } from '../../common/reasons.ts'
+import type { GroupName, NodeId } from '../../common/types.ts'
+import { longSpan } from '../../core/note.ts'
+import type { Cluster } from '../../core/step.ts'
+import type { HistoryRecord } from '../../protocol/record.ts'
+import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../protocol/status.ts'
+import { isDown, isServing } from '../../views/verdicts.ts'
+
+/** The kinds of conditions, the most important first. The subject of a message is about the most important condition in it. */
+const kinds = ['twice', 'down', 'moved', 'dead', 'unfit', 'alone', 'fence', 'link', 'suspended'] as const
+
+export interface Condition {
+  readonly kind: (typeof kinds)[number]
+  /** The group, node or link that has the problem. `kind` and `about` together identify the condition. */
+  readonly about: string
+  /** What follows `about` in a sentence, for example "runs on beta (alpha died)". */
+  readonly text: string
+  readonly why?: string
+  readonly fix?: string
+  /** The condition is reported after it has lasted for this time. */
+  readonly forMs: number
+  /** The node that has to report the condition. Undefined: the first node that can send messages. */
+  readonly by?: NodeId
+}
+
+export const keyOf = ({ kind, about }: Condition): string => `${kind} ${about}`
+
+const minuteMs = 60_000
+
+/**
+ * Turns a history record into a condition to report. This is for brief events that the status may no longer show: a group has moved
+ * because of a failure, or ran on two nodes for a moment.
+ */
+export function conditionOf({ code, group, peer, move, node }: HistoryRecord): Condition | undefined {
+  if (code === 'both-hold' && group !== undefined && peer !== undefined) {
+    const text = `ran on ${[node, peer].sort().join(' and ')} at the same time`
+    const fix = `check the data of ${group}`
+    return { kind: 'twice', about: group, text, fix, forMs: 0, by: [node, peer].sort()[0] as NodeId }
+  }
+  // Report only moves that a failure caused. Skip an old move that this node has only now learnt of (`earlier`): the nodes that
+  // were up at that time have reported it.
+  if (code !== 'assigned' || group === undefined || move === undefined || move.earlier || !isFailure(move.rule)) return
+  return { kind: 'moved', about: group, text: `runs on ${move.to} (${move.because})`, forMs: 0, by: move.epoch.minter }
+}
+
+/**
+ * Returns all problems that exist now and may need an alert, the most important first.
+ * @param recorded brief events from the history (see `conditionOf`) that were not reported yet.
+ */
+export function conditionsOf(c: Cluster, status: Status, recorded: readonly Condition[], nowMs: number): Condition[] {
+  const runs = (about: string): boolean => status.groups.some(group => group.name === about && isServing(group))
+  const found = [
+    ...recorded.filter(({ kind, about }) => kind !== 'moved' || runs(about)),
+    ...status.groups.flatMap(group => groupCondition(c, status, group)),
+    ...status.nodes.flatMap(node => (node.here ? [] : nodeConditions(c, node))),
+    ...endingSuspension(c, nowMs),
+  ]
+  return found.sort((a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind))
+}
+
+function groupCondition(c: Cluster, { nodes }: Status, group: GroupStatus): readonly Condition[] {
+  const { name: about, state, on, why, fix } = group
+  if (state === 'halted' || c.standing.maintained.has(about as GroupName)) return []
+  const details = { about, ...(why === undefined ? {} : { why }), ...(fix === undefined ? {} : { fix }) }
+  if (state === 'stuck') return [{ kind: 'down', ...details, text: `runs only in part on ${on.join(', ')}`, forMs: 0 }]
+  if (state === 'blocked' || state === 'failed') return [{ kind: 'down', ...details, text: 'is DOWN', forMs: 0 }]
+  if (isDown(group)) return [{ kind: 'down', ...details, text: 'is DOWN', forMs: minuteMs }]
+  // Report that the group cannot fail over only if the cause is not obvious. A dead or sick node gets its own alert, and standby,
+  // shutdown and disarm are orders of an operator.
+  const isExplained = c.standing.disarmed || nodes.some(node => node.state !== 'up' || node.standby || node.leaving)
+  if (state !== 'alone' || isExplained) return []
+  return [{ kind: 'alone', ...details, text: 'cannot fail over to another node', forMs: minuteMs }]
+}
+
+function nodeConditions({ config, standing }: Cluster, node: NodeStatus): readonly Condition[] {
+  const { name: about, state, death, generation, why, fence } = node
+  const details = { about, ...(why === undefined ? {} : { why }) }
+  const lie = fence?.problems.find(({ code }) => code === 'NOT_OFF')
+  if (lie !== undefined) return [{ ...fenceCondition(config.self, about, lie), forMs: 0 }]
+  if (state === 'dead' && death !== 'left') {
+    const known = death === 'doubted' || death === 'barred' ? 'is unreachable, but might be alive' : 'died'
+    const text = generation === undefined ? 'is missing' : known
+    const fix = `repair ${about}, or the network to it; ${about} then joins the cluster by itself`
+    // After `tandem disarm`, wait 20 minutes before the alert: operators are probably working on the node or its links.
+    return [{ kind: 'dead', ...details, text, fix, forMs: standing.disarmed ? 20 * minuteMs : 0 }]
+  }
+  if (state === 'sick') return [{ kind: 'unfit', ...details, text: 'is unhealthy', forMs: minuteMs }]
+  if (state !== 'up') return []
+  const links = node.links
+    .filter(link => link.state === 'dead')
+    .map(link => ({
+      kind: 'link' as const,
+      about: linkBetween(link.name, config.self, about),
+      text: 'is dead',
+      fix: 'check the cable, the switch and the firewall',
+      forMs: minuteMs,
+      by: [config.self, about as NodeId].sort()[0]!,
+    }))
+  const [wrong] = fence?.problems ?? []
+  return wrong === undefined ? links : [...links, fenceCondition(config.self, about, wrong)]
+}
+
+/**
+ * The alert about a faulty power switch. It is sent only after 5 minutes, because the fault may pass: a failed test is repeated
+ * after 30 s, and some management boards wrongly answer "off" for 3 minutes after their server starts. The node that ran the test
+ * (`by`) sends the alert, because the other nodes do not know the result.
+ */
+const fenceCondition = (by: NodeId, node: string, { text: why, fix }: StatusProblem): Condition => ({
+  kind: 'fence',
+  about: switchOf(node),
+  text: 'is out of order',
+  why,
+  ...(fix === undefined ? {} : { fix }),
+  forMs: 5 * minuteMs,
+  by,
+})
+
+const switchOf = (node: string): string => `the power switch of ${node}`
+
+const linkBetween = (link: string, ...nodes: readonly [string, string]): string =>
+  `the heartbeat link ${link} between ${[...nodes].sort().join(' and ')}`
+
+const remindMs = 30 * minuteMs
+
+/**
+ * Reminds operators that a `tandem disarm` or `tandem maintenance` ends soon. The condition begins 30 minutes before the end and
+ * must last 20 minutes. So the reminder comes 10 minutes before the end, and a suspension of under 20 minutes gets none.
+ */
+function endingSuspension({ standing, suspension }: Cluster, nowMs: number): readonly Condition[] {
+  if (suspension === undefined) return []
+  const condition = (about: string, endMs: number, longer: string): readonly Condition[] => {
+    const text = `ends in ${longSpan(endMs - nowMs)}`
+    const fix = `if the work takes longer, type: ${longer}`
+    const by = suspension.epoch.minter
+    return endMs - nowMs > remindMs ? [] : [{ kind: 'suspended', about, text, fix, forMs: 20 * minuteMs, by }]
+  }
+  const groups = [...standing.maintained].join(', ')
+  return [
+    ...(standing.disarmed
+      ? condition('the suspension of fail-over', suspension.disarmedEndMs, 'tandem disarm --for 1h --reason WHY')
+      : []),
+    ...(groups === ''
+      ? []
+      : condition(`the maintenance of ${groups}`, suspension.maintainedEndMs, 'tandem maintenance on --for 1h')),
+  ]
+}
+
+/** What a message says about a condition that is over, such as "runs again on beta". Undefined: nothing is said about it. */
+function overText({ kind, about, text }: Condition, { groups, nodes, node: self }: Status): string | undefined {
+  const group = groups.find(({ name }) => name === about)
+  const node = nodes.find(({ name }) => name === about)
+  const on = group !== undefined && isServing(group) ? group.on.join(', ') : undefined
+  switch (kind) {
+    case 'twice':
+      return on && `runs only on ${on} again`
+    case 'down':
+      return on && `runs again on ${on}`
+    case 'moved':
+      return on === undefined || group?.by === 'operator' || text.startsWith(`runs on ${on} `)
+        ? undefined
+        : `runs on ${on} now`
+    case 'dead':
+      return node?.state === 'up' ? 'is back' : undefined
+    case 'unfit':
+      return node?.state === 'up' ? 'is healthy again' : undefined
+    case 'alone':
+      return group?.state === 'running' ? 'can fail over again' : undefined
+    case 'fence':
+      return nodes.some(
+        ({ name, state, fence }) => switchOf(name) === about && state === 'up' && !fence?.problems.length,
+      )
+        ? 'works again'
+        : undefined
+    case 'link':
+      return nodes.some(({ name, links }) =>
+        links.some(link => link.state === 'up' && linkBetween(link.name, self, name) === about),
+      )
+        ? 'works again'
+        : undefined
+    case 'suspended':
+      return undefined
+  }
+}
+
+export interface Message {
+  /** Unique. It stays the same when the message is sent again. */
+  readonly id: string
+  /** failure: something has happened. up: the trouble is over. test: `tandem alert test`. */
+  readonly type: 'failure' | 'up' | 'test'
+  /** The subject line. The prefix `tandem:` is added when the message is sent. */
+  readonly subject: string
+  readonly body: string
+  /** In milliseconds since 1970. */
+  readonly atMs: number
+  /** The groups and nodes that it is about. */
+  readonly about: readonly string[]
+}
+
+interface Text {
+  readonly subject: string
+  readonly body: string
+}
+
+/** A list in an alert message has at most this many lines. The rest is only counted: `and 5 more`. */
+const linesMax = 20
+
+/** The message about new problems. @param conditions at least one; the most important first. `when`: the local time. */
+export function begunText(conditions: readonly Condition[], status: Status, when: string): Text {
+  const [first] = conditions as [Condition, ...Condition[]]
+  const dead = conditions.find(({ kind }) => kind === 'dead')
+  // If a group is down or ran on two nodes, add the dead node to the subject as the cause. The text of a move names it already.
+  const cause = dead !== undefined && (first.kind === 'down' || first.kind === 'twice') ? ` (${sentence([dead])})` : ''
+  const alike = conditions.filter(({ kind, text }) => kind === first.kind && text === first.text)
+  const fixes = conditions.flatMap(({ fix }) => fix ?? [])
+  const happened = conditions.map(one => `${sentence([one])}${one.why === undefined ? '' : `: ${one.why}`}`)
+  return { subject: `${sentence(alike)}${cause}`, body: bodyOf(happened, status, when, fixes) }
+}
+
+/** The message about problems that are over. Undefined if none is needed, for example because an operator moved the group back. */
+export function endedText(conditions: readonly Condition[], status: Status, when: string): Text | undefined {
+  const over = conditions.flatMap(condition => {
+    const text = overText(condition, status)
+    return text === undefined ? [] : { ...condition, text }
+  })
+  const [first] = over
+  if (first === undefined) return undefined
+  const alike = over.filter(({ text }) => text === first.text)
+  const happened = over.map(one => sentence([one]))
+  const fixes = status.groups.flatMap(({ fix }) => fix ?? [])
+  return { subject: sentence(alike), body: bodyOf(happened, status, when, fixes) }
+}
+
+/** Joins conditions with the same text into one sentence: `web and db run on beta`, `web, db and 8 more run on beta`. */
+function sentence(alike: readonly Condition[]): string {
+  const names = alike.map(({ about }) => about)
+  const [first, second] = names as [string, string?]
+  const { text } = alike[0]!
+  if (second === undefined) return `${first} ${text}`
+  const several = text.replace(/^(?:runs|works|is)\b/, verb => (verb === 'is' ? 'are' : verb.slice(0, -1)))
+  return `${names.length === 2 ? `${first} and ${second}` : `${first}, ${second} and ${names.length - 2} more`} ${several}`
+}
+
+function bodyOf(happened: readonly string[], status: Status, when: string, fixes: readonly string[]): string {
+  const all = status.groups.map(groupLine)
+  const next = status.groups.map(({ ifDies }) => ifDies)
+  return [
+    `What happened (${when}):`,
+    ...listed(happened),
+    '',
+    'Now:',
+    ...listed(all),
+    '',
+    'If another node fails:',
+    ...listed(next),
+    '',
+    'What to do:',
+    ...listed([...fixes, `to see more, type on ${status.node}: tandem status`]),
+    '',
+  ].join('\n')
+}
+
+/** Formats a list for an alert message: indents the lines, drops duplicates, and shortens long lines and long lists. */
+function listed(lines: readonly string[]): readonly string[] {
+  const different = [...new Set(lines)].map(line => `  ${line.replace(/\s+/g, ' ').slice(0, 500)}`)
+  const more = different.length - linesMax
+  return more > 0 ? [...different.slice(0, linesMax), `  and ${more} more`] : different
+}
+
+function groupLine(group: GroupStatus): string {
+  const { name, state, on, why } = group
+  if (isServing(group)) return `${name} runs on ${on.join(', ')}`
+  return `${name} is ${state}${on.length > 0 ? ` on ${on.join(', ')}` : ''}${why === undefined ? '' : `: ${why}`}`
+}

@@ -1,0 +1,220 @@
+/**
+ * `tandem-drbd-fence`: the program that DRBD calls to ask about a peer to which it has no connection ("fence-peer" in drbd.conf).
+ * Until the program exits, DRBD freezes the I/O of the resource, or does not make it primary. Replaces Heartbeat's
+ * drbd-peer-outdater and dopd.
+ */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
+import { defaultRunDir } from '../../cli/frame/client.ts'
+import { readStatus } from '../../cli/status/statusCommand.ts'
+import type { GroupStatus, NodeStatus, Status } from '../../protocol/status.ts'
+import type { Terminal } from '../../system/terminal.ts'
+import { askAboutDisk } from './peerDisk.ts'
+
+const usage = `tandem-drbd-fence [-t SECONDS] [-p PEER] [-r RESOURCE] [--run-dir DIR]
+
+Tells DRBD whether its peer is dead, fenced, outdated or active. DRBD calls this
+program itself. Write in the configuration of DRBD:
+
+  disk { fencing resource-and-stonith; }    (DRBD 9: in the section net)
+  handlers { fence-peer "/usr/bin/tandem-drbd-fence"; }
+
+  -t SECONDS   how long to wait until the state of the peer is clear (default: 60).
+               If DRBD has frozen the disk and the peer sends no heartbeats, the
+               program waits up to 10 minutes, until the peer is switched off or sends
+               heartbeats again. If that happens later, tandemd unfreezes the disk.
+  -p PEER      host name of the peer (default: from DRBD)
+  -r RESOURCE  name of the DRBD resource (default: from DRBD)
+
+Exit codes, as defined by DRBD:
+  4  the disk of the peer is outdated, or the peer has "disk none" (DRBD 9)
+  5  the peer is dead, or silent and unable to take over
+  6  the peer is active, and can use its disk: DRBD does not promote the resource
+     here, and marks the disk of this node as outdated
+  7  the peer was fenced
+  1  unknown: DRBD keeps I/O frozen and does not promote the resource
+`
+
+/** Pause between two status requests to the daemon. */
+const retryMs = 250
+/** The longest time that this program waits. It is just below the 600 s after which its caller, drbdadm, gives up. */
+const longestMs = 590_000
+
+export async function drbdFence(words: readonly string[], terminal: Terminal): Promise<number> {
+  const options = readOptions(words, terminal.env)
+  if (typeof options === 'string') {
+    terminal.err(`${options}\n\n${usage}`)
+    return fenceCodes.unknown
+  }
+  if (options.help) {
+    terminal.out(usage)
+    return 0
+  }
+  const { peer, nodeId, resource, seconds, runDir } = options
+  const sinceMs = performance.now()
+  let untilMs = sinceMs + seconds * 1_000
+  let hasTold = false
+  const say = (text: string): void => terminal.err(`tandem-drbd-fence: ${resource}: ${text}\n`)
+  const end = (code: number, why: string): number => {
+    say(`${why}; exit code ${code}`) // log the reason here, because DRBD logs only the exit code
+    return code
+  }
+  const disk = await askAboutDisk({ resource, peer, nodeId }, terminal.env)
+  if (disk === 'none') return end(fenceCodes.outdated, noDisk(peer))
+  if (disk === 'disputed')
+    say(`the files of DRBD and the running DRBD disagree whether ${peer} has a disk; type: drbdadm adjust ${resource}`)
+  for (;;) {
+    const read = await readStatus(runDir)
+    const answer: FenceAnswer = read.ok
+      ? fenceAnswer(read.status, peer, resource, performance.now() - sinceMs, disk !== 'unknown')
+      : { later: fenceCodes.unknown, why: `tandemd does not answer: ${read.why}` }
+    if ('code' in answer) return end(answer.code, answer.why)
+    const nowMs = performance.now()
+    if (answer.untilOff) untilMs = Math.min(sinceMs + longestMs, Math.max(untilMs, nowMs + seconds * 1_000))
+    if (answer.untilOff && !hasTold) say(`${answer.why}; waits until it is off or heard again`)
+    hasTold ||= answer.untilOff === true
+    if (nowMs + retryMs >= untilMs)
+      return end(answer.later, `${answer.why} (waited ${Math.round((nowMs - sinceMs) / 1_000)} s)`)
+    await sleep(retryMs)
+  }
+}
+
+function readOptions(words: readonly string[], env: Terminal['env']) {
+  try {
+    const { values } = parseArgs({
+      args: [...words],
+      options: {
+        timeout: { type: 'string', short: 't', default: '60' },
+        peer: { type: 'string', short: 'p' },
+        resource: { type: 'string', short: 'r' },
+        'run-dir': { type: 'string', default: defaultRunDir },
+        help: { type: 'boolean', short: 'h', default: false },
+      },
+    })
+    const seconds = Number(values.timeout)
+    if (!(seconds > 0 && seconds <= 3_600)) return `-t ${values.timeout} is not a number of seconds up to 3600`
+    const peer = values.peer ?? peerIn(env)
+    const resource = values.resource ?? env['DRBD_RESOURCE']
+    if (!values.help && peer === undefined)
+      return 'no peer given: DRBD gives it in DRBD_PEER; if you type this command yourself, add -p PEER'
+    if (!values.help && resource === undefined)
+      return 'no resource given: DRBD gives it in DRBD_RESOURCE; if you type this command yourself, add -r RESOURCE'
+    const nodeId = values.peer === undefined ? env['DRBD_PEER_NODE_ID'] : undefined
+    return { help: values.help, seconds, peer: peer ?? '', nodeId, resource: resource ?? '', runDir: values['run-dir'] }
+  } catch (error) {
+    return (error as Error).message
+  }
+}
+
+/** The exit codes of a fence-peer handler, see drbd.conf(5). With any other code I/O stays frozen and promotion is refused. */
+export const fenceCodes = {
+  inconsistent: 3,
+  outdated: 4,
+  dead: 5,
+  active: 6,
+  fenced: 7,
+  /** DRBD does not know this code, so it keeps I/O frozen and does not promote the resource. */
+  unknown: 1,
+} as const
+
+export type FenceAnswer =
+  /** The state of the peer is clear: exit with `code`. */
+  | { readonly code: number; readonly why: string }
+  /**
+   * The state of the peer is not clear yet. Ask the daemon again; if it is still unclear at the timeout (option `-t`), exit with
+   * the code `later`. With `untilOff`, the timeout is extended until the peer is switched off or sends heartbeats again.
+   */
+  | { readonly later: number; readonly why: string; readonly untilOff?: boolean }
+
+/**
+ * The peer's report that its disk is outdated counts only if the peer sent it at least this long after DRBD started this program.
+ * An earlier report might describe the disk as it was before DRBD lost the connection.
+ */
+const freshReportMs = 1_000
+
+const noDisk = (peer: string): string => `${peer} has "disk none", so it has no data that could be newer`
+
+/**
+ * Decides from the status of the cluster which exit code tells DRBD the state of its peer. Has no side effects.
+ * @param peer host name of the peer in DRBD's configuration.
+ * @param resource name of the DRBD resource.
+ * @param waitedMs the time since DRBD started this program.
+ * @param hasDisk DRBD has just said that the peer has a disk, which outweighs what tandemd remembers.
+ */
+export function fenceAnswer(
+  status: Status,
+  peer: string,
+  resource: string,
+  waitedMs: number,
+  hasDisk = false,
+): FenceAnswer {
+  const peers = status.drbd?.find(one => one.resource === resource)?.peers ?? []
+  if (!hasDisk && peers.some(({ name, diskless }) => diskless && name === peer))
+    return { code: fenceCodes.outdated, why: noDisk(peer) }
+  const node = nodeNamed(status, peer)
+  if (node === undefined)
+    return {
+      code: fenceCodes.unknown,
+      why: `${peer} is not a node of ha.cf: use the same host name in ha.cf and in the configuration of DRBD`,
+    }
+  if (node.here) return { code: fenceCodes.unknown, why: `${peer} is this node itself` }
+  if (status.problems.some(({ code }) => code === 'ISOLATED'))
+    return { later: fenceCodes.unknown, why: 'this node is isolated and has to stop its groups' }
+  switch (node.death) {
+    case 'fenced':
+      return { code: fenceCodes.fenced, why: `${node.name} has been fenced` }
+    case 'left':
+      return { code: fenceCodes.dead, why: `${node.name} was shut down cleanly` }
+    case 'believed':
+      return { code: fenceCodes.dead, why: `${node.name} is dead` }
+    case 'barred':
+    case 'doubted': {
+      const isPrimary = status.drbd?.some(one => one.resource === resource && one.role === 'Primary') ?? false
+      if (isPrimary && node.death === 'barred')
+        return {
+          code: fenceCodes.dead,
+          why: `${node.name} sends no heartbeats, and cannot take over: it lacks a majority of the nodes`,
+        }
+      // Extend the timeout (`untilOff`) only if this node is already the DRBD primary. Otherwise DRBD is trying to make it primary,
+      // and all other commands for this DRBD resource are blocked while we wait.
+      const why = `${node.name} sends no heartbeats, but may be alive`
+      return { later: fenceCodes.unknown, why, untilOff: isPrimary }
+    }
+    default:
+      return node.state === 'up'
+        ? answerForLive(node, groupWith(status, resource), waitedMs)
+        : { later: fenceCodes.unknown, why: `"tandem status" shows ${node.name} as ${node.state}` }
+  }
+}
+
+function answerForLive(node: NodeStatus, group: GroupStatus | undefined, waitedMs: number): FenceAnswer {
+  const ageMs = 1_000 * (node.managerAgeS ?? Number.POSITIVE_INFINITY)
+  if (group?.outdatedOn.includes(node.name) && waitedMs - ageMs >= freshReportMs)
+    return { code: fenceCodes.outdated, why: `${node.name} is up, and reports that its disk is outdated` }
+  // If we answer `active`, DRBD refuses the promotion and marks the copy on this node as outdated. So answer `active` only
+  // if the peer could start the group: otherwise no node might have a usable copy.
+  return group?.couldStartOn.includes(node.name)
+    ? { later: fenceCodes.active, why: `${node.name} is up, and could start ${group.name}` }
+    : { later: fenceCodes.unknown, why: `${node.name} is up, and its disk might have newer data` }
+}
+
+function groupWith({ drbd = [], groups }: Status, resource: string): GroupStatus | undefined {
+  const name = drbd.find(one => one.resource === resource)?.group
+  return groups.find(group => group.name === name)
+}
+
+/** Finds the node with this host name. If none matches exactly, compares the names without domains; then only one may match. */
+function nodeNamed({ nodes }: Status, peer: string): NodeStatus | undefined {
+  const wanted = peer.toLowerCase()
+  const short = (name: string): string => name.split('.')[0]!
+  const alike = nodes.filter(({ name }) => short(name) === short(wanted))
+  return nodes.find(({ name }) => name === wanted) ?? (alike.length === 1 ? alike[0] : undefined)
+}
+
+/** The peer that DRBD names in the environment. DRBD 8.4 gives its name, DRBD 9 its number and the names of all nodes. */
+export function peerIn(env: Readonly<Record<string, string | undefined>>): string | undefined {
+  const id = env['DRBD_PEER_NODE_ID']
+  const named = id === undefined ? undefined : env[`DRBD_NODE_ID_${id}`]
+  const [only, ...more] = (env['DRBD_PEERS'] ?? '').split(/\s+/).filter(word => word !== '')
+  return named ?? (env['DRBD_PEER'] || (more.length === 0 ? only : undefined))
+}

@@ -1,0 +1,94 @@
+/** The newest records, the last move and the last fail-over. They are in memory, so that an open web page causes no disk reads. */
+
+import { isFailure } from '../../common/reasons.ts'
+import type { RecentRecord } from '../../protocol/overview.ts'
+import type { HistoryRecord } from '../../protocol/record.ts'
+import type { FailoverStatus, Status } from '../../protocol/status.ts'
+import { isEnd, type Timeline, timelineOf } from '../../protocol/timeline.ts'
+import { inPresentForm } from './firstRecords.ts'
+
+export interface RecentHistory {
+  /** Takes each record, oldest first. */
+  add(record: HistoryRecord): void
+  /** Oldest first, without those of level debug. */
+  records(): readonly RecentRecord[]
+  lastMove(): Timeline | undefined
+  /** Adds `lastFailover` to the status. */
+  withFailover(status: Status): Status
+}
+
+/** The records that can lead to a move. */
+const causeCodes = ['node-up', 'node-dead', 'fenced', 'ordered']
+/** The codes of the records that `add` needs from the time before this process started. */
+export const recentCodes: readonly string[] = [
+  ...causeCodes,
+  ...['assigned', 'job-done', 'job-failed', 'claim', 'waits', 'group-running', 'group-failed', 'group-blocked'],
+]
+
+const recordsKept = 8
+const causesKept = 40
+/** Limits the memory for a move that never ends. */
+const recordsOfMoveMax = 300
+/** Groups belong to the same fail-over if they leave the same node for the same reason within this time. */
+const togetherMs = 10_000
+
+interface Move {
+  readonly decision: HistoryRecord
+  readonly records: HistoryRecord[]
+  hasEnded: boolean
+  /** Computed when it is first needed, so that a fail-over does not wait for it. */
+  timeline: Timeline | undefined
+}
+
+const timelineFor = (move: Move): Timeline => (move.timeline ??= timelineOf(move.records, move.decision.event!)!)
+
+export function newRecentHistory(): RecentHistory {
+  let newest: readonly RecentRecord[] = []
+  let causes: readonly HistoryRecord[] = []
+  let last: Move | undefined
+  /** The moves of the last fail-over, by their event. */
+  let failover = new Map<string, Move>()
+
+  function begin(decision: HistoryRecord, { from, rule, earlier }: NonNullable<HistoryRecord['move']>): void {
+    const move = { decision, records: [...causes, decision], hasEnded: false, timeline: undefined }
+    // This node was away during an earlier move, so it has no times of it.
+    last = earlier ? undefined : move
+    if (!isFailure(rule)) return
+    const [first] = failover.values()
+    const isSame =
+      first?.decision.boot === decision.boot &&
+      decision.atMs - first.decision.atMs < togetherMs &&
+      first.decision.move!.from === from &&
+      inPresentForm(first.decision.move!).rule === rule
+    if (!isSame) failover = new Map()
+    failover.set(decision.event!, move)
+  }
+
+  return {
+    add(record) {
+      const { code, event, move, time, level, text } = record
+      if (level !== 'debug') newest = [...newest.slice(1 - recordsKept), { time, level, text }]
+      if (causeCodes.includes(code)) causes = [...causes.slice(1 - causesKept), record]
+      if (event === undefined) return
+      if (code === 'assigned' && move !== undefined)
+        return move.from === move.to ? undefined : begin(record, inPresentForm(move))
+      const own = last?.decision.event === event ? last : failover.get(event)
+      if (own === undefined || own.hasEnded) return
+      own.hasEnded = own.records.push(record) >= recordsOfMoveMax || isEnd(record)
+      own.timeline = undefined
+    },
+    records: () => newest,
+    lastMove: () => last && timelineFor(last),
+    withFailover: status =>
+      failover.size === 0 ? status : { ...status, lastFailover: summaryOf([...failover.values()]) },
+  }
+}
+
+function summaryOf(moves: readonly Move[]): FailoverStatus {
+  const { time, move } = moves[0]!.decision
+  const { from, because, earlier } = move!
+  const facts = { time, from, because, groups: moves.map(({ decision }) => decision.group!) }
+  if (earlier) return { ...facts, earlier }
+  if (!moves.every(one => one.hasEnded && timelineFor(one).state === 'done')) return facts
+  return { ...facts, tookS: Math.round(Math.max(...moves.map(one => timelineFor(one).totalMs)) / 100) / 10 }
+}

@@ -1,0 +1,89 @@
+/** Writes the metrics to the file that ha.cf names, for the textfile collector of Prometheus. */
+import { rename, rm, writeFile } from 'node:fs/promises'
+import type { Level } from '../../core/noteText.ts'
+import type { Status, StatusProblem } from '../../protocol/status.ts'
+import { withTimeLimit } from '../../system/clock.ts'
+import { metricsText } from '../../views/metrics.ts'
+
+/** The file that the `metrics` line in ha.cf names. The textfile collector of node_exporter reads it. */
+export interface MetricsFile {
+  /** From now on, the figures are written to this file; undefined: to no file. */
+  use(path: string | undefined): void
+  /** Why the file cannot be written. */
+  problems(): readonly StatusProblem[]
+}
+
+/** Writes the metrics file regularly. @param status returns undefined while the daemon has no status. */
+export function keepMetricsFile(
+  status: () => Promise<Status> | undefined,
+  say: (level: Level, text: string) => void,
+): MetricsFile {
+  let path: string | undefined
+  let why: string | undefined
+  /** True during a write. No second write begins meanwhile, so that writes do not pile up while the disk hangs. */
+  let writing = false
+
+  async function write(): Promise<void> {
+    const to = path
+    const asked = to === undefined || writing ? undefined : status()
+    if (to === undefined || asked === undefined) return
+    writing = true
+    const work = asked
+      .then(found => replace(to, metricsText(found)))
+      .finally(() => {
+        writing = false
+        if (to === path) return
+        remove(to)
+        void write()
+      })
+    const failure = await withTimeLimit(work, writeLimitMs, 'the disk does not answer').then(
+      () => undefined,
+      (error: Error) => error.message,
+    )
+    if (to === path) tell(failure)
+  }
+
+  /** Removes a metrics file that is no longer written. Otherwise node_exporter would report its old figures for ever. */
+  const remove = (former: string): void => void rm(former, { force: true }).catch(() => undefined)
+
+  /** Logs when writes of the metrics file begin to fail, and when they work again. `now`: the error of the latest write. */
+  function tell(now: string | undefined): void {
+    if (now !== undefined && why === undefined) say('WARN', `the metrics cannot be written: ${now}`)
+    if (now === undefined && why !== undefined) say('info', 'the metrics can be written again')
+    why = now
+  }
+
+  setInterval(write, intervalMs).unref()
+  return {
+    use(next) {
+      if (path !== undefined && path !== next) remove(path)
+      path = next
+      why = undefined
+      void write()
+    },
+    problems() {
+      if (why === undefined) return []
+      const fix = `correct the line "metrics ${path}" in ha.cf, or make room on that disk`
+      return [{ level: 'warning', code: 'METRICS', text: `the metrics cannot be written: ${why}`, fix }]
+    },
+  }
+}
+
+/** How often the metrics file is written. Prometheus usually collects metrics every 15 to 60 s. */
+const intervalMs = 15_000
+
+const writeLimitMs = 5_000
+
+/** Writes to `FILE.new` and renames it, so node_exporter never reads half a file: it reads only names that end in .prom. */
+async function replace(path: string, text: string): Promise<void> {
+  const next = `${path}.new`
+  try {
+    await rm(next, { force: true })
+    // With `wx` the write fails if the name exists. So another user cannot redirect the write with a symbolic link.
+    await writeFile(next, text, { flag: 'wx', mode: 0o644 })
+    await rename(next, path)
+  } catch (error) {
+    await rm(next, { force: true }).catch(() => undefined)
+    throw error
+  }
+}

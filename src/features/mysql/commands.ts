@@ -1,0 +1,121 @@
+/** The commands for replicated databases, with their options: `switchover`, `mysql promote` and `mysql reseed`. */
+import type { Command } from 'commander'
+import { groupText, seconds } from '../../cli/orders/orderCommands.ts'
+import { usualFolders } from '../../common/folders.ts'
+import type { Terminal } from '../../system/terminal.ts'
+import type { Folders } from './switchover.ts'
+
+const aboutSwitchover = `
+The command first checks the database on the other node: it must replicate from the primary,
+its lag must not exceed max_lag in agents.ini, and it must not have transactions that the
+primary lacks. If a check fails, nothing changes.
+
+Then the command moves the group. The old primary becomes read-only, and its client
+connections are closed. The new primary accepts writes as soon as it has applied all
+transactions of the old one. At the end the command checks that no transaction is missing.
+
+  tandem switchover mysqlrole::main
+  tandem switchover mysqlrole::main --to beta`
+
+const aboutPromote = `
+Tandem refuses to make a replica the primary if its replication is broken or lags, or if it
+might lack committed transactions. With this command the database of this node becomes the
+primary anyway. The transactions that it lacks are lost.
+
+Your acceptance of the loss is valid for 10 minutes. If the database has not become the
+primary by then, repeat the command. "tandem status" shows the text of --reason as long as
+this database is the primary.
+
+  tandem mysql promote mysqlrole::main --accept-data-loss --reason "the disk of alpha is gone"`
+
+const aboutReseed = `
+Type this command on the node that needs a new copy of the databases. The command deletes
+all databases on that node, copies those of the primary, and starts replication. Before it
+deletes anything, it tries the logins and a copy without rows; --dry-run ends after that.
+
+Clients can use the primary during the copy. MySQL begins a copy with a short lock, during
+which no client can write. That lock would wait for a long statement, so the command first
+waits until none runs, and refuses after drain_timeout.
+
+If this node has transactions that the primary lacks, Tandem tries to save them in a file,
+and "tandem status" names that file. If Tandem cannot save them, the command refuses to
+delete the databases. To delete them anyway, add --accept-data-loss and --reason.`
+
+interface Flags {
+  readonly configDir: string
+  readonly stateDir: string
+}
+interface AcceptFlags extends Flags {
+  readonly acceptDataLoss: boolean
+  readonly reason?: string
+}
+
+export function addMysql(program: Command, terminal: Terminal, finish: (code: number) => void): void {
+  const folders = ({ configDir, stateDir }: Flags): Folders => ({
+    configDir,
+    stateDir,
+    runDir: program.opts<{ runDir: string }>().runDir,
+  })
+  const add = (name: string, description: string, parent: Command): Command =>
+    parent
+      .command(name)
+      .description(description)
+      .option('--config-dir <dir>', 'folder of haresources and agents.ini', usualFolders.configDir)
+      .option('--state-dir <dir>', 'folder in which the daemon saves its state', usualFolders.stateDir)
+  add('switchover', 'Move a group with a replicated database to another node, without losing transactions', program)
+    .argument('<group>', groupText)
+    .option('--to <node>', 'the node to which the group moves; required only if several other nodes can run the group')
+    .option('--timeout <seconds>', 'how long to wait for the result', seconds, 180)
+    .option('--dry-run', 'only run the checks, and move nothing', false)
+    .addHelpText('after', aboutSwitchover)
+    .action(async (group: string, flags: Flags & { to?: string; timeout: number; dryRun: boolean }) => {
+      const { switchover } = await import('./switchover.ts')
+      const { to, timeout, dryRun } = flags
+      finish(await switchover(group, folders(flags), { to, timeoutS: timeout, dryRun }, terminal))
+    })
+  const resourceText =
+    'the mysqlrole resource in haresources, such as mysqlrole::main; required only if there are several'
+  const mysql = program.command('mysql').description('Repair a replicated database after a failure')
+  add('promote', 'Make the database of this node the primary, even if transactions are lost', mysql)
+    .argument('[resource]', resourceText)
+    .option(
+      '--accept-data-loss',
+      'required: confirms that you accept the loss of transactions that this node has not received',
+      false,
+    )
+    .option(
+      '--reason <text>',
+      'required: your reason, which "tandem status" shows as long as this database is the primary',
+    )
+    .addHelpText('after', aboutPromote)
+    .action(async (resource: string | undefined, flags: AcceptFlags, command: Command) => {
+      if (!flags.acceptDataLoss)
+        command.error(
+          'error: this command can lose transactions, so it requires --accept-data-loss --reason TEXT; to move a group safely, type: tandem switchover GROUP',
+        )
+      const reason = requireReason(flags, command)
+      const { promoteCommand } = await import('./repair.ts')
+      finish(await promoteCommand(resource, folders(flags), reason, terminal))
+    })
+  add('reseed', 'Delete the database of this node and copy it again from the primary', mysql)
+    .argument('[resource]', resourceText)
+    .option(
+      '--accept-data-loss',
+      'delete the databases even if this loses transactions that exist only on this node',
+      false,
+    )
+    .option('--reason <text>', 'reason for the order; required with --accept-data-loss')
+    .option('--dry-run', 'print what would happen, and change nothing', false)
+    .addHelpText('after', aboutReseed)
+    .action(async (resource: string | undefined, flags: AcceptFlags & { dryRun: boolean }, command: Command) => {
+      if (flags.acceptDataLoss) requireReason(flags, command)
+      const { reseedCommand } = await import('./repair.ts')
+      finish(await reseedCommand(resource, folders(flags), flags, terminal))
+    })
+}
+
+/** Returns the text of `--reason`, or fails without one: `--accept-data-loss` requires a reason. */
+function requireReason({ reason }: AcceptFlags, command: Command): string {
+  if (!reason?.trim()) command.error('error: --accept-data-loss requires --reason TEXT')
+  return reason!.trim().slice(0, 300)
+}

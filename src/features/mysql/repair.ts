@@ -1,0 +1,151 @@
+/** `tandem mysql promote` and `tandem mysql reseed`: repair a pair of databases after a failure. */
+
+import { type Progress, type Rebuilt, reseed } from '../../agents/mysql/reseed.ts'
+import { DatabaseError } from '../../agents/mysql/session.ts'
+import { orderCommand } from '../../cli/frame/client.ts'
+import { readStatus } from '../../cli/status/statusCommand.ts'
+import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import type { NodeId } from '../../common/types.ts'
+import { failOn, type Terminal } from '../../system/terminal.ts'
+import { type Folders, findPair } from './switchover.ts'
+
+/**
+ * Makes the database of this node the primary, even if the agent mysqlrole would refuse because transactions might be lost. Exit
+ * code 2: no such resource; 4: refused, nothing has changed. Otherwise returns the result of starting the group on this node.
+ */
+export async function promoteCommand(
+  resource: string | undefined,
+  folders: Folders,
+  reason: string,
+  terminal: Terminal,
+): Promise<number> {
+  const fail = failOn(terminal)
+  const read = await readStatus(folders.runDir)
+  if (!read.ok) return fail(read.code, read.why)
+  const found = findPair(resource, { ...folders, node: read.status.node }, terminal)
+  if (typeof found === 'string') return fail(exit.usage, found)
+  const { pair, group } = found
+  const status = read.status.groups.find(({ name }) => name === group.name)
+  if (status === undefined)
+    return fail(exit.refused, `the daemon has not read group ${group.name} from haresources yet; type: tandem reload`)
+  if (status.on.length > 0)
+    return fail(
+      exit.refused,
+      `${group.name} runs on ${status.on.join(' and ')}; to move it, type: tandem switchover ${shellWord(group.name)}`,
+    )
+  await pair.memory.accept({ reason, at: new Date().toISOString() })
+  terminal.out(
+    `for the next 10 minutes, ${pair.resource} is allowed to become the primary on ${pair.node} even if transactions are lost; your reason: ${reason}\n`,
+  )
+  const options = { runDir: folders.runDir, wait: true, timeoutS: 180, quiet: false }
+  if (status.failedOn.includes(pair.node)) {
+    const code = await orderCommand({ verb: 'clear', group: group.name }, options, terminal)
+    if (code !== exit.done) return code
+  }
+  // Clearing the failure above might already have started the group on this node. If not, move the group here.
+  const code = (await runsHere(folders.runDir, group.name))
+    ? exit.done
+    : await orderCommand({ verb: 'move', group: group.name, to: read.status.node as NodeId, reason }, options, terminal)
+  if (code === exit.done)
+    terminal.out(
+      `${pair.resource} accepts writes on ${pair.node}; as long as ${pair.node} is the primary, "tandem status" shows your reason\n`,
+    )
+  return code
+}
+
+async function runsHere(runDir: string, name: string): Promise<boolean> {
+  const read = await readStatus(runDir)
+  if (!read.ok) return false
+  const group = read.status.groups.find(one => one.name === name)
+  return group?.on.includes(read.status.node) === true && ['running', 'alone'].includes(group.state)
+}
+
+export interface ReseedFlags {
+  readonly acceptDataLoss: boolean
+  readonly dryRun: boolean
+}
+
+/**
+ * Deletes the database of this node and copies it again from the primary. Exit code 0: done, or with `dryRun`: possible; 1: failed
+ * after data were deleted; 2: no such resource; 4: refused, nothing has changed.
+ */
+export async function reseedCommand(
+  resource: string | undefined,
+  folders: Folders,
+  { acceptDataLoss, dryRun }: ReseedFlags,
+  terminal: Terminal,
+): Promise<ExitCode> {
+  const read = await readStatus(folders.runDir)
+  const found = findPair(resource, { ...folders, node: read.ok ? read.status.node : undefined }, terminal)
+  const fail = failOn(terminal)
+  if (typeof found === 'string') return fail(exit.usage, found)
+  const { pair } = found
+  const bar = progressBar({ isTty: terminal.isTty, out: terminal.out, nowMs: pair.host.clock.nowMs })
+  try {
+    const result = await reseed(pair, { acceptDataLoss, dryRun, tell: bar.show })
+    bar.end()
+    return report(pair.resource, result, terminal)
+  } catch (error) {
+    bar.end()
+    if (error instanceof DatabaseError) return fail(exit.failed, error.message)
+    throw error
+  }
+}
+
+/** Prints the result of `tandem mysql reseed`, and returns its exit code. */
+export function report(resource: string, result: Rebuilt, terminal: Terminal): ExitCode {
+  if ('why' in result) return failOn(terminal)(result.isBegun ? exit.failed : exit.refused, result.why)
+  if ('plan' in result) terminal.out(`${result.plan}\n`)
+  else {
+    const { from, bytes, tookMs } = result
+    terminal.out(
+      `${resource} copied from ${from}: ${megabytes(bytes)} in ${(tookMs / 1_000).toFixed(1)} s; replication runs\n`,
+    )
+  }
+  return exit.done
+}
+
+const barSize = 30
+
+/** A progress line such as `[######........]  20 %  52 MB of about 260 MB`. The total is an estimate, so the bar stops at 99 %. */
+export function progressText({ doing, bytes }: Progress): string {
+  if (bytes === undefined) return doing
+  const share = bytes.about > 0 ? Math.min(0.99, bytes.done / bytes.about) : 0
+  const full = Math.round(share * barSize)
+  const bar = `[${'#'.repeat(full)}${'.'.repeat(barSize - full)}]`
+  return `${doing} ${bar} ${`${Math.floor(share * 100)}`.padStart(3)} %  ${megabytes(bytes.done)} of about ${megabytes(bytes.about)}`
+}
+
+const megabytes = (bytes: number): string => `${(bytes / 1_048_576).toFixed(bytes < 10_485_760 ? 1 : 0)} MB`
+
+const redrawMs = 100
+
+/** Shows the progress of the copy: on a terminal one line that is redrawn, otherwise a new line after each 10 %. */
+export function progressBar({
+  isTty,
+  out,
+  nowMs,
+}: Pick<Terminal, 'isTty' | 'out'> & { readonly nowMs: () => number }): {
+  show(progress: Progress): void
+  end(): void
+} {
+  let last = ''
+  let drawnAtMs = Number.NEGATIVE_INFINITY
+  return {
+    show(progress) {
+      const { doing, bytes } = progress
+      if (isTty) {
+        if (bytes !== undefined && nowMs() - drawnAtMs < redrawMs) return
+        drawnAtMs = nowMs()
+        out(`\r\u001b[K${progressText(progress)}`)
+        return
+      }
+      const tenth = bytes && bytes.about > 0 ? Math.min(9, Math.floor((bytes.done / bytes.about) * 10)) : 0
+      const step = `${doing} ${tenth}`
+      if (step !== last) out(`${progressText(progress)}\n`)
+      last = step
+    },
+    end: () => (isTty ? out('\r\u001b[K') : undefined),
+  }
+}

@@ -1,0 +1,118 @@
+/** Computes from the measurements of this node which deadtime is safe: the answer of `tandem timing`. Pure. */
+
+import type { Group } from '../../common/types.ts'
+import type { Settings } from '../../config/settings.ts'
+import {
+  deadtimeForDelay,
+  deadtimeForLease,
+  deadtimeForStop,
+  deletionMs,
+  mustStopWhenIsolated,
+} from '../../config/timing.ts'
+import type { Day } from '../../protocol/gaps.ts'
+import type { Need, PeerTiming, TimingReport } from '../../protocol/timing.ts'
+
+/** Advice needs measurements of at least this time. */
+export const enoughS = 3_600
+/** The next gap may be longer than all before it. The FAQ of Heartbeat advises a deadtime of 1.5 to 2 times the longest gap. */
+const reserve = { warntime: 1.5, deadtime: 2 } as const
+
+const s = (ms: number): number => Math.round(ms) / 1000
+const wholeS = (ms: number): number => Math.ceil(ms / 1000)
+const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0)
+
+/** @param stopMs how long the group took to stop on this node; undefined: it was never stopped here. */
+export function timingReport(
+  {
+    self,
+    nodes,
+    witness,
+    pings,
+    timing,
+    groups,
+  }: Pick<Settings, 'self' | 'nodes' | 'witness' | 'pings' | 'timing' | 'groups'>,
+  days: readonly Day[],
+  stopMs: (group: Group) => number | undefined,
+): TimingReport {
+  const { keepaliveMs } = timing
+  const peers = nodes.filter(node => node !== self).map(node => peerTiming(node, days))
+  const measuredS = peers.length === 0 ? 0 : Math.min(...peers.map(peer => peer.measuredS))
+  const gapMs = 1000 * Math.max(0, ...peers.map(({ longest }) => longest?.gapS ?? 0))
+  const beatMs = Math.max(0, ...days.map(day => day.beatDelayMs))
+  const managerMs = Math.max(0, ...days.map(day => day.managerDelayMs))
+  // With three keepalives, one lost heartbeat causes no warning.
+  const warntimeS = wholeS(Math.max(reserve.warntime * gapMs, 3 * keepaliveMs))
+
+  const stopsAlone = mustStopWhenIsolated(nodes, pings.length > 0) && self !== witness
+  const stops = (stopsAlone ? groups : [])
+    .filter(({ homes }) => homes.includes(self))
+    .map(group => ({ group: group.name, ms: stopMs(group) }))
+  const [slowest] = stops.toSorted((a, b) => (b.ms ?? 0) - (a.ms ?? 0))
+  const unmeasuredGroups = stops.flatMap(({ group, ms }) => (ms === undefined ? group : []))
+
+  const needsWith = (warntimeMs: number): readonly Need[] => {
+    const need = (code: Need['code'], ms: number, neededMs: number) => ({
+      code,
+      measuredS: s(ms),
+      deadtimeS: s(neededMs),
+    })
+    const stop = (ms = 0) =>
+      need('stop', ms, deadtimeForStop({ keepaliveMs, warntimeMs }, Math.max(ms, deletionMs + 1)))
+    return [
+      need('gap', gapMs, reserve.deadtime * gapMs),
+      need('beat-delay', beatMs, deadtimeForDelay(keepaliveMs, beatMs)),
+      need('lease', managerMs, Math.max(5 * keepaliveMs, deadtimeForLease(keepaliveMs)) + reserve.deadtime * managerMs),
+      ...(slowest === undefined ? [] : [{ ...stop(slowest.ms), group: slowest.group }]),
+    ]
+  }
+  const most = (needs: readonly Need[]): number => Math.max(...needs.map(({ deadtimeS }) => deadtimeS))
+  const present = { keepaliveS: s(keepaliveMs), warntimeS: s(timing.warntimeMs), deadtimeS: s(timing.deadtimeMs) }
+  // A node that hears no other one may stop its groups after warntime. Then no gap may reach warntime either.
+  const isShort = most(needsWith(timing.warntimeMs)) > present.deadtimeS || (stopsAlone && gapMs >= timing.warntimeMs)
+  const isEnough = measuredS >= enoughS && unmeasuredGroups.length === 0
+  const verdict = isShort ? 'too-short' : isEnough ? 'safe' : 'unknown'
+  // Few measurements can show that a time is too short, but never that a shorter one is safe.
+  const advisedWarntimeS = isEnough ? warntimeS : Math.max(warntimeS, present.warntimeS)
+  const needs = needsWith(verdict === 'unknown' ? timing.warntimeMs : advisedWarntimeS * 1000)
+  const deadtimeS = Math.ceil(Math.max(most(needs), advisedWarntimeS + 1, isEnough ? 0 : present.deadtimeS))
+  const advice = verdict === 'unknown' ? {} : { advice: { warntimeS: advisedWarntimeS, deadtimeS } }
+  return {
+    schema: 'tandem/timing/v1',
+    node: self,
+    measuredS,
+    present,
+    peers,
+    needs,
+    unmeasuredGroups,
+    verdict,
+    ...advice,
+  }
+}
+
+function peerTiming(node: string, days: readonly Day[]): PeerTiming {
+  const all = days.flatMap(({ day, peers }) => (Object.hasOwn(peers, node) ? { day, ...peers[node]! } : []))
+  const longestFirst = all
+    .flatMap(({ day, counts }) => Object.entries(counts).map(([ms, count]) => ({ day, gapS: s(Number(ms)), count })))
+    .sort((a, b) => b.gapS - a.gapS)
+  const heartbeats = sum(longestFirst.map(({ count }) => count))
+  let longer = 0
+  const p9999 = longestFirst.find(({ count }) => {
+    longer += count
+    return longer > heartbeats / 10_000
+  })
+  const [longest] = longestFirst
+  const links = [...new Set(all.flatMap(one => Object.keys(one.links)))].map(name => {
+    const gapMs = Math.max(...all.map(one => one.links[name] ?? 0))
+    return { name, longestGapS: s(gapMs), deadtimeS: s(reserve.deadtime * gapMs) }
+  })
+  return {
+    node,
+    measuredS: s(sum(all.map(({ measuredMs }) => measuredMs))),
+    heartbeats,
+    ...(longest && { longest: { gapS: longest.gapS, day: longest.day } }),
+    ...(p9999 && heartbeats >= 10_000 && { p9999S: p9999.gapS }),
+    outages: sum(all.map(({ outages }) => outages)),
+    longestOutageS: s(Math.max(0, ...all.map(({ longestOutageMs }) => longestOutageMs))),
+    links,
+  }
+}

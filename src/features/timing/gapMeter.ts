@@ -1,0 +1,118 @@
+/** Measures the gaps between heartbeats and the delays of this node, and keeps them in STATE_DIR/gaps.json. No decision uses them. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import * as v from 'valibot'
+import type { NodeId, Timing } from '../../common/types.ts'
+import type { Event } from '../../core/events.ts'
+import type { Heard } from '../../membership/membership.ts'
+import { type Day, DaySchema, dayAt, dayMs, keptDays, lastDays, type PeerGaps, rounded } from '../../protocol/gaps.ts'
+import type { GapCurves } from '../../protocol/overview.ts'
+import type { LinkStatus } from '../../protocol/status.ts'
+import { writeDurably } from '../../system/durableFiles.ts'
+import { reportUnread } from '../../system/storedFile.ts'
+import { newGapSamples } from './gapCurves.ts'
+
+export interface GapMeter {
+  /** Takes each event from the heartbeat process. `linksOf` returns its latest figures about the links to a peer. */
+  see(event: Event, timing: Timing, linksOf: (peer: NodeId) => readonly LinkStatus[]): void
+  /** The measurements of the last days that were made with this keepalive. */
+  days(count: number, keepaliveMs: number): readonly Day[]
+  curves(): GapCurves
+  /** Never rejects: `tandem status` reports a state folder that cannot be written. */
+  save(): Promise<void>
+}
+
+/** A crash loses the measurements of at most this time. */
+const saveEveryMs = 600_000
+/** The heartbeat process sends new figures about the links at this interval. */
+const linksEveryMs = 5_000
+
+export function openGapMeter(
+  stateDir: string,
+  nowMs: () => number,
+  wallMs: () => number,
+  say: (text: string) => void = () => undefined,
+): GapMeter {
+  const path = join(stateDir, 'gaps.json')
+  const beganMs = nowMs()
+  const last = new Map<NodeId, Pick<Heard, 'boot' | 'atMs'>>()
+  const samples = newGapSamples(linksEveryMs / 1000)
+  let all = readDays(path, say)
+  let [savedMs, linksMs] = [beganMs, beganMs]
+  let saving: Promise<void> | undefined
+
+  function today(keepaliveMs: number): Day {
+    const newest = all.at(-1)
+    const ageMs = wallMs() - Date.parse(newest?.day ?? '')
+    if (newest?.keepaliveMs === keepaliveMs && ageMs >= 0 && ageMs < dayMs) return newest
+    const next = { day: dayAt(wallMs()), keepaliveMs, peers: {}, beatDelayMs: 0, managerDelayMs: 0 }
+    all = [...lastDays(all, keptDays, wallMs()), next]
+    return next
+  }
+
+  function gapsOf({ peers }: Day, node: NodeId): PeerGaps {
+    if (!Object.hasOwn(peers, node))
+      peers[node] = { measuredMs: 0, counts: {}, outages: 0, longestOutageMs: 0, links: {} }
+    return peers[node]!
+  }
+
+  function heard({ from, boot, atMs }: Heard, { keepaliveMs, deadtimeMs }: Timing): void {
+    // A new tandemd is first told the last heartbeat of each peer, although it has missed others. A restart is no gap either.
+    if (atMs < beganMs) return
+    const before = last.get(from)
+    last.set(from, { boot, atMs })
+    if (before?.boot !== boot || atMs <= before.atMs) return
+    const gaps = gapsOf(today(keepaliveMs), from)
+    const gapMs = atMs - before.atMs
+    if (gapMs >= deadtimeMs) {
+      gaps.outages += 1
+      gaps.longestOutageMs = Math.max(gaps.longestOutageMs, Math.round(gapMs))
+      return
+    }
+    gaps.measuredMs += gapMs
+    gaps.counts[rounded(gapMs)] = (gaps.counts[rounded(gapMs)] ?? 0) + 1
+  }
+
+  function save(): Promise<void> {
+    savedMs = nowMs()
+    saving ??= writeDurably(path, `${JSON.stringify(all)}\n`)
+      .catch(() => undefined)
+      .finally(() => {
+        saving = undefined
+      })
+    return saving
+  }
+
+  return {
+    see(event, timing, linksOf) {
+      if (event.type === 'heard') heard(event.heard, timing)
+      if (event.type !== 'turn') return
+      const [day, atMs] = [today(timing.keepaliveMs), nowMs()]
+      day.beatDelayMs = Math.max(day.beatDelayMs, Math.round(event.lateMs))
+      day.managerDelayMs = Math.max(day.managerDelayMs, Math.round(atMs - event.atMs))
+      if (atMs - savedMs >= saveEveryMs) void save()
+      if (atMs - linksMs < linksEveryMs) return
+      // Keep the average interval, although turns come at other times.
+      linksMs = Math.max(linksMs + linksEveryMs, atMs - linksEveryMs)
+      samples.add([...last.keys()].map(node => [node, linksOf(node)]))
+      for (const node of last.keys())
+        for (const { name, longestGapS } of linksOf(node)) {
+          const [{ links }, gapMs] = [gapsOf(day, node), Math.round(longestGapS * 1000)]
+          if (gapMs > 0 && gapMs < timing.deadtimeMs) links[name] = Math.max(links[name] ?? 0, gapMs)
+        }
+    },
+    days: (count, keepaliveMs) => lastDays(all, count, wallMs()).filter(day => day.keepaliveMs === keepaliveMs),
+    curves: samples.curves,
+    save,
+  }
+}
+
+/** A missing or damaged file counts as empty. */
+function readDays(path: string, say: (text: string) => void): Day[] {
+  try {
+    return v.parse(v.array(DaySchema), JSON.parse(readFileSync(path, 'utf8')))
+  } catch (error) {
+    void reportUnread(path, error, 'the measurements of "tandem timing" begin anew', say)
+    return []
+  }
+}

@@ -1,0 +1,97 @@
+/**
+ * The record of a change that has begun and is not finished: `tandem push`, `tandem node` or `tandem key rotate`. The command
+ * saves it on all nodes before its first step, and removes it after its last. So after an interruption `tandem status` can say on
+ * each node which state the cluster is in, and the command can go on where it stopped.
+ */
+
+import { listed } from '../common/words.ts'
+import type { Keys } from '../config/settings.ts'
+import type { StatusProblem } from '../protocol/status.ts'
+import { textFiles } from '../system/durableFiles.ts'
+import type { FileSet, Versions } from './sharedFiles.ts'
+
+/** What heartbeats tell about the files of their sender. */
+export interface Digests {
+  readonly nodeCount: number
+  readonly configDigest: number
+  readonly groupsDigest: number
+}
+
+export interface Change {
+  /** Differs each time the command is typed. A node refuses the steps of any other command. */
+  readonly id: string
+  /** The command without options, such as `node add gamma`. */
+  readonly name: string
+  /** How to finish the change, such as `type on alpha: tandem push`. */
+  readonly advice: string
+  /** The node where the command was typed, and when (ISO 8601). */
+  readonly by: string
+  readonly time: string
+  /** The node that is added, removed or replaced. */
+  readonly node?: string | undefined
+  /** The number of the new key. */
+  readonly key?: number | undefined
+  /** The versions that the files of this node have in the new state. */
+  readonly wanted?: Versions | undefined
+  /** The checked files for this node, and the versions that they replace. Only if heartbeats show whether a node uses them. */
+  readonly prepared?: { readonly files: FileSet; readonly from: Versions; readonly digests: Digests } | undefined
+}
+
+const fileName = 'change.json'
+
+export function readChange(stateDir: string): Change | undefined {
+  try {
+    return JSON.parse(textFiles(stateDir).read(fileName) ?? '')
+  } catch {
+    return undefined
+  }
+}
+
+export const saveChange = (stateDir: string, change: Change): Promise<void> =>
+  textFiles(stateDir).write(fileName, JSON.stringify(change))
+
+export const removeChange = (stateDir: string): void => textFiles(stateDir).remove(fileName)
+
+export const sameDigests = (a: Digests, b: Digests): boolean =>
+  a.nodeCount === b.nodeCount && a.configDigest === b.configDigest && a.groupsDigest === b.groupsDigest
+
+export interface ChangeFacts {
+  readonly self: string
+  readonly keys: Keys
+  /** The versions of the files that this node uses. */
+  readonly inUse: Versions
+  /** The peers that this node hears. */
+  readonly peers: ReadonlyMap<string, Digests>
+}
+
+/** What `tandem status` says about the change. */
+export function changeProblem(change: Change, facts: ChangeFacts): StatusProblem {
+  const state = change.key === undefined ? filesState(change, facts) : keyState(change.key, facts)
+  return {
+    level: 'warning',
+    code: 'CHANGE',
+    text: `the change "${change.name}", typed on ${change.by}, is not finished: ${state}`,
+    fix: `unless the command still runs, ${change.advice}`,
+  }
+}
+
+function filesState({ name, wanted, prepared, node }: Change, { self, inUse, peers }: ChangeFacts): string {
+  const hasFiles = wanted !== undefined && Object.keys(wanted).every(file => inUse[file] === wanted[file])
+  // A replacement may need no new files here. It has happened when the new machine is heard.
+  const awaitsMachine = name.startsWith('node replace') && node !== self && !peers.has(node!)
+  const isNew = new Map([[self, hasFiles && !awaitsMachine]])
+  if (prepared !== undefined)
+    for (const [peer, digests] of peers) if (peer !== node) isNew.set(peer, sameDigests(digests, prepared.digests))
+  return (['new', 'old'] as const)
+    .flatMap(state => {
+      const nodes = [...isNew.keys()].filter(one => isNew.get(one) === (state === 'new')).sort()
+      return nodes.length === 0 ? [] : `${listed(nodes)} ${nodes.length === 1 ? 'is' : 'are'} in the ${state} state`
+    })
+    .join('; ')
+}
+
+function keyState(key: number, { self, keys: { send, secrets } }: ChangeFacts): string {
+  if (send !== key)
+    return `${self} is in the old state: it signs with the old key${secrets.has(key) ? ', and accepts the new one too' : ''}`
+  return `${self} is in the new state: it signs with the new key${secrets.size > 1 ? ', and still accepts the old one' : ''}`
+}

@@ -1,0 +1,248 @@
+/** Chooses the settings of this node: from the files in /etc/ha.d, or at a start perhaps from a stored copy of older files. */
+
+import { createHash } from 'node:crypto'
+import { existsSync, readFileSync } from 'node:fs'
+import { mkdir, open, rename, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { ConfigFiles, SourceFile } from '../config/inputs.ts'
+import type { ConfigProblem } from '../config/problem.ts'
+import { checkSettings, type Reading, readSettings } from '../config/readSettings.ts'
+import { type Keys, keysAsBefore, type Settings } from '../config/settings.ts'
+import type { Saved } from '../core/events.ts'
+import { carriedHalts, wouldStart } from '../core/newFiles.ts'
+import type { Level } from '../core/noteText.ts'
+import type { StatusProblem } from '../protocol/status.ts'
+import { nowMs } from '../system/clock.ts'
+import { hostFacts, readFiles, scriptFinder } from './readFiles.ts'
+
+export interface ReadFiles extends Reading {
+  readonly files: ConfigFiles
+}
+
+export interface StartSettings {
+  readonly settings: Settings
+  /** For `tandem status`: the problems of the files that these settings come from. */
+  readonly problems: readonly ConfigProblem[]
+  /**
+   * Where the settings come from. `new`: the present files. `old`: the stored copy of the last valid files, because the present
+   * files have errors. `changed`: the stored copy too, because the present files have changed and must first pass the checks of a
+   * reload. These checks are needed if this node runs resources, or if it remembers groups that must stay stopped.
+   */
+  readonly from: 'new' | 'old' | 'changed'
+  /** The keys in the present authkeys file. A heartbeat process that has just started gets them if `settings` has none. */
+  readonly presentKeys: Keys
+}
+
+/**
+ * Reads the configuration files as they are now. `node` is the value of `--node`.
+ *
+ * @param texts are checked in place of the present texts.
+ * @param isStrict doubtful lines are errors.
+ */
+export function readPresent(
+  configDir: string,
+  node: string | undefined,
+  texts?: ConfigFiles,
+  isStrict = false,
+): ReadFiles {
+  const found = readFiles(configDir)
+  const withText = (key: keyof ConfigFiles): SourceFile => ({ ...found[key]!, text: (texts ?? found)[key]?.text })
+  const files = {
+    haCf: withText('haCf'),
+    haResources: withText('haResources'),
+    authKeys: withText('authKeys'),
+    agentsIni: withText('agentsIni'),
+  }
+  const read = isStrict ? checkSettings : readSettings
+  return { files, ...read(files, hostFacts(configDir, scriptFinder(configDir), node)) }
+}
+
+/**
+ * Chooses the settings for a start; undefined: the node cannot start.
+ *
+ * An error in a file must not end running services. So if the files have errors, the stored copy of the last valid files is used. A
+ * restart must not do what a reload would refuse. So the copy is also used if the files have changed, and this node runs resources
+ * or would start a group that must stay stopped. If there is no copy, this node has never run, and errors in the files prevent the
+ * start.
+ *
+ * The copy does not include authkeys. So if the copy is used and authkeys has changed or has errors, the settings have no keys. A
+ * heartbeat process that is still running then keeps its current keys.
+ */
+export function settingsAtStart(
+  { files, settings, problems }: ReadFiles,
+  copy: FilesCopy,
+  node: string | undefined,
+  holdsResources: boolean,
+  saved: Saved,
+): StartSettings | undefined {
+  const present = settings && ({ settings, problems, from: 'new', presentKeys: settings.keys } as const)
+  const kept = copy.read()
+  if (kept === undefined) return present
+  const hasBadKeys = problems.some(({ file, level }) => file === files.authKeys.name && level === 'error')
+  // The stored files were valid when they took effect. Do not check again that their interfaces, scripts and password files exist:
+  // some might be gone by now, and tandemd must start nevertheless.
+  const { interfaces: _, settingsProblem: __, fileAt: ___, ...facts } = hostFacts(kept.folder, () => undefined, node)
+  const older = readSettings({ ...kept.files, authKeys: files.authKeys }, facts, hasBadKeys ? keysAsBefore : undefined)
+  if (older.settings === undefined) return present
+  const was = older.settings.groups
+  const isHarmless = ({ groups }: Settings): boolean =>
+    !holdsResources &&
+    wouldStart(saved, was, groups, nowMs()) === undefined &&
+    carriedHalts(saved.halts, was, groups) === saved.halts
+  if (present !== undefined && isHarmless(present.settings)) return present
+  const { keys } = older.settings
+  const hasSameKeys = !hasBadKeys && kept.keys === keysHash(keys)
+  const isSame = hasSameKeys && sameFiles(files, kept.files)
+  if (isSame && present !== undefined) return present
+  return {
+    settings: hasSameKeys ? older.settings : { ...older.settings, keys: keysAsBefore },
+    // If the files are unchanged since they were valid, their errors come from a change of this host, such as a missing interface.
+    // Report these errors.
+    problems: isSame ? problems : older.problems,
+    from: isSame ? 'new' : present === undefined ? 'old' : 'changed',
+    presentKeys: keys,
+  }
+}
+
+const sameFiles = (a: ConfigFiles, b: ConfigFiles): boolean =>
+  a.haCf.text === b.haCf.text && a.haResources.text === b.haResources.text && a.agentsIni?.text === b.agentsIni?.text
+
+/**
+ * The problem that `tandem status` shows when the configuration files have errors, and an older copy of them is in use.
+ *
+ * @param problems the problems of the present files; at least one is an error.
+ */
+export function oldFilesProblem(problems: readonly ConfigProblem[]): StatusProblem {
+  const [first, ...more] = problems.filter(({ level }) => level === 'error')
+  const rest = more.length === 0 ? '' : ` (and ${more.length} more)`
+  return {
+    level: 'error',
+    code: 'FILES',
+    text: `${problemPlace(first!)}: ${first!.text}${rest}: this node uses an older copy of its configuration files, and starts only groups that no other node can run`,
+    fix: 'type "tandem check", correct what it shows, then type "tandem reload"',
+  }
+}
+
+/**
+ * The problem that `tandem status` shows when the files were changed while tandemd did not run.
+ *
+ * @param why the reason why the new files were refused; undefined: they have not been checked yet.
+ */
+export function changedFilesProblem(why?: string): StatusProblem {
+  if (why === undefined)
+    return {
+      level: 'warning',
+      code: 'FILES',
+      text: 'the configuration files were changed before tandemd started; the changes take effect as soon as this node has checked its resources and heard its peers',
+    }
+  const text = `the configuration files were changed before tandemd started, and the changes are not in force: ${why}`
+  return {
+    level: 'error',
+    code: 'FILES',
+    text,
+    fix: 'correct the files or remove the cause, then type "tandem reload"',
+  }
+}
+
+export const notCopiedText = (folder: string, error: Error): string =>
+  `the configuration files could not be copied to ${folder} (${error.message}): if they have errors at the next start, tandemd uses an older copy or does not start; check that disk, then type: tandem reload`
+
+/** The place of a problem, such as `/etc/ha.d/ha.cf:3:1`. A problem of a whole file has no line. */
+export const problemPlace = ({ file, line, column }: Pick<ConfigProblem, 'file' | 'line' | 'column'>): string =>
+  [file, ...(line > 0 ? [line, column] : [])].join(':')
+
+/** Converts a problem that `tandem status` shows into the level and text of a log line. */
+export const lineOf = ({ level, text, fix }: StatusProblem): [Level, string] => [
+  level === 'error' ? 'ERROR' : 'WARN',
+  fix === undefined ? text : `${text}; ${fix}`,
+]
+
+/** Formats a problem of a configuration file for the log. After a reload by SIGHUP, the log is the only place that shows it. */
+export const problemLine = (problem: ConfigProblem): string =>
+  `${problemPlace(problem)}: [${problem.code}] ${problem.text}; ${problem.why}; fix: ${problem.fix}`
+
+/**
+ * The copy of the last valid configuration files, in the state folder. authkeys is not copied: a key that the administrator has
+ * removed must not come back. Only a hash of the keys is stored.
+ */
+interface FilesCopy {
+  /** The path of the copy, for messages. */
+  readonly folder: string
+  /** Reads the copy; undefined if there is none. */
+  read(): StoredFiles | undefined
+  /** Rejects with the reason when the copy cannot be written; the previous copy is then still there. */
+  save(files: ConfigFiles, settings: Pick<Settings, 'self' | 'keys'>): Promise<void>
+}
+
+export interface StoredFiles {
+  readonly folder: string
+  readonly files: ConfigFiles
+  /** `keysHash` of the keys that were in force. */
+  readonly keys: string | undefined
+}
+
+/** A hash of the keys, with which a change can be detected without storing the keys themselves. */
+export const keysHash = (keys: Keys): string => createHash('sha256').update(keysText(keys)).digest('hex')
+
+const keysText = ({ send, secrets }: Keys): string =>
+  JSON.stringify([send, ...[...secrets].sort(([a], [b]) => a - b).map(([id, secret]) => [id, ...secret])])
+
+const keysFile = 'authkeys.sha256'
+
+export function filesCopy(stateDir: string): FilesCopy {
+  const folder = join(stateDir, 'files')
+  const [next, former] = [`${folder}.new`, `${folder}.old`]
+  let last: Promise<void> = Promise.resolve()
+
+  /** Replaces the whole folder, because the files belong together. After a crash the old or the new folder is there. */
+  async function replace(texts: ReadonlyMap<string, string>): Promise<void> {
+    await rm(next, { recursive: true, force: true })
+    await mkdir(next, { mode: 0o700 })
+    for (const [name, text] of texts) await writeSynced(join(next, name), text)
+    await sync(next)
+    if (existsSync(folder)) {
+      await rm(former, { recursive: true, force: true })
+      await rename(folder, former)
+    }
+    await rename(next, folder)
+    await sync(stateDir)
+    await rm(former, { recursive: true, force: true })
+  }
+
+  return {
+    folder,
+    read() {
+      const found = [folder, former].find(one => existsSync(join(one, 'ha.cf')))
+      if (found === undefined) return undefined
+      const keys = join(found, keysFile)
+      return { folder: found, files: readFiles(found), keys: existsSync(keys) ? readFileSync(keys, 'utf8') : undefined }
+    },
+    save({ haCf, haResources, agentsIni }, { self, keys }) {
+      const texts = new Map([
+        ['ha.cf', haCf.text ?? ''],
+        ['haresources', haResources.text ?? ''],
+        ['nodeinfo', `${self}\n`],
+        [keysFile, keysHash(keys)],
+        ...(agentsIni?.text === undefined ? [] : [['agents.ini', agentsIni.text] as const]),
+      ])
+      const work = last.then(() => replace(texts))
+      last = work.catch(() => undefined)
+      return work
+    },
+  }
+}
+
+async function writeSynced(path: string, text: string): Promise<void> {
+  const file = await open(path, 'w', 0o600)
+  try {
+    await file.writeFile(text)
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+}
+
+async function sync(folder: string): Promise<void> {
+  const handle = await open(folder, 'r')
+  await handle.sync().finally(() => handle.close())
+}

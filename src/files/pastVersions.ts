@@ -1,0 +1,59 @@
+/**
+ * The versions that the shared files of this node have had. From these lists of two nodes, `tandem push` finds out when a file was
+ * last equal on both. tandemd keeps the lists, so they also cover files that were copied by hand.
+ */
+import { textFiles } from '../system/durableFiles.ts'
+import { presentVersions, type Versions } from './sharedFiles.ts'
+
+/** The versions of each file, the oldest first. */
+export type PastVersions = Readonly<Record<string, readonly string[]>>
+
+const fileName = 'versions.json'
+const mostVersions = 100
+
+export function readPastVersions(stateDir: string): PastVersions {
+  try {
+    return JSON.parse(textFiles(stateDir).read(fileName) ?? '{}')
+  } catch {
+    return {} // without the lists, `tandem push` overwrites nothing
+  }
+}
+
+/** Adds the versions that the files have now. Writes only if one is new. */
+export async function notePresentVersions(configDir: string, stateDir: string): Promise<void> {
+  const present = await presentVersions(configDir)
+  const past = readPastVersions(stateDir)
+  const added = Object.entries(present)
+    .filter(([name, version]) => past[name]?.at(-1) !== version)
+    .map(([name, version]) => [name, [...(past[name] ?? []), version].slice(-mostVersions)])
+  if (added.length > 0) await save(stateDir, { ...past, ...Object.fromEntries(added) })
+}
+
+/** Records that all nodes have these versions. Older ones no longer matter. */
+export function noteEqualVersions(stateDir: string, versions: Versions): Promise<void> {
+  const lists = Object.entries(versions).map(([name, version]) => [name, [version]])
+  return save(stateDir, { ...readPastVersions(stateDir), ...Object.fromEntries(lists) })
+}
+
+export const forgetVersions = (stateDir: string): void => textFiles(stateDir).remove(fileName)
+
+const save = (stateDir: string, past: PastVersions): Promise<void> =>
+  textFiles(stateDir).write(fileName, JSON.stringify(past))
+
+interface FileOnNode {
+  readonly now: string
+  readonly past: readonly string[]
+}
+
+/**
+ * Whether the file of the target may be replaced by that of the source, which differs. `unchanged`: the target still has the last
+ * version that both had, or never had the file. `changed`: it has another one. `unknown`: the two never had the same version.
+ */
+export function sinceLastEqual(source: FileOnNode, target: FileOnNode): 'unchanged' | 'changed' | 'unknown' {
+  const isCommon = (version: string): boolean => version === target.now || target.past.includes(version)
+  // The source may have gone back to an earlier version. Then the version in between is the last common one.
+  const last = source.past.findLast(version => version !== source.now && isCommon(version))
+  if (last === target.now) return 'unchanged'
+  if (last !== undefined || target.past.includes(source.now)) return 'changed'
+  return target.now === 'missing' ? 'unchanged' : 'unknown'
+}

@@ -1,0 +1,183 @@
+/**
+ * Simulates the agents (scripts that start, stop and check resources) of one host. They take time, and they can fail, hang until
+ * they are killed, or report a wrong result.
+ */
+import { leaseSeconds } from '../../common/lease.ts'
+import { type Group, type GroupName, type Job, killedText, type Outcome, type Status } from '../../common/types.ts'
+import { begin, end, type Instance, instancesOf, isHeld, isLive, lease } from './machine.ts'
+import { between, chance } from './random.ts'
+import type { AgentBehaviour, Host, Manager } from './types.ts'
+
+const timeoutMs = 10_000
+const failed = (why: string): Outcome => ({ ok: false, why })
+
+/** Runs a job (a start, stop or status check of resources) and reports its outcome to the manager. */
+export function runJob(host: Host, manager: Manager, job: Job): void {
+  const { agents, files, machine, random, world } = host
+  const group = host.groupOf(job.group)
+  const resources = group.resources.slice(job.first, job.last + 1)
+  const instances = instancesOf(machine, group).slice(job.first, job.last + 1)
+  const isAffected = agents.only === undefined || resources.some(({ name }) => name === agents.only)
+  const behaviour = isAffected ? agents.behaviour : 'well'
+  const tookMs = world.jobMs?.(job) ?? durationMs(host, job, group)
+  agents.jobs.set(job.group, job)
+  const isOver = (): boolean => host.manager !== manager || agents.jobs.get(job.group) !== job
+  const finish = (afterMs: number, outcomeOf: () => Outcome): void =>
+    world.after(afterMs, () => {
+      if (isOver()) return
+      const outcome = outcomeOf()
+      agents.jobs.delete(job.group)
+      host.feed({ type: 'done', job: job.id, outcome })
+    })
+  switch (job.op) {
+    case 'probe':
+      return finish(tookMs, () => probe(host, group, instances, behaviour))
+    case 'start': {
+      const { address } = group.resources[job.first]!
+      if (!address) {
+        for (const instance of instances) {
+          begin(instance, world.nowMs)
+          world.rules.resourceAppeared(host, job.group)
+        }
+      }
+      if (behaviour === 'start-hangs') return finish(timeoutMs, () => failed(`no answer, ${killedText}`))
+      if (address) {
+        const atMs = tookMs * random()
+        allowAddresses(host, job.holdUntilMs)
+        world.after(atMs, () => {
+          if (isOver() || behaviour === 'start-fails') return
+          for (const instance of instances)
+            if (lease(machine, instance, files.timing, world.nowMs, random))
+              world.rules.resourceAppeared(host, job.group)
+        })
+      }
+      return finish(tookMs, () => start(host, instances, behaviour))
+    }
+    case 'stop':
+      // From the beginning of a stop, the lifetime of an address is no longer renewed. The real address agent does the same.
+      for (const instance of instances) instance.renewed = false
+      if (behaviour === 'stop-hangs') return finish(timeoutMs, () => failed('no answer, killed'))
+      return finish(tookMs, () => stop(host, instances, behaviour))
+  }
+}
+
+function durationMs({ agents, random, world }: Host, job: Job, group: Group): number {
+  const factor = agents.behaviour === 'slow' ? 8 : 1
+  if (job.op === 'probe') return between(random, 2, 60) * factor
+  const { address } = group.resources[job.first]!
+  return (address ? between(random, 3, 30) : between(random, 10, world.setting.slowestAgentMs)) * factor
+}
+
+function start({ random, world }: Host, instances: readonly Instance[], behaviour: AgentBehaviour): Outcome {
+  if (behaviour === 'start-fails') {
+    if (chance(random, 0.5)) for (const instance of instances) end(instance)
+    return failed('the agent reported a failure')
+  }
+  if (behaviour === 'start-lies') return failed('the agent reported a failure, but the resource runs')
+  return instances.every(instance => isLive(instance, world.nowMs))
+    ? { ok: true }
+    : failed('the address could be held for less than a second')
+}
+
+function stop({ world }: Host, instances: readonly Instance[], behaviour: AgentBehaviour): Outcome {
+  if (behaviour === 'stop-fails' || instances.some(({ lostPid }) => lostPid)) return failed('it does not stop')
+  for (const instance of instances) {
+    if (behaviour === 'stop-lies') instance.misreported = isLive(instance, world.nowMs)
+    else end(instance)
+  }
+  return { ok: true }
+}
+
+function probe(host: Host, group: Group, instances: readonly Instance[], behaviour: AgentBehaviour): Outcome {
+  if (behaviour === 'probe-fails') return failed('the monitor cannot be run')
+  const statuses = instances.map((instance, at): Status => {
+    if (behaviour === 'probe-unknown' && chance(host.random, 0.7)) return 'unknown'
+    if (instance.lostPid) {
+      // Without its pid file, the running service is reported as stopped. The manager can know that this is wrong only if it has
+      // saved that a stop failed. Otherwise mark the service as misreported, so that the rule checks ignore it.
+      instance.misreported = host.disk.saved?.failures.get(group.name)?.blocked === undefined
+      instance.lostPid = !instance.misreported
+      return 'stopped'
+    }
+    const held = isHeld(instance, host.world.nowMs)
+    if (held && group.resources[at]!.address) {
+      instance.renewed = true // the manager found the address, and renews its lifetime from now on
+      if (leaseSeconds(host.files.timing) === 0) instance.untilMs = Number.POSITIVE_INFINITY
+    }
+    return held ? 'running' : 'stopped'
+  })
+  return { ok: true, statuses }
+}
+
+/** Kills the running agents when their manager ends. Chance decides whether each interrupted start or stop has taken effect. */
+export function killAgents(host: Host): void {
+  const { agents, machine, random } = host
+  for (const job of agents.jobs.values()) {
+    const group = host.groupOf(job.group)
+    for (const instance of instancesOf(machine, group).slice(job.first, job.last + 1)) {
+      if (job.op === 'probe' || !chance(random, 0.5)) continue
+      if (job.op === 'stop' || !group.resources[job.first]!.address) end(instance)
+    }
+  }
+  agents.jobs.clear()
+  for (const instance of machine.instances.values()) instance.renewed = false
+}
+
+/** Allows this host to keep its service addresses until `untilMs`. A time before the current limit has no effect. */
+export function allowAddresses(host: Host, untilMs: number | undefined): void {
+  if (untilMs === undefined) return
+  const { machine, world } = host
+  const atMs = untilMs + host.clockZeroMs
+  if (atMs <= machine.allowedMs) return
+  machine.allowedMs = atMs
+  machine.unheardPeers = world.rules.silentPeers(host)
+}
+
+/** Removes the pid files of the services of that group. Returns false if none of them runs. */
+export function losePidFiles({ machine, world }: Host, group: Group): boolean {
+  const running = instancesOf(machine, group).filter(
+    (one, at) => !group.resources[at]!.address && isHeld(one, world.nowMs),
+  )
+  for (const instance of running) instance.lostPid = true
+  return running.length > 0
+}
+
+export function repairPidFiles({ machine }: Host): void {
+  for (const instance of machine.instances.values()) instance.lostPid = false
+}
+
+/** The longest time between two checks of the same resource. */
+const longestCheckMs = 10_000
+
+/** Makes a running resource fail. With `forGood` also after each restart on this host. Returns false if it had no effect. */
+export function failResource(host: Host, name: GroupName, at: number, forGood: boolean): boolean {
+  if (forGood) host.agents.failing.add(`${name}/${at}`)
+  const was = endIfHeld(host, name, at)
+  if (was || forGood) checkLater(host, name, at)
+  return was || forGood
+}
+
+function endIfHeld(host: Host, name: GroupName, at: number): boolean {
+  const instance = instancesOf(host.machine, host.groupOf(name))[at]
+  if (instance === undefined || !isHeld(instance, host.world.nowMs)) return false
+  end(instance)
+  return true
+}
+
+/** Simulates the status checks of a failed resource. Repeats until the manager has noticed and the resource stops failing. */
+function checkLater(host: Host, group: GroupName, at: number): void {
+  const { agents, machine, random, world } = host
+  world.after(between(random, 50, longestCheckMs), () => {
+    if (!host.powered) return
+    const isFailing = agents.failing.has(`${group}/${at}`)
+    if (isFailing && chance(random, 0.7)) endIfHeld(host, group, at)
+    const { manager } = host
+    const run = manager?.cluster.groups.get(group)?.run
+    const instance = instancesOf(machine, host.groupOf(group))[at]
+    const isDown = instance === undefined || !isLive(instance, world.nowMs)
+    const isUnnoticed = run !== undefined && run.up > at && host.groupOf(group).resources.length > at && isDown
+    if (isUnnoticed && run.job === undefined && manager?.paused === false)
+      host.feed({ type: 'resource-failed', group, at, why: 'it does not run' })
+    if (isFailing || isUnnoticed) checkLater(host, group, at)
+  })
+}

@@ -1,0 +1,96 @@
+/** Simulates the folder where a manager saves its state. Its disk can fill up or hang, and the folder can be lost or replaced. */
+
+import type { Suspension } from '../../common/types.ts'
+import type { Saved } from '../../core/events.ts'
+import { nothingSaved } from '../../core/state.ts'
+import type { DiskContents, Host, Manager } from './types.ts'
+
+/** A write to a hanging disk counts as failed after this time, as in the real manager. */
+const writeLimitMs = 5_000
+
+export function save(host: Host, manager: Manager, saved: Saved): void {
+  const { disk, random, world } = host
+  const fail = (why: string): void => {
+    if (host.manager === manager) host.feed({ type: 'not-saved', why })
+  }
+  const write = (): void => {
+    disk.saved = shifted(saved, host.clockZeroMs)
+    disk.gen = Math.max(disk.gen, host.beat?.state.gen ?? 0) // the same file holds the start counter of the heartbeat process
+  }
+  world.after(1 + random() * 20, () => {
+    if (!host.powered || (host.manager !== manager && random() < 0.5)) return
+    if (disk.hangs) {
+      disk.lateWrite = () => host.manager === manager && write()
+      return world.after(writeLimitMs, () => fail('the disk does not answer'))
+    }
+    if (!disk.writable) return fail('No space left on device')
+    write()
+    if (host.manager === manager) host.feed({ type: 'saved', saved })
+  })
+}
+
+/** Makes the disk healthy, full or hanging. A disk that recovers completes its pending write, but the manager is not told. */
+export function setCondition({ disk, world }: Host, condition: 'ok' | 'full' | 'hangs'): void {
+  if (condition === 'ok') disk.lateWrite?.()
+  disk.lateWrite = undefined
+  disk.writable = condition === 'ok'
+  disk.hangs = condition === 'hangs'
+  disk.unwritableSinceMs = world.nowMs
+}
+
+/**
+ * Performs `state NODE HOW`. Returns false if it has no effect.
+ *
+ * - `ok`, `full`, `hangs`: the condition of the disk.
+ * - `backup` makes a backup. `restored` puts it back, and `copied OTHER` takes the folder of another node; the node must be off.
+ * - `lost` deletes the folder. So does `gone`, even if the folder holds promises.
+ */
+export function changeDisk(host: Host, how: string, other: Host | undefined): boolean {
+  const { disk } = host
+  if (how === 'ok' || how === 'full' || how === 'hangs') setCondition(host, how)
+  else if (how === 'backup') disk.backup = afterBoot(disk)
+  else {
+    const contents = how === 'restored' ? disk.backup : other?.disk
+    if ((how !== 'gone' && hasPromises(host)) || (contents !== undefined && host.powered)) return false
+    Object.assign(disk, afterBoot(contents ?? { saved: undefined, gen: 0 }))
+    host.world.rules.diskLost(host)
+  }
+  return true
+}
+
+/** What a node reads from its disk after a reboot. The real manager discards saved failures and moves of groups then. */
+export const afterBoot = ({ saved, gen }: DiskContents): DiskContents => ({
+  saved: saved && { ...saved, failures: new Map(), moves: new Map() },
+  gen,
+})
+
+/**
+ * True if the node has saved a promise to its peers not to take over their groups. If it forgot that promise, a group could run on
+ * two nodes.
+ */
+function hasPromises({ disk: { saved }, world }: Host): boolean {
+  const { disarmedEndMs = 0, maintainedEndMs = 0, boundEndMs = 0 } = saved?.suspension ?? {}
+  return Boolean(saved?.exempt?.length) || Math.max(disarmedEndMs, maintainedEndMs, boundEndMs) > world.nowMs
+}
+
+/** The saved state that a new manager reads from disk. */
+export const savedState = ({ disk, clockZeroMs }: Host): Saved => shifted(disk.saved ?? nothingSaved, -clockZeroMs)
+
+/**
+ * Shifts the end times of `tandem disarm` and `tandem maintenance` by `byMs`, to convert between the clock of a host and the global
+ * time of the simulation. The disk stores global time, because the clock of a host starts again at each power-on.
+ */
+function shifted(saved: Saved, byMs: number): Saved {
+  const { suspension } = saved
+  if (suspension === undefined) return saved
+  const shift = (endMs: number): number => (endMs === 0 ? 0 : endMs + byMs)
+  const move = <T extends Suspension>(reported: T): T => {
+    return {
+      ...reported,
+      disarmedEndMs: shift(reported.disarmedEndMs),
+      maintainedEndMs: shift(reported.maintainedEndMs),
+    }
+  }
+  const promises = suspension.promises.map(({ node, reported }) => ({ node, reported: move(reported) }))
+  return { ...saved, suspension: { ...move(suspension), boundEndMs: shift(suspension.boundEndMs), promises } }
+}

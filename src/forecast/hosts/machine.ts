@@ -1,0 +1,120 @@
+/** Models which resources actually run on a host, and when its addresses expire. The manager's view may differ from this. */
+import { leaseLeftAtMost, leaseSeconds } from '../../common/lease.ts'
+import type { Group, NodeId, Timing } from '../../common/types.ts'
+import { chance, type Random } from './random.ts'
+
+/** The actual state of one resource on one host. */
+export interface Instance {
+  /** Until when the resource runs. Minus infinity: it does not run. Infinity: it runs until it is stopped. */
+  untilMs: number
+  /** When the resource began to run. */
+  sinceMs: number
+  /** An agent reported a stop, but the resource still runs. No daemon can know that, so the rule checks ignore the resource. */
+  misreported: boolean
+  /** The pid file of the service is gone. The init script then cannot stop the service, and reports its status as stopped. */
+  lostPid: boolean
+  /** True if the running manager keeps renewing the lease (limited lifetime) of this address. */
+  renewed: boolean
+  /** The value that `Machine.unheardPeers` had when the lifetime of this address was last set or renewed. */
+  unheardPeers: ReadonlySet<NodeId>
+}
+
+export interface Machine {
+  /** The state of each resource, by resource name. Groups are not the key, because nodes may group the resources differently. */
+  readonly instances: Map<string, Instance>
+  /** The manager allows this host to keep its addresses until this time. */
+  allowedMs: number
+  /** The peers that this host did not hear when the manager set `allowedMs`. */
+  unheardPeers: ReadonlySet<NodeId>
+}
+
+export const newMachine = (): Machine => ({
+  instances: new Map(),
+  allowedMs: Number.NEGATIVE_INFINITY,
+  unheardPeers: new Set(),
+})
+
+const notLive = (): Instance => ({
+  untilMs: Number.NEGATIVE_INFINITY,
+  sinceMs: 0,
+  misreported: false,
+  lostPid: false,
+  renewed: false,
+  unheardPeers: new Set(),
+})
+
+/** Returns one instance for each resource of a group, in the same order. */
+export function instancesOf({ instances }: Machine, { resources }: Group): readonly Instance[] {
+  return resources.map(({ name }) => {
+    const instance = instances.get(name) ?? notLive()
+    instances.set(name, instance)
+    return instance
+  })
+}
+
+export const isLive = (instance: Instance, nowMs: number): boolean => instance.untilMs > nowMs
+
+/** True if the resource runs, and its agent has not falsely reported it as stopped. */
+export const isHeld = (instance: Instance, nowMs: number): boolean => isLive(instance, nowMs) && !instance.misreported
+
+/** Marks all resources of the host as stopped, as after a loss of power. */
+export function endAll(machine: Machine): void {
+  for (const instance of machine.instances.values()) end(instance)
+  machine.allowedMs = Number.NEGATIVE_INFINITY
+}
+
+export function end(instance: Instance): void {
+  instance.untilMs = Number.NEGATIVE_INFINITY
+  instance.misreported = false
+  instance.lostPid = false
+  instance.renewed = false
+}
+
+/** Marks a resource as running until it is stopped. */
+export function begin(instance: Instance, nowMs: number): void {
+  if (!isHeld(instance, nowMs)) instance.sinceMs = nowMs
+  instance.untilMs = Number.POSITIVE_INFINITY
+  instance.misreported = false
+}
+
+/**
+ * Adds or renews an address with a lease (limited lifetime), like `ip addr replace ... valid_lft`. A lease lasts whole seconds. The
+ * kernel removes an expired address late, by up to 1.25 s plus an eighth of the lease.
+ *
+ * The lease must end by `machine.allowedMs`, or by `longerMs` if that is later. If this leaves less than a second, the function
+ * changes nothing and returns false.
+ */
+export function lease(
+  machine: Machine,
+  instance: Instance,
+  timing: Timing,
+  nowMs: number,
+  random: Random,
+  longerMs = Number.NEGATIVE_INFINITY,
+): boolean {
+  const longest = leaseSeconds(timing)
+  if (longest === 0) {
+    begin(instance, nowMs)
+    return true
+  }
+  const seconds = Math.min(longest, Math.floor((Math.max(machine.allowedMs, longerMs) - nowMs) / 1_000))
+  if (seconds < 1) return false
+  const maxDelayMs = kernelDelayMs(seconds)
+  const delayMs = chance(random, 0.3) ? maxDelayMs : random() * maxDelayMs
+  if (!isHeld(instance, nowMs)) instance.sinceMs = nowMs
+  instance.untilMs = nowMs + seconds * 1_000 + delayMs
+  instance.misreported = false
+  instance.renewed = true
+  instance.unheardPeers = machine.unheardPeers
+  return true
+}
+
+const kernelDelayMs = (seconds: number): number => 1_250 + (seconds * 1_000) / 8
+
+/** Cuts the leases to what these times allow, as a new manager does before the other nodes learn its deadtime. */
+export function shortenLeases({ instances }: Machine, timing: Timing, nowMs: number): void {
+  const seconds = leaseLeftAtMost(timing)
+  if (seconds === undefined) return
+  const untilMs = nowMs + seconds * 1_000 + kernelDelayMs(seconds)
+  for (const one of instances.values()) if (Number.isFinite(one.untilMs)) one.untilMs = Math.min(one.untilMs, untilMs)
+}

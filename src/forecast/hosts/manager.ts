@@ -1,0 +1,115 @@
+/** Simulates the manager process of a host. It runs the real decision code (`cluster.ts`), and can be paused and killed. */
+
+import type { Group } from '../../common/types.ts'
+import type { Effect, Event } from '../../core/events.ts'
+import { nextStepMs, step } from '../../core/step.ts'
+import { allowAddresses, killAgents, runJob } from './agents.ts'
+import { pipeLimit, sendToBeat } from './beat.ts'
+import { save } from './disk.ts'
+import { instancesOf, isLive, lease } from './machine.ts'
+import type { Host, Manager } from './types.ts'
+
+export function feed(host: Host, event: Event): void {
+  const { manager } = host
+  if (manager === undefined) return
+  if (manager.paused) {
+    // Results of the manager's own jobs and disk writes are never lost. Other events are dropped if the pipe to it is full.
+    const isOwn = event.type === 'done' || event.type === 'saved' || event.type === 'not-saved'
+    if (isOwn || manager.unread.length < pipeLimit) manager.unread.push(event)
+    else manager.disconnected = true
+    return
+  }
+  if (manager.busy) {
+    manager.next.push(event)
+    return
+  }
+  manager.busy = true
+  stepManager(host, manager, event)
+  manager.busy = false
+  const next = manager.next.shift()
+  if (next !== undefined) feed(host, next)
+}
+
+function stepManager(host: Host, manager: Manager, event: Event): void {
+  const { world } = host
+  const before = manager.cluster
+  const [after, effects] = step(before, event, host.localMs)
+  manager.cluster = after
+  world.steps++
+  world.rules.stepped(host, event, before, after)
+  world.powerSwitches.look(host)
+  for (const effect of effects) {
+    perform(host, manager, effect)
+    if (host.manager !== manager) return
+  }
+  if (effects.length > 0 || event.type === 'turn') sendToBeat(host, { type: 'alive', turnMs: host.localMs })
+  wakeManager(host, manager)
+}
+
+function wakeManager(host: Host, manager: Manager): void {
+  const atMs = Math.max(nextStepMs(manager.cluster) + host.clockZeroMs, host.world.nowMs + 1)
+  if (manager.wakeAtMs <= atMs || atMs === Number.POSITIVE_INFINITY) return
+  manager.wakeAtMs = atMs
+  host.world.at(atMs, () => {
+    if (host.manager !== manager || manager.wakeAtMs !== atMs) return
+    manager.wakeAtMs = Number.POSITIVE_INFINITY
+    if (manager.paused) return
+    if (nextStepMs(manager.cluster) + host.clockZeroMs > host.world.nowMs) wakeManager(host, manager)
+    else feed(host, { type: 'tick' })
+  })
+}
+
+function perform(host: Host, manager: Manager, effect: Effect): void {
+  const { world } = host
+  switch (effect.type) {
+    case 'publish':
+      // Heartbeats contain numbers instead of the names of nodes and groups, and the numbers depend on the configuration files. So
+      // the manager passes its status report to the heartbeat process only while both use the same version of these files.
+      if (host.beat?.sentFiles === host.files)
+        sendToBeat(host, { type: 'report', report: effect.report, turnMs: host.localMs })
+      return
+    case 'run':
+      world.rules.jobBegins(host, effect.job)
+      return runJob(host, manager, effect.job)
+    case 'hold':
+      return renewAddresses(host, effect)
+    case 'save':
+      return save(host, manager, effect.saved)
+    case 'answer':
+      return world.rules.answered(host, effect.answer)
+    case 'announce':
+      return
+    case 'exit':
+      killAgents(host)
+      host.manager = undefined
+      host.restarts = false
+      return sendToBeat(host, { type: 'end' })
+    default:
+      return world.request(host, effect)
+  }
+}
+
+function renewAddresses(host: Host, { untilMs, restore, longer }: Extract<Effect, { type: 'hold' }>): void {
+  const { files, machine, random, world } = host
+  allowAddresses(host, untilMs)
+  for (const group of files.groups) {
+    const { name } = group
+    const longerMs = longer?.groups.includes(name) ? longer.untilMs + host.clockZeroMs : undefined
+    for (const instance of instancesOf(machine, group)) {
+      if (!instance.renewed) continue
+      const was = isLive(instance, world.nowMs)
+      if (!was && !restore.includes(name)) continue
+      if (lease(machine, instance, files.timing, world.nowMs, random, longerMs) && !was)
+        world.rules.resourceAppeared(host, name)
+    }
+    reportLapsed(host, group)
+  }
+}
+
+/** Tells the manager whether the kernel has removed an expired address of the group. The real manager uses `ip monitor`. */
+function reportLapsed(host: Host, group: Group): void {
+  const { manager, machine, world } = host
+  const is = instancesOf(machine, group).some(instance => instance.renewed && !isLive(instance, world.nowMs))
+  if (manager === undefined || manager.cluster.lapsed.has(group.name) === is) return
+  world.after(1, () => host.manager === manager && feed(host, { type: 'lapsed', group: group.name, is }))
+}

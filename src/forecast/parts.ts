@@ -1,0 +1,64 @@
+/** The parts of a cluster that can fail, with their stable identifiers. This file does not load the core, so a page can use it. */
+import type { Model, ModelGroup, ModelNetwork } from '../common/model.ts'
+import type { Part } from './types.ts'
+
+/** The identifiers of parts, such as `cable:eth0:alpha`. */
+export const partId = {
+  node: (node: string): string => `node:${node}`,
+  fence: (node: string): string => `fence:${node}`,
+  /** The cable of one node or, without `node`, the whole network. */
+  network: (network: string, node?: string): string => (node ? `cable:${network}:${node}` : `network:${network}`),
+  heartbeats: 'heartbeats',
+  ping: (ping: string): string => `ping:${ping}`,
+  group: (group: string): string => `group:${group}`,
+  resource: (resource: string): string => `resource:${resource}`,
+}
+
+export const isDirectCable = ({ nodes, clients }: ModelNetwork): boolean => nodes.length === 2 && !clients
+
+/** The group that contains this resource. */
+export const groupWith = ({ groups }: Model, resource: string): ModelGroup | undefined =>
+  groups.find(({ resources }) => resources.some(({ name }) => name === resource))
+
+/** Names a network or, with `node`, the cable of that node. */
+export function networkLabel({ networks }: Model, network: string, node?: string): string {
+  if (node !== undefined) return `the ${network} cable of ${node}`
+  const isDirect = networks.some(one => one.name === network && isDirectCable(one))
+  return isDirect ? `the ${network} cable` : `the switch of ${network}`
+}
+
+/** Every part of the cluster: nodes, networks, ping nodes, fence devices, and groups with their resources. */
+export function partsOf(model: Model): readonly Part[] {
+  const { nodes, networks, pings, fences, groups } = model
+  const ofNetwork = (one: ModelNetwork): readonly Part[] => {
+    const network = one.name
+    const whole = { id: partId.network(network), label: networkLabel(model, network), network }
+    if (isDirectCable(one)) return [{ ...whole, kind: 'direct-cable' }]
+    const cables = one.nodes.map((node): Part => {
+      return {
+        id: partId.network(network, node),
+        label: networkLabel(model, network, node),
+        kind: 'cable',
+        network,
+        node,
+      }
+    })
+    return [...cables, { ...whole, kind: 'switch' }]
+  }
+  const ofGroup = ({ name: group, resources }: ModelGroup): readonly Part[] => [
+    { id: partId.group(group), label: group, kind: 'group', group },
+    ...resources.map(
+      ({ name }): Part => ({ id: partId.resource(name), label: name, kind: 'resource', group, resource: name }),
+    ),
+  ]
+  return [
+    ...nodes.map((node): Part => ({ id: partId.node(node), label: node, kind: 'node', node })),
+    ...networks.flatMap(ofNetwork),
+    ...(nodes.length > 1 ? [{ id: partId.heartbeats, label: 'all heartbeat links', kind: 'heartbeats' } as const] : []),
+    ...pings.map((ping): Part => ({ id: partId.ping(ping), label: `the ping node ${ping}`, kind: 'ping', ping })),
+    ...fences.map(
+      ({ node }): Part => ({ id: partId.fence(node), label: `the fence device of ${node}`, kind: 'fence', node }),
+    ),
+    ...groups.flatMap(ofGroup),
+  ]
+}

@@ -1,0 +1,49 @@
+/** Which node would take over a group if its node lost power now. This uses the true state of the world, not only what nodes know. */
+
+import type { ModelGroup } from '../common/model.ts'
+import { claimOf } from '../core/claims.ts'
+import { successors, whyUnable } from '../core/hosting.ts'
+import { isPair, majorityOf } from '../core/votes.ts'
+import type { ForecastWorld } from './world.ts'
+
+/** `why` is missing if tandemd does not run on the active node, or an operator has suspended fail-over. */
+type Standby = { readonly node: string } | { readonly why?: string }
+
+export function standbyOf(world: ForecastWorld, group: ModelGroup, active: string): Standby {
+  const line = world.groupOf(group.name)
+  const c = world.host(active).manager?.cluster
+  if (c === undefined || c.standing.disarmed || c.standing.maintained.has(line.name)) return {}
+  const able = successors(c, line)
+  const reasons: string[] = []
+  for (const node of new Set([...able, ...line.homes.filter(one => one !== active)])) {
+    const claim = claimOf(c, line, node)
+    const isUp = world.working.includes(world.host(node))
+    const isUnheard = isUp && c.members.peers.get(node)?.health !== 'up'
+    let why: string | undefined
+    if (isUnheard) why = `${active} does not hear ${node}`
+    else if (!isUp || !able.includes(node)) why = `${node} ${whyUnable(c, line, node, false) ?? 'does not answer'}`
+    else if (claim?.outdated || claim?.unready)
+      why = `${node} ${claim.outdated ? 'has outdated data' : 'could not start it'}`
+    else why = whyNot(world, group, active, node)
+    if (why === undefined) return { node }
+    reasons.push(why)
+  }
+  return { why: [...new Set(reasons)].join('; ') }
+}
+
+/** Why a node that seems able would still not serve the group after the loss of `active`. */
+function whyNot(world: ForecastWorld, group: ModelGroup, active: string, node: string): string | undefined {
+  const { model, wiring } = world
+  const { config, connectivity } = world.host(node).manager!.cluster
+  if (!wiring.reachesClients(node, group)) return `clients cannot reach ${node}`
+  if (config.fencing && !wiring.reachesFence(node, active)) return `${node} could not switch ${active} off`
+  if (config.nodes.length === 2)
+    return model.pings.length > 0 && connectivity.pings === 0
+      ? `${node} reaches no ping node, so it would not take over`
+      : undefined
+  const voters = world.working.filter(one => one.node !== active && wiring.connects(node, one.node))
+  if (voters.length >= majorityOf(model.nodes.length)) return undefined
+  return isPair(config)
+    ? `${node} needs the vote of the witness to take over`
+    : 'after one more loss, too few nodes would be left for a majority'
+}

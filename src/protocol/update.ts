@@ -1,0 +1,15 @@
+/** What the server sends to the page: each event of `/events` is one `Update` as JSON, and replaces the one before it. */
+import type { Overview } from './overview.ts'
+
+/** Why the server has no answer of tandemd. */
+export interface NoAnswer {
+  readonly kind: 'not-running' | 'no-permission' | 'no-answer'
+  readonly text: string
+  /** Advice that ends with a command, such as `type: systemctl start tandemd`. */
+  readonly fix: string
+}
+
+export type Update = { readonly overview: Overview } | { readonly noAnswer: NoAnswer }
+
+/** tandemd answers at least once a second, or two seconds later if its disk hangs. The server waits for this long. */
+export const answerLimitMs = 4_000

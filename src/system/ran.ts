@@ -1,0 +1,44 @@
+/** How a program has ended, and that as a sentence. */
+import { notInstalled } from './program.ts'
+
+/** A program that has ended. */
+export type Ran = {
+  readonly command: string
+  readonly ok: boolean
+  readonly end: End
+  /** The last 64 KiB of standard output and standard error, in the order in which the program wrote them. */
+  readonly output: string
+  /** For a script that has failed: a fault of its file that may be the cause, and how to correct it. */
+  readonly fault?: string
+}
+
+export type End =
+  | { readonly by: 'exit'; readonly code: number }
+  | { readonly by: 'signal'; readonly signal: string }
+  | { readonly by: 'timeout'; readonly afterMs: number }
+  | { readonly by: 'missing'; readonly file: string }
+  /** The program was not started: the kernel refused it, or Tandem did, for example because other users can change its file. */
+  | { readonly by: 'refused'; readonly why: string }
+
+export function explain({ command, end, output, fault }: Ran): string {
+  const said = lastLine(output)
+  const saying = said ? `, it said: ${said}` : ''
+  switch (end.by) {
+    case 'exit':
+      return `${command}: ${fault === undefined ? '' : `${fault}; it ended with `}exit code ${end.code}${saying}`
+    case 'signal':
+      return `${command}: killed by ${end.signal}${saying}`
+    case 'timeout':
+      return `${command}: still running after ${end.afterMs / 1_000} s, killed${saying}`
+    case 'missing':
+      return `${command}: ${notInstalled(end.file)}`
+    case 'refused':
+      return `${command}: could not be started, ${end.why}`
+  }
+}
+
+/** The last non-empty line of an output, cut to 200 characters. */
+export function lastLine(output: string): string {
+  const lines = output.split('\n').map(line => line.replace(/[^\x20-\x7e\u00a0-\uffff]/g, ' ').trim())
+  return (lines.findLast(line => line !== '') ?? '').slice(0, 200)
+}

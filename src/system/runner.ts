@@ -1,0 +1,273 @@
+/** Runs a program to its end, within a time limit and with limited output. */
+import { randomUUID } from 'node:crypto'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { execa } from 'execa'
+import { writableByOthers } from '../config/permissions.ts'
+import { type Clock, ownTurn } from './clock.ts'
+import { fileName, logName, type OutputLog, openLog } from './logs.ts'
+import { findProgram, fixedEnvironment, ownedOf, readProcessStat, resetNice, withDefaultLimits } from './program.ts'
+import { programFault, sayFault } from './programFault.ts'
+import type { End, Ran } from './ran.ts'
+
+const defaultGraceMs = 5_000
+/** Wait this long for a killed process: one in an uninterruptible sleep may never end. */
+const killedMs = 2_000
+/** After SIGKILL, wait at most this long until all child processes of the program are gone. */
+const orphansMs = 500
+const pollMs = 50
+
+export type RunProgram = (request: RunRequest) => Promise<Ran>
+
+/**
+ * Returns a function that runs programs. Their output goes to a file in `logDir`, not to a pipe. A service that a script starts in
+ * the background would inherit the pipe, and would die of SIGPIPE when the manager ends.
+ *
+ * @param isCommand the manager or another command may check the same resource at the same time. So that neither reads the output
+ * of the other, the checks of a command get files of their own.
+ */
+export function runner(logDir: string, clock: Clock, isCommand = false): RunProgram {
+  mkdirSync(logDir, { recursive: true, mode: 0o700 })
+  /**
+   * While a start or stop runs, a file `RESOURCE.running` holds its pid. This set has the files that this process has written. Any
+   * other such file was left by the previous manager, and a new request must wait until that start or stop has ended.
+   */
+  const running = new Set<string>()
+  return async request => {
+    await ownTurn() // to start a process takes milliseconds, and a reload checks all resources at once
+    const command = [request.file, ...request.args].join(' ')
+    const refused = (why: string): Ran => ({ command, ok: false, end: { by: 'refused', why }, output: '' })
+    const file = findProgram(request.file)
+    // Only the scripts of the administrator are examined, and only after a failure.
+    const faultOf = () => (request.mustBelongToRoot ? programFault(file ?? request.file) : undefined)
+    if (!file) {
+      const fault = request.file.startsWith('/') ? faultOf() : undefined
+      if (fault) return refused(sayFault(fault))
+      return { command, ok: false, end: { by: 'missing', file: request.file }, output: '' }
+    }
+    const [open] = request.mustBelongToRoot && process.getuid?.() === 0 ? writableByOthers(ownedOf(file)) : []
+    if (open) return refused(`${open.text}; ${open.fix}`)
+    const runningFile = join(logDir, `${fileName(request.resource)}.running`)
+    const busy = running.has(runningFile)
+      ? undefined
+      : await waitForEarlier(runningFile, request, clock, pid => endGroup(pid, request, clock))
+    if (busy) return refused(busy)
+    if (request.cancel?.aborted) return refused(cancelled)
+    const isPrivate = isCommand && onlyLook.has(request.action)
+    const path = join(logDir, logName(request.resource, isPrivate ? randomUUID() : request.action))
+    const log = tryToOpen(path, request.mayStay === true)
+    if (log instanceof Error) return refused(log.message)
+    // Only a start or stop writes the `.running` file. A status check can run at the same time, and must not overwrite that file.
+    const changes = !onlyLook.has(request.action)
+    const record = (pid: number) => (changes ? recordRunning(runningFile, pid, request.action) : () => {})
+    if (changes) running.add(runningFile)
+    try {
+      const end = await untilEnd(file, request, log, clock, record)
+      const ok = end.by === 'exit' && end.code === 0
+      const fault = ok || end.by === 'timeout' ? undefined : faultOf()
+      // Such an exit code comes from a shell or from `env`, and says nothing about the resource.
+      if (fault?.isFatal) return refused(sayFault(fault))
+      return { command, ok, end, output: log.read(), ...(fault && { fault: sayFault(fault) }) }
+    } finally {
+      if (changes) running.delete(runningFile)
+      log.close()
+      if (isPrivate) rmSync(path, { force: true })
+    }
+  }
+}
+
+/** Returns an error instead of throwing it, for example if the run folder is full. */
+function tryToOpen(path: string, mayStay: boolean): OutputLog | Error {
+  try {
+    return openLog(path, mayStay)
+  } catch (error) {
+    return error as Error
+  }
+}
+
+async function untilEnd(
+  file: string,
+  request: RunRequest,
+  log: OutputLog,
+  clock: Clock,
+  began: (pid: number) => () => void,
+): Promise<End> {
+  const isCheck = onlyLook.has(request.action)
+  const [program, args] = withDefaultLimits(file, request.args, isCheck)
+  const child = execa(program, args, {
+    detached: true,
+    cwd: '/',
+    env: fixedEnvironment(request.env),
+    extendEnv: false,
+    ...(request.input === undefined ? { stdin: 'ignore' } : { input: request.input }),
+    // execa accepts any file descriptor here, but its type declarations allow only 1 and 2.
+    stdout: log.fd as 1,
+    stderr: log.fd as 1,
+    reject: false,
+    cleanup: false,
+  })
+  const { pid } = child
+  if (pid === undefined) {
+    const { shortMessage, code } = (await child) as unknown as { shortMessage?: string; code?: string }
+    return { by: 'refused', why: code ?? shortMessage ?? 'no reason given' }
+  }
+  if (isCheck) resetNice(pid)
+  void child.catch(() => {})
+  const exited = new Promise<End>(resolve => {
+    child.once('exit', (code, signal) => resolve(signal ? { by: 'signal', signal } : { by: 'exit', code: code ?? -1 }))
+  })
+  const ended = began(pid)
+  const stopWatching = log.keepShort(clock, pollMs)
+  try {
+    return await withLimit(pid, exited, request, clock)
+  } finally {
+    stopWatching()
+    ended()
+  }
+}
+
+/** Waits until the program exits, but not for its background processes. After a timeout or cancellation, kills them all. */
+async function withLimit(pid: number, exited: Promise<End>, request: RunRequest, clock: Clock): Promise<End> {
+  const limits = [late(request.timeoutMs, clock, exited), aborted(request.cancel, exited)]
+  const end = await Promise.race([exited, ...limits])
+  if (end !== 'late' && end !== 'aborted') return end
+  await endGroup(pid, request, clock)
+  await Promise.race([exited, late(killedMs, clock, exited)])
+  return end === 'late' ? { by: 'timeout', afterMs: request.timeoutMs } : { by: 'refused', why: cancelled }
+}
+
+const cancelled = 'because it is no longer needed'
+
+function aborted(cancel: AbortSignal | undefined, unless: Promise<unknown>): Promise<'aborted'> {
+  return new Promise(resolve => {
+    const end = (): void => resolve('aborted')
+    cancel?.addEventListener('abort', end)
+    void unless.then(() => cancel?.removeEventListener('abort', end))
+  })
+}
+
+async function endGroup(
+  pid: number,
+  { graceMs = defaultGraceMs }: Pick<RunRequest, 'graceMs'>,
+  clock: Clock,
+): Promise<void> {
+  signalGroup(pid, 'SIGTERM')
+  await groupGone(pid, graceMs, clock)
+  if (signalGroup(pid, 'SIGKILL')) await groupGone(pid, orphansMs, clock)
+}
+
+function late(delayMs: number, clock: Clock, unless: Promise<unknown>): Promise<'late'> {
+  return new Promise(resolve => {
+    // If our own process was paused, the program might have exited in time without our noticing. So wait 1 ms more, in which the
+    // event loop can deliver the exit event.
+    const cancel = clock.after(delayMs, () => clock.after(1, () => resolve('late')))
+    void unless.then(cancel)
+  })
+}
+
+async function groupGone(pid: number, withinMs: number, clock: Clock): Promise<void> {
+  const untilMs = clock.nowMs() + withinMs
+  while (clock.nowMs() < untilMs && signalGroup(pid, 0)) {
+    await new Promise<void>(resolve => void clock.after(pollMs, resolve))
+  }
+}
+
+/** Sends the signal to the process group `pid`. Returns false if no process is left in that process group. */
+function signalGroup(pid: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(-pid, signal)
+  } catch {
+    return false
+  }
+}
+
+// A running start or stop goes on if the manager dies. The next manager must not start or stop that resource before the earlier
+// operation has ended.
+
+const earlierPollMs = 100
+/** The actions that change nothing. Commands such as `tandem check --live` use them while the manager works. */
+const onlyLook: ReadonlySet<string> = new Set(['monitor', 'ready', 'log'])
+
+/** Kills the starts and stops that an earlier manager has left running. The `.running` files in `logDir` name their processes. */
+export async function endEarlier(logDir: string, clock: Clock): Promise<void> {
+  const names = await readdir(logDir).catch(() => [])
+  const left = names.filter(name => name.endsWith('.running')).map(name => readRunning(join(logDir, name)))
+  await Promise.all(
+    left.map(earlier => earlier && startTime(earlier.pid) === earlier.startTime && endGroup(earlier.pid, {}, clock)),
+  )
+}
+
+/** Records a running start or stop, so that a new manager finds it. Call the returned function when the operation has ended. */
+function recordRunning(path: string, pid: number, action: string): () => void {
+  try {
+    writeFileSync(path, `${pid} ${startTime(pid)} ${action}\n`, { mode: 0o600 })
+  } catch {
+    // The folder is probably full. Continue without the file: it is needed only if the manager restarts during this operation.
+  }
+  return () => rmSync(path, { force: true })
+}
+
+/**
+ * Waits for a start or stop that an earlier manager has left running, up to the time limit of the new request. If the old operation
+ * is still running then, a new start or stop kills it. A new status check gives up instead, and this function returns the reason.
+ */
+async function waitForEarlier(
+  path: string,
+  request: RunRequest,
+  clock: Clock,
+  end: (pid: number) => Promise<void>,
+): Promise<string | undefined> {
+  const earlier = readRunning(path)
+  if (!earlier) return undefined
+  const untilMs = clock.nowMs() + request.timeoutMs
+  while (startTime(earlier.pid) === earlier.startTime) {
+    if (clock.nowMs() >= untilMs) {
+      if (onlyLook.has(request.action)) return `an earlier ${earlier.action} (process ${earlier.pid}) is still running`
+      await end(earlier.pid)
+      break
+    }
+    await new Promise<void>(resolve => void clock.after(earlierPollMs, resolve))
+  }
+  // Do not delete the `.running` file: a newer start or stop might have rewritten it while we waited.
+  return undefined
+}
+
+function readRunning(
+  path: string,
+): { readonly pid: number; readonly startTime: string; readonly action: string } | undefined {
+  try {
+    const [pid = '', time = '', action = ''] = readFileSync(path, 'utf8').trim().split(' ')
+    return Number(pid) > 1 && time !== '' ? { pid: Number(pid), startTime: time, action } : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** The start time of a process; empty if it has ended. */
+function startTime(pid: number): string {
+  const stat = readProcessStat(pid)
+  return stat === undefined || stat.state === 'Z' ? '' : stat.startTime
+}
+
+export interface RunRequest {
+  /** The resource as written in haresources. The file with the output of the program is named after `resource` and `action`. */
+  readonly resource: string
+  readonly action: string
+  /** An absolute path, or the name of a program in `fixedPath`. */
+  readonly file: string
+  readonly args: readonly string[]
+  /** Environment variables besides PATH and LC_ALL=C. The program inherits no others. */
+  readonly env?: Readonly<Record<string, string>>
+  /** Text for the standard input of the program. Without it, the input is empty. */
+  readonly input?: string
+  readonly timeoutMs: number
+  /** Time from SIGTERM to SIGKILL if the program exceeds its time limit. Default 5 s. */
+  readonly graceMs?: number
+  /** Refuse to run the program if another user than root can change or replace its file. */
+  readonly mustBelongToRoot?: true
+  /** When this signal is aborted, a running program is killed, and a program that has not started yet is not started. */
+  readonly cancel?: AbortSignal
+  /** True if the program might start background processes that keep writing to its output after it has ended. */
+  readonly mayStay?: boolean
+}

@@ -1,0 +1,138 @@
+/** The commands that change a running cluster from one node: `push`, `node add`, `node remove`, `node replace`, `key rotate`. */
+import { randomBytes } from 'node:crypto'
+import { text } from 'node:stream/consumers'
+import type { Command } from 'commander'
+import { exit } from '../../common/exitCodes.ts'
+import { usualFolders } from '../../common/folders.ts'
+import { addRemoteOptions } from '../../remote/options.ts'
+import { failOn, type Terminal } from '../../system/terminal.ts'
+import { addPrepareOptions } from '../setup/prepare.ts'
+import type { JoinFlags } from './joinNode.ts'
+import type { Folders, Verb } from './nodeSide.ts'
+import type { ChangeFlags, Session } from './session.ts'
+
+const aboutAll = `
+The command logs in to the other nodes with your own ssh settings, shows its steps, and asks
+before the first one. If it is interrupted, "tandem status" says which state the cluster is in.
+Type the command again to finish it.
+
+Exit codes: 0 done, 1 failed, 2 wrong usage, 4 refused.`
+
+const aboutPush = `
+The command copies ha.cf, haresources, authkeys and the scripts in resource.d. It checks them on
+each node before it changes any. If a node refuses the reload, all nodes get their old files
+back. It refuses to replace a file that was changed on the other node since it was last equal.
+
+  tandem push --dry-run
+  tandem push
+  tandem push agents.ini
+`
+
+const aboutAdd = `
+The command installs Tandem on the new node if it is missing, copies the files there, starts it,
+and edits ha.cf on all nodes. The new node becomes a spare: it takes over groups if their node
+dies. The groups stay where they are.
+
+  tandem node add gamma
+  tandem node add gamma --witness
+  tandem node add gamma --fence 'fence_redfish ip=10.1.0.13 username=ha password=@/etc/ha.d/fence.key'
+`
+
+const aboutRemove = `
+The node first hands its groups over. Then the other nodes drop it from their files, and tandemd
+is stopped and disabled on it. A dead node is removed from the other nodes only. At least two
+nodes must remain.
+
+  tandem node remove gamma
+`
+
+const aboutReplace = `
+The new machine must have the name of the old one, and the old one must be off. The command
+copies the files to the new machine and starts it. If it has other addresses, the "ucast" lines
+are corrected on all nodes.
+
+  tandem node replace beta
+`
+
+const aboutRotate = `
+First all nodes accept the new key, then all sign with it, and then all remove the old one. The
+key is never printed.
+`
+
+type Work = (session: Session) => Promise<void>
+
+export function addChanges(program: Command, terminal: Terminal, finish: (code: number) => void): void {
+  const folders = (): Folders => ({ ...usualFolders, runDir: program.opts<{ runDir: string }>().runDir })
+
+  async function run(files: readonly string[], flags: ChangeFlags, work: Work): Promise<void> {
+    const [{ openSession }, { Failure }] = await Promise.all([import('./session.ts'), import('./member.ts')])
+    try {
+      const session = await openSession(folders(), files, flags, terminal)
+      await work(session).finally(session.close)
+      finish(exit.done)
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error
+      finish(failOn(terminal)(error.code, error.message))
+    }
+  }
+
+  const add = (parent: Command, name: string, description: string, about: string): Command =>
+    addRemoteOptions(parent.command(name).description(description))
+      .option('-n, --dry-run', 'only show what would be done', false)
+      .addHelpText('after', `${about}${aboutAll}`)
+  const overwrite = ['--overwrite', 'also replace files that were changed on another node'] as const
+  const files = ['[file...]', 'more files of /etc/ha.d to copy, such as agents.ini'] as const
+  const host = ['--host <address>', 'where ssh finds the new machine, if its name does not lead there'] as const
+
+  add(program, 'push', 'Copy changed configuration files to all nodes, check them there, and reload them', aboutPush)
+    .argument(...files)
+    .option(...overwrite)
+    .action(async (named: string[], flags: ChangeFlags) => run(named, flags, (await import('./push.ts')).push))
+
+  const node = program.command('node').description('Add, remove or replace a node of the running cluster')
+  const joinWith =
+    (verb: 'addNode' | 'replaceNode') => (name: string, named: string[], flags: ChangeFlags & JoinFlags) =>
+      run(named, flags, async session => (await import('./joinNode.ts'))[verb](name, flags, session))
+  addPrepareOptions(add(node, 'add', 'Add a machine to the cluster', aboutAdd))
+    .argument('<name>', 'the host name of the new node')
+    .argument(...files)
+    .option('--witness', 'the node only votes, and runs no groups; for a pair')
+    .option('--fence <device>', 'its power switch: the words of a "fence" line after the name of the node')
+    .option(...host)
+    .option(...overwrite)
+    .action(joinWith('addNode'))
+  add(node, 'remove', 'Take a node out of the cluster', aboutRemove)
+    .argument('<name>', 'a node of the cluster')
+    .option(...overwrite)
+    .action((name: string, flags: ChangeFlags) =>
+      run([], flags, async session => (await import('./removeNode.ts')).removeNode(name, session)),
+    )
+  addPrepareOptions(
+    add(node, 'replace', 'Put a new machine in the place of a dead node of the same name', aboutReplace),
+  )
+    .argument('<name>', 'the name of the dead node and of the new machine')
+    .argument(...files)
+    .option(...host)
+    .option(...overwrite)
+    .action(joinWith('replaceNode'))
+
+  const key = program.command('key').description('Create or replace the key in authkeys')
+  key
+    .command('new')
+    .description('Print an authkeys file with a new random key')
+    .action(() => terminal.out(`auth 1\n1 sha256 ${randomBytes(32).toString('hex')}\n`))
+  add(key, 'rotate', 'Replace the key on all nodes while the cluster runs', aboutRotate).action(
+    async (flags: ChangeFlags) => run([], flags, (await import('./rotateKey.ts')).rotateKey),
+  )
+
+  program
+    .command('change-step', { hidden: true })
+    .argument('<verb>', 'a request of nodeSide.ts; its arguments are read as JSON from standard input')
+    .action(async (verb: Verb) => {
+      if (process.getuid?.() !== 0) return finish(failOn(terminal)(exit.refused, 'only root can change the cluster'))
+      const { perform } = await import('./nodeSide.ts')
+      const outcome = await perform(folders(), verb, JSON.parse(await text(process.stdin)))
+      // Output to a pipe may be delayed, and the program exits when this function returns.
+      await new Promise(resolve => process.stdout.write(`${JSON.stringify(outcome)}\n`, resolve))
+    })
+}

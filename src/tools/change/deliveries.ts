@@ -1,0 +1,153 @@
+/** Finds out which files each node needs, whether its own may be replaced, and whether the new ones work there. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { exit } from '../../common/exitCodes.ts'
+import { listed } from '../../common/words.ts'
+import { type Change, sameDigests } from '../../files/change.ts'
+import { sinceLastEqual } from '../../files/pastVersions.ts'
+import { type FileSet, isScript, versionOf, versionsOf } from '../../files/sharedFiles.ts'
+import { differenceOf } from './difference.ts'
+import { Failure, Lost, type Member } from './member.ts'
+import type { Checked } from './nodeSide.ts'
+import type { Step } from './plan.ts'
+import type { Session } from './session.ts'
+
+export interface Delivery {
+  readonly to: Member
+  /** The files that differ on the node. */
+  readonly files: FileSet
+  /** The same files, and those that are equal, as the node has them now. */
+  readonly present: FileSet
+  readonly record: Pick<Change, 'wanted' | 'prepared'>
+}
+
+export interface Wish {
+  /** The files that each node should have. */
+  readonly filesFor: (node: Member) => FileSet
+  /** The change that the command itself makes in the files. A node that lacks only this change needs no further proof. */
+  readonly edit?: (files: FileSet) => FileSet
+  /** The node that only votes. */
+  readonly witness: string | undefined
+}
+
+const pick = (files: FileSet, names: readonly string[]): FileSet =>
+  Object.fromEntries(names.map(name => [name, files[name] ?? null]))
+
+/** Of these files, those that travel to a node: all but agents.ini and password files, unless they are named. */
+export const travelling = (files: FileSet, named: readonly string[], isWitness: boolean): FileSet =>
+  pick(
+    files,
+    Object.keys(files).filter(
+      name =>
+        ['ha.cf', 'authkeys', ...named].includes(name) || (!isWitness && (name === 'haresources' || isScript(name))),
+    ),
+  )
+
+/** Prints the differences and the result of the checks. Rejects if the files must not be delivered. */
+export async function prepareDeliveries(nodes: readonly Member[], wish: Wish, session: Session): Promise<Delivery[]> {
+  const compared = nodes.map(to => {
+    const wanted = wish.filesFor(to)
+    const differing = Object.keys(wanted).filter(name => versionOf(wanted[name]) !== versionOf(to.files[name]))
+    return { to, wanted, files: pick(wanted, differing), present: pick(to.files, Object.keys(wanted)) }
+  })
+  if (!session.flags.overwrite) await refuseToOverwrite(compared, wish, session)
+  await showDifferences(compared, session)
+  const checks = await Promise.all(compared.map(({ to, files }) => to.ask('check', { files })))
+  judge(new Map(nodes.map((node, at) => [node.name, checks[at]!])), wish.witness, session)
+  return compared.map(({ to, wanted, files, present }, at) => {
+    const { digests } = checks[at]!
+    const isVisible = checks.some(({ before, digests }) => before && !sameDigests(before, digests!))
+    const prepared = isVisible ? { files, from: versionsOf(present), digests: digests! } : undefined
+    return { to, files, present, record: { wanted: versionsOf(wanted), prepared } }
+  })
+}
+
+type Compared = Pick<Delivery, 'to' | 'files'>
+
+async function refuseToOverwrite(all: readonly Compared[], { edit }: Wish, { here }: Session): Promise<void> {
+  const fileOn = (node: Member, name: string) => ({ now: versionOf(node.files[name]), past: node.past[name] ?? [] })
+  const conflicts: string[] = []
+  for (const { to, files } of all.filter(one => one.to !== here))
+    for (const [name, file] of Object.entries(files)) {
+      const lacksOnlyEdit = edit !== undefined && versionOf(edit(to.files)[name]) === versionOf(file)
+      // An undone `tandem node add` has removed the files of the new machine again, but it remembers that it had them.
+      const isNewMachine = !to.files['ha.cf'] && !to.files[name]
+      if (lacksOnlyEdit || isNewMachine) continue
+      const verdict = sinceLastEqual(fileOn(here, name), fileOn(to, name))
+      if (verdict === 'unchanged') continue
+      const what =
+        verdict === 'changed' ? 'was changed since it was last equal to' : 'is not known to have ever been equal to'
+      const difference = await differenceOf(name, to.files[name], file)
+      conflicts.push(`${name} on ${to.name} ${what} the file here (- ${to.name}, + ${here.name}):\n${difference}`)
+    }
+  if (conflicts.length === 0) return
+  throw new Failure(
+    `${conflicts.join('')}Nothing was changed. Copy what you want to keep into the files here, then repeat the command with --overwrite.`,
+  )
+}
+
+/** Shows each difference once, with all nodes that it applies to. */
+async function showDifferences(all: readonly Compared[], { terminal }: Session): Promise<void> {
+  const shown = new Map<string, { name: string; difference: string; nodes: string[] }>()
+  for (const { to, files } of all)
+    for (const name of Object.keys(files).filter(one => to.files[one])) {
+      const difference = await differenceOf(name, to.files[name], files[name])
+      const nodes = [...(shown.get(name + difference)?.nodes ?? []), to.name].sort()
+      shown.set(name + difference, { name, difference, nodes })
+    }
+  for (const { name, difference, nodes } of shown.values()) terminal.out(`${name} on ${listed(nodes)}:\n${difference}`)
+}
+
+function judge(checks: ReadonlyMap<string, Checked>, witness: string | undefined, { terminal }: Session): void {
+  const all = [...checks].sort(([a], [b]) => a.localeCompare(b))
+  const errors = all.flatMap(([node, { errors }]) => errors.map(line => `  ${node}: ${line}\n`))
+  if (errors.length > 0)
+    throw new Failure(`the new files have errors:\n${errors.join('')}Nothing was changed.`, exit.failed)
+  for (const [node, { cutsOff }] of all)
+    if (cutsOff) throw new Failure(`nothing was changed, because ${node} would lose contact: ${cutsOff}`)
+  const [first, ...others] = all.filter(([node]) => node !== witness)
+  const other = others.find(([, { digests }]) => !sameDigests(digests!, first![1].digests!))
+  if (other !== undefined)
+    throw new Failure(
+      `nothing was changed, because agents.ini on ${first![0]} and ${other[0]} would differ in retries, failover_limit or forget_after; to copy that file too, add agents.ini to the command`,
+    )
+  // Only new warnings are shown. A machine without files would repeat all that the cluster has had before.
+  const withoutPlace = (line: string): string => line.replace(/:\d+:\d+: /, ' ')
+  for (const [node, { warnings, warningsBefore, before }] of all) {
+    const known = (before ? warningsBefore : all.flatMap(([, one]) => one.warningsBefore)).map(withoutPlace)
+    for (const line of warnings) if (!known.includes(withoutPlace(line))) terminal.out(`${node}: ${line}\n`)
+  }
+  terminal.out(`The files were checked on ${listed(all.map(([node]) => node))}: no errors.\n`)
+}
+
+/** Names the files; many scripts are only counted. */
+function filesText(files: FileSet): string {
+  const names = Object.keys(files)
+  const scripts = names.filter(isScript)
+  return listed(scripts.length > 2 ? [...names.filter(name => !isScript(name)), `${scripts.length} scripts`] : names)
+}
+
+/**
+ * The step that writes the files of a node, and reloads them.
+ *
+ * @param undoMs how long `undo` repeats a refused reload.
+ */
+export function installStep({ to, files, present }: Omit<Delivery, 'record'>, undoMs = 0): Step {
+  const names = Object.keys(files)
+  const actions = [...(names.length > 0 ? [`write ${filesText(files)}`] : []), ...(to.status ? ['reload'] : [])]
+  return {
+    on: to,
+    text: actions.join(', ') || 'nothing to do',
+    run: id => to.ask('install', { id, files, from: versionsOf(present) }),
+    async undo(id) {
+      const now = await to.ask('read', { more: names })
+      if (names.every(name => versionOf(now.files[name]) !== versionOf(files[name]))) return
+      for (const endMs = performance.now() + undoMs; ; await sleep(1000)) {
+        try {
+          return await to.ask('install', { id, files: pick(present, names), from: versionsOf(files) })
+        } catch (error) {
+          if (error instanceof Lost || performance.now() >= endMs) throw error
+        }
+      }
+    },
+  }
+}

@@ -1,0 +1,193 @@
+/**
+ * `tandem node add` and `tandem node replace`: both bring a new machine into the cluster.
+ *
+ * An added node runs before any other node lists it. Otherwise a pair would count as two of three nodes for a while, and the death
+ * of one would leave the other without a majority.
+ */
+
+import { exit } from '../../common/exitCodes.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import { withoutKeys } from '../../common/untrustedText.ts'
+import { listed } from '../../common/words.ts'
+import { findNode } from '../../config/nodes.ts'
+import { type FileSet, textOf, versionOf, withText } from '../../files/sharedFiles.ts'
+import { type Delivery, installStep, prepareDeliveries, travelling } from './deliveries.ts'
+import { withAddresses, withNode, withoutAddresses } from './editNodes.ts'
+import { Failure, inSafeOrder, type Member } from './member.ts'
+import { type MachineFlags, meetNewMachine } from './newMachine.ts'
+import { carryOut, refuseIfBusy, type Step } from './plan.ts'
+import { passwordFiles, type Session } from './session.ts'
+
+export interface JoinFlags extends MachineFlags {
+  readonly witness?: boolean
+  readonly fence?: string
+}
+
+export async function addNode(typed: string, flags: JoinFlags, session: Session): Promise<void> {
+  const { settings, terminal } = session
+  const name = findNode(typed, settings.nodes)?.node ?? typed.toLowerCase()
+  if (name === settings.self) throw new Failure(`${name} is this node; type the command on another node of the cluster`)
+  const witness = flags.witness ? name : settings.witness
+  if (
+    settings.fences.size > 0 &&
+    name !== witness &&
+    !flags.fence &&
+    ![...settings.fences.keys()].some(one => one === name)
+  )
+    throw new Failure(
+      `the cluster has fencing, so ${name} needs a power switch too; add its fence line to the command: --fence 'PROGRAM PARAMETER=VALUE ...'`,
+      exit.usage,
+    )
+  const members = inSafeOrder(await session.members(name))
+  const change = changeOf('add', name, flags, session)
+  refuseIfBusy(members, change.name)
+  const stopped = members.find(({ status }) => status === undefined)
+  if (stopped) throw new Failure(`tandemd does not run on ${stopped.name}; first type there: systemctl start tandemd`)
+  const joining = await meetNewMachine(name, flags, session)
+  if (joining === undefined) return
+  if (isMember(joining, members)) return terminal.out(`Nothing to do: ${name} is a node of the cluster.\n`)
+
+  const homes = settings.groups.map(group => group.homes[0]!)
+  const newcomer = { name, isWitness: name === witness, fence: flags.fence }
+  const edit = (haCf: string): string =>
+    withAddresses(
+      withNode(haCf, newcomer, homes),
+      name,
+      joining.addresses,
+      members.map(({ addresses }) => addresses),
+    )
+  const [own, ...others] = await prepare(joining, members, edit, witness, session)
+  // A node refuses to forget a peer that it has never heard until initdead is over.
+  const undoMs = settings.timing.initdeadMs + 10_000
+  const order = (verb: 'standby' | 'unstandby') => () => joining.ask('order', { verb })
+  const start = startStep(joining)
+  const run = async (id: string) => start.run(id).then(order('standby'))
+  // A witness runs no groups, so it needs no standby.
+  const [first, ...last] = newcomer.isWitness
+    ? [start]
+    : [
+        { ...start, text: 'start tandemd, in standby', run },
+        { on: joining, text: 'leave standby', run: order('unstandby') },
+      ]
+  await carryOut(
+    {
+      change,
+      nodes: recordsOf(own!, others),
+      phases: [
+        { steps: [installStep(own!), first!] },
+        { steps: others.map(one => hearing(installStep(one, undoMs), name, 10_000 + settings.timing.warntimeMs)) },
+        { steps: last, isFinal: true },
+      ],
+      result: `The cluster has the nodes ${listed([...members.map(node => node.name), name].sort())}.${nextSteps(name, witness, session)}`,
+    },
+    session,
+  )
+}
+
+export async function replaceNode(typed: string, flags: JoinFlags, session: Session): Promise<void> {
+  const { settings, terminal } = session
+  const name = findNode(typed, settings.nodes)?.node
+  if (name === undefined)
+    throw new Failure(
+      `${typed} is not a node of the cluster (${settings.nodes.join(', ')}); to add it, type: tandem node add ${typed}`,
+      exit.usage,
+    )
+  if (name === settings.self) throw new Failure(`${name} is this node; type the command on another node of the cluster`)
+  const members = inSafeOrder(await session.members(name))
+  const change = changeOf('replace', name, flags, session)
+  const listener = members.find(({ status }) => status !== undefined)
+  if (!listener) throw new Failure('tandemd runs on no other node; first type here: systemctl start tandemd')
+  const joining = await meetNewMachine(name, flags, session)
+  if (joining === undefined) return
+  if (isMember(joining, members))
+    return terminal.out(
+      `Nothing to do: ${name} runs as a node of the cluster. To replace that machine, shut it down first.\n`,
+    )
+  if (joining.status === undefined && members.some(node => hears(node, name)))
+    throw new Failure(`the old ${name} still sends heartbeats; first type there: systemctl disable --now tandemd`)
+
+  const hosts = [joining, ...members].map(({ addresses }) => addresses)
+  const edit = (haCf: string): string =>
+    withAddresses(withoutAddresses(haCf, hosts), name, joining.addresses, hosts.slice(1))
+  const [own, ...others] = await prepare(joining, members, edit, settings.witness, session)
+  const changed = others.filter(({ to, files }) => Object.keys(files).length > 0 || !to.isLoaded)
+  // A node of a pair that hears no peer starts the groups after initdead. It must be stopped again before that.
+  const start = hearing(startStep(joining), name, 0.75 * settings.timing.initdeadMs, listener)
+  await carryOut(
+    {
+      change,
+      nodes: recordsOf(own!, others),
+      phases: [{ steps: changed.map(one => installStep(one)) }, { steps: [installStep(own!), start] }],
+      result: `The new ${name} is a node of the cluster.${nextSteps(name, settings.witness, session)}`,
+    },
+    session,
+  )
+}
+
+function changeOf(verb: string, node: string, flags: JoinFlags, { named }: Session) {
+  const { host, witness, fence, allowOtherRelease } = flags
+  const options = [
+    host && ['--host', host],
+    witness && '--witness',
+    fence && ['--fence', withoutKeys(fence)],
+    allowOtherRelease && '--allow-other-release',
+  ]
+  const words = [verb, node, ...named, ...options.flat()].flatMap(word => (word ? shellWord(word) : []))
+  return { name: `node ${verb} ${node}`, advice: ['type: tandem', 'node', ...words].join(' '), node }
+}
+
+const hears = ({ status }: Member, node: string): boolean =>
+  status?.nodes.some(({ name, state }) => name === node && !['dead', 'unseen'].includes(state)) === true
+
+const isMember = (joining: Member, members: readonly Member[]): boolean =>
+  joining.status !== undefined &&
+  members.every(node => hears(node, joining.name)) &&
+  [joining, ...members].every(({ change }) => change?.node !== joining.name)
+
+/** Returns the delivery for the new machine, followed by those for the members. */
+function prepare(
+  joining: Member,
+  members: readonly Member[],
+  editHaCf: (haCf: string) => string,
+  witness: string | undefined,
+  session: Session,
+): Promise<Delivery[]> {
+  const { here, named, settings, configDir, terminal } = session
+  if (here.name === witness) throw new Failure('the witness lacks haresources; type the command on another node')
+  const edit = (files: FileSet): FileSet =>
+    files['ha.cf'] ? { ...files, 'ha.cf': withText(files['ha.cf'], editHaCf(textOf(files['ha.cf']))) } : files
+  const passwords =
+    joining.name === witness ? [] : passwordFiles(settings, configDir).filter(name => !joining.files[name])
+  const filesFor = (node: Member): FileSet =>
+    travelling(edit(here.files), node === joining ? [...named, ...passwords] : named, node.name === witness)
+  const agentsIni = versionOf(filesFor(joining)['agents.ini'] ?? joining.files['agents.ini'])
+  if (here.files['agents.ini'] && agentsIni === 'missing' && joining.name !== witness)
+    terminal.out(`${joining.name} has no agents.ini. To copy the file of this node, add agents.ini to the command.\n`)
+  return prepareDeliveries([joining, ...members], { filesFor, edit, witness }, session)
+}
+
+/** The new machine gets its files from the command alone, so it has nothing to catch up with. */
+const recordsOf = (own: Delivery, others: readonly Delivery[]) =>
+  new Map([[own.to, { wanted: own.record.wanted }], ...others.map(({ to, record }) => [to, record] as const)])
+
+const startStep = (node: Member): Step => ({
+  on: node,
+  text: 'start tandemd',
+  run: () => node.ask('start', {}),
+  // If tandemd ran before this command, other nodes may count on it for their majority.
+  undo: async () => (node.status === undefined ? node.ask('stop', {}) : undefined),
+})
+
+/** Extends a step: it succeeds only if the listener then hears that node. */
+const hearing = (step: Step, node: string, limitMs: number, listener = step.on): Step => ({
+  ...step,
+  text: `${step.text}, wait ${listener === step.on ? `for the heartbeats of ${node}` : `until ${listener.name} hears it`}`,
+  run: id => step.run(id).then(() => listener.ask('hear', { node, limitMs })),
+})
+
+function nextSteps(name: string, witness: string | undefined, { settings }: Session): string {
+  if (name === witness) return ''
+  const keeps = settings.groups.some(({ resources }) => resources.some(({ agent }) => agent === 'keep'))
+  const check = `\nTo see whether the services can start there, type on ${name}: tandem check --live`
+  return keeps ? `${check}\nTo let it receive the kept folders, type: tandem keep setup` : check
+}

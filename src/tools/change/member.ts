@@ -1,0 +1,75 @@
+/** A node that takes part in a change: this host, or another node over ssh. */
+import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { failureOf, notFinished, type Remote } from '../../remote/remote.ts'
+import type { Terminal } from '../../system/terminal.ts'
+import {
+  type Answer,
+  type Arguments,
+  type Folders,
+  type Outcome,
+  orderMs,
+  perform,
+  type Snapshot,
+  type Verb,
+} from './nodeSide.ts'
+
+/** Ends a command. Its message is for the administrator, and can have several lines. */
+export class Failure extends Error {
+  readonly code: ExitCode
+  constructor(message: string, code: ExitCode = exit.refused) {
+    super(message)
+    this.code = code
+  }
+}
+
+/** A node has not answered, so it may or may not have done the step. */
+export class Lost extends Failure {}
+
+export const notConfirmed = ({ question }: Terminal): Failure =>
+  new Failure(`nothing was changed${question ? '' : '; without a terminal, confirm with --yes'}`)
+
+export const wrongHost = (name: string, hostName: string): Failure =>
+  new Failure(
+    `the host that ssh reaches as ${name} calls itself ${hostName}; if it is the right host, type there: hostnamectl set-hostname ${name}`,
+  )
+
+/** Sends a request to a node. Rejects with `Lost` or another `Failure`. */
+export type Ask = <V extends Verb>(verb: V, args: Arguments<V>) => Promise<Answer<V>>
+
+/** The fields of `Snapshot` describe the node before the change. */
+export interface Member extends Snapshot {
+  readonly name: string
+  readonly ask: Ask
+}
+
+export const askHere =
+  (name: string, folders: Folders): Ask =>
+  async (verb, args) =>
+    answerOf(name, await perform(folders, verb, args))
+
+export const askThere =
+  ({ name, run }: Remote): Ask =>
+  async (verb, args) => {
+    const timeoutMs = ['order', 'stop', 'retire'].includes(verb) ? orderMs + 10_000 : 120_000
+    const result = await run(['tandem', 'change-step', verb], { input: JSON.stringify(args), timeoutMs })
+    if (result.code === notFinished.lost || result.code === notFinished.timedOut)
+      throw new Lost(`${name} does not answer`, exit.failed)
+    if (result.code === 127) throw new Failure(`Tandem is not installed on ${name}; install its package there`)
+    if (result.code === exit.usage)
+      throw new Failure(`Tandem on ${name} is too old for this command; install the same version on all nodes`)
+    if (result.code !== exit.done) throw new Failure(`${name}: ${failureOf(result)}`, exit.failed)
+    // A start file of the shell may have printed lines before the answer.
+    return answerOf(name, JSON.parse(result.stdout.trimEnd().split('\n').at(-1)!))
+  }
+
+function answerOf<T>(name: string, outcome: Outcome): T {
+  if ('why' in outcome) throw new Failure(`${name}: ${outcome.why}`)
+  return outcome.answer as T
+}
+
+export const groupsOn = ({ name, status }: Member): readonly string[] =>
+  status?.groups.filter(({ on }) => on.includes(name)).map(group => group.name) ?? []
+
+/** Nodes without groups come first: if new files do harm, it shows there before it can reach a service. */
+export const inSafeOrder = (members: readonly Member[]): readonly Member[] =>
+  members.toSorted((a, b) => groupsOn(a).length - groupsOn(b).length || a.name.localeCompare(b.name))

@@ -1,0 +1,65 @@
+/** Logs in to a machine that is to become a node, checks that it fits, and installs Tandem there if it is missing. */
+
+import { exit } from '../../common/exitCodes.ts'
+import type { NodeId } from '../../common/types.ts'
+import { findNode } from '../../config/nodes.ts'
+import { confirm } from '../../remote/questions.ts'
+import { type Remote, thisHost } from '../../remote/remote.ts'
+import { inspect, type Machine, whyNotFree, whyUnlike } from '../setup/machine.ts'
+import { type PrepareFlags, planInstall } from '../setup/prepare.ts'
+import { carryOut, renderSteps } from '../setup/steps.ts'
+import { Failure, type Member, notConfirmed, wrongHost } from './member.ts'
+import type { Session } from './session.ts'
+
+export interface MachineFlags extends PrepareFlags {
+  /** Where ssh connects to, if not to the name of the node. */
+  readonly host?: string
+}
+
+function unlessProblem<T>(result: T | string): T {
+  if (typeof result === 'string') throw new Failure(result, exit.failed)
+  return result
+}
+
+/** Undefined after a dry run that cannot go on, because Tandem is not installed there. */
+export async function meetNewMachine(name: string, flags: MachineFlags, session: Session): Promise<Member | undefined> {
+  const remote = unlessProblem(await session.logIn(name, flags.host))
+  const [here, there] = (await Promise.all([inspect(thisHost()), inspect(remote)])).map(unlessProblem) as [
+    Machine,
+    Machine,
+  ]
+  const isInstalled = await hasTandem(remote)
+  // Files and a tandemd may be from an interrupted run of this command. The caller judges them.
+  const managers = there.managers.filter(unit => unit !== 'tandemd')
+  const bare = isInstalled ? { ...there, isSupported: true, managers, nodes: undefined } : there
+  const why = whyUnlike(here, there, flags.allowOtherRelease === true) ?? whyNotFree(bare)
+  if (why !== undefined) throw new Failure(why)
+  if (!isInstalled && findNode(there.name, [name as NodeId]) === undefined) throw wrongHost(name, there.name)
+  if ((!isInstalled || flags.package !== undefined) && !(await install(here, there, flags, session))) return undefined
+
+  const node = await session.meet(remote)
+  const nodes = node.status?.nodes.map(one => one.name)
+  if (nodes !== undefined && !nodes.includes(session.here.name))
+    throw new Failure(whyNotFree({ ...bare, nodes, managers: ['tandemd'] })!)
+  return node
+}
+
+const hasTandem = async (remote: Remote): Promise<boolean> =>
+  (await remote.run(['sh', '-c', 'command -v tandem'])).code === 0
+
+/** False after a dry run. The package stays installed if the change fails later: without files it starts nothing. */
+async function install(here: Machine, there: Machine, flags: PrepareFlags, session: Session): Promise<boolean> {
+  const { terminal } = session
+  const steps = unlessProblem(await planInstall(here, there, flags))
+  if (steps.length === 0) return true
+  terminal.out(renderSteps(steps))
+  if (session.flags.dryRun) {
+    terminal.out(
+      `Nothing was changed, because of --dry-run. The next steps can be shown when ${there.name} has Tandem.\n`,
+    )
+    return false
+  }
+  if (!(await confirm(terminal, 'Install?', session.flags.yes))) throw notConfirmed(terminal)
+  unlessProblem(await carryOut(steps, terminal))
+  return true
+}

@@ -1,0 +1,222 @@
+/**
+ * What `tandem push`, `tandem node` and `tandem key rotate` do on one node. On another node they call the hidden command
+ * `tandem change-step`, which reads a request from its standard input, so that no key appears in a command line.
+ */
+import { existsSync } from 'node:fs'
+import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { runCheck } from '../../cli/check/check.ts'
+import { ask } from '../../cli/frame/client.ts'
+import { readStatus } from '../../cli/status/statusCommand.ts'
+import { exit } from '../../common/exitCodes.ts'
+import { readInterfaces } from '../../common/hostNetwork.ts'
+import { type Change, type Digests, readChange, removeChange, saveChange } from '../../files/change.ts'
+import { filesCopy, keysHash, readPresent } from '../../files/configuration.ts'
+import { forgetVersions, noteEqualVersions, type PastVersions, readPastVersions } from '../../files/pastVersions.ts'
+import { hostFacts } from '../../files/readFiles.ts'
+import { editedSince, type FileSet, readShared, type Versions, writeShared } from '../../files/sharedFiles.ts'
+import { type ControlRequest, reloadMs } from '../../protocol/requests.ts'
+import type { Status } from '../../protocol/status.ts'
+import { failureOf, thisHost } from '../../remote/remote.ts'
+import { whyNotHeard } from './contact.ts'
+
+export interface Folders {
+  readonly configDir: string
+  readonly stateDir: string
+  readonly runDir: string
+}
+
+export interface Snapshot {
+  /** The name that this host has in a cluster. */
+  readonly hostName: string
+  readonly files: FileSet
+  readonly past: PastVersions
+  readonly change: Change | undefined
+  /** Undefined if tandemd does not run. */
+  readonly status: Status | undefined
+  /** False if the files were edited since the last reload. */
+  readonly isLoaded: boolean
+  /** The IP addresses of each interface, with or without carrier, under each of its names. */
+  readonly addresses: Readonly<Record<string, readonly string[]>>
+}
+
+export interface Checked {
+  /** Lines in the format of gcc. `warningsBefore` are those about the present files. */
+  readonly errors: readonly string[]
+  readonly warnings: readonly string[]
+  readonly warningsBefore: readonly string[]
+  /** Of the new files, and of the present ones. */
+  readonly digests?: Digests | undefined
+  readonly before?: Digests | undefined
+  /** Why a node with the new files and one with the present files would not hear each other. */
+  readonly cutsOff?: string | undefined
+}
+
+/** How long a handover of groups may take. */
+export const orderMs = 600_000
+
+/** Each request throws an error with a sentence for the administrator if it fails. */
+export const requests = {
+  async read({ configDir, stateDir, runDir }: Folders, { more }: { more: readonly string[] }): Promise<Snapshot> {
+    const read = await readStatus(runDir)
+    if (!read.ok && read.code !== exit.notRunning) throw new Error(read.why)
+    const { files, settings } = readPresent(configDir, undefined)
+    const copy = filesCopy(stateDir).read()
+    const isLoaded =
+      settings !== undefined &&
+      copy?.keys === keysHash(settings.keys) &&
+      (['haCf', 'haResources', 'agentsIni'] as const).every(
+        one => (files[one]?.text ?? '') === (copy.files[one]?.text ?? ''),
+      )
+    const shown = await thisHost().run(['ip', '-j', 'addr', 'show'])
+    if (shown.code !== 0) throw new Error(`the addresses cannot be listed: ${failureOf(shown)}`)
+    const interfaces = readInterfaces(shown.stdout)
+    return {
+      hostName: hostFacts(configDir, () => undefined).nodeName.toLowerCase(),
+      files: readShared(configDir, more),
+      past: readPastVersions(stateDir),
+      change: readChange(stateDir),
+      status: read.ok ? read.status : undefined,
+      isLoaded,
+      addresses: Object.fromEntries(
+        interfaces.flatMap(({ device, altNames = [], addresses }) =>
+          [device, ...altNames].map(name => [name, addresses.map(one => one.address)]),
+        ),
+      ),
+    }
+  },
+
+  /** Checks the files in a copy of the configuration folder. */
+  async check({ configDir, stateDir }: Folders, { files }: { files: FileSet }): Promise<Checked> {
+    await mkdir(stateDir, { recursive: true, mode: 0o750 })
+    const folder = await mkdtemp(join(stateDir, 'check-'))
+    try {
+      await writeShared(folder, readShared(configDir, ['nodeinfo']))
+      const before = await checkIn(folder, configDir, true)
+      await writeShared(folder, files)
+      const after = await checkIn(folder, configDir)
+      return {
+        errors: after.lines('error'),
+        warnings: after.lines('warning'),
+        warningsBefore: before.lines('warning'),
+        digests: after.digests,
+        before: before.digests,
+        cutsOff: before.settings && after.settings && whyNotHeard(before.settings, after.settings),
+      }
+    } finally {
+      await rm(folder, { recursive: true, force: true })
+    }
+  },
+
+  begin: ({ stateDir }: Folders, { change }: { change: Change }): Promise<void> => saveChange(stateDir, change),
+
+  /** Writes the files, and reloads if tandemd runs. If tandemd refuses them, the former files come back. */
+  async install(folders: Folders, { id, files, from }: { id: string; files: FileSet; from: Versions }): Promise<void> {
+    const { configDir, stateDir, runDir } = folders
+    if (readChange(stateDir)?.id !== id) throw new Error('another command has begun to change the files')
+    const edited = editedSince(configDir, from, files)
+    if (edited !== undefined) throw new Error(`${edited} was edited while this command ran`)
+    const present = readShared(configDir, Object.keys(files))
+    const former = Object.fromEntries(Object.keys(files).map(name => [name, present[name] ?? null]))
+    try {
+      await writeShared(configDir, files)
+      // The request `check` refuses doubtful lines. An undo, or a new key in place of a doubtful one, must work with them.
+      await askDaemon(runDir, { verb: 'reload', isLenient: true }, reloadMs)
+    } catch (error) {
+      await writeShared(configDir, former)
+      throw error
+    }
+    // The next node must not reload before this one knows again which nodes are up and what runs here.
+    await until(runDir, 10_000, ({ nodes, groups }) =>
+      [...nodes, ...groups].every(({ state }) => !['unseen', 'late', 'unknown'].includes(state)),
+    )
+  },
+
+  /** Waits until this node hears that one. */
+  async hear({ runDir }: Folders, { node, limitMs }: { node: string; limitMs: number }): Promise<void> {
+    if (await until(runDir, limitMs, ({ nodes }) => nodes.some(one => one.name === node && one.state === 'up'))) return
+    throw new Error(
+      `no heartbeat of ${node} is accepted; check that both nodes are on the networks of the links in ha.cf, and that no firewall drops the UDP port of the heartbeats`,
+    )
+  },
+
+  order: ({ runDir }: Folders, { verb }: { verb: 'standby' | 'unstandby' }): Promise<void> =>
+    askDaemon(runDir, { verb: 'order', order: { verb }, wait: true, timeoutMs: orderMs }, orderMs + 3000),
+
+  async start({ runDir }: Folders, _: object): Promise<void> {
+    await systemctl('enable', '--now', 'tandemd')
+    if (!(await until(runDir, 30_000, () => true, 'waits')))
+      throw new Error('tandemd does not start; for the reason, see "journalctl -u tandemd"')
+  },
+
+  stop: (_: Folders, __: object): Promise<void> => systemctl('disable', '--now', 'tandemd'),
+
+  /** Makes sure that a removed node cannot start as a member, and no longer has the key. */
+  async retire({ configDir, stateDir }: Folders, _: object): Promise<void> {
+    await systemctl('disable', '--now', 'tandemd')
+    await rm(join(configDir, 'authkeys'), { force: true })
+    for (const path of ['ha.cf', 'haresources'].map(name => join(configDir, name)))
+      if (existsSync(path)) await rename(path, `${path}.removed`)
+    await rm(filesCopy(stateDir).folder, { recursive: true, force: true })
+    forgetVersions(stateDir)
+  },
+
+  /** @param equal the versions that all nodes have now. */
+  async end({ stateDir }: Folders, { id, equal }: { id: string; equal: Versions }): Promise<void> {
+    if (readChange(stateDir)?.id !== id) return
+    await noteEqualVersions(stateDir, equal)
+    removeChange(stateDir)
+  },
+}
+
+export type Verb = keyof typeof requests
+export type Arguments<V extends Verb> = Parameters<(typeof requests)[V]>[1]
+export type Answer<V extends Verb> = Awaited<ReturnType<(typeof requests)[V]>>
+export type Outcome = { readonly answer: unknown } | { readonly why: string }
+
+export async function perform(folders: Folders, verb: Verb, args: object): Promise<Outcome> {
+  if (!Object.hasOwn(requests, verb)) return { why: 'its version of Tandem is too old; install the same on all nodes' }
+  try {
+    return { answer: (await requests[verb](folders, args as never)) ?? null }
+  } catch (error) {
+    return { why: (error as Error).message }
+  }
+}
+
+async function checkIn(folder: string, shownAs: string, isLenient = false) {
+  const { output, settings } = await runCheck({ configDir: folder, format: 'gcc', color: false, isLenient })
+  const all = output.replaceAll(folder, shownAs).split('\n')
+  return {
+    settings,
+    lines: (level: string) => all.filter(line => line.split(': ')[1] === level),
+    digests: settings && {
+      nodeCount: settings.nodes.length,
+      configDigest: settings.configDigest,
+      groupsDigest: settings.groupsDigest,
+    },
+  }
+}
+
+/** Does nothing if tandemd does not run. */
+async function askDaemon(runDir: string, request: ControlRequest, timeoutMs: number): Promise<void> {
+  const reply = await ask(runDir, request, { timeoutMs })
+  if (!reply.ok && reply.code !== exit.notRunning) throw new Error(reply.why)
+  if (reply.ok && (reply.answer.code ?? exit.done) !== exit.done)
+    throw new Error(reply.answer.text?.replace(/; the old settings stay$/, ''))
+}
+
+/** Whether the status meets the condition in time. Without tandemd the result is false at once, unless `waits` is given. */
+async function until(runDir: string, limitMs: number, is: (status: Status) => boolean, waits?: 'waits') {
+  for (const endMs = performance.now() + limitMs; performance.now() < endMs; await sleep(100)) {
+    const read = await readStatus(runDir)
+    if (read.ok && is(read.status)) return true
+    if (!read.ok && read.code === exit.notRunning && waits === undefined) return false
+  }
+  return false
+}
+
+async function systemctl(...words: readonly string[]): Promise<void> {
+  const result = await thisHost().run(['systemctl', ...words], { timeoutMs: orderMs })
+  if (result.code !== 0) throw new Error(`"systemctl ${words.join(' ')}" failed: ${failureOf(result)}`)
+}

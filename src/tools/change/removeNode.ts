@@ -1,0 +1,104 @@
+/**
+ * `tandem node remove`. The node goes into standby, but runs until no other node lists it. If it stopped first, the others would
+ * be two of three nodes for a while, and the death of one would leave the other without a majority.
+ */
+
+import { exit } from '../../common/exitCodes.ts'
+import type { NodeId } from '../../common/types.ts'
+import { listed } from '../../common/words.ts'
+import { findNode } from '../../config/nodes.ts'
+import { type FileSet, textOf, withText } from '../../files/sharedFiles.ts'
+import { installStep, prepareDeliveries, travelling } from './deliveries.ts'
+import { withoutAddresses, withoutHome, withoutNode } from './editNodes.ts'
+import { Failure, groupsOn, inSafeOrder, type Member } from './member.ts'
+import { carryOut, type Phase, type Plan } from './plan.ts'
+import type { Session } from './session.ts'
+
+export async function removeNode(typed: string, session: Session): Promise<void> {
+  const { here, settings } = session
+  // ha.cf may lack the node already: after an edit by hand, or after an interruption of this command.
+  const known = [
+    ...settings.nodes,
+    ...(here.status?.nodes.map(node => node.name) ?? []),
+    here.change?.node ?? [],
+  ].flat()
+  const name = findNode(typed, [...new Set(known)] as NodeId[])?.node
+  if (name === undefined)
+    throw new Failure(`${typed} is not a node of the cluster; its nodes are ${listed(settings.nodes)}`, exit.usage)
+  const staying = settings.nodes.filter(node => node !== name)
+  if (staying.length < 2)
+    throw new Failure(
+      `without ${name} no node could take over; to put a new machine in its place, type: tandem node replace ${name}`,
+    )
+  if (here.name === settings.witness)
+    throw new Failure('the witness lacks haresources; type the command on another node')
+  const members = inSafeOrder(await session.members(name))
+  const leaving = name === here.name ? here : await reach(name, members, session)
+
+  const hosts = members.map(({ addresses }) => addresses)
+  const edit = ({ 'ha.cf': haCf, haresources, ...others }: FileSet): FileSet => ({
+    ...(haCf && { 'ha.cf': withText(haCf, withoutAddresses(withoutNode(textOf(haCf), name), hosts)) }),
+    ...(haresources && { haresources: withText(haresources, withoutHome(textOf(haresources), name, textOf(haCf))) }),
+    ...others,
+  })
+  const { witness } = settings
+  const filesFor = (node: Member): FileSet => travelling(edit(here.files), [], node.name === witness)
+  const deliveries = await prepareDeliveries(members, { filesFor, edit, witness }, session)
+  const nodes: Plan['nodes'] = new Map([
+    ...deliveries.map(({ to, record }) => [to, record] as const),
+    ...(leaving ? [[leaving, {}] as const] : []),
+  ])
+  const reloads = { steps: deliveries.map(one => installStep(one)) }
+  const rest = leaving
+    ? ''
+    : `\n${name} still has its files and the key. Before it returns to the network, type there: systemctl disable tandemd\nTo make its key useless, type: tandem key rotate`
+  await carryOut(
+    {
+      change: { name: `node remove ${name}`, advice: `type: tandem node remove ${name}`, node: name },
+      nodes,
+      phases: leaving ? [standby(leaving), reloads, retirement(leaving)] : [reloads],
+      result: `The cluster has the nodes ${listed(staying)}.${rest}`,
+    },
+    session,
+  )
+}
+
+/** Undefined if the node is dead. A node that cannot be reached must not run groups that the others then forget. */
+async function reach(name: string, members: readonly Member[], session: Session): Promise<Member | undefined> {
+  const remote = await session.logIn(name)
+  if (typeof remote !== 'string') return session.meet(remote)
+  const views = members.flatMap(({ status }) => status?.nodes.filter(node => node.name === name) ?? [])
+  if (views.some(({ state }) => state !== 'dead'))
+    throw new Failure(`${remote}\nNothing was changed, because ${name} may still run.`, exit.failed)
+  const group = members.flatMap(({ status }) => status?.groups ?? []).find(({ on }) => on.includes(name))
+  if (group !== undefined)
+    throw new Failure(
+      `${name} cannot be reached, and ${group.name} may still run there; for the remedy, type: tandem status`,
+    )
+  session.terminal.out(`${name} cannot be reached and is not heard, so it is removed from the other nodes only.\n`)
+  return undefined
+}
+
+function standby(node: Member): Phase {
+  if (node.status === undefined || node.status.nodes.some(({ here, witness }) => here && witness)) return { steps: [] }
+  const groups = groupsOn(node)
+  const wasStandby = node.status.nodes.some(({ here, standby }) => here && standby)
+  const step = {
+    on: node,
+    text: groups.length > 0 ? `go into standby; this moves ${listed(groups)} to another node` : 'go into standby',
+    run: () => node.ask('order', { verb: 'standby' }),
+    undo: async () => (wasStandby ? undefined : node.ask('order', { verb: 'unstandby' })),
+  }
+  return { steps: [step] }
+}
+
+const retirement = (node: Member): Phase => ({
+  isFinal: true,
+  steps: [
+    {
+      on: node,
+      text: 'stop and disable tandemd, delete authkeys, rename ha.cf and haresources to *.removed',
+      run: () => node.ask('retire', {}),
+    },
+  ],
+})

@@ -1,0 +1,108 @@
+/** The connections of one command to the nodes of the cluster. */
+import { isAbsolute, normalize, relative } from 'node:path'
+import { exit } from '../../common/exitCodes.ts'
+import type { NodeId } from '../../common/types.ts'
+import { findNode } from '../../config/nodes.ts'
+import type { Settings } from '../../config/settings.ts'
+import { readPresent } from '../../files/configuration.ts'
+import { connect } from '../../remote/connect.ts'
+import type { RemoteFlags } from '../../remote/options.ts'
+import type { Remote } from '../../remote/remote.ts'
+import type { Terminal } from '../../system/terminal.ts'
+import { askHere, askThere, Failure, type Member, wrongHost } from './member.ts'
+import type { Folders } from './nodeSide.ts'
+
+export interface ChangeFlags extends RemoteFlags {
+  readonly dryRun: boolean
+  readonly overwrite?: boolean
+}
+
+export interface Session {
+  readonly flags: ChangeFlags
+  readonly terminal: Terminal
+  readonly configDir: string
+  /** From the files on this node. */
+  readonly settings: Settings
+  readonly here: Member
+  /** Files of the configuration folder that the administrator has named. */
+  readonly named: readonly string[]
+  /** Logs in to a node. Returns the reason if that fails. `host`: where ssh connects to, if not to the name of the node. */
+  logIn(name: string, host?: string): Promise<Remote | string>
+  /** Reads the state of a node. */
+  meet(remote: Remote): Promise<Member>
+  /** All nodes in ha.cf, apart from `except`. Rejects if one cannot be reached. */
+  members(except?: string): Promise<readonly Member[]>
+  close(): void
+}
+
+export async function openSession(
+  folders: Folders,
+  files: readonly string[],
+  flags: ChangeFlags,
+  terminal: Terminal,
+): Promise<Session> {
+  const { configDir } = folders
+  if (process.getuid?.() !== 0) throw new Failure('only root can change the cluster; type the command again with sudo')
+  const { settings } = readPresent(configDir, undefined)
+  if (settings === undefined)
+    throw new Failure(`the files in ${configDir} have errors; to see them, type: tandem check`, exit.failed)
+  const named = files.map(file => nameIn(configDir, file))
+  const more = [...named, ...passwordFiles(settings, configDir)]
+  const ask = askHere(settings.self, folders)
+  const here = { ...(await ask('read', { more })), name: settings.self, ask }
+  const missing = named.find(name => !here.files[name])
+  if (missing !== undefined) throw new Failure(`there is no file ${configDir}/${missing}`, exit.usage)
+  const remotes: Remote[] = []
+
+  async function logIn(name: string, host?: string): Promise<Remote | string> {
+    const remote = await connect(name, { ...flags, host, terminal })
+    if (typeof remote !== 'string') remotes.push(remote)
+    return remote
+  }
+
+  async function meet(remote: Remote): Promise<Member> {
+    const { name } = remote
+    const ask = askThere(remote)
+    const snapshot = await ask('read', { more })
+    if (findNode(snapshot.hostName, [name as NodeId]) === undefined) throw wrongHost(name, snapshot.hostName)
+    return { ...snapshot, name, ask }
+  }
+
+  async function members(except?: string): Promise<readonly Member[]> {
+    const found: Member[] = []
+    for (const name of settings!.nodes.filter(node => node !== except)) {
+      const remote = name === here.name ? undefined : await logIn(name)
+      if (typeof remote === 'string') throw new Failure(`${remote}\n${adviceWithout(name, here)}`, exit.failed)
+      found.push(remote === undefined ? here : await meet(remote))
+    }
+    return found
+  }
+
+  const close = (): void => {
+    for (const remote of remotes) remote.close()
+  }
+  return { flags, terminal, configDir, settings, here, named, logIn, meet, members, close }
+}
+
+function adviceWithout(node: string, { status }: Member): string {
+  const isDead = status?.nodes.some(({ name, state }) => name === node && state === 'dead')
+  const advice = isDead
+    ? ` If ${node} will not come back, set up a new machine and type: tandem node replace ${node}`
+    : ''
+  return `Nothing was changed, because the command needs ${node}.${advice}`
+}
+
+/** The path of a file relative to the configuration folder. */
+function nameIn(configDir: string, file: string): string {
+  const name = isAbsolute(file) ? relative(configDir, file) : normalize(file)
+  if (name.startsWith('..')) throw new Failure(`${file} is not in ${configDir}; copy it with scp`, exit.usage)
+  if (name === 'nodeinfo') throw new Failure('nodeinfo has the name of this node, so it must not be copied', exit.usage)
+  return name
+}
+
+/** The files in the configuration folder from which `fence` lines read passwords. */
+export function passwordFiles({ fences }: Settings, configDir: string): readonly string[] {
+  const values = [...fences.values()].flat(2).flatMap(({ parameters }) => [...parameters.values()])
+  const start = `@${configDir}/`
+  return [...new Set(values.filter(value => value.startsWith(start)).map(value => value.slice(start.length)))]
+}

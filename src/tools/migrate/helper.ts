@@ -1,0 +1,105 @@
+/**
+ * The helper process of `tandem migrate` on one node. It is independent of the terminal and of ssh, so each step that it has begun
+ * is completed. If the orders stop, it leaves the node in a safe state, and writes that state to the system log.
+ */
+import { once } from 'node:events'
+import { mkdirSync, rmSync } from 'node:fs'
+import { connect, createServer } from 'node:net'
+import { dirname } from 'node:path'
+import type { Settings } from '../../config/settings.ts'
+import { readJsonLines } from '../../system/jsonLines.ts'
+import { succeeds } from './initSystem.ts'
+import { type Answer, helperSocket, type Order, type Role } from './orders.ts'
+import { stepsHere } from './steps.ts'
+import { managerHere } from './tandemService.ts'
+
+/** Without an order for this long, the helper finishes by itself. The other node may take this long for one step. */
+const idleMs = 90_000
+
+/**
+ * Answers orders until the order `finish`.
+ *
+ * @param run identifies the command that has started this helper. Orders of another command are refused.
+ */
+export async function serveOrders(run: string, role: Role, settings: Settings, log: (line: string) => void) {
+  if (await isAnotherHelper()) return
+  const notes: string[] = []
+  const steps = stepsHere(settings, role, text => {
+    notes.push(text)
+    void alarm(text)
+  })
+  /** A repeated order gets the answer of the first one: the command repeats an order after it has lost its connection. */
+  const answered = new Map<Order['step'], Promise<Answer>>()
+  let queue: Promise<unknown> = Promise.resolve()
+  let timers: NodeJS.Timeout[] = []
+  let finish = (): void => {}
+
+  async function alarm(text: string): Promise<void> {
+    log(text)
+    await succeeds('logger', '-t', 'tandem-migrate', '-p', 'daemon.crit', text)
+  }
+
+  function take(order: Order): Promise<Answer> {
+    const known = answered.get(order.step)
+    if (known !== undefined) return known
+    for (const timer of timers) clearTimeout(timer)
+    const answer = queue.then(() => perform(order))
+    answered.set(order.step, answer)
+    queue = answer
+    return answer
+  }
+
+  async function perform(order: Order): Promise<Answer> {
+    const failure = await steps.perform(order).catch((error: Error) => error.message)
+    const manager = await managerHere()
+    log(`${order.step}: ${failure ?? 'done'}; manager: ${manager}`)
+    for (const timer of timers) clearTimeout(timer)
+    timers = [setTimeout(() => void take({ step: 'finish' }), idleMs)]
+    if (order.step === 'finish') {
+      if (manager === 'none') await alarm(`no cluster manager runs on ${settings.self}; type there: tandem migrate`)
+      setTimeout(finish, 100) // after the answer has left
+    } else if (manager === 'none' && role.graceMs !== undefined) {
+      // The other node may have a manager, which would start the groups of this node. A new Heartbeat first waits for `initdead`.
+      const graceMs = order.step === 'release' ? settings.timing.initdeadMs : role.graceMs
+      timers.push(setTimeout(releaseAll, graceMs / 2))
+    }
+    if (order.step === 'end-heartbeat' && !role.isFirst && failure === undefined) void take({ step: 'start-tandem' })
+    return { ...(failure !== undefined && { failure }), manager, notes }
+  }
+
+  function releaseAll(): void {
+    queue = queue.then(steps.releaseAll).catch((error: Error) => {
+      notes.push(`${settings.self}: ${error.message}; stop it by hand, or it may run on both nodes`)
+      return alarm(notes.at(-1)!)
+    })
+  }
+
+  const server = createServer(socket => {
+    const reply = async (value: unknown): Promise<void> => {
+      const { run: from, order } = value as { run: string; order: Order }
+      const refusal = { failure: 'another "tandem migrate" is at work; try again in two minutes', notes: [] }
+      const answer = from === run ? await take(order) : { ...refusal, manager: await managerHere() }
+      socket.end(`${JSON.stringify(answer)}\n`)
+    }
+    socket.on('error', () => undefined)
+    readJsonLines(socket, 4096, value => void reply(value), log)
+  })
+  mkdirSync(dirname(helperSocket), { recursive: true, mode: 0o755 })
+  rmSync(helperSocket, { force: true })
+  const umask = process.umask(0o177) // only root may give orders
+  server.listen(helperSocket)
+  process.umask(umask)
+  await once(server, 'listening')
+  timers = [setTimeout(() => void take({ step: 'finish' }), idleMs)]
+  await new Promise<void>(resolve => {
+    finish = resolve
+  })
+  server.close()
+}
+
+async function isAnotherHelper(): Promise<boolean> {
+  const socket = connect(helperSocket)
+  const isThere = await once(socket, 'connect').then(Boolean, () => false)
+  socket.destroy()
+  return isThere
+}

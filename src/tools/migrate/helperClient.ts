@@ -1,0 +1,52 @@
+/** Starts the helper process of `tandem migrate` on a node, and sends it orders. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Remote } from '../../remote/remote.ts'
+import { type Answer, helperLog, helperSocket, type Order, type Role } from './orders.ts'
+
+export interface Helper {
+  readonly name: string
+  /** Undefined if the node does not answer. It may have carried out the order all the same. */
+  send(order: Order): Promise<Answer | undefined>
+}
+
+/** In Perl, because Node.js can take a second to start, and the other node counts that time towards its deadtime. */
+const exchange = `use Socket;
+socket my $s, AF_UNIX, SOCK_STREAM, 0;
+for (my $tries = $ARGV[1]; !connect $s, pack_sockaddr_un $ARGV[0]; select undef, undef, undef, 0.05) { --$tries or exit 1 }
+syswrite $s, scalar <STDIN>;
+print scalar <$s>`
+const attempts = 4
+/** A step may have to stop a database. */
+const stepLimitMs = 300_000
+
+/**
+ * @param run identifies this command
+ * @param reconnect returns a new connection to the node, or undefined if that fails
+ */
+export async function startHelper(
+  first: Remote,
+  role: Role,
+  run: string,
+  reconnect: () => Promise<Remote | undefined>,
+): Promise<Helper> {
+  let remote: Remote | undefined = first
+  const serve = `exec tandem migrate-node serve "$@" </dev/null >>${helperLog} 2>&1`
+  await first.run(['setsid', '-f', 'sh', '-c', serve, 'sh', run, JSON.stringify(role)])
+
+  async function send(order: Order): Promise<Answer | undefined> {
+    const tries = order.step === 'prepare' ? 200 : 1 // the helper is still starting
+    const options = { input: `${JSON.stringify({ run, order })}\n`, timeoutMs: stepLimitMs }
+    for (let attempt = 1; attempt <= attempts; attempt++) {
+      if (attempt > 2) await sleep(1_000)
+      remote ??= await reconnect()
+      const result = await remote?.run(['perl', '-e', exchange, helperSocket, String(tries)], options)
+      const line = result?.stdout.match(/^\{.*\}$/m)?.[0]
+      if (line !== undefined) return JSON.parse(line) as Answer
+      remote?.close()
+      remote = undefined
+    }
+    return undefined
+  }
+
+  return { name: first.name, send }
+}

@@ -1,0 +1,157 @@
+/** `tandem migrate`: checks both nodes of a Heartbeat pair, shows the plan, and carries it out. */
+
+import { randomUUID } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { usualFolders } from '../../common/folders.ts'
+import { connect } from '../../remote/connect.ts'
+import type { RemoteFlags } from '../../remote/options.ts'
+import { confirm } from '../../remote/questions.ts'
+import { failureOf, type Remote, thisHost } from '../../remote/remote.ts'
+import { ownInstaller } from '../../system/program.ts'
+import { failOn, layoutOf, type Terminal } from '../../system/terminal.ts'
+import { changeOver } from './changeOver.ts'
+import { startHelper } from './helperClient.ts'
+import { type NodeReport, reportNode } from './nodeReport.ts'
+import { type Node, type Plan, planFor } from './plan.ts'
+import { doneText, failedText, item, planText } from './texts.ts'
+
+export interface MigrateFlags extends RemoteFlags {
+  readonly dryRun: boolean
+}
+
+interface Session {
+  readonly terminal: Terminal
+  readonly flags: MigrateFlags
+  readonly width: number
+  /** The name of the other node. */
+  readonly peer: string
+}
+
+export async function migrate(flags: MigrateFlags, terminal: Terminal): Promise<ExitCode> {
+  const fail = failOn(terminal)
+  if (process.getuid?.() !== 0) return fail(exit.refused, 'this command needs root; type: sudo tandem migrate')
+  if (!existsSync(`${usualFolders.configDir}/ha.cf`))
+    return fail(
+      exit.refused,
+      'this command replaces Heartbeat, but this host has no /etc/ha.d/ha.cf; to move a group, type: tandem move GROUP --to NODE',
+    )
+  const { width } = layoutOf(terminal, false)
+  const here = await reportNode()
+  if (!isUsable(here)) return refuseFiles(here, 'this node', terminal, width)
+  const { self, nodes } = here.files
+  if (nodes.length !== 2)
+    return refuse(
+      [
+        `ha.cf names ${nodes.length} nodes, and this command changes only a pair; "Coming from Heartbeat" in the documentation has the steps by hand`,
+      ],
+      terminal,
+      width,
+    )
+  const peer = nodes.find(node => node !== self)!
+  const remote = await connect(peer, { ...flags, terminal })
+  if (typeof remote === 'string') return fail(exit.failed, remote)
+  try {
+    return await checkAndChange(here, remote, { terminal, flags, width, peer })
+  } finally {
+    remote.close()
+  }
+}
+
+const isUsable = (report: NodeReport): report is Node => report.files !== undefined
+
+function refuse(reasons: readonly string[], terminal: Terminal, width: number): ExitCode {
+  terminal.err(`${reasons.map(text => item('error: ', text, width)).join('')}Nothing was changed.\n`)
+  return exit.refused
+}
+
+function refuseFiles({ usesPacemaker, checked }: NodeReport, name: string, terminal: Terminal, width: number) {
+  if (!usesPacemaker) terminal.err(`${checked}\n`)
+  const why = usesPacemaker
+    ? `Heartbeat on ${name} runs with "crm" (Pacemaker), and Tandem cannot read that configuration; stay with Pacemaker`
+    : `the files of ${name} have the errors above; correct them on both nodes`
+  return refuse([why], terminal, width)
+}
+
+/** The report of the other node, or why there is none. */
+async function reportOf(remote: Remote, version: string): Promise<NodeReport | string> {
+  const result = await remote.run(['tandem', 'migrate-node', 'report'], { timeoutMs: 120_000 })
+  const line = result.stdout.match(/^\{"version":.*\}$/m)?.[0]
+  const report = line === undefined ? undefined : (JSON.parse(line) as NodeReport)
+  const install = `copy the package of version ${version} to ${remote.name}, and type there: ${ownInstaller() === 'dnf' ? 'dnf install ./tandem-[0-9]*.rpm' : 'apt install ./tandem_*.deb'}`
+  if (result.code === 127) return `Tandem is not installed on ${remote.name}; ${install}`
+  if (result.code === exit.usage || (report !== undefined && report.version !== version))
+    return `${remote.name} has another version of Tandem; ${install}`
+  return report ?? `${remote.name} cannot be checked: ${failureOf(result)}`
+}
+
+async function checkAndChange(here: Node, remote: Remote, session: Session, confirmed?: string): Promise<ExitCode> {
+  const { terminal, flags, width, peer } = session
+  const there = await reportOf(remote, here.version)
+  if (typeof there === 'string') return refuse([there], terminal, width)
+  if (!isUsable(there)) return refuseFiles(there, peer, terminal, width)
+  if (there.files.self !== peer)
+    return refuse([`ssh to ${peer} leads to the node ${there.files.self}; correct /etc/hosts`], terminal, width)
+  const nodes = [here, there]
+  if (nodes.every(({ manager }) => manager === 'Tandem')) {
+    terminal.out(`Tandem already runs on ${here.files.self} and ${peer}. Nothing was changed.\n`)
+    return exit.done
+  }
+  const plan = planFor(here, there)
+  if ('refusals' in plan) return refuse(plan.refusals, terminal, width)
+  const text = planText(plan, nodes, width)
+  if (text === confirmed) return change(plan, nodes, remote, session)
+  if (confirmed !== undefined) terminal.out('\nThe pair has changed meanwhile.\n')
+  terminal.out(`${text}\n`)
+  if (flags.yes === true && !flags.dryRun) return change(plan, nodes, remote, session)
+  if (flags.dryRun || !(await confirm(terminal, 'Replace Heartbeat now?'))) {
+    const command = terminal.question === undefined ? 'tandem migrate --yes' : 'tandem migrate'
+    terminal.out(`Nothing was changed. To carry out this plan, type: ${command}\n`)
+    return flags.dryRun ? exit.done : exit.refused
+  }
+  // The answer may have taken minutes, and Heartbeat may have moved a group since.
+  const now = await reportNode()
+  return isUsable(now) ? checkAndChange(now, remote, session, text) : refuseFiles(now, 'this node', terminal, width)
+}
+
+async function change(plan: Plan, nodes: readonly Node[], remote: Remote, session: Session): Promise<ExitCode> {
+  const { terminal, flags, width, peer } = session
+  const isInterrupted = surviveTerminal(terminal)
+  const run = randomUUID()
+  async function reconnect(): Promise<Remote | undefined> {
+    const again = await connect(peer, { ...flags, terminal })
+    return typeof again === 'string' ? undefined : again
+  }
+  const helperOn = (name: string, isFirst: boolean) => {
+    const role = { isFirst, graceMs: isFirst ? plan.graceMs : undefined }
+    const local = thisHost(name)
+    return name === peer ? startHelper(remote, role, run, reconnect) : startHelper(local, role, run, async () => local)
+  }
+  const [first, second] = await Promise.all([helperOn(plan.first, true), helperOn(plan.second, false)])
+  const say = (text: string, node?: string): void => terminal.out(item(node ? `  ${node}: ` : '', text, width))
+  const outcome = await changeOver(first, second, { isInterrupted, say })
+  terminal.out(`\n${outcome.notes.map(note => item('warning: ', note, width)).join('')}`)
+  if (outcome.failure !== undefined) {
+    terminal.err(failedText(outcome, nodes[0]!.files.nodes, width))
+    return exit.failed
+  }
+  terminal.out(doneText(plan, nodes, width))
+  return exit.done
+}
+
+/**
+ * From now on, neither Ctrl-C nor the loss of the terminal ends this process: half a change is worse than a whole one. Returns a
+ * function that says whether one of them has happened.
+ */
+function surviveTerminal(terminal: Terminal): () => boolean {
+  let isInterrupted = false
+  for (const stream of [process.stdin, process.stdout, process.stderr])
+    stream.removeAllListeners('error').on('error', () => undefined)
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGTSTP'] as const)
+    process.on(signal, () => {
+      if (!isInterrupted)
+        terminal.err('\nPlease wait: the command ends as soon as both nodes have a cluster manager.\n')
+      isInterrupted = true
+    })
+  return () => isInterrupted
+}

@@ -1,0 +1,40 @@
+/** What `tandem migrate` tells its helper process on each node, and what the helper answers. Each is one line of JSON. */
+import { join } from 'node:path'
+import { usualFolders } from '../../common/folders.ts'
+import type { Manager } from './tandemService.ts'
+
+export const helperSocket = join(usualFolders.runDir, 'migrate.sock')
+export const helperLog = '/var/log/tandem-migrate.log'
+
+/** The part of a node in the change. */
+export interface Role {
+  /** Heartbeat ends here first. */
+  readonly isFirst: boolean
+  /** Only for a first node that runs groups: how long it may be silent before the other node could start them too. */
+  readonly graceMs?: number | undefined
+}
+
+export type Order =
+  /** Keeps Heartbeat from starting at boot. Heartbeat runs on. */
+  | { readonly step: 'prepare' }
+  /** Kills Heartbeat. The second node then starts tandemd without another order, because Heartbeat has ended on both. */
+  | { readonly step: 'end-heartbeat' }
+  | { readonly step: 'start-tandem' }
+  /** Waits until both nodes are up and each group runs. */
+  | { readonly step: 'verify' }
+  /** The first step back: ends tandemd, and leaves the resources running. */
+  | { readonly step: 'end-tandem' }
+  /** Stops the groups that Heartbeat would start on the other node: all, or those that have their home there. */
+  | { readonly step: 'release'; readonly groups: 'all' | 'foreign' }
+  | { readonly step: 'start-heartbeat' }
+  /** `isPeerUnmanaged`: the other node is known to have no manager. */
+  | { readonly step: 'finish'; readonly isPeerUnmanaged?: boolean }
+
+export interface Answer {
+  /** Why the step has failed. */
+  readonly failure?: string
+  /** What manages the node after the step. */
+  readonly manager: Manager
+  /** What the helper has done that the administrator must know, such as the stop of a group. */
+  readonly notes: readonly string[]
+}

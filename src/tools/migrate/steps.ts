@@ -1,0 +1,115 @@
+/** The steps of `tandem migrate` on one node. orders.ts describes them. */
+import type { Settings } from '../../config/settings.ts'
+import type { Status } from '../../protocol/status.ts'
+import { heartbeatPid } from './heartbeatProcesses.ts'
+import {
+  addDropIn,
+  endHeartbeat,
+  heartbeatStartsAtBoot,
+  makeHaCfReadable,
+  removeDropIn,
+  setHeartbeatAtBoot,
+  startHeartbeat,
+} from './heartbeatService.ts'
+import { stopGroups } from './localGroups.ts'
+import type { Order, Role } from './orders.ts'
+import { setTandemAtBoot, statusHere, tandemService } from './tandemService.ts'
+import { within } from './within.ts'
+
+const startLimitMs = 30_000
+
+export interface Steps {
+  /** Throws if the step fails. */
+  perform(order: Order): Promise<void>
+  /** Stops all groups on this node. */
+  releaseAll(): Promise<void>
+}
+
+/** @param note gets what the administrator must know. */
+export function stepsHere(settings: Settings, role: Role, note: (text: string) => void): Steps {
+  const { self, groups, timing } = settings
+  const tandem = tandemService()
+  let startedAtBoot = false
+  /** The work that is left after the kill of Heartbeat. */
+  let ending: Promise<void> = Promise.resolve()
+
+  async function release(which: 'all' | 'foreign'): Promise<void> {
+    const chosen = groups.filter(({ homes }) => which === 'all' || homes[0] !== self)
+    for (const name of await stopGroups(chosen, settings))
+      note(`${self} has stopped the group ${name}, so that it cannot run on both nodes`)
+  }
+
+  /** A tandemd that does not hear the other node starts all groups after `initdead`. So the first node gives up before that. */
+  async function startFirst(): Promise<void> {
+    const limitMs = timing.initdeadMs / (role.graceMs === undefined ? 2 : 3)
+    try {
+      await tandem.start(role.graceMs === undefined ? startLimitMs : limitMs)
+      const hearsAll = async () => (await statusHere())?.nodes.every(({ state }) => state === 'up')
+      if (!(await within(limitMs, hearsAll, 100))) throw new Error('tandemd does not hear the other node')
+    } catch (error) {
+      await tandem.end()
+      throw error
+    }
+  }
+
+  async function verify(): Promise<void> {
+    let status: Status | undefined
+    const isWell = async () => {
+      status = await statusHere()
+      return status?.nodes.every(({ state }) => state === 'up') && status.groups.every(runsOnOneNode)
+    }
+    if (!(await within(startLimitMs, isWell, 100))) throw new Error(status?.headline ?? 'tandemd does not answer')
+  }
+
+  /** The drop-in goes last: with `KillMode=control-group`, systemd does not start Heartbeat while its services still run. */
+  const resume = (): Promise<void> => startAgain().finally(removeDropIn)
+
+  async function startAgain(): Promise<void> {
+    if (startedAtBoot) await setHeartbeatAtBoot('enable')
+    if (heartbeatPid() !== undefined) return
+    const copy = makeHaCfReadable()
+    if (copy !== undefined)
+      note(`${self}: the lines of ha.cf that Heartbeat does not know are comments now; ${copy} is the old file`)
+    await setTandemAtBoot('disable')
+    await startHeartbeat().catch(async error => {
+      // Heartbeat runs on the other node already, and starts all groups after `initdead`.
+      if (role.isFirst) await release('all')
+      throw error
+    })
+  }
+
+  async function perform(order: Order): Promise<void> {
+    if (order.step === 'start-tandem') await ending
+    else await ending.catch(() => undefined)
+    switch (order.step) {
+      case 'prepare':
+        startedAtBoot = await heartbeatStartsAtBoot()
+        if (startedAtBoot) await setHeartbeatAtBoot('disable')
+        return addDropIn()
+      case 'end-heartbeat':
+        ending = (await endHeartbeat(settings.watchdog !== undefined))()
+        ending.catch(() => undefined) // the step start-tandem reports it
+        return
+      case 'start-tandem':
+        await (role.isFirst ? startFirst() : tandem.start(startLimitMs))
+        return setTandemAtBoot('enable')
+      case 'verify':
+        return verify()
+      case 'end-tandem':
+        return tandem.end()
+      case 'release':
+        return heartbeatPid() === undefined ? release(order.groups) : undefined
+      case 'start-heartbeat':
+        return resume()
+      case 'finish':
+        if (heartbeatPid() !== undefined) return resume()
+        if (role.graceMs !== undefined && !order.isPeerUnmanaged && !(await statusHere())) await release('all')
+        return removeDropIn()
+    }
+  }
+
+  return { perform, releaseAll: () => release('all') }
+}
+
+const runsOnOneNode = ({ state, on }: Status['groups'][number]): boolean =>
+  on.length === 1 && (state === 'running' || state === 'alone')

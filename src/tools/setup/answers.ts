@@ -1,0 +1,169 @@
+/** The questions of `tandem setup`. Each answer comes from an option, from the terminal, or from what the machines have. */
+import { existsSync, readFileSync } from 'node:fs'
+import { isIP } from 'node:net'
+import { isMine } from '../../common/hostNetwork.ts'
+import { usualKeyFile } from '../../config/fencePrograms.ts'
+import { askPassword, askText } from '../../remote/questions.ts'
+import type { Terminal } from '../../system/terminal.ts'
+import { type Pair, readServiceAddress, type ServiceAddress, sayNetwork, sharedNetworks } from './networks.ts'
+import { whyNoPing, whyNotUnused } from './probes.ts'
+import { findInstalled, readServices, type Services, suggestServices } from './services.ts'
+
+export interface AnswerFlags {
+  readonly address?: string
+  readonly service: readonly string[]
+  readonly name?: string
+  readonly ping?: string
+  readonly fence: readonly string[]
+  readonly fenceUser?: string
+  readonly fencePasswordFile?: string
+  readonly yes?: boolean | undefined
+}
+
+interface Fencing {
+  /** For each machine of the pair, its fence line after the name of the node. Empty without fencing. */
+  readonly devices: readonly string[]
+  readonly password?: string
+}
+
+export interface Answers {
+  readonly address: ServiceAddress
+  readonly services: Services
+  readonly group: string
+  readonly ping: string | undefined
+  readonly fencing: Fencing
+}
+
+interface Question<T> {
+  /** Printed before the question. */
+  readonly about?: string
+  readonly text: string
+  readonly option: string
+  readonly given: string | undefined
+  readonly usual?: string
+  /** Returns the answer, or what is wrong with the text. */
+  readonly read: (text: string) => T | string | Promise<T | string>
+}
+
+type Ask = <T extends object>(question: Question<T>) => Promise<T | string>
+
+const tries = 3
+
+/** With `--yes`, or without a terminal, a question that has a default is not asked. */
+const asker =
+  (terminal: Terminal, yes: boolean): Ask =>
+  async ({ about, text, option, given, usual, read }) => {
+    const fixed = given ?? (yes || terminal.question === undefined ? usual : undefined)
+    if (fixed !== undefined) {
+      const answer = await read(fixed)
+      return typeof answer === 'string' ? `${option.split(' ')[0]}: ${answer}` : answer
+    }
+    if (terminal.question === undefined) return `without a terminal, this command needs the option ${option}`
+    if (about !== undefined) terminal.err(`\n${about}\n`)
+    for (let tried = 0; tried < tries; tried++) {
+      const answer = await read((await askText(terminal, text, usual)) ?? '')
+      if (typeof answer !== 'string') return answer
+      terminal.err(`  ${answer}\n`)
+    }
+    return `${tries} answers to "${text}" were wrong`
+  }
+
+/** Returns the answers, or the problem. */
+export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: Terminal): Promise<Answers | string> {
+  const ask = asker(terminal, flags.yes === true)
+  const installed = await Promise.all(pair.map(findInstalled))
+  const address = await ask<ServiceAddress>({
+    about: `Clients use an extra address, which moves with the services. Choose an unused one in\n${sharedNetworks(pair).map(sayNetwork).join(', or in ')}.`,
+    text: 'Service address',
+    option: '--address ADDRESS',
+    given: flags.address,
+    async read(text) {
+      const found = readServiceAddress(text, pair)
+      return typeof found === 'string' ? found : ((await whyNotUnused(pair, found)) ?? found)
+    },
+  })
+  if (typeof address === 'string') return address
+  const services = await ask<Services>({
+    about: 'Name the systemd services that move with the address, in the order of their start.',
+    text: 'Services',
+    option: '--service NAME',
+    given: flags.service.join(' ') || undefined,
+    usual: suggestServices(installed[0]!),
+    read: text => readServices(text, pair, installed),
+  })
+  if (typeof services === 'string') return services
+  const ping = await ask<{ address?: string }>({
+    about:
+      'A node that reaches neither the other node nor the ping node is cut off, and stops its services.\nName a router that is always up, or none.',
+    text: 'Ping node',
+    option: '--ping ADDRESS',
+    given: flags.ping,
+    usual: pair[0].gateways.find(one => !one.startsWith('fe80:') && pair[1].gateways.includes(one)) ?? 'none',
+    read: text => readPing(text, pair),
+  })
+  if (typeof ping === 'string') return ping
+  const fencing = await askFencing(pair, flags, ask, terminal)
+  if (typeof fencing === 'string') return fencing
+  const group =
+    flags.name ?? (services.units.some(unit => /^(apache2|httpd|nginx|haproxy)$/.test(unit)) ? 'web' : 'main')
+  return { address, services, group, ping: ping.address, fencing }
+}
+
+async function readPing(text: string, pair: Pair): Promise<{ address?: string } | string> {
+  if (text === 'none') return {}
+  if (isIP(text) === 0) return `"${text}" is not an IP address; write the address of a router, or none`
+  const owner = pair.find(({ interfaces }) => isMine(text, interfaces))
+  if (owner) return `${text} is ${owner.name} itself; write a host outside the cluster, or none`
+  return (await whyNoPing(pair, text)) ?? { address: text }
+}
+
+const aboutFencing = `Fencing protects data: a node switches the other one off before it takes over. Name the address of
+the management board (Redfish), or a fence program with its parameters (see man ha.cf), or none.`
+
+async function askFencing(pair: Pair, flags: AnswerFlags, ask: Ask, terminal: Terminal): Promise<Fencing | string> {
+  if (flags.fence.join() === 'none') return { devices: [] }
+  const optionOf = (node: string) => flags.fence.find(one => one.startsWith(`${node}=`))?.slice(node.length + 1)
+  if (flags.fence.length > 0 && (flags.fence.length !== 2 || pair.some(({ name }) => optionOf(name) === undefined)))
+    return `--fence: each node needs a power switch; write ${pair.map(({ name }) => `--fence ${name}=ADDRESS`).join(' ')}, or --fence none`
+  const typed: string[] = []
+  for (const { name } of pair) {
+    const isFirst = typed.length === 0
+    const answer = await ask({
+      ...(isFirst && { about: aboutFencing, usual: 'none' }),
+      text: `Power switch of ${name}`,
+      option: `--fence ${name}=ADDRESS`,
+      given: optionOf(name),
+      read: text =>
+        (text === 'none' ? isFirst : isProgram(text) || /^[\w.:-]+$/.test(text))
+          ? { text }
+          : 'write an address, or a program with its parameters, as in: fence_ipmilan ip=10.1.0.11 lanplus=1 ...',
+    })
+    if (typeof answer === 'string') return answer
+    if (answer.text === 'none') return { devices: [] }
+    typed.push(answer.text)
+  }
+  const user = typed.every(isProgram)
+    ? { text: '' }
+    : await ask({
+        text: 'User on the management boards',
+        option: '--fence-user NAME',
+        given: flags.fenceUser,
+        read: text => (/^[^\s#]+$/.test(text) ? { text } : 'write a name without blanks'),
+      })
+  if (typeof user === 'string') return user
+  // A board usually has a certificate that it has signed itself.
+  const board = (ip: string) => `fence_redfish ip=${ip} username=${user.text} password=@${usualKeyFile} ssl_insecure=1`
+  const devices = typed.map(text => (isProgram(text) ? text : board(text)))
+  if (devices.every(device => !device.includes(`=@${usualKeyFile}`))) return { devices }
+  const password = await findPassword(flags, terminal)
+  if (password) return { devices, password }
+  return 'the power switches need a password; type it on a terminal, or name a file that has it: --fence-password-file FILE'
+}
+
+const isProgram = (text: string): boolean => /^(fence_|\/)/.test(text)
+
+async function findPassword({ fencePasswordFile }: AnswerFlags, terminal: Terminal): Promise<string | undefined> {
+  const file = fencePasswordFile ?? (existsSync(usualKeyFile) ? usualKeyFile : undefined)
+  if (file === undefined) return askPassword(terminal, 'Password of the power switches')
+  return existsSync(file) ? readFileSync(file, 'utf8').split('\n')[0] : undefined
+}

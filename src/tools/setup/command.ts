@@ -1,0 +1,54 @@
+/** The command `setup`, with its options. */
+import type { Command } from 'commander'
+import { addRemoteOptions, repeatable } from '../../remote/options.ts'
+import type { Terminal } from '../../system/terminal.ts'
+import { addPrepareOptions } from './prepare.ts'
+import type { SetupFlags } from './setup.ts'
+
+const about = `
+Type this command as root on the machine that is to run the services. It logs in to the other
+machine with your own ssh settings, and asks for a password if it needs one. It leaves no ssh key
+and no entry in known_hosts behind.
+
+The command asks for what the options do not say, checks both machines, and shows what it will
+do. Then it installs the missing packages, writes the files, and starts Tandem. If a step fails,
+it undoes all steps. On a pair that is set up already, it changes nothing.
+
+  tandem setup beta
+  tandem setup anna@10.0.0.2 --address 10.0.0.100 --service nginx --dry-run
+  tandem setup beta --yes --address 10.0.0.100 --service nginx --ping 10.0.0.254 \\
+      --fence alpha=10.1.0.11 --fence beta=10.1.0.12 --fence-user ha --fence-password-file pw
+
+Exit codes: 0 the pair runs, 1 a step has failed, 4 refused before anything was changed.`
+
+export function addSetup(program: Command, terminal: Terminal, finish: (code: number) => void): void {
+  const command = program
+    .command('setup')
+    .description('Make a pair of this host and another machine: install, configure and start both')
+    .argument('<node>', 'the name or address of the other machine, as ssh takes it')
+    .option('--address <address>', 'the service address: an unused address in the network of the clients')
+    .option('--service <name>', 'a service that moves with the address, or none; can be repeated', repeatable, [])
+    .option('--name <name>', 'the name of the group; default: web for a web server, otherwise main')
+    .option('--ping <address>', 'the ping node, or none; default: the router of both machines')
+    .option(
+      '--fence <node=switch>',
+      'the power switch of a node: the address of its Redfish board, or a fence program with its parameters; write it for each node, or write none',
+      repeatable,
+      [],
+    )
+    .option('--fence-user <name>', 'the user on the Redfish boards')
+    .option('--fence-password-file <file>', 'a file with the password of the power switches')
+    .option(
+      '--interface <name>',
+      'send heartbeats only over this interface; can be repeated; default: all that lead to the other machine',
+      repeatable,
+      [],
+    )
+    .option('--dry-run', 'check both machines and show what would be done, but change nothing', false)
+  addRemoteOptions(addPrepareOptions(command))
+    .addHelpText('after', about)
+    .action(async (node: string) => {
+      const { setup } = await import('./setup.ts')
+      finish(await setup(node, command.optsWithGlobals<SetupFlags>(), terminal))
+    })
+}

@@ -1,0 +1,162 @@
+/** Installs packages on a node with apt or dnf. */
+import { usualFolders } from '../../common/folders.ts'
+import type { Installer } from '../../common/packages.ts'
+import { listed } from '../../common/words.ts'
+import type { Remote } from '../../remote/remote.ts'
+import type { Machine } from './machine.ts'
+import type { OwnPackage } from './ownPackage.ts'
+import { type Problem, type Step, script } from './steps.ts'
+
+export interface Wanted {
+  /** The package of Tandem, unless the node has this version already. */
+  readonly own: OwnPackage | undefined
+  /** Names of packages from the repositories of the node. dnf also takes the path of a program. */
+  readonly others: readonly string[]
+}
+
+interface Tool {
+  /** Finds out whether the node can get the packages, and installs nothing. */
+  readonly check: (remote: Remote, wanted: Wanted, isDryRun: boolean) => Promise<Problem>
+  /** What to do about a problem that `check` has found. */
+  readonly advise: (problem: string, node: string) => string
+  /** Notes what is installed now. Returns the function that removes what is added later, or the problem. */
+  readonly remember: (remote: Remote) => Promise<(() => Promise<Problem>) | string>
+  readonly install: (remote: Remote, wanted: Wanted) => Promise<Problem>
+}
+
+const installMs = 30 * 60_000
+
+/**
+ * Checks that the node can get the packages. Returns the step that installs them, no step if nothing is wanted, or the
+ * problem. The undo removes the packages that were added; it does not bring back older versions.
+ */
+export async function installSteps(
+  { remote, installer }: Machine,
+  wanted: Wanted,
+  isDryRun: boolean,
+): Promise<Step[] | string> {
+  const { own, others } = wanted
+  const names = [...(own ? [`tandem ${own.version}`] : []), ...others]
+  if (names.length === 0) return []
+  const tool = tools[installer]
+  const problem = await tool.check(remote, wanted, isDryRun)
+  if (problem !== undefined)
+    return `${installer} cannot install ${listed(names)} on ${remote.name}:\n${problem}\n${tool.advise(problem, remote.name)}`
+  let removeAdded: (() => Promise<Problem>) | undefined
+  const run = async (): Promise<Problem> => {
+    const remembered = await tool.remember(remote)
+    if (typeof remembered === 'string') return remembered
+    removeAdded = remembered
+    return tool.install(remote, wanted)
+  }
+  const undo = async (): Promise<Problem> => removeAdded?.()
+  return [{ node: remote.name, says: `install ${listed(names)} with ${installer}`, run, undo }]
+}
+
+/** Runs a script whose arguments are the options, the names of the packages, and a file with the package of Tandem. */
+function withPackages(
+  remote: Remote,
+  { own, others }: Wanted,
+  ending: string,
+  text: string,
+  options: readonly string[],
+): Promise<Problem> {
+  const file = `"$dir/tandem.${ending}"`
+  const receive = `dir=$(mktemp -d); trap 'rm -r "$dir"' EXIT; chmod 755 "$dir"; cat >${file}; set -- "$@" ${file}`
+  return script(remote, `${own ? receive : ''}\n${text}`, [...options, ...others], {
+    ...(own && { input: own.content }),
+    timeoutMs: installMs,
+  })
+}
+
+const privateNode = (kind: string): string =>
+  `give --package a package with a private Node.js; "npm run ${kind} -- --node BINARY" builds one.`
+
+const tools: Readonly<Record<Installer, Tool>> = {
+  apt: {
+    check: (remote, wanted, isDryRun) => apt(remote, wanted, ['--simulate'], !isDryRun),
+    advise: (problem, node) =>
+      /Depends: nodejs \(>=(?!.*not installable)/.test(problem)
+        ? `The Node.js of ${node} is too old. Install a newer one there, or ${privateNode('deb')}`
+        : `Check its package sources; type on ${node}: apt-get update`,
+    async remember(remote) {
+      const before = await packageStates(remote)
+      return before === undefined ? 'dpkg cannot list the installed packages' : () => removeAddedDebs(remote, before)
+    },
+    install: (remote, wanted) => apt(remote, wanted, [], true),
+  },
+  dnf: {
+    check: (remote, wanted) => dnf(remote, wanted, '--assumeno'),
+    advise(problem, node) {
+      if (/nodejs >=/.test(problem))
+        return `The Node.js of ${node} is too old. On RHEL 9, type there: dnf module enable nodejs:22\nOr ${privateNode('rpm')}`
+      const where = 'Some fence programs are in the repository HighAvailability, and Nagios is in EPEL.'
+      return `${/fence_|nagios/.test(problem) ? `${where}\n` : ''}Check its repositories; type on ${node}: dnf repolist --all`
+    },
+    async remember(remote) {
+      const before = await installedRpms(remote)
+      const hadState = (await remote.run(['test', '-e', usualFolders.stateDir])).code !== 1
+      return before === undefined ? cannotListRpms : () => removeAddedRpms(remote, before, hadState)
+    },
+    install: (remote, wanted) => dnf(remote, wanted, '--assumeyes'),
+  },
+}
+
+const aptGet = 'DEBIAN_FRONTEND=noninteractive apt-get -q -y -o DPkg::Lock::Timeout=120'
+
+/** The lists of a new machine are often empty or old. `mayUpdate` allows fetching them after a failure. */
+function apt(remote: Remote, wanted: Wanted, options: readonly string[], mayUpdate: boolean): Promise<Problem> {
+  const install = `${aptGet} --no-remove --allow-downgrades install "$@" </dev/null`
+  const first = mayUpdate ? `${install} 2>/dev/null && exit; ${aptGet} update >/dev/null 2>&1 || true` : ''
+  // apt prints the unmet dependencies on stdout.
+  const last = `said=$(${install} 2>&1) || { echo "$said" | grep -E '^E: |Depends: |^dpkg: ' | head -5 >&2; exit 1; }`
+  return withPackages(remote, wanted, 'deb', `${first}\n${last}`, options)
+}
+
+/** The packages that dpkg knows, each with its state, such as `installed` or `config-files`. */
+async function packageStates(remote: Remote): Promise<ReadonlyMap<string, string> | undefined> {
+  const { code, stdout } = await remote.run(['dpkg-query', '-W', '-f', `\${binary:Package} \${db:Status-Status}\n`])
+  const states = [...stdout.matchAll(/^(\S+) (?!not-installed)(\S+)$/gm)]
+  return code === 0 ? new Map(states.map(([, name = '', state = '']) => [name, state])) : undefined
+}
+
+async function removeAddedDebs(remote: Remote, before: ReadonlyMap<string, string>): Promise<Problem> {
+  const now = await packageStates(remote)
+  if (now === undefined) return 'dpkg cannot list the installed packages'
+  const added = [...now.keys()].filter(name => !before.has(name))
+  // These had left their settings behind when they were removed earlier. A purge would delete them.
+  const returned = [...now.keys()].filter(name => before.get(name) === 'config-files')
+  const remove = (verb: string, names: readonly string[]): Promise<Problem> | undefined =>
+    names.length === 0 ? undefined : script(remote, `${aptGet} ${verb} "$@"`, names, { timeoutMs: installMs })
+  return (await remove('remove', returned)) ?? (await remove('purge', added))
+}
+
+/** With --assumeno, dnf fails even if it has found all packages. It then says that the operation was aborted. */
+function dnf(remote: Remote, wanted: Wanted, answer: '--assumeno' | '--assumeyes'): Promise<Problem> {
+  const text = `said=$(dnf install "$@" 2>&1 </dev/null) && exit
+case "$1 $said" in '--assumeno '*'Operation aborted'*) exit 0 ;; esac
+why=$(printf '%s\\n' "$said" | grep -E '^(Error: .|No match|Failed|Package .* not signed)|^ +(- |file |installing )' | head -5)
+printf '%s\\n' "\${why:-$said}" >&2; exit 1`
+  return withPackages(remote, wanted, 'rpm', text, [answer])
+}
+
+const cannotListRpms = 'rpm cannot list the installed packages'
+
+/** As NAME.ARCHITECTURE. The keys of repositories have no architecture, and are left out. */
+async function installedRpms(remote: Remote): Promise<ReadonlySet<string> | undefined> {
+  const { code, stdout } = await remote.run(['rpm', '-qa', '--qf', '%{NAME}.%{ARCH}\n'])
+  return code === 0 ? new Set(stdout.match(/^\S+\.\w+$/gm)) : undefined
+}
+
+async function removeAddedRpms(remote: Remote, before: ReadonlySet<string>, hadState: boolean): Promise<Problem> {
+  const now = await installedRpms(remote)
+  if (now === undefined) return cannotListRpms
+  const added = [...now].filter(name => !before.has(name))
+  if (added.length === 0) return undefined
+  // dnf would also remove older packages that now need one of these. rpm refuses that.
+  const remove = 'rpm -e --test "$@"; dnf remove -q --assumeyes --setopt=clean_requirements_on_remove=0 "$@"'
+  // An RPM has no purge, and the next setup must not find the state of this one.
+  const isNew = !hadState && added.some(name => name.startsWith('tandem.'))
+  const purge = isNew ? `rm -rf ${usualFolders.stateDir} ${usualFolders.runDir}` : ''
+  return script(remote, `${remove}\n${purge}`, added, { timeoutMs: installMs })
+}

@@ -1,0 +1,101 @@
+/** The package of Tandem that a new node gets. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import type { Installer } from '../../common/packages.ts'
+import { failureOf, type Remote } from '../../remote/remote.ts'
+import { packInstalledRpm } from './installedRpm.ts'
+import type { Machine } from './machine.ts'
+import { type Problem, script } from './steps.ts'
+
+export interface OwnPackage {
+  readonly version: string
+  /** As the installer calls it. Undefined if the package fits all, which one with a private Node.js does not. */
+  readonly architecture: string | undefined
+  readonly content: Buffer
+}
+
+/** Packs the installed files again, into $1/tandem.deb. Small systems leave out the documentation, so missing files are no error. */
+const repack = `umask 022; mkdir -p "$1/tree/DEBIAN"; cd "$1/tree"
+dpkg-query -L tandem | sed -n 's|^/|./|p' | tar -C / --no-recursion --ignore-failed-read -cf - -T - 2>/dev/null | tar -xf -
+dpkg-query -s tandem | sed '/^Status:/d; /^Config-Version:/d; /^Conffiles:/d; /^ \\/etc\\//d' >DEBIAN/control
+for name in $(dpkg-query --control-list tandem); do cp -p "$(dpkg-query --control-path tandem "$name")" "DEBIAN/$name"; done
+dpkg-deb -Zgzip -z1 --root-owner-group --build . ../tandem.deb`
+
+async function repackRpm(host: Remote, folder: string): Promise<Problem> {
+  const content = await packInstalledRpm(host, 'tandem')
+  if (typeof content === 'string') return content
+  writeFileSync(join(folder, 'tandem.rpm'), content)
+  const { code } = await host.run(['rpm', '-K', '--nosignature', join(folder, 'tandem.rpm')])
+  return code === 0 ? undefined : 'its files were changed after the installation; to see which, type: rpm -V tandem'
+}
+
+interface Format {
+  readonly ending: string
+  readonly example: string
+  /** Prints the name, version and architecture of the package in the file that follows. */
+  readonly show: readonly string[]
+  /** Packs the installed Tandem into the folder, as tandem.ENDING. */
+  readonly repack: (host: Remote, folder: string) => Promise<Problem>
+}
+
+const formats: Readonly<Record<Installer, Format>> = {
+  apt: {
+    ending: 'deb',
+    example: 'tandem_0.1.0_all.deb',
+    show: ['dpkg-deb', `--showformat=\${Package} \${Version} \${Architecture}`, '--show'],
+    repack: (host, folder) => script(host, `dpkg-query -s tandem >/dev/null\n${repack}`, [folder]),
+  },
+  dnf: {
+    ending: 'rpm',
+    example: 'tandem-0.1.0-1.noarch.rpm',
+    show: ['rpm', '-qp', '--nosignature', '--nomanifest', '--qf', '%{NAME} %{VERSION}-%{RELEASE} %{ARCH}'],
+    repack: repackRpm,
+  },
+}
+
+/** Returns the package for `there`: the one in `file`, or else the one that is installed `here`. Or the problem. */
+export async function findPackage(
+  file: string | undefined,
+  here: Machine,
+  there: Machine,
+): Promise<OwnPackage | string> {
+  const format = formats[there.installer]
+  if (here.installer !== there.installer && file === undefined)
+    return `${there.name} installs with ${there.installer}, but ${here.name} with ${here.installer}\nName a package for ${there.name} with the option: --package ${format.example}`
+  // This host may lack the tools for another kind of package.
+  const reader = here.installer === there.installer ? here : there
+  const own = await (file === undefined ? packInstalled(here) : readPackage(resolve(file), reader))
+  if (typeof own === 'string' || own.architecture === undefined || own.architecture === there.architecture) return own
+  return `this package of Tandem has a Node.js for ${own.architecture}, but ${there.name} is ${there.architecture}\nName a package for ${there.name} with the option: --package FILE`
+}
+
+async function packInstalled(here: Machine): Promise<OwnPackage | string> {
+  const { repack, ending } = formats[here.installer]
+  const folder = mkdtempSync(join(tmpdir(), 'tandem-package-'))
+  try {
+    const problem = await repack(here.remote, folder)
+    if (problem === undefined) return await readPackage(join(folder, `tandem.${ending}`), here)
+    return `cannot make a package from the Tandem of this host: ${problem.split('\n')[0]}\nName the package file with the option: --package FILE`
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
+  }
+}
+
+async function readPackage(file: string, { remote, installer }: Machine): Promise<OwnPackage | string> {
+  const { show, ending, example } = formats[installer]
+  const refuse = (why: string): string =>
+    `${file} is not the package of Tandem (${why})\nGive --package a file such as ${example}, or leave the option out.`
+  let content: Buffer
+  try {
+    content = readFileSync(file)
+  } catch (error) {
+    return refuse((error as Error).message)
+  }
+  const read = `dir=$(mktemp -d); trap 'rm -r "$dir"' EXIT; cd "$dir"; cat >package.${ending}; "$@" package.${ending}`
+  const result = await remote.run(['sh', '-ec', read, 'sh', ...show], { input: content, timeoutMs: 600_000 })
+  if (result.code !== 0) return refuse(failureOf(result))
+  const [name, version = '', architecture = ''] = result.stdout.trim().split(' ')
+  if (name !== 'tandem') return refuse(`it is the package ${name}`)
+  return { version, architecture: /^(all|noarch)$/.test(architecture) ? undefined : architecture, content }
+}

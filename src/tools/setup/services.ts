@@ -1,0 +1,103 @@
+/** The services of the new group: whether each machine has them, and whether it starts them at boot. */
+import { builtin } from '../../agents/resolve.ts'
+import { usualFolders } from '../../common/folders.ts'
+import { ownNameOf, packageOfService } from '../../common/packages.ts'
+import { listed } from '../../common/words.ts'
+import { closestWord } from '../../config/problem.ts'
+import { failureOf } from '../../remote/remote.ts'
+import type { Machine } from './machine.ts'
+import type { Pair } from './networks.ts'
+import { type Step, script } from './steps.ts'
+
+/** What a machine has that haresources can name. */
+export interface Installed {
+  /** The systemd services without `.service`, each with its state, such as `enabled`. */
+  readonly units: ReadonlyMap<string, string>
+  readonly scripts: readonly string[]
+}
+
+export async function findInstalled({ remote }: Machine): Promise<Installed> {
+  const listing = `systemctl list-unit-files --type=service --no-legend; ls ${usualFolders.configDir}/resource.d`
+  const { stdout } = await remote.run(['sh', '-c', listing])
+  const units = [...stdout.matchAll(/^(\S+)\.service +(\S+)/gm)]
+  return {
+    units: new Map(units.map(([, name = '', state = '']) => [name, state])),
+    scripts: stdout.match(/^\S+$/gm) ?? [],
+  }
+}
+
+/** Services that a pair is often built for, in the order of their start. Databases are missing: their data need more than this. */
+const usualServices = [
+  'named',
+  'squid',
+  'haproxy',
+  'nginx',
+  'apache2',
+  'httpd',
+  'nagios4',
+  'nagios',
+  'naemon',
+  'icinga2',
+]
+
+/** The default answer: the usual services that this host starts at boot. */
+export const suggestServices = ({ units }: Installed): string =>
+  usualServices
+    .filter(unit => units.get(unit) === 'enabled')
+    .map(unit => (unit === 'nagios4' ? 'nagios' : unit))
+    .join(' ') || 'none'
+
+export interface Services {
+  /** As haresources has them. */
+  readonly words: readonly string[]
+  readonly units: readonly string[]
+  /** The packages that each machine of the pair lacks. */
+  readonly packages: readonly (readonly string[])[]
+}
+
+/** The unit that a word of haresources starts; undefined for other resources, which `tandem check` judges. */
+function unitOf(word: string, { units, scripts }: Installed, { installer }: Machine): string | undefined {
+  const [agent = '', first] = word.split('::')
+  if (scripts.includes(agent)) return undefined
+  const isNagios = builtin(agent)?.meta.name === 'nagios'
+  if (first !== undefined) return agent === 'systemd' || isNagios ? first.replace(/\.service$/, '') : undefined
+  if (agent === 'nagios' && !units.has('nagios') && installer !== 'dnf') return 'nagios4'
+  return isNagios || builtin(agent) === undefined ? agent.replace(/\.service$/, '') : undefined
+}
+
+/** Reads the names of services, or `none`. Returns the problem if a machine lacks one and its package is unknown. */
+export function readServices(text: string, pair: Pair, installed: readonly Installed[]): Services | string {
+  const words = text.split(/[\s,]+/).filter(word => word !== '' && word !== 'none')
+  const units = words.flatMap(word => unitOf(word, installed[0]!, pair[0]) ?? [])
+  const lacking = installed.map(has => units.filter(unit => !has.units.has(unit.replace(/@.*/, '@'))))
+  const packages = lacking.map((some, at) => some.map(unit => packageOfService(pair[at]!.installer, unit)))
+  const unknown = lacking.flat()[packages.flat().indexOf(undefined)]
+  if (unknown === undefined) return { words, units, packages: packages as string[][] }
+  const where = listed(pair.filter((_, at) => lacking[at]!.includes(unknown)).map(({ name }) => name))
+  const isNowhere = lacking.every(some => some.includes(unknown))
+  const { installer } = pair[0]
+  const known = [...usualServices.filter(unit => !ownNameOf(installer, unit)), ...installed[0]!.units.keys()]
+  const meant = isNowhere ? (ownNameOf(installer, unknown) ?? closestWord(unknown, known)) : undefined
+  return `there is no service "${unknown}" on ${where}; ${meant ? `did you mean ${meant}?` : 'install it there first, or correct its name'}`
+}
+
+/** Stops the units and disables them. The undo enables and starts those again that were so before. */
+export function handOverStep({ remote, name }: Machine, units: readonly string[]): Step {
+  const systemctl = (verb: string, some: readonly string[]) =>
+    some.length === 0 ? undefined : script(remote, `systemctl -q ${verb} -- "$@"`, some, { timeoutMs: 300_000 })
+  let before: string[] = []
+  const were = (state: string): string[] => units.filter((_, at) => before[at]?.split('\n').includes(state))
+  return {
+    node: name,
+    says: `stop ${listed(units)}, and disable ${units.length > 1 ? 'them' : 'it'} at boot; from now on Tandem starts ${units.length > 1 ? 'them' : 'it'}`,
+    async run() {
+      const shown = await remote.run(['systemctl', 'show', '-p', 'UnitFileState,ActiveState', '--', ...units])
+      if (shown.code !== 0) return failureOf(shown)
+      before = shown.stdout.split('\n\n')
+      return systemctl('disable --now', units)
+    },
+    undo: async () =>
+      (await systemctl('enable', were('UnitFileState=enabled'))) ??
+      (await systemctl('start', were('ActiveState=active'))),
+  }
+}

@@ -1,0 +1,85 @@
+/** The last steps of `tandem setup`: check the written files on each node, start the daemons, and see that the pair works. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Finding } from '../../cli/check/differences.ts'
+import { usualFolders } from '../../common/folders.ts'
+import type { Status } from '../../protocol/status.ts'
+import { failureOf, type Remote } from '../../remote/remote.ts'
+import { type Problem, type Step, script } from './steps.ts'
+
+/** The part of `tandem check --live --format json` that is used here. */
+interface Checked {
+  readonly problems: readonly (Finding & { readonly why: string; readonly fix: string })[]
+  readonly live?: { readonly resources: readonly { readonly findings: Finding[] }[]; readonly host: Finding[] }
+}
+
+async function askJson<T>(remote: Remote, words: readonly string[]): Promise<T | string> {
+  const result = await remote.run(['tandem', ...words], { timeoutMs: 180_000 })
+  try {
+    return JSON.parse(result.stdout) as T
+  } catch {
+    return failureOf(result)
+  }
+}
+
+export const checkStep = (remote: Remote, warn: (text: string) => void): Step => ({
+  node: remote.name,
+  says: 'check the files, and that each resource can start',
+  async run() {
+    const checked = await askJson<Checked>(remote, ['check', '--live', '--no-ssh', '--format', 'json'])
+    if (typeof checked === 'string') return checked
+    const findings = [
+      ...checked.problems.map(({ level, text, why, fix }) => ({ level, text: `${text}: ${why}; ${fix}` })),
+      ...(checked.live?.resources.flatMap(one => one.findings) ?? []),
+      ...(checked.live?.host ?? []),
+    ]
+    const texts = (level: Finding['level']): string[] => findings.flatMap(one => (one.level === level ? one.text : []))
+    for (const text of texts('warning')) warn(text)
+    return texts('error').join('\n') || undefined
+  },
+})
+
+const daemonMs = 300_000
+
+export function startStep(remote: Remote): Step {
+  const { stateDir } = usualFolders
+  const start = `systemctl -q enable --now tandemd || { journalctl -q -o cat -n 5 -u tandemd >&2; exit 1; }`
+  const limit = { timeoutMs: daemonMs }
+  let hadState = true
+  return {
+    node: remote.name,
+    says: 'start tandemd, and enable it at boot',
+    async run() {
+      hadState = (await remote.run(['test', '-e', stateDir])).code !== 1
+      return script(remote, start, [], limit)
+    },
+    undo: () => script(remote, 'systemctl -q disable --now tandemd; rm -rf -- "$@"', hadState ? [] : [stateDir], limit),
+  }
+}
+
+const settleMs = 150_000
+
+export const waitStep = (remote: Remote, group: string): Step => ({
+  node: remote.name,
+  says: `wait until ${group} runs, and the other node can take it over`,
+  async run(): Promise<Problem> {
+    const end = performance.now() + settleMs
+    for (;;) {
+      const status = await askJson<Status>(remote, ['status', '--json'])
+      if (typeof status !== 'string' && status.state === 'ok') return undefined
+      if (performance.now() > end)
+        return typeof status === 'string'
+          ? status
+          : [status.headline, ...status.problems.map(({ text }) => text)].join('\n')
+      await sleep(1000)
+    }
+  },
+})
+
+export const fenceTestStep = (remote: Remote): Step => ({
+  node: remote.name,
+  says: 'ask the power switches whether the nodes are on',
+  async run() {
+    const { code, stdout, stderr } = await remote.run(['tandem', 'fence', 'test'], { timeoutMs: daemonMs })
+    return code === 0 ? undefined : `${stdout}${stderr}`.trim()
+  },
+})

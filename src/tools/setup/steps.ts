@@ -1,0 +1,120 @@
+/** Changes on nodes that can be shown before they are made, and that are undone if a later one fails. */
+import { failureOf, notFinished, type Remote, type RunOptions } from '../../remote/remote.ts'
+import { type Terminal, wrap } from '../../system/terminal.ts'
+
+/** What has gone wrong, and what to type. Undefined: nothing. */
+export type Problem = string | undefined
+
+export interface Step {
+  readonly node: string
+  /** What the step does, as in `install the package nginx`. */
+  readonly says: string
+  readonly run: () => Promise<Problem>
+  /** Also called if `run` itself has failed halfway. Missing if the step changes nothing. */
+  readonly undo?: () => Promise<Problem>
+}
+
+/** Runs a shell script on the node, with `args` as $1, $2 and so on. */
+export async function script(
+  remote: Remote,
+  text: string,
+  args: readonly string[] = [],
+  options: RunOptions = {},
+): Promise<Problem> {
+  const result = await remote.run(['sh', '-ec', text, 'sh', ...args], options)
+  if (result.code === 0) return undefined
+  const isComplete = result.code !== notFinished.timedOut && result.stderr.trim() !== ''
+  return isComplete ? result.stderr.trim().split('\n').slice(-5).join('\n') : failureOf(result)
+}
+
+/** The steps as a list for each node. */
+export function renderSteps(steps: readonly Step[]): string {
+  const linesOf = (node: string): string[] =>
+    steps
+      .filter(step => step.node === node)
+      .flatMap(({ says }) => wrap(says, 90).map((line, at) => `  ${at === 0 ? '-' : ' '} ${line}\n`))
+  return [...new Set(steps.map(({ node }) => node))].map(node => `On ${node}:\n${linesOf(node).join('')}`).join('')
+}
+
+/**
+ * Runs the steps in order, and prints each. After a failure or Ctrl-C it undoes them in reverse order, and returns the problem
+ * together with what could not be undone.
+ */
+export async function carryOut(steps: readonly Step[], terminal: Terminal): Promise<Problem> {
+  let isInterrupted = false
+  terminal.whenInterrupted(() => {
+    isInterrupted = true
+    terminal.err('\ntandem: please wait until this step has ended; then all steps are undone\n')
+  })
+  for (const [at, step] of steps.entries()) {
+    terminal.out(`${step.node}: ${step.says}\n`)
+    const problem = await step.run()
+    if (problem === undefined && !isInterrupted) continue
+    const why = problem === undefined ? 'interrupted' : `this step has failed on ${step.node}: ${step.says}\n${problem}`
+    return `${why}\n${await undo(steps.slice(0, at + 1), terminal)}`
+  }
+  return undefined
+}
+
+async function undo(steps: readonly Step[], terminal: Terminal): Promise<string> {
+  const left: string[] = []
+  for (const { node, says, undo } of steps.toReversed()) {
+    if (undo === undefined) continue
+    terminal.out(`${node}: undo: ${says}\n`)
+    const problem = await undo()
+    if (problem !== undefined) left.push(`  on ${node}: ${says} (${problem.split('\n').at(-1)})`)
+  }
+  return left.length === 0 ? 'All changes were undone.' : `Undo these steps by hand:\n${left.join('\n')}`
+}
+
+/** The content of each text file on the node, undefined for a missing one; or the problem. */
+export async function readTexts(remote: Remote, paths: readonly string[]): Promise<(string | undefined)[] | string> {
+  const each = `for path; do if [ -e "$path" ]; then printf +; cat -- "$path"; fi; printf '\\0'; done`
+  const result = await remote.run(['sh', '-ec', each, 'sh', ...paths])
+  if (result.code !== 0) return `cannot read files on ${remote.name}: ${failureOf(result)}`
+  return result.stdout.split('\0', paths.length).map(text => (text === '' ? undefined : text.slice(1)))
+}
+
+export interface NewFile {
+  readonly path: string
+  readonly text: string
+  /** Octal, as in `600`. */
+  readonly mode: string
+}
+
+/** Takes path, mode and size of each file as arguments, and their texts as input. A file appears whole, or not at all. */
+const writeAll = `umask 077
+while [ $# -gt 0 ]; do
+  head -c "$3" >"$1.new"; [ "$(wc -c <"$1.new")" = "$3" ] || { rm "$1.new"; exit 1; }
+  chmod "$2" "$1.new"; sync "$1.new"; mv "$1.new" "$1"; sync "\${1%/*}"; shift 3
+done`
+
+function write(remote: Remote, files: readonly NewFile[]): Promise<Problem> {
+  const args = files.flatMap(({ path, mode, text }) => [path, mode, `${Buffer.byteLength(text)}`])
+  return script(remote, writeAll, args, { input: files.map(({ text }) => text).join('') })
+}
+
+/** Writes files to disk. The undo brings back the files that were there. */
+export function writeStep(remote: Remote, says: string, files: readonly NewFile[]): Step {
+  let before: readonly (string | undefined)[] | undefined
+  return {
+    node: remote.name,
+    says,
+    async run() {
+      const texts = await readTexts(
+        remote,
+        files.map(({ path }) => path),
+      )
+      if (typeof texts === 'string') return texts
+      before = texts
+      return write(remote, files)
+    },
+    async undo() {
+      const texts = before
+      if (texts === undefined) return undefined
+      const added = files.flatMap(({ path }, at) => (texts[at] === undefined ? path : []))
+      const replaced = files.flatMap((file, at) => (texts[at] === undefined ? [] : { ...file, text: texts[at] }))
+      return (await script(remote, 'rm -f -- "$@"', added)) ?? write(remote, replaced)
+    },
+  }
+}

@@ -1,0 +1,299 @@
+/** What `tandem status` shows about one group: where it is, why, what it waits for, and what happens if its node dies. Pure. */
+
+import { becauseOf, isolatedText } from '../common/reasons.ts'
+import { shellWord } from '../common/shellWord.ts'
+import type { Group, GroupName, NodeId } from '../common/types.ts'
+import { claimOf, holders } from '../core/claims.ts'
+import { candidates, lastResorts, successors, whyUnable } from '../core/hosting.ts'
+import { isStoppedByOperator, mayStartByDisk, stoppedText } from '../core/operatorStops.ts'
+import { nextAttempt, whyNoAttempt } from '../core/retries.ts'
+import { isFree } from '../core/silence.ts'
+import { obstacles, obstacleText, whyNotTaken } from '../core/starting.ts'
+import type { Cluster } from '../core/step.ts'
+import type { GroupStatus, ResourceStatus } from '../protocol/status.ts'
+import { failureLimitsOf, recentFailures } from '../resources/run.ts'
+
+import { disarmedMeaning, maintenanceMeaning } from './suspended.ts'
+
+/** What the checks of a silent node would find: the time until the take-over, or why none would come. */
+export interface Outlook {
+  readonly afterS?: number
+  /** Follows the time in the sentence. */
+  readonly remark?: string
+  readonly why?: string
+  /** ha.cf asks for what `why` says, so it is no fault. */
+  readonly isChosen?: true
+}
+
+export interface GroupSurroundings {
+  readonly nowMs: number
+  /** Seconds until the kernel removes this service address unless tandemd renews it; undefined: the address has no such limit. */
+  readonly leaseS: (resource: string) => number | undefined
+  /** Why no other node could start the group with current data, for example because of DRBD; undefined: not known. */
+  readonly lacking?: (group: GroupName) => string | undefined
+  /** Whether the node `to` would take over the group if the node `from` fell silent. */
+  readonly outlook?: (group: Group, from: NodeId, to: NodeId) => Outlook
+  /** A few words about the state of a running resource, for example about its DRBD device. */
+  readonly noteOf?: (resource: string) => string | undefined
+  /** When the group entered its present state, by the monotonic clock; undefined: before this process started. */
+  readonly sinceMs: (group: string) => number | undefined
+  /** The node to which the group was assigned before its last move; undefined: not known. */
+  readonly formerOwner: (group: string) => NodeId | undefined
+  readonly takeovers?: (group: string) => GroupStatus['takeovers']
+}
+
+export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings): GroupStatus {
+  const { owner, epoch, by, because } = c.groups.get(group.name)!.assignment
+  const on = holders(c, group)
+  const failedOn = group.homes.filter(node => claimOf(c, group, node)?.failed === true)
+  const still = suspendedText(c, group)
+  const able = still !== undefined ? undefined : nextNode(c, group, on[0] ?? owner)
+  const outlook = (able !== undefined && on.length > 0 && around.outlook?.(group, on[0]!, able)) || {}
+  const notTaken = outlook.isChosen ? undefined : outlook.why
+  // Why the node that would take over could not start the group. This matters only while the group runs somewhere.
+  const lacking =
+    able !== undefined && on.length > 0
+      ? (whyNot(c, group, able) ?? notTaken ?? around.lacking?.(group.name))
+      : undefined
+  const successor = lacking === undefined ? able : undefined
+  const state = stateOf(c, group, on, failedOn, successor)
+  const why = whyGroup(c, group, state, on, successor, lacking)
+  const attempt = nextAttempt(c, group)
+  const fix = fixOf(c, group, on, failedOn)
+  const since = around.sinceMs(group.name)
+  const takeovers = around.takeovers?.(group.name)
+  const taker = outlook.why === undefined ? successor : undefined
+  const { afterS = c.config.timing.deadtimeMs / 1000, remark = '' } = outlook
+  const fate = ifDies(c, group, on, taker, lacking ?? outlook.why, `about ${afterS} s later${remark}`)
+  const takeover =
+    taker !== undefined && state !== 'blocked' && !isStoppedByOperator(c, group.name)
+      ? { promised: true, node: taker, afterS }
+      : { promised: false, why: lacking ?? outlook.why ?? fate }
+  return {
+    name: group.name,
+    home: group.homes[0]!,
+    owner,
+    state,
+    on,
+    epoch,
+    by,
+    because: becauseOf(because, owner, around.formerOwner(group.name)),
+    ...(why === undefined ? {} : { why }),
+    ...(fix === undefined ? {} : { fix }),
+    ...(since === undefined ? {} : { sinceS: Math.round((around.nowMs - since) / 100) / 10 }),
+    failedOn,
+    ...(attempt && {
+      nextAttempt: {
+        node: c.config.self,
+        action: attempt.action,
+        inS: Math.max(0, Math.ceil((attempt.atMs - around.nowMs) / 1000)),
+      },
+    }),
+    outdatedOn: group.homes.filter(node => claimOf(c, group, node)?.outdated === true),
+    couldStartOn: still !== undefined ? [] : successors(c, group).filter(node => whyNot(c, group, node) === undefined),
+    line: group.resources.map(({ name }) => name),
+    resources: on.includes(c.config.self) ? resourcesOf(c, group, around) : [],
+    ...(takeovers === undefined ? {} : { takeovers }),
+    ifDies: fate,
+    ...(on.length > 0 && { takeover }),
+  }
+}
+
+/** The node that takes over the group if the node `active` dies. */
+const nextNode = (c: Cluster, group: Group, active: NodeId): NodeId | undefined =>
+  active === c.config.self ? successors(c, group)[0] : candidates(c, group, active)[0]
+
+/** Why `node` could not start the group, for example because its data are outdated; undefined: no obstacle is known. */
+function whyNot(c: Cluster, group: Group, node: NodeId): string | undefined {
+  const claim = claimOf(c, group, node)
+  const { witness } = c.config
+  if (witness !== undefined && c.members.peers.get(witness)?.health === 'dead')
+    return `the witness ${witness} is not reachable, and ${node} needs its vote to take over`
+  if (claim?.outdated === true) return `${node} has an outdated copy of the data`
+  return claim?.unready === true
+    ? `${node} could not start it; to see what is missing, type there: tandem status`
+    : undefined
+}
+
+function stateOf(
+  c: Cluster,
+  group: Group,
+  on: readonly NodeId[],
+  failedOn: readonly NodeId[],
+  successor: NodeId | undefined,
+): GroupStatus['state'] {
+  const states = on.map(node => claimOf(c, group, node)!.state)
+  if (states.includes('blocked')) return 'blocked'
+  if (on.length === 0 && isStoppedByOperator(c, group.name)) return 'halted'
+  if (on.length === 0) return failedOn.length > 0 ? 'failed' : mayRunUnheard(c, group) ? 'unknown' : 'stopped'
+  if (states.includes('stuck')) return 'stuck'
+  if (states.includes('running')) return successor === undefined && c.config.nodes.length > 1 ? 'alone' : 'running'
+  if (states.includes('starting')) return 'starting'
+  if (states.includes('stopping')) return 'stopping'
+  return 'unknown'
+}
+
+/** No heartbeats arrive from the owner of the group, but the group may still run there. */
+function mayRunUnheard(c: Cluster, group: Group): boolean {
+  const { owner } = c.groups.get(group.name)!.assignment
+  const peer = c.members.peers.get(owner)
+  return peer?.health === 'dead' && !peer.left && peer.gen > 0 && !isFree(c, group, peer)
+}
+
+/** If `tandem disarm` or `tandem maintenance` prevents a take-over of the group, returns a sentence that says so. */
+function suspendedText(c: Cluster, { name }: Group): string | undefined {
+  if (c.standing.maintained.has(name)) return maintenanceMeaning(c, [name])
+  return c.standing.disarmed ? disarmedMeaning(c) : undefined
+}
+
+function whyGroup(
+  c: Cluster,
+  group: Group,
+  state: GroupStatus['state'],
+  on: readonly NodeId[],
+  successor: NodeId | undefined,
+  lacking: string | undefined,
+): string | undefined {
+  const { run } = c.groups.get(group.name)!
+  if (state === 'blocked')
+    return run.blocked === undefined
+      ? `a stop failed on ${blockedNode(c, group, on)}, so no other node may start ${group.name}`
+      : `a stop failed: ${run.blocked}`
+  if (isStoppedByOperator(c, group.name)) return stoppedText(c, group.name)
+  const still = suspendedText(c, group)
+  if (still !== undefined && (state === 'alone' || c.standing.maintained.has(group.name))) return still
+  if (state === 'stuck')
+    return on.includes(c.config.self) && run.failed !== undefined
+      ? run.failed + whyItWaits(c, group)
+      : `a resource failed too often on ${on.join(', ')}`
+  if (state === 'alone') return `no other node could take it: ${lacking ?? unableOnes(c, group, on)}`
+  if (state === 'starting' && on.includes(c.config.self) && run.job === undefined) {
+    const [first] = obstacles(c, group)
+    return first && obstacleText(c, group, first)
+  }
+  if (state === 'failed')
+    return run.failed === undefined
+      ? undefined
+      : `${c.config.self} failed to run it: ${run.failed}${whyItWaits(c, group)}`
+  return state === 'stopped' || (state === 'unknown' && on.length === 0) ? whyStopped(c, group, successor) : undefined
+}
+
+/** What keeps this node from a new attempt at a group that has failed here, as the end of a sentence; empty: nothing. */
+function whyItWaits(c: Cluster, group: Group): string {
+  const { self } = c.config
+  const barred = whyNoAttempt(c, group)
+  if (barred !== undefined) return `; ${self} does not try again by itself, because ${barred}`
+  const { run, assignment } = c.groups.get(group.name)!
+  const [first] = run.retry.dueAtMs !== undefined && assignment.owner === self ? obstacles(c, group) : []
+  return first === undefined ? '' : `; no new attempt yet: ${obstacleText(c, group, first)}`
+}
+
+/** Why a group that runs nowhere is not started. */
+function whyStopped(c: Cluster, group: Group, successor: NodeId | undefined): string {
+  const { self } = c.config
+  const { owner } = c.groups.get(group.name)!.assignment
+  const afterInitdead = `after initdead (${c.config.timing.initdeadMs / 1000} s)`
+  if (owner !== self) {
+    const peer = c.members.peers.get(owner)
+    if (peer?.health === 'unseen')
+      return `it should run on ${owner}, which has not been heard yet; other nodes are allowed to take it over ${afterInitdead}`
+    if (c.standing.isolated) return isolatedText(c.standing.isolated)
+    const doubt = peer?.health === 'dead' ? whyNotTaken(c, group, undefined) : undefined
+    if (doubt !== undefined) return doubt
+    const why = whyUnable(c, group, owner)
+    if (why === undefined)
+      return `it should run on ${owner}; to see why ${owner} has not started it yet, type there: tandem status`
+    if (successor !== undefined) {
+      const [first] = successor === self ? obstacles(c, group) : []
+      const here = first === undefined ? `${self} is about to take it over` : obstacleText(c, group, first)
+      const there = `${successor} should take it over; to see why it has not, type there: tandem status`
+      const next = successor === self ? here : there
+      return `it should run on ${owner}, but ${owner} ${why}; ${next}`
+    }
+    return `it should run on ${owner}, but ${owner} ${why}, and no other node can take it over: ${unableOnes(c, group, [owner])}`
+  }
+  if (c.standby || c.leaving !== undefined)
+    return `${self} ${whyUnable(c, group, self)} and no other node can take it: ${unableOnes(c, group, [self])}`
+  if (c.standing.isolated) return isolatedText(c.standing.isolated)
+  const [first] = obstacles(c, group)
+  if (first === undefined && !mayStartByDisk(c, group))
+    return 'waits until this node has saved the order "tandem start" to its disk'
+  return first === undefined ? 'about to be started' : obstacleText(c, group, first)
+}
+
+/** The other nodes that `haresources` allows for the group, and why each of them cannot run it now. */
+function unableOnes(c: Cluster, group: Group, except: readonly NodeId[], withCause = true): string {
+  const others = group.homes.filter(node => !except.includes(node))
+  const why = (node: NodeId): string => whyUnable(c, group, node, withCause) ?? 'does not hear this node'
+  return others.length === 0
+    ? `only ${group.homes.join(', ')} may run it`
+    : others.map(node => `${node} ${why(node)}`).join('; ')
+}
+
+const blockedNode = (c: Cluster, group: Group, on: readonly NodeId[]): NodeId | undefined =>
+  on.find(node => claimOf(c, group, node)?.state === 'blocked')
+
+/** Advice for a group that is failed, blocked, stopped by an operator or in maintenance: what to type, and on which node. */
+function fixOf(c: Cluster, group: Group, on: readonly NodeId[], failedOn: readonly NodeId[]): string | undefined {
+  if (c.standing.maintained.has(group.name))
+    return `to end the maintenance, type: tandem maintenance off ${shellWord(group.name)}`
+  const blockedOn = blockedNode(c, group, on)
+  if (blockedOn !== undefined)
+    return `make sure that ${group.name} is stopped on ${blockedOn}, then type there: tandem clear ${shellWord(group.name)}`
+  if (isStoppedByOperator(c, group.name)) return `to start it, type: tandem start ${shellWord(group.name)}`
+  if (failedOn.length === 0) return undefined
+  return `repair the cause, then type on ${failedOn.join(' and on ')}: tandem clear ${shellWord(group.name)}`
+}
+
+function resourcesOf(c: Cluster, group: Group, around: GroupSurroundings): readonly ResourceStatus[] {
+  const { run } = c.groups.get(group.name)!
+  return group.resources.map(({ name, address }, index) => {
+    const inJob = run.job !== undefined && index >= run.job.first && index <= run.job.last
+    const moving = inJob && run.job!.op !== 'probe' ? (run.job!.op === 'start' ? 'starting' : 'stopping') : undefined
+    const state = !run.known
+      ? 'unknown'
+      : (moving ?? (index < run.up ? 'running' : index < run.live ? 'unknown' : 'stopped'))
+    const leaseS = address ? around.leaseS(name) : undefined
+    const notes = state === 'running' ? [around.noteOf?.(name), restartsText(c, group, index, around.nowMs)] : []
+    const note = notes.filter(text => text !== undefined).join('; ') || undefined
+    return { name, state, ...(leaseS === undefined ? {} : { leaseS }), ...(note === undefined ? {} : { note }) }
+  })
+}
+
+/** How often the resource was restarted in place, and a warning if no restart is left. */
+function restartsText(c: Cluster, group: Group, index: number, nowMs: number): string | undefined {
+  const times = recentFailures(c.groups.get(group.name)!.run, group, nowMs).filter(({ at }) => at === index).length
+  if (times === 0) return undefined
+  const { retries, forgetAfterMs } = failureLimitsOf(group.resources[index]!)
+  const next = times < retries ? '' : `; at its next failure ${c.config.self} gives ${group.name} up`
+  return `restarted ${times === 1 ? 'once' : `${times} times`} within ${Math.ceil(forgetAfterMs / 60_000)} min${next}`
+}
+
+/** What happens if the node that runs the group dies now. */
+function ifDies(
+  c: Cluster,
+  group: Group,
+  on: readonly NodeId[],
+  successor: NodeId | undefined,
+  lacking: string | undefined,
+  after: string,
+): string {
+  if (isStoppedByOperator(c, group.name))
+    return `no node starts ${group.name} until an operator types: tandem start ${shellWord(group.name)}`
+  const [active] = on
+  if (active === undefined)
+    return mayRunUnheard(c, group)
+      ? `${group.name} might still run on ${c.groups.get(group.name)!.assignment.owner}, from which no heartbeats arrive`
+      : `${group.name} runs nowhere`
+  if (claimOf(c, group, active)?.state === 'blocked')
+    return `if ${active} dies now: ${group.name} would NOT start elsewhere (a stop failed on ${active})`
+  if (successor !== undefined) return `if ${active} dies now: ${group.name} starts on ${successor} ${after}`
+  const still = suspendedText(c, group)
+  if (still !== undefined) return `if ${active} dies now: ${group.name} would NOT start elsewhere (${still})`
+  if (group.homes.length === 1) return `if ${active} dies now: ${group.name} would be down: only ${active} may run it`
+  const again = lastResorts(c, group).find(node => node !== active)
+  if (lacking === undefined && again !== undefined)
+    return `if ${active} dies now: ${again} tries to start ${group.name}, but that has failed there before`
+  const why = lacking ?? unableOnes(c, group, [active], false)
+  return `if ${active} dies now: ${group.name} would NOT start elsewhere (${why})`
+}

@@ -1,0 +1,125 @@
+/** Describes suspensions of fail-over (`tandem disarm`, `tandem maintenance`) in the status and in command output. Pure. */
+
+import type { NodeId } from '../common/types.ts'
+import type { SuspensionOrder } from '../core/events.ts'
+import type { Cluster } from '../core/step.ts'
+import { unconfirmed } from '../core/suspension.ts'
+import { disarmText, maintenanceText } from '../core/suspensionOrders.ts'
+import type { StatusProblem, SuspendedStatus, SuspensionStatus } from '../protocol/status.ts'
+
+/** What `tandem disarm` and `tandem maintenance` have suspended; undefined if nothing is. */
+export function suspendedStatus(c: Cluster, nowMs: number, time: Date): SuspendedStatus | undefined {
+  const { suspension, standing } = c
+  if (suspension === undefined || (!standing.disarmed && standing.maintained.size === 0)) return undefined
+  const { disarmedEndMs, maintainedEndMs, disarmedWhy, maintainedWhy } = suspension
+  const statusUntil = (endMs: number, reason: string | undefined): SuspensionStatus => ({
+    until: new Date(time.getTime() + endMs - nowMs).toISOString(),
+    remainingS: Math.max(0, Math.round((endMs - nowMs) / 1000)),
+    by: suspension.epoch.minter,
+    ...(reason === undefined ? {} : { reason }),
+  })
+  return {
+    ...(standing.disarmed ? { disarmed: statusUntil(disarmedEndMs, disarmedWhy) } : {}),
+    ...(standing.maintained.size === 0
+      ? {}
+      : { maintenance: { ...statusUntil(maintainedEndMs, maintainedWhy), groups: [...standing.maintained] } }),
+    unconfirmed: unconfirmed(c),
+  }
+}
+
+export function suspensionProblems(c: Cluster): readonly StatusProblem[] {
+  const { disarmed, maintained } = c.standing
+  const problem = (code: string, text: string, fix: string): StatusProblem => ({ level: 'error', code, text, fix })
+  const open = disarmed || maintained.size > 0 ? unconfirmed(c) : []
+  return [
+    ...(disarmed ? [problem('DISARMED', disarmedMeaning(c), 'to allow fail-over again, type: tandem arm')] : []),
+    ...(maintained.size === 0
+      ? []
+      : [problem('MAINTENANCE', maintenanceMeaning(c), 'to end the maintenance, type: tandem maintenance off')]),
+    ...(open.length === 0
+      ? []
+      : [
+          problem(
+            'UNCONFIRMED',
+            unconfirmedText(c),
+            'check those nodes; or, to cancel the order, type "tandem arm" or "tandem maintenance off"',
+          ),
+        ]),
+  ]
+}
+
+export const disarmedMeaning = (c: Cluster): string =>
+  `fail-over ${disarmText(c)}: no node takes over from a silent one`
+
+export const maintenanceMeaning = (c: Cluster, groups: Iterable<string> = c.standing.maintained): string =>
+  `${[...groups].join(', ')} ${maintenanceText(c)}: Tandem does not start, stop or move it`
+
+/** A message that names the nodes that have not confirmed saving the last `tandem disarm` or `tandem maintenance`. */
+function unconfirmedText(c: Cluster): string {
+  const open = unconfirmed(c).map(node => `${node} (${conditionOf(c, node)})`)
+  return `the last order "tandem disarm" or "tandem maintenance" is not confirmed by ${open.join(', ')}. Such a node might still take over groups. So despite the order, a node that is cut off from the others still stops its groups`
+}
+
+function conditionOf(c: Cluster, node: NodeId): string {
+  const peer = c.members.peers.get(node)
+  if (peer === undefined)
+    return c.disk.writable ? 'this node, not saved on disk yet' : 'this node, its state folder cannot be written'
+  if (peer.left) return 'shut down'
+  if (peer.health === 'dead' || peer.health === 'unseen') return peer.health === 'dead' ? 'dead' : 'not heard yet'
+  if (peer.report === undefined) return 'its ha.cf lists other nodes'
+  return peer.report.unwritable ? 'cannot write its state folder' : 'has not answered yet'
+}
+
+/**
+ * The reachable nodes that have not yet confirmed saving the last suspension of fail-over, or its end. Commands such as `tandem
+ * disarm` wait for these nodes.
+ */
+export const unconfirmedReachable = (c: Cluster): readonly NodeId[] =>
+  unconfirmed(c).filter(node => {
+    const health = c.members.peers.get(node)?.health
+    return health === undefined || health === 'up' || health === 'late'
+  })
+
+/** The result of `tandem disarm`, `tandem arm` and `tandem maintenance`, for the operator. */
+export function suspensionSummary(c: Cluster, order: SuspensionOrder): string {
+  const isConfirmed = unconfirmed(c).length === 0
+  const suspends = order.verb === 'disarm' || order.verb === 'maintenance-on'
+  return [...presentLines(c, order), ...(isConfirmed ? [] : [suspends ? unconfirmedText(c) : uninformedText(c)])].join(
+    '\n',
+  )
+}
+
+function presentLines(c: Cluster, { verb }: SuspensionOrder): readonly string[] {
+  const { disarmed, maintained } = c.standing
+  if (verb === 'disarm' || verb === 'arm') return [disarmed ? `fail-over ${disarmText(c)}` : 'fail-over is armed']
+  return [maintained.size === 0 ? 'no group is in maintenance' : `${[...maintained].join(', ')} ${maintenanceText(c)}`]
+}
+
+/**
+ * The message after `tandem arm` or `tandem maintenance off` if some nodes have not received that order. Such a node believes that
+ * fail-over is still suspended, so it might keep its groups running until the planned end of the suspension.
+ */
+function uninformedText(c: Cluster): string {
+  const leftMs = (c.suspension?.boundEndMs ?? 0) - c.members.turnAtMs
+  const nodes = unconfirmed(c).join(', ')
+  return leftMs <= 0
+    ? `${nodes} has not received this change yet; the next heartbeat brings it`
+    : `${nodes} has not received this change yet, and might keep running its groups until the planned end of disarm or maintenance: until then, no node takes them over. If you have made sure that ${nodes} is off, type: tandem arm --accept-two-holders --reason WHY`
+}
+
+/** For `--dry-run`: sentences that say how an order would begin or end a `tandem disarm` or a `tandem maintenance`. */
+export function suspensionChanges(before: Cluster, after: Cluster): readonly string[] {
+  if (before.suspension === after.suspension) return []
+  const [was, now] = [before.standing, after.standing]
+  const ended = [...was.maintained].filter(group => !now.maintained.has(group))
+  const peers = [...after.members.peers.keys()].join(', ')
+  const disarms = now.disarmed && before.suspension?.disarmedEndMs !== after.suspension?.disarmedEndMs
+  const maintains = now.maintained.size > 0 && before.suspension?.maintainedEndMs !== after.suspension?.maintainedEndMs
+  return [
+    ...(disarms ? [disarmedMeaning(after)] : []),
+    ...(was.disarmed && !now.disarmed ? ['fail-over is armed again'] : []),
+    ...(maintains ? [maintenanceMeaning(after)] : []),
+    ...(ended.length > 0 ? [`${ended.join(', ')} is no longer in maintenance`] : []),
+    `the order takes full effect when these nodes have saved it too: ${peers}`,
+  ]
+}

@@ -1,0 +1,37 @@
+/** Whether a node or a group of the status is well, or down. */
+import type { GroupStatus, NodeStatus, Status } from '../protocol/status.ts'
+
+/** Heartbeats of the node arrive at this node. */
+export const isHeard = ({ state }: NodeStatus): boolean => state !== 'dead' && state !== 'unseen'
+
+export const isFailed = ({ state }: GroupStatus): boolean => ['failed', 'blocked', 'stuck'].includes(state)
+
+/** True if all resources of the group run on some node. */
+export const isServing = ({ state }: GroupStatus): boolean => state === 'running' || state === 'alone'
+
+/**
+ * True if clients have no service, although no operator has stopped the group. That includes a group on an unreachable node,
+ * because we cannot tell whether it works. It excludes a group that a restarted tandemd is still checking, because that usually
+ * runs.
+ */
+export const isDown = (group: GroupStatus): boolean =>
+  !isServing(group) && group.state !== 'halted' && !(group.state === 'unknown' && group.on.length > 0)
+
+/** Describes the group that is down, for the first line of `tandem status`. If several are down, a failed one is preferred. */
+export function downText(groups: readonly GroupStatus[]): string | undefined {
+  const down = groups.filter(isDown)
+  const worst = down.find(isFailed) ?? down.find(({ on }) => on.length === 0) ?? down[0]
+  if (worst === undefined) return undefined
+  const { name, state, on, why } = worst
+  if (state === 'unknown') return `${name} runs on no node that this node hears`
+  if (state === 'failed') return `${name} has failed`
+  // A starting group has a `why` only if its start is held up, so some of its resources are still stopped.
+  if (state === 'starting' && why !== undefined) return `${name} runs only in part on ${on.join(' and ')}`
+  return `${name} is ${state}${isFailed(worst) || on.length === 0 ? '' : ` on ${on.join(' and ')}`}`
+}
+
+/** The group runs on one node, and another node can take it over. */
+export const isWell = ({ state, on }: GroupStatus): boolean => state === 'running' && on.length < 2
+
+export const verdictOf = (group: GroupStatus): Status['state'] =>
+  isDown(group) ? 'down' : isWell(group) ? 'ok' : 'degraded'

@@ -1,0 +1,299 @@
+/** The faults and operator commands (orders) that a simulation can perform. Each is a line of text such as `cut alpha beta`. */
+
+import type { GroupName, NodeId } from '../../src/common/types.ts'
+import { damages, type Order, type Scope, type SuspensionOrder } from '../../src/core/events.ts'
+import { failResource, losePidFiles, repairPidFiles } from '../../src/forecast/hosts/agents.ts'
+import { changeDisk } from '../../src/forecast/hosts/disk.ts'
+import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
+import { feed } from '../../src/forecast/hosts/manager.ts'
+import { normalConditions } from '../../src/forecast/hosts/network.ts'
+import { type AgentBehaviour, agentBehaviours } from '../../src/forecast/hosts/types.ts'
+import type { SimulatedWorld } from './world.ts'
+
+/** A fault or an operator command. It happens at a fixed time, or `afterMs` after the nth log event with the code `note`. */
+export interface Fault {
+  readonly when: { readonly atMs: number } | { readonly note: string; readonly nth: number; readonly afterMs: number }
+  readonly words: string
+}
+
+export const writeFault = ({ when, words }: Fault): string =>
+  'atMs' in when ? `at ${when.atMs / 1000} ${words}` : `on ${when.note} ${when.nth} +${when.afterMs / 1000} ${words}`
+
+export function readFault(line: string): Fault | undefined {
+  const at = /^at ([\d.]+) (.*)$/.exec(line)
+  if (at !== null) return { when: { atMs: Number(at[1]) * 1000 }, words: at[2]! }
+  const on = /^on (\S+) (\d+) \+([\d.]+) (.*)$/.exec(line)
+  if (on === null) return undefined
+  return { when: { note: on[1]!, nth: Number(on[2]), afterMs: Number(on[3]) * 1000 }, words: on[4]! }
+}
+
+/** Schedules the faults. Later, `acted` is called with the text of each fault that had an effect. */
+export function plan(world: SimulatedWorld, faults: readonly Fault[], acted: (words: string) => void): void {
+  const apply = (fault: Fault): void => {
+    if (act(world, fault.words)) acted(fault.words)
+  }
+  const waiting = new Map<string, Fault[]>()
+  for (const fault of faults) {
+    const { when } = fault
+    if ('atMs' in when) world.at(when.atMs, () => apply(fault))
+    else waiting.set(`${when.note} ${when.nth}`, [...(waiting.get(`${when.note} ${when.nth}`) ?? []), fault])
+  }
+  if (waiting.size === 0) return
+  const seen = new Map<string, number>()
+  const others = world.onNote
+  world.onNote = note => {
+    others?.(note)
+    const { code } = note
+    const nth = (seen.get(code) ?? 0) + 1
+    seen.set(code, nth)
+    for (const fault of waiting.get(`${code} ${nth}`) ?? []) {
+      if (!('atMs' in fault.when)) world.after(fault.when.afterMs, () => apply(fault))
+    }
+  }
+}
+
+type Action = (world: SimulatedWorld, words: readonly string[]) => boolean
+
+const hostsOf = (world: SimulatedWorld, name: string | undefined): readonly SimulatedHost[] =>
+  name === 'all' ? world.hosts : [world.host(name as NodeId)]
+
+const actions: Readonly<Record<string, Action>> = {
+  crash(world, [name]) {
+    const affected = hostsOf(world, name).filter(host => host.powered)
+    for (const host of affected) host.powerOff()
+    return affected.length > 0
+  },
+  start(world, [name]) {
+    for (const host of hostsOf(world, name)) host.powerOn()
+    return true
+  },
+  kill(world, [what, name, ...how]) {
+    const host = world.host(name as NodeId)
+    if (how.includes('good')) host.restarts = false
+    const affected = (what !== 'beat' && host.manager !== undefined) || (what !== 'manager' && host.beat !== undefined)
+    if (what !== 'beat') host.killManager()
+    if (what !== 'manager') host.killBeat()
+    return affected
+  },
+  pause(world, [what, name]) {
+    const host = world.host(name as NodeId)
+    for (const process of what === 'node' ? (['manager', 'beat'] as const) : [what as 'manager' | 'beat'])
+      host.pause(process)
+    return host.beat !== undefined || host.manager !== undefined
+  },
+  resume(world, [what, name]) {
+    const host = world.host(name as NodeId)
+    for (const process of what === 'node' ? (['beat', 'manager'] as const) : [what as 'manager' | 'beat'])
+      host.resume(process)
+    return true
+  },
+  cut: (world, words) => setCut(world, words, true),
+  mend: (world, words) => setCut(world, words, false),
+  unplug(world, [name]) {
+    const node = name as NodeId
+    world.serviceNetwork.unplug(node, true)
+    world.rules.unplugged(world.host(node))
+    return world.host(node).powered
+  },
+  /** `unreadable alpha beta 20`: for 20 s, alpha gets signed heartbeats of beta that it cannot read. */
+  unreadable(world, [name, peer, seconds]) {
+    const host = world.host(name as NodeId)
+    for (let ms = 0; ms < Number(seconds) * 1000; ms += world.files.timing.keepaliveMs)
+      world.after(ms, () => feed(host, { type: 'unreadable', peer: peer as NodeId, atMs: host.localMs }))
+    return true
+  },
+  deaf(world, [name]) {
+    world.serviceNetwork.blockIncoming(name as NodeId, true)
+    return true
+  },
+  hears(world, [name]) {
+    world.serviceNetwork.blockIncoming(name as NodeId, false)
+    world.rules.connectionRestored()
+    return true
+  },
+  plug(world, [name]) {
+    world.serviceNetwork.unplug(name as NodeId, false)
+    world.rules.connectionRestored()
+    return true
+  },
+  service(world, [how, a, b]) {
+    world.serviceNetwork.cut(a!, b!, how === 'cut')
+    world.rules.connectionRestored()
+    return true
+  },
+  ping(world, [name, target, how]) {
+    world.serviceNetwork.cut(name!, target!, how === 'lost')
+    world.rules.connectionRestored()
+    return true
+  },
+  carrier(world, [name, how]) {
+    world.serviceNetwork.setCarrier(world.host(name as NodeId), how !== 'out')
+    return true
+  },
+  tools(world, [name, how]) {
+    world.serviceNetwork.setTools(name as NodeId, how)
+    return true
+  },
+  heal(world) {
+    world.network.heal()
+    world.serviceNetwork.heal()
+    return true
+  },
+  calm(world) {
+    world.network.conditions = normalConditions
+    return true
+  },
+  loss: (world, [share]) => conditions(world, { loss: Number(share) }),
+  duplicate: (world, [share]) => conditions(world, { duplicate: Number(share) }),
+  replay: (world, [share]) => conditions(world, { replay: Number(share) }),
+  delay: (world, [low, high]) => conditions(world, { delayMs: [Number(low), Number(high)] }),
+  slow: (world, [share, low, high]) => conditions(world, { slow: Number(share), slowMs: [Number(low), Number(high)] }),
+  state: (world, [name, how, from]) => changeDisk(world.host(name as NodeId), how!, world.host(from as NodeId)),
+  clone(world, [name]) {
+    world.clone(world.host(name as NodeId))
+    return true
+  },
+  /** `foreign GROUP on`: a host outside the cluster answers ARP requests for the addresses of the group. */
+  foreign({ serviceNetwork: { foreign } }, [group, how]) {
+    foreign[how === 'on' ? 'add' : 'delete'](group as GroupName)
+    return how === 'on'
+  },
+  'lose-pid': (world, [name, group]) => losePidFiles(world.host(name as NodeId), world.groupOf(group as GroupName)),
+  agents(world, [name, behaviour, ...only]) {
+    if (!agentBehaviours.includes(behaviour as AgentBehaviour))
+      throw new Error(`unknown behaviour ${behaviour}; write one of ${agentBehaviours.join(', ')}`)
+    for (const host of hostsOf(world, name)) {
+      host.agents.behaviour = behaviour as AgentBehaviour
+      host.agents.only = only[0]
+    }
+    return true
+  },
+  fails(world, [name, group, nth, ...how]) {
+    const host = world.host(name as NodeId)
+    const at = Number(nth)
+    const resource = host.groupOf(group as GroupName).resources[at]
+    if (resource === undefined || resource.address) return false // not a failure: the manager adds a missing address again
+    world.resourcesFailed = true
+    return failResource(host, group as GroupName, at, how.includes('good'))
+  },
+  well(world, [name]) {
+    for (const { agents } of hostsOf(world, name)) agents.failing.clear()
+    return true
+  },
+  order(world, [name, verb, what, ...more]) {
+    const host = world.host(name as NodeId)
+    if (host.manager === undefined || host.manager.paused) return false
+    const order = suspensionOrderOf(verb!, what, more[0]) ?? orderOf(verb!, what, more)
+    if (verb === 'clear') repairPidFiles(host) // an operator repairs the cause of a failed stop before typing `clear`
+    const accept = 'accept' in order ? order.accept : undefined
+    world.rules.ordered = { host, verb: verb!, group: what, accept }
+    host.feed({ type: 'order', id: 1, order })
+    world.rules.ordered = undefined
+    return true
+  },
+  /** `unready NODE GROUP yes`: a check reports that the node would be unable to start the group. `no`: it would be able to. */
+  unready: (world, words) => setReadiness(world, 'unready', words),
+  /** `outdated NODE GROUP yes`: the data of the group on this node are outdated. `no`: they are up to date. */
+  outdated: (world, words) => setReadiness(world, 'outdated', words),
+  /** `unreplicated NODE yes`: the node has a writable DRBD device that is disconnected from its peer. `no`: it has none. */
+  unreplicated(world, [name, is]) {
+    const host = world.host(name as NodeId)
+    host.feed({ type: 'flags', flags: is === 'yes' ? ['unreplicated'] : [] })
+    return host.manager !== undefined
+  },
+  leave(world, [name]) {
+    const host = world.host(name as NodeId)
+    host.feed({ type: 'leave' })
+    return host.manager !== undefined
+  },
+  /** A jump of the wall clock. It has no effect, because the simulated code uses only the monotonic clock. */
+  clock: () => true,
+  fence(world, words) {
+    world.powerSwitches.set(words)
+    return world.setting.fencing
+  },
+  /** `edit beta deadtime=4 warntime=1`, `edit all nodes=alpha,beta`: edits the configuration files. A reload applies them. */
+  edit(world, [name, ...words]) {
+    world.edit(hostsOf(world, name), words)
+    return true
+  },
+  reload(world, [name]) {
+    const refused = hostsOf(world, name).map(host => [host.node, host.reload()] as const)
+    for (const [node, why] of refused) if (why !== undefined) world.log(`${node}: not reloaded: ${why}`)
+    return refused.some(([, why]) => why === undefined)
+  },
+  config(world, [name, how]) {
+    world.host(name as NodeId).configDiffers = how === 'differs'
+    return true
+  },
+}
+
+/** Performs one fault or order. Returns false if it had no effect, such as a crash of a node that is off. */
+export function act(world: SimulatedWorld, words: string): boolean {
+  const [verb = '', ...rest] = words.split(' ')
+  const action = actions[verb]
+  if (action === undefined)
+    throw new Error(`"${words}": unknown action ${verb}; write one of ${Object.keys(actions).join(', ')}`)
+  world.log(words)
+  if (verb !== 'clock') world.lastActionMs = world.nowMs
+  return action(world, rest)
+}
+
+/** Reads `disarm 60`, `arm`, `maintenance-on web 60`, `maintenance-on * 60` or `maintenance-off web`. */
+function suspensionOrderOf(
+  verb: string,
+  what: string | undefined,
+  seconds: string | undefined,
+): SuspensionOrder | undefined {
+  const group = what === undefined || what === '*' ? {} : { group: what as GroupName }
+  switch (verb) {
+    case 'disarm':
+      return { verb, forMs: Number(what) * 1000 }
+    case 'arm':
+      return what === 'two-holders' ? { verb, accept: what } : { verb }
+    case 'maintenance-on':
+      return { verb, ...group, forMs: Number(seconds) * 1000 }
+    case 'maintenance-off':
+      return { verb, ...group }
+    default:
+      return undefined
+  }
+}
+
+/** Reads an order such as `takeover SCOPE [RISK]` or `move GROUP NODE [RISK]`. RISK: an accepted risk, such as `two-holders`. */
+function orderOf(verb: string, what: string | undefined, more: readonly string[]): Order {
+  const scope = (what ?? 'all') as Scope
+  const damage = damages.find(word => more.includes(word))
+  const accepting = damage === undefined ? {} : { accept: damage }
+  if (verb === 'takeover') return { verb, scope, ...accepting }
+  if (verb === 'move') return { verb, group: what as GroupName, to: more[0] as NodeId, ...accepting }
+  if (verb === 'stop' || verb === 'start') return { verb, group: what as GroupName }
+  if (verb === 'give-away') return { verb, scope }
+  if (verb === 'fence-confirm') return { verb, node: what as NodeId, reason: 'pulled both plugs' }
+  if (verb === 'clear') return what === undefined ? { verb } : { verb, group: what as GroupName }
+  return { verb: verb as 'standby' | 'unstandby' }
+}
+
+function setReadiness(
+  world: SimulatedWorld,
+  type: 'unready' | 'outdated',
+  [name, group, is]: readonly string[],
+): boolean {
+  const host = world.host(name as NodeId)
+  host.feed({ type, group: group as GroupName, is: is === 'yes' })
+  return host.manager !== undefined
+}
+
+function setCut(world: SimulatedWorld, words: readonly string[], on: boolean): boolean {
+  const oneWay = words.includes('>')
+  const [a, b, link] = words.filter(word => word !== '>')
+  world.network.cut(a!, b!, link, on)
+  if (!oneWay) world.network.cut(b!, a!, link, on)
+  if (!on) world.rules.connectionRestored()
+  return true
+}
+
+function conditions(world: SimulatedWorld, change: Partial<SimulatedWorld['network']['conditions']>): boolean {
+  world.network.conditions = { ...world.network.conditions, ...change }
+  return true
+}

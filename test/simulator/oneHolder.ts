@@ -1,0 +1,268 @@
+/**
+ * Rules for starts:
+ *
+ * - S1: a resource runs on one node only, except if the nodes could not know of each other.
+ * - S20: after a cold start (all nodes were off), the node with the newest data starts a group first.
+ * - S18: a group that an operator stopped stays stopped.
+ */
+
+import { leaseSeconds } from '../../src/common/lease.ts'
+import type { GroupName, Job, Resource } from '../../src/common/types.ts'
+import type { Cluster } from '../../src/core/step.ts'
+import { voteAgeMs } from '../../src/core/votes.ts'
+import { type Instance, instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
+import type { Host } from '../../src/forecast/hosts/types.ts'
+import type { Datagram } from '../../src/membership/datagram.ts'
+import { safetyClass } from '../../src/resources/safetyClass.ts'
+import { ArbitrationRules } from './arbitrationRules.ts'
+
+/** Rule S18: after an operator has stopped a group, no node that can know of the stop command starts the group. */
+class StopOrderRules extends ArbitrationRules {
+  override managerStarted(host: Host): void {
+    super.managerStarted(host)
+    this.recordOf(host).reportedHalts.clear()
+    for (const { name } of host.files.groups) {
+      const known = host.manager!.cluster.groups.get(name)?.halt.count
+      this.check(
+        known === onDisk(host, name),
+        'S18',
+        () => `${host.node} forgot that operators stopped or started ${name} ${onDisk(host, name)} times`,
+      )
+    }
+  }
+
+  override datagramAccepted(host: Host, datagram: Datagram): void {
+    super.datagramAccepted(host, datagram)
+    const { reportedHalts } = this.recordOf(host)
+    for (const [name, { halts }] of datagram.report?.claims ?? [])
+      if (halts > (reportedHalts.get(name) ?? 0)) reportedHalts.set(name, halts)
+  }
+
+  protected checkHaltCount(host: Host, before: Cluster, after: Cluster): void {
+    for (const [name, { halt }] of after.groups) {
+      const was = before.groups.get(name)!.halt
+      this.check(
+        halt.count >= was.count,
+        'S18',
+        () => `${host.node} reduced the number of stop and start orders for ${name} from ${was.count} to ${halt.count}`,
+      )
+    }
+  }
+
+  /**
+   * Checks that the node does not start a group that an operator has stopped. The node can know of the stop command from its own
+   * state, from peers, or from its disk. `count` is the number of stop and start commands so far: an odd number means stopped.
+   */
+  protected checkNotHalted(host: Host, { group }: Job): void {
+    const { count } = host.manager!.cluster.groups.get(group)!.halt
+    const record = this.recordOf(host)
+    const unread = record.resumedMs === this.world.nowMs
+    this.check(
+      count % 2 === 0 && (unread || (record.reportedHalts.get(group) ?? 0) <= count),
+      'S18',
+      () => `${host.node} starts ${group}, which an operator stopped`,
+    )
+    this.check(
+      record.disksLost > 0 || !host.manager!.cluster.disk.writable || onDisk(host, group) === count,
+      'S18',
+      () => `${host.node} starts ${group} before the start order is on disk`,
+    )
+  }
+}
+
+const onDisk = (host: Host, name: GroupName): number => host.disk.saved?.halts.get(name)?.count ?? 0
+
+/** Rule S20: after all nodes were off, the node with the newest data of a group is the first to start it. */
+class ColdStartRules extends StopOrderRules {
+  override poweredOff(host: Host): void {
+    super.poweredOff(host)
+    this.recordOf(host).wasOff = true
+  }
+
+  override managerStarted(host: Host): void {
+    super.managerStarted(host)
+    const record = this.recordOf(host)
+    const hasData = (name: GroupName): boolean =>
+      host.files.groups.some(group => group.name === name && safetyClass(group) === 'at-most-one')
+    const marked = (host.disk.saved?.newestData ?? []).filter(hasData)
+    if (!record.wasOff) {
+      // The host stayed on, and only the manager was restarted. The new manager knows only what is on disk, so drop from
+      // `newestData` the groups that the disk does not list. The old manager may have ended before it logged the start of a group,
+      // so record every running group as started.
+      record.newestData = new Set(marked.filter(name => record.newestData.has(name)))
+      for (const { name } of this.world.files.groups) if (this.runsAnywhere(name)) this.recordStart(name)
+      return
+    }
+    record.wasOff = false
+    record.newestData = new Set(marked)
+    record.newestElsewhere = new Set(
+      this.world.hosts.flatMap(other => (other === host ? [] : (other.disk.saved?.newestData ?? []))),
+    )
+    record.startedGroups.clear()
+    for (const { name } of this.world.files.groups) if (this.runsAnywhere(name)) record.startedGroups.add(name)
+  }
+
+  /** True if the group runs on a node, or if a manager counts it as running: that manager restarts failed resources itself. */
+  private runsAnywhere(name: GroupName): boolean {
+    const { hosts, nowMs } = this.world
+    return hosts.some(
+      host =>
+        instancesOf(host.machine, host.groupOf(name)).some(instance => isLive(instance, nowMs)) ||
+        (host.manager?.cluster.groups.get(name)?.run.up ?? 0) > 0,
+    )
+  }
+
+  /** Records that the group has started. From then on it may start on any node, not only on the one with the newest data. */
+  protected recordStart(name: GroupName): void {
+    for (const record of this.records.values()) record.startedGroups.add(name)
+  }
+
+  /** A group with data must not start while a reachable peer has newer data of it and has not started it yet. */
+  protected checkNewestFirst(host: Host, name: GroupName): void {
+    const hosts = this.world.hosts.filter(({ node }) => node !== host.files.witness)
+    const group = host.groupOf(name)
+    if (hosts.length !== 2 || safetyClass(group) !== 'at-most-one') return
+    const other = hosts.find(one => one !== host)!
+    const [mine, theirs] = [this.recordOf(host), this.recordOf(other)]
+    const { members, groups } = host.manager!.cluster
+    const peer = members.peers.get(other.node)!
+    const heard = (peer.health === 'up' || peer.health === 'late') && !peer.doubtful && mine.newest.get(other.node)
+    const ordered = groups.get(name)!.assignment.by === 'operator' || mine.acceptedRisks.has(`stale-disk/${name}`)
+    const both =
+      theirs.newestElsewhere.has(name) || mine.newestData.has(name) || host.disk.saved?.newestData.includes(name)
+    const waits = theirs.newestData.has(name) && !both && !theirs.startedGroups.has(name) && other.manager !== undefined
+    this.check(
+      !waits || ordered || !heard,
+      'S20',
+      () => `${host.node} starts ${name}, but ${other.node} has newer data and is running`,
+    )
+    theirs.startedGroups.add(name)
+  }
+}
+
+export class OneHolderRule extends ColdStartRules {
+  private readonly checkedDuplicates = new Set<string>()
+
+  resourceAppeared(host: Host, name: GroupName): void {
+    const { nowMs } = this.world
+    const group = host.groupOf(name)
+    const here = instancesOf(host.machine, group)
+    for (const other of this.world.hosts) {
+      if (other === host) continue
+      here.forEach((instance, at) => {
+        const resource = group.resources[at]!
+        const otherInstance = other.machine.instances.get(resource.name)
+        if (
+          otherInstance !== undefined &&
+          isLive(instance, nowMs) &&
+          isLive(otherInstance, nowMs) &&
+          !instance.misreported &&
+          !otherInstance.misreported
+        )
+          this.checkDuplicate(name, resource, host, instance, other, otherInstance)
+      })
+    }
+  }
+
+  private checkDuplicate(
+    name: GroupName,
+    resource: Resource,
+    a: Host,
+    instance: Instance,
+    b: Host,
+    otherInstance: Instance,
+  ): void {
+    const { fencing } = this.world.setting
+    // Both nodes hold the resource. Check this only once, when it begins: the condition that allowed it can end while both still
+    // hold the resource.
+    const key = `${resource.name} ${a.node} ${instance.sinceMs} ${b.node} ${otherInstance.sinceMs}`
+    const mirrored = `${resource.name} ${b.node} ${otherInstance.sinceMs} ${a.node} ${instance.sinceMs}`
+    if (this.checkedDuplicates.has(key) || this.checkedDuplicates.has(mirrored)) return
+    this.checkedDuplicates.add(key)
+    const [oldHolder, newHolder] = instance.sinceMs < otherInstance.sinceMs ? [a, b] : [b, a]
+    const what = `${resource.name} is live on ${oldHolder.node} and ${newHolder.node}`
+    this.check(!fencing, 'S1', () => `${what}, with fencing`)
+    this.tally.splits++
+    this.check(
+      !this.ignoresNewHolder(oldHolder, newHolder, name),
+      'S1 heard',
+      () => `${what}, although ${oldHolder.node} hears ${newHolder.node} and does not stop the resource`,
+    )
+    const lost = oldHolder === a ? instance : otherInstance
+    // With a short deadtime, addresses get no lease (limited lifetime). Such an address has none even after deadtime is raised.
+    const isLeased = Number.isFinite(lost.untilMs)
+    if (resource.address && isLeased && leaseSeconds(oldHolder.files.timing) > 0) {
+      // True if one of the two nodes knows that it must give up the group. Right after a network cut ends, that node may still
+      // renew the address once before it stops the group.
+      const losing = [oldHolder, newHolder].some(
+        host => host.manager !== undefined && host.manager.cluster.groups.get(name)?.assignment.owner !== host.node,
+      )
+      const couldNotHear =
+        lost.unheardPeers.has(newHolder.node) ||
+        (losing && this.recordOf(newHolder).cutFrom.has(oldHolder.node)) ||
+        this.couldNotKnow(oldHolder, newHolder, lost)
+      this.check(
+        couldNotHear && this.isUnheardBy(oldHolder, newHolder),
+        'S1 lease',
+        () => `${what}, although they were not cut from each other`,
+      )
+      this.check(
+        this.maySplit(name, oldHolder, newHolder),
+        'S1 split',
+        () => `${what}, which the settings do not allow`,
+      )
+      return
+    }
+    // After a pause, a node adds its expired addresses again. That is not a take-over, so the peer need not have been silent.
+    const again =
+      resource.address &&
+      leaseSeconds(newHolder.files.timing) > 0 &&
+      this.recordOf(newHolder).cutFrom.has(oldHolder.node)
+    if (again && this.maySplit(name, oldHolder, newHolder)) return
+    const startedAfterSilence = (host: Host, { node }: Host): boolean =>
+      this.recordOf(host).silentAtStart.get(name)?.has(node) ?? false
+    // A node that restarts a failed resource has held the group all the time. So the other node is the one that took it.
+    const at = newHolder.groupOf(name).resources.indexOf(resource)
+    const isRestart = (newHolder.manager?.cluster.groups.get(name)?.run.had ?? 0) > at
+    this.check(
+      startedAfterSilence(newHolder, oldHolder) || (isRestart && startedAfterSilence(oldHolder, newHolder)),
+      'S1 take',
+      () => `${what}, although ${newHolder.node} had heard ${oldHolder.node} within deadtime`,
+    )
+  }
+
+  /** True if the old holder is cut off from all nodes in its ha.cf, and that file does not list the new holder yet. */
+  private couldNotKnow({ node, files }: Host, newHolder: Host, { unheardPeers }: Instance): boolean {
+    const heardNone = files.nodes.every(listed => listed === node || unheardPeers.has(listed))
+    return !files.nodes.includes(newHolder.node) && heardNone && this.world.isUnplugged(node)
+  }
+
+  /** True if the node that had the group first is healthy and hears the new holder, but neither of them gives up the group. */
+  private ignoresNewHolder(oldHolder: Host, newHolder: Host, name: GroupName): boolean {
+    const { nowMs } = this.world
+    if (newHolder.manager?.cluster.groups.get(name)?.assignment.owner === oldHolder.node) return false
+    const { manager, beat, agents, files } = oldHolder
+    if (manager === undefined || manager.paused || beat === undefined || beat.paused || agents.behaviour !== 'well')
+      return false
+    const [mine, theirs] = [this.recordOf(oldHolder), this.recordOf(newHolder)]
+    const heardBefore = mine.newest.get(newHolder.node)
+    const heard = (mine.accepted.get(newHolder.node)?.atMs ?? 0) >= nowMs - 2.5 * newHolder.files.timing.keepaliveMs
+    const justResumed = nowMs - Math.max(mine.resumedMs, theirs.resumedMs) < 2 * files.timing.deadtimeMs
+    // Two holders are allowed right after contact returns, because the new holder may already have begun to take over. Measure the
+    // time since then up to `turnAtMs`, when the heartbeat process of the old holder last read its sockets.
+    const { peers, turnAtMs } = manager.cluster.members
+    const justReturned = turnAtMs - (peers.get(newHolder.node)?.upSinceMs ?? 0) < voteAgeMs(files.timing)
+    if (
+      !heard ||
+      heardBefore === undefined ||
+      justResumed ||
+      justReturned ||
+      theirs.acceptedRisks.has(`two-holders/${name}`)
+    )
+      return false
+    const { groups, standing, standby, leaving } = manager.cluster
+    const { assignment, run } = groups.get(name)!
+    const isStopping = standing.isolated || standby || leaving !== undefined || run.failed !== undefined
+    return assignment.owner === oldHolder.node && !isStopping
+  }
+}

@@ -1,0 +1,176 @@
+/**
+ * Stories: text files with faults and orders, and the log that they must produce.
+ *
+ *     # The title.
+ *     world nodes=2 failback=on groups=web:10.0.0.9,disk::r0
+ *     start all
+ *     run 5s
+ *     ----
+ *     the log of these lines
+ *
+ * An empty line separates scenes, each with its own log. The first line is `world`. `at 12.5 ACTION` plans an action for a time,
+ * and `on NOTE NTH +SECONDS ACTION` for some seconds after the nth log event with the code NOTE. Every other line is an action
+ * that happens at once; `faults.ts` has the list.
+ */
+
+import type { Group, GroupName, NodeId, SplitPolicy, Timing } from '../../src/common/types.ts'
+import { instancesOf } from '../../src/forecast/hosts/machine.ts'
+import type { Setting } from '../../src/forecast/hosts/setting.ts'
+import { act, plan, readFault, writeFault } from './faults.ts'
+import { Violation } from './law.ts'
+import { checkRecovery } from './recovery.ts'
+import { type Schedule, settingOf } from './schedule.ts'
+import { SimulatedWorld } from './world.ts'
+
+const divider = '----'
+
+/** Runs the actions of a story and returns its text with the log of this run. If the behaviour is unchanged, so is the text. */
+export function retell(text: string): string {
+  let world: SimulatedWorld | undefined
+  let violated = false
+  const scenes = text
+    .trimEnd()
+    .split('\n\n')
+    .map(scene => {
+      const orders = scene.split(`\n${divider}`)[0]!.split('\n')
+      const lines: string[] = []
+      for (const line of orders) {
+        if (line.startsWith('#') || line === '') continue
+        if (line.startsWith('world')) world = new SimulatedWorld(readSetting(line))
+        else if (world === undefined) throw new Error(`"${line}": the first line must create a cluster: world nodes=2`)
+        if (world !== undefined) world.transcript = text => lines.push(text)
+        if (!line.startsWith('world') && !violated) violated = perform(world!, line, lines)
+      }
+      return [...orders, divider, ...lines].join('\n')
+    })
+  return `${scenes.join('\n\n')}\n`
+}
+
+/** Performs one line. Returns true if a rule was violated; then the remaining lines are skipped. */
+function perform(world: SimulatedWorld, line: string, lines: string[]): boolean {
+  const fault = readFault(line)
+  try {
+    if (fault !== undefined) plan(world, [fault], () => {})
+    else if (line.startsWith('run ')) world.run(world.nowMs + seconds(line.slice(4)))
+    else if (line === 'recover') checkRecovery(world)
+    else if (line === 'status') lines.push(...status(world))
+    else act(world, line)
+  } catch (error) {
+    if (!(error instanceof Violation)) throw error
+    lines.push(`VIOLATION ${error.message}`)
+    return true
+  }
+  return false
+}
+
+function seconds(text: string): number {
+  const found = /^([\d.]+)s$/.exec(text)
+  if (found === null) throw new Error(`"run ${text}": write a time like 10s`)
+  return Number(found[1]) * 1000
+}
+
+/** The nodes on which each group actually runs. */
+function status(world: SimulatedWorld): readonly string[] {
+  return world.files.groups.map(group => {
+    const where = world.hosts.filter(host =>
+      instancesOf(host.machine, group).some(instance => instance.untilMs > world.nowMs),
+    )
+    return `${' '.repeat(8)} ${group.name} is on ${where.map(host => host.node).join(' and ') || 'no node'}`
+  })
+}
+
+/** Reads `world seed=7 nodes=2 ...`, or `world of seed 63` for the cluster of that seed. */
+export function readSetting(line: string): Setting {
+  const seedLine = /^world of seed (\d+)( .*)?$/.exec(line)
+  if (seedLine !== null)
+    return { ...settingOf(Number(seedLine[1])), ...arbitrationOf(new Map(wordsOf(seedLine[2] ?? ''))) }
+  const words = new Map(wordsOf(line))
+  const number = (name: string, fallback: number): number => Number(words.get(name) ?? fallback)
+  const nodes = ['alpha', 'beta', 'gamma', 'delta', 'omega'].slice(0, number('nodes', 2)) as NodeId[]
+  const witness = words.get('witness') as NodeId | undefined
+  const homes = nodes.filter(node => node !== witness)
+  const keepaliveMs = number('keepalive', 1) * 1000
+  const deadtimeMs = number('deadtime', 10) * 1000
+  const timing: Timing = {
+    keepaliveMs,
+    deadtimeMs,
+    warntimeMs: number('warntime', 3) * 1000,
+    initdeadMs: number('initdead', (2 * deadtimeMs) / 1000) * 1000,
+  }
+  const groups = (words.get('groups') ?? 'web:10.0.0.9,disk::r0')
+    .split(';')
+    .map((text, index) => withFailureLimits(readGroup(text, homes, index), words))
+  const links = number('links', 1) === 1 ? ['eth0'] : ['eth0', 'eth1']
+  return {
+    seed: number('seed', 1),
+    nodes: [...nodes].sort(),
+    ...(witness && { witness }),
+    links,
+    timing,
+    groups,
+    slowestAgentMs: 200,
+    autoFailback: words.get('failback') === 'on',
+    fencing: words.get('fencing') === 'on',
+    unfencedTakeover: words.get('unfenced') !== 'no',
+    splitPolicy: 'take',
+    pings: [],
+    ipfail: words.get('ipfail') === 'on',
+    deadpingMs: number('deadping', deadtimeMs / 1000) * 1000,
+    ...arbitrationOf(words),
+  }
+}
+
+const wordsOf = (line: string): [string, string][] =>
+  line
+    .split(' ')
+    .slice(1)
+    .map(word => word.split('=') as [string, string])
+
+/** Reads `policy=ask pings=gateway,switch`. Missing settings keep their values. */
+function arbitrationOf(words: ReadonlyMap<string, string>): Partial<Pick<Setting, 'splitPolicy' | 'pings'>> {
+  const policy = words.get('policy') as SplitPolicy | undefined
+  const pings = words.get('pings')
+  return {
+    ...(policy === undefined ? {} : { splitPolicy: policy }),
+    ...(pings === undefined ? {} : { pings: pings === 'none' ? [] : pings.split(',') }),
+  }
+}
+
+/** Reads a group: `web:10.0.0.9,disk::r0` prefers the first node, and `db@beta:disk::r1` prefers beta. */
+function readGroup(text: string, nodes: readonly NodeId[], _index: number): Group {
+  const [title = '', ...list] = text.split(':')
+  const [name, home] = title.split('@')
+  const first = home === undefined ? nodes[0]! : (home as NodeId)
+  const resources = list
+    .join(':')
+    .split(',')
+    .map(resource => {
+      const address = /^[\d.]+$/.test(resource)
+      return { name: resource, agent: address ? 'IPaddr2' : resource.split(':')[0]!, args: [], address }
+    })
+  return { name: name as GroupName, homes: [first, ...nodes.filter(node => node !== first)], resources }
+}
+
+/** Reads `retries=1 limit=3 forget=3600` and applies it to all resources. */
+function withFailureLimits(group: Group, words: ReadonlyMap<string, string>): Group {
+  const retries = words.get('retries')
+  if (retries === undefined) return group
+  const forgetAfterMs = Number(words.get('forget') ?? 3600) * 1000
+  const written = words.has('limit') && ({ isLimitWritten: true } as const)
+  const failoverLimit = Number(words.get('limit') ?? 3)
+  const failureLimits = { retries: Number(retries), failoverLimit, forgetAfterMs, ...written }
+  return { ...group, resources: group.resources.map(resource => ({ ...resource, failureLimits })) }
+}
+
+/** Writes the faults of a failing seed as a story, a text file that reproduces the rule violation. */
+export function storyOf({ setting, faults }: Schedule, violation: string): string {
+  return retell(
+    [
+      `# Seed ${setting.seed}: ${violation}`,
+      `world of seed ${setting.seed}`,
+      ...faults.map(writeFault),
+      'run 110s',
+      'recover',
+    ].join('\n'),
+  )
+}
