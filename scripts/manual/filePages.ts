@@ -1,5 +1,5 @@
 /** The manual pages ha.cf(5), haresources(5), authkeys(5) and agents.ini(5), from the tables that the parsers use. */
-import { builtins } from '../../src/agents/resolve.ts'
+import { builtins } from '../../src/agents/builtins.ts'
 import { type Directive, type DirectiveRule, directives } from '../../src/config/directives.ts'
 import { type AgentKey, nameKey, operationKeys } from '../../src/config/operations.ts'
 import { bold, page, paragraph, prose, roff, section, seeAlso, tagged, verbatim } from './roff.ts'

@@ -1,7 +1,8 @@
 /** Starts, stops or checks resources of one group. Consecutive service addresses are started and stopped in one batch. */
 import { type Job, killedText, type Outcome, wasKilled } from '../common/types.ts'
 import { nowMs } from '../system/clock.ts'
-import type { Bound, Host } from './base/agent.ts'
+import type { Bound } from './base/agent.ts'
+import type { Host } from './base/host.ts'
 import { done, failed, type Seen } from './base/results.ts'
 
 /**

@@ -3,29 +3,17 @@
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId, Resource } from '../common/types.ts'
 import { isUnfenced, type Settings } from '../config/settings.ts'
-import { beginningOf, installOcf, installService, isExecutable, knowsService } from '../system/program.ts'
+import { installOcf, installService, knowsService } from '../system/installAdvice.ts'
+import { beginningOf, isExecutable } from '../system/program.ts'
 import { type ProgramFault, programFault, sayFault } from '../system/programFault.ts'
-import { ipaddr } from './address/ipaddr.ts'
-import type { Agent, BindContext, Bound, Host } from './base/agent.ts'
+import type { BindContext, Bound } from './base/agent.ts'
+import type { Host } from './base/host.ts'
 import { isProblem, type ResourceProblem } from './base/results.ts'
-import { drbd } from './drbd/drbd.ts'
-import { filesystem } from './filesystem/filesystem.ts'
-import { keep } from './keep/keep.ts'
-import { mysqlrole } from './mysql/mysqlrole.ts'
-import { mysqlwait } from './mysql/mysqlwait.ts'
-import { nagios } from './nagios/nagios.ts'
+import { builtin } from './builtins.ts'
 import { ocf, ocfPath, parseOcf, translate } from './ocf/ocf.ts'
 import { lacksStatus, lsb, resourceD } from './scripts/scripts.ts'
 import { hasOwnDefinition, runsSystemd, unitExists, unitName } from './systemd/lookup.ts'
 import { systemd } from './systemd/systemd.ts'
-import { webui } from './webui/webui.ts'
-
-export const builtins: readonly Agent[] = [ipaddr, drbd, filesystem, keep, nagios, webui, mysqlrole, mysqlwait]
-
-/** Finds a built-in agent by its name or an alias. */
-export function builtin(name: string): Agent | undefined {
-  return builtins.find(({ meta }) => meta.name === name || meta.aliases?.includes(name))
-}
 
 type Files = Pick<Host, 'isExecutable' | 'exists'>
 

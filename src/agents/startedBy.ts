@@ -11,9 +11,11 @@
 import { shellWord } from '../common/shellWord.ts'
 import type { Outcome, Resource } from '../common/types.ts'
 import { fileName, logName } from '../system/logs.ts'
-import { type BindContext, type Bound, defaultTimeouts, type Host, type NoAgent, neverStops } from './base/agent.ts'
+import { type BindContext, type Bound, defaultTimeouts, type NoAgent, neverStops } from './base/agent.ts'
+import type { Host } from './base/host.ts'
 import { done, failed, isProblem, type Seen } from './base/results.ts'
-import { agentsFor, builtin, resolve } from './resolve.ts'
+import { builtin } from './builtins.ts'
+import { agentsFor, resolve } from './resolve.ts'
 import { isScript, type Recorded, scriptStatus } from './scripts/scriptStatus.ts'
 import { systemd } from './systemd/systemd.ts'
 

@@ -1,7 +1,7 @@
 /** What the two ways to log in share: node-ssh (login.ts) and the ssh program (programLogin.ts). */
 import { readFileSync } from 'node:fs'
 import { closestWord } from '../config/problem.ts'
-import { ownInstaller, toInstall } from '../system/program.ts'
+import { ownInstaller, toInstall } from '../system/installAdvice.ts'
 import type { Terminal } from '../system/terminal.ts'
 import type { KnownKey, ShownKey } from './hostKeys.ts'
 import type { SshSettings } from './sshSettings.ts'

@@ -1,7 +1,7 @@
 /** Runs programs as root over an open ssh connection: directly, with sudo, or with su. */
 
 import { shellWord } from '../common/shellWord.ts'
-import { ownInstaller, toInstall } from '../system/program.ts'
+import { ownInstaller, toInstall } from '../system/installAdvice.ts'
 import type { Terminal } from '../system/terminal.ts'
 import { type Link, passwordTries } from './link.ts'
 import { forAnyShell } from './plainSsh.ts'

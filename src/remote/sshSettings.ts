@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { shellWord } from '../common/shellWord.ts'
-import { notInstalled } from '../system/program.ts'
+import { notInstalled } from '../system/installAdvice.ts'
 import { failureOf, runProgram } from './remote.ts'
 
 /** A user of this host, in the form that `spawn` takes. */

@@ -1,7 +1,8 @@
 /** Child processes that run as long as the manager, such as `ip -batch` and `ip monitor`. */
 
 import type { Clock } from './clock.ts'
-import { fixedEnvironment, notInstalled, startProcess } from './program.ts'
+import { notInstalled } from './installAdvice.ts'
+import { fixedEnvironment, startProcess } from './program.ts'
 
 export interface Child {
   write(text: string): void

@@ -1,5 +1,5 @@
 /** How a program has ended, and that as a sentence. */
-import { notInstalled } from './program.ts'
+import { notInstalled } from './installAdvice.ts'
 
 /** A program that has ended. */
 export type Ran = {

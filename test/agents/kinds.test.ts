@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { type BindContext, type Bound, type Host, scriptTimeouts, type Timeouts } from '../../src/agents/base/agent.ts'
+import { type BindContext, type Bound, scriptTimeouts, type Timeouts } from '../../src/agents/base/agent.ts'
+import type { Host } from '../../src/agents/base/host.ts'
 import { explainOcf, judgeOcf, ocf, parseOcf } from '../../src/agents/ocf/ocf.ts'
 import { judgeByCode, judgeByText, lsb, resourceD } from '../../src/agents/scripts/scripts.ts'
 import { judgeUnit, readUnit, systemd, unitName } from '../../src/agents/systemd/systemd.ts'

@@ -1,6 +1,7 @@
 /** The start waits until the database accepts writes, and fails at its time limit. */
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { Bound, Host } from '../../src/agents/base/agent.ts'
+import type { Bound } from '../../src/agents/base/agent.ts'
+import type { Host } from '../../src/agents/base/host.ts'
 import { isProblem } from '../../src/agents/base/results.ts'
 import { tryContract } from '../../src/agents/contract.ts'
 import { keys, mysqlwait } from '../../src/agents/mysql/mysqlwait.ts'

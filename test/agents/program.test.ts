@@ -4,7 +4,8 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test, vi } from 'vitest'
-import { ownedOf, startProcess } from '../../src/system/program.ts'
+import { ownedOf } from '../../src/system/owners.ts'
+import { startProcess } from '../../src/system/program.ts'
 
 const dir = realpathSync(mkdtempSync(join(tmpdir(), 'tandem-owned-')))
 afterAll(() => rmSync(dir, { recursive: true, force: true }))

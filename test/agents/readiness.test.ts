@@ -1,8 +1,9 @@
 /** What agents report before a start, on a node where the resource does not run. */
 import { describe, expect, test } from 'vitest'
 import { addressReadiness } from '../../src/agents/address/ipaddr.ts'
-import type { ServiceAddress } from '../../src/agents/address/serviceAddress.ts'
-import type { BindContext, Host } from '../../src/agents/base/agent.ts'
+import type { ServiceAddress } from '../../src/agents/base/addresses.ts'
+import type { BindContext } from '../../src/agents/base/agent.ts'
+import type { Host } from '../../src/agents/base/host.ts'
 import { isProblem } from '../../src/agents/base/results.ts'
 import { filesystem } from '../../src/agents/filesystem/filesystem.ts'
 import { nagios } from '../../src/agents/nagios/nagios.ts'

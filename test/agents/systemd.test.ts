@@ -1,6 +1,7 @@
 /** What takes too long, or is too rare, for the tests with real systemd in test/systemd/units.test.ts. */
 import { describe, expect, test } from 'vitest'
-import type { BindContext, Host } from '../../src/agents/base/agent.ts'
+import type { BindContext } from '../../src/agents/base/agent.ts'
+import type { Host } from '../../src/agents/base/host.ts'
 import { usefulLine } from '../../src/agents/systemd/journal.ts'
 import { systemd } from '../../src/agents/systemd/systemd.ts'
 import type { Outcome } from '../../src/common/types.ts'

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { builtins } from '../../src/agents/resolve.ts'
+import { builtins } from '../../src/agents/builtins.ts'
 import { scriptFinder } from '../../src/files/readFiles.ts'
 
 test('built-in agents exist on every host; a script only if it is there and executable', () => {

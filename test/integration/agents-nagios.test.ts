@@ -14,7 +14,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Host } from '../../src/agents/base/agent.ts'
+import type { Host } from '../../src/agents/base/host.ts'
 import type { Seen } from '../../src/agents/base/results.ts'
 import { checkHealth } from '../../src/agents/nagios/health.ts'
 import { readMainConfig } from '../../src/agents/nagios/mainConfig.ts'

@@ -1,7 +1,7 @@
 /** What tandem-gearman does with a real Nagios, gearmand and workers. The tests follow each other on one site. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import type { Host } from '../../src/agents/base/agent.ts'
+import type { Host } from '../../src/agents/base/host.ts'
 import { drain, resumeChecks } from '../../src/agents/nagios/drain.ts'
 import { readMainConfig } from '../../src/agents/nagios/mainConfig.ts'
 import { monotonicClock } from '../../src/system/clock.ts'

@@ -2,12 +2,13 @@
 import { interfaceNamed } from '../../common/hostNetwork.ts'
 import type { Outcome } from '../../common/types.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
+import type { ServiceAddress } from '../base/addresses.ts'
 import { done, failed, isProblem, type ResourceProblem } from '../base/results.ts'
 import { type Footing, footingOf, hostAddresses, type Surroundings } from './footing.ts'
 import { changeAndShow, deleteLine, showWithRoutes } from './ipBatch.ts'
 import { type KeeperState, keepSecondaries, reasonOf, write } from './keeperState.ts'
 import type { InTurn } from './patientIp.ts'
-import { find, findAnywhere, ownAddressText, type PlacedAddress, place, type ServiceAddress } from './serviceAddress.ts'
+import { find, findAnywhere, ownAddressText, type PlacedAddress, place } from './serviceAddress.ts'
 
 /** Adding this many addresses takes noticeable time. So each is announced to the network at once, not after the last one. */
 const many = 50

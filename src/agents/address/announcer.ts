@@ -5,8 +5,8 @@
 
 import { ipv4Number, ipv6Words } from '../../common/addresses.ts'
 import type { Clock } from '../../system/clock.ts'
+import { notInstalled } from '../../system/installAdvice.ts'
 import { type LongLived, longerAnswerMs, usualAnswerMs } from '../../system/longLived.ts'
-import { notInstalled } from '../../system/program.ts'
 
 /**
  * The program that sends frames. Input: lines `INTERFACE-INDEX FRAME-IN-HEX`, then a line with only ".". It prints "." when it has

@@ -13,8 +13,9 @@ import {
   subnetContains,
 } from '../../common/hostNetwork.ts'
 import type { LongLived, NoAnswer } from '../../system/longLived.ts'
+import type { ServiceAddress } from '../base/addresses.ts'
 import type { MissingRoute } from './footing.ts'
-import type { PlacedAddress, ServiceAddress } from './serviceAddress.ts'
+import type { PlacedAddress } from './serviceAddress.ts'
 
 /**
  * Returns the `ip` command that adds the address or renews its lifetime. If `leaseSeconds` is undefined, it never expires.

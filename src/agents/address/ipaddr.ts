@@ -1,8 +1,10 @@
 import { shellWord } from '../../common/shellWord.ts'
-import { type Agent, defaultTimeouts, type Host, neverStops } from '../base/agent.ts'
+import type { ServiceAddress } from '../base/addresses.ts'
+import { type Agent, defaultTimeouts, neverStops } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import { type Advice, cannot, type Hindrance, isProblem, might } from '../base/results.ts'
 import { ignoreCarrierText, ignoresCarrier, isManaged } from './networkManager.ts'
-import { parseServiceAddress, type ServiceAddress } from './serviceAddress.ts'
+import { parseServiceAddress } from './serviceAddress.ts'
 
 /** The agent for service addresses. It replaces three scripts of Heartbeat: IPaddr, IPaddr2 and IPv6addr. */
 export const ipaddr: Agent = {

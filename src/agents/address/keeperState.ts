@@ -3,11 +3,12 @@
 import { addressesOn, type Interface, type IsService, type ShownAddress } from '../../common/hostNetwork.ts'
 import type { Clock } from '../../system/clock.ts'
 import type { LongLived, NoAnswer } from '../../system/longLived.ts'
+import type { LongerHold, ServiceAddress } from '../base/addresses.ts'
 import type { Announcer } from './announcer.ts'
 import type { Footing } from './footing.ts'
 import { changeAndShow, type Ip, replaceLine, type ShownInterfaces } from './ipBatch.ts'
 import { type PatientIp, patientIp } from './patientIp.ts'
-import { find, type PlacedAddress, type ServiceAddress } from './serviceAddress.ts'
+import { find, type PlacedAddress } from './serviceAddress.ts'
 
 export type AddressReport =
   /** taken-away: another program removed the address. lost: Tandem could not add it again. */
@@ -65,14 +66,6 @@ export interface Handicap {
 export const isHere = (one: Held | undefined): boolean => one !== undefined && one.gone === undefined
 
 export const spanText = (ms: number): string => (ms < 1_000 ? `${Math.round(ms)} ms` : `${(ms / 1_000).toFixed(1)} s`)
-
-/**
- * A later deadline for the addresses of groups in maintenance. This node may keep them longer, as no other node takes them over.
- */
-export interface LongerHold {
-  readonly untilMs: number
-  readonly covers: (address: string) => boolean
-}
 
 export interface KeeperState
   extends Pick<KeeperOptions, 'clock' | 'leaseSeconds' | 'sysctl' | 'report' | 'isManaged' | 'onHandicap'> {

@@ -1,4 +1,5 @@
 /** Service addresses: how haresources writes them, and on which interface and with which mask they are configured. */
+
 import { canonicalIpv6, isIpv4, prefixLength } from '../../common/addresses.ts'
 import {
   addressesOn,
@@ -10,24 +11,8 @@ import {
   type ShownAddress,
   subnetOf,
 } from '../../common/hostNetwork.ts'
+import type { ServiceAddress } from '../base/addresses.ts'
 import { isProblem, type ResourceProblem } from '../base/results.ts'
-
-/** A service address as written in haresources. A start finds the missing parts in the routing table. */
-export interface ServiceAddress {
-  readonly family: 4 | 6
-  /** IPv6 in its canonical form. */
-  readonly address: string
-  readonly prefix?: number
-  readonly device?: string
-  /** An alias of the interface, such as `eth0:1`. */
-  readonly label?: string
-  readonly broadcast?: string
-  /**
-   * True if the address must never expire, because the agent IPsrcaddr might have made it the source address of routes, even of the
-   * default route. When an address expires, the kernel deletes such routes, and they do not come back with the address.
-   */
-  readonly lasts?: boolean
-}
 
 /**
  * Parses an address from haresources, such as `10.0.0.9`, `10.0.0.9/24/eth0`, `10.0.0.9/24/eth0:1/10.0.0.255`,

@@ -5,16 +5,9 @@
 
 import type { GroupName, NodeId, Outcome, Resource } from '../../common/types.ts'
 import type { AgentKey, Operations } from '../../config/operations.ts'
-import type { Clock } from '../../system/clock.ts'
-import type { TextFiles } from '../../system/durableFiles.ts'
-import type { Ran } from '../../system/ran.ts'
-import type { RunRequest } from '../../system/runner.ts'
-import type { AddressKeeper } from '../address/keeper.ts'
-import type { ServiceAddress } from '../address/serviceAddress.ts'
-import type { DrbdFollower } from '../drbd/events.ts'
 import type { DrbdNames } from '../drbd/state.ts'
-import type { OpenDatabase } from '../mysql/session.ts'
-import type { ClusterView } from './clusterView.ts'
+import type { ServiceAddress } from './addresses.ts'
+import type { Host } from './host.ts'
 import type { Advice, Hindrance, NeededProgram, ResourceProblem, Seen } from './results.ts'
 
 /** Time limits of the operations. A program that runs longer is killed, together with its child processes. */
@@ -47,56 +40,6 @@ export interface NoAgent {
   readonly fix?: string
   /** True if the resource might still run: it was started here before its agent became unusable, and not seen stopped since. */
   readonly mayRun: boolean
-}
-
-interface WebRequest {
-  readonly url: URL
-  readonly timeoutMs: number
-  /** Whether the https certificate of the server must be valid. */
-  readonly certificate: boolean
-}
-
-export type WebAnswer =
-  | { readonly status: number; readonly text: string }
-  /** Why the web server gave no complete answer. */
-  | { readonly failure: string }
-
-/** Sends one HTTP request. Never throws. Does not follow redirections. */
-export type AskWeb = (request: WebRequest) => Promise<WebAnswer>
-
-/** The functions through which agents use this host: they run programs, read files, change addresses, and so on. */
-export interface Host {
-  readonly clock: Clock
-  readonly addresses: AddressKeeper
-  /** The state of DRBD resources, kept up to date. */
-  readonly drbd: DrbdFollower
-  /** Runs a program to its exit. Never throws. */
-  run(request: RunRequest): Promise<Ran>
-  /** Sends one request to a web server. Never throws. */
-  askWeb: AskWeb
-  /** Opens a connection to a MariaDB or MySQL database. */
-  openDatabase: OpenDatabase
-  /**
-   * The latest time (monotonic clock) at which the given node might still have been alive: its last heartbeat plus one heartbeat
-   * interval. Undefined if unknown, for example in a command that runs without the manager.
-   */
-  livedUntilMs(node: string): number | undefined
-  /** Aborted while this node is cut off from the others. Another node then starts its groups soon, so a stop must not wait. */
-  cutOff(): AbortSignal
-  /** What the manager knows about the cluster. Undefined in a command that runs without the manager. */
-  readonly cluster?: ClusterView | undefined
-  /** Files that survive a reboot. */
-  readonly lasting: TextFiles
-  /** Files that are lost at a reboot. If the folder is full, the text is kept in memory instead: see `keepUnsaved`. */
-  readonly sinceBoot: TextFiles
-  isExecutable(path: string): boolean
-  exists(path: string): boolean
-  /** Reads a small file, for example in /proc; undefined if that fails. Use it only for files that never block. */
-  read(path: string): string | undefined
-  /** Writes an informational line to the log. */
-  note(text: string): void
-  /** Runs `work` when no other operation on this resource is running any more. */
-  alone<T>(resource: string, work: () => Promise<T>): Promise<T>
 }
 
 /** What an agent knows when it checks the arguments of a resource. */
@@ -254,31 +197,4 @@ export interface Agent {
   }
   /** Checks the arguments, and changes nothing on the host. */
   bind(args: readonly string[], context: BindContext): Bound | ResourceProblem
-}
-
-/** The start, stop or check for which `runPerl` runs a program. */
-export interface PerlRequest extends Pick<RunRequest, 'cancel'> {
-  /** The resource as written in haresources. */
-  readonly resource: string
-  readonly action: 'start' | 'stop' | 'monitor' | 'ready'
-  /** The time that is left for the whole operation. */
-  readonly withinMs?: number
-}
-
-/**
- * Runs a small Perl program, for system calls that might block: a separate process can hang without blocking the manager.
- * The output is read from a log file, which is emptied whenever it gets too long. So if the output is empty, it might have been
- * lost, and the program is run once more.
- */
-export async function runPerl(
-  host: Host,
-  { withinMs = Number.POSITIVE_INFINITY, ...about }: PerlRequest,
-  program: string,
-  args: readonly string[],
-  atMostMs = 10_000,
-): Promise<Ran> {
-  const timeoutMs = Math.min(atMostMs, withinMs)
-  const request = { ...about, file: 'perl', args: ['-e', program, '--', ...args], timeoutMs, graceMs: 500 }
-  const ran = await host.run(request)
-  return ran.ok && ran.output === '' ? host.run(request) : ran
 }

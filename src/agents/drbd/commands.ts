@@ -1,7 +1,7 @@
 /** Runs drbdadm, drbdsetup, modprobe and dmesg, each with a time limit, so that one that hangs blocks nothing else. */
 
 import { explain, type Ran } from '../../system/ran.ts'
-import type { Host } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import { absorbLine, type DrbdNames, type DrbdState, type DrbdStates, isSnapshotEnd, isUp } from './state.ts'
 
 /** One start, stop or monitor of a `drbddisk` resource. */

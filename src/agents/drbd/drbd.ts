@@ -1,6 +1,7 @@
 import type { Outcome } from '../../common/types.ts'
 import { parseDuration } from '../../config/values.ts'
-import { type Agent, type Bound, type Host, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import { type Agent, type Bound, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import { cannot, done, failed, isProblem, type ResourceProblem, type Seen } from '../base/results.ts'
 import { type DrbdOperation, explainFailure, namesHere, readState, resourceNames, runCommand } from './commands.ts'
 import { readResources } from './config.ts'

@@ -1,7 +1,7 @@
 /** Makes a DRBD resource secondary. It stays up, so that the copy on this node still receives what the next primary writes. */
 
 import type { Outcome } from '../../common/types.ts'
-import { runPerl } from '../base/agent.ts'
+import { runPerl } from '../base/perl.ts'
 import { done, failed } from '../base/results.ts'
 import { unescapeOctal } from '../filesystem/mountinfo.ts'
 import { type DrbdOperation, exitCodeOf, explainFailure, readState, runCommand, setRole } from './commands.ts'

@@ -1,7 +1,8 @@
 import { shellWord } from '../../common/shellWord.ts'
 import type { Resource } from '../../common/types.ts'
-import { notInstalled } from '../../system/program.ts'
-import { type Agent, type BindContext, type Bound, type Host, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import { notInstalled } from '../../system/installAdvice.ts'
+import { type Agent, type BindContext, type Bound, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import {
   cannot,
   type Hindrance,

@@ -1,8 +1,9 @@
 /** Whether a file system is mounted and usable. */
 import { constants } from 'node:os'
-import { processStat } from '../../system/program.ts'
+import { processStat } from '../../system/processes.ts'
 import { explain } from '../../system/ran.ts'
-import { type Host, type PerlRequest, runPerl } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import { type PerlRequest, runPerl } from '../base/perl.ts'
 import type { Seen } from '../base/results.ts'
 import { describeMount, type Mount, pointsOf } from './mountinfo.ts'
 import { isSubvolume, type MountSpec, nameOf } from './mountSpec.ts'

@@ -4,7 +4,8 @@
  */
 import { shellWord } from '../../common/shellWord.ts'
 import { ownTurn } from '../../system/clock.ts'
-import type { Host, PerlRequest } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import type { PerlRequest } from '../base/perl.ts'
 import { isWithin, mountOf } from './line.ts'
 import { deepestFirst, type Mount, parseMountinfo, unescapeOctal } from './mountinfo.ts'
 import { hasBlockDevice, type MountSpec } from './mountSpec.ts'

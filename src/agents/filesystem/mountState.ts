@@ -1,8 +1,8 @@
 /** Finds out where the file system of a resource is mounted, and whether its device and mount point exist. */
 
 import { explain, type Ran } from '../../system/ran.ts'
-import type { Host } from '../base/agent.ts'
-import { type PerlRequest, runPerl } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import { type PerlRequest, runPerl } from '../base/perl.ts'
 import { isBelow, type Mount, parseMountinfo, topAt, unescapeOctal } from './mountinfo.ts'
 import { hasBlockDevice, isSubvolume, type MountSpec, nameOf } from './mountSpec.ts'
 

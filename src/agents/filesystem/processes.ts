@@ -1,6 +1,7 @@
 /** Which mount namespace and which systemd unit a process belongs to. */
 import { shellWord } from '../../common/shellWord.ts'
-import { type Host, type PerlRequest, runPerl } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import { type PerlRequest, runPerl } from '../base/perl.ts'
 import { unescapeOctal } from './mountinfo.ts'
 
 export interface Process {

@@ -4,10 +4,10 @@
  */
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
-import { toInstall } from '../../system/program.ts'
+import { toInstall } from '../../system/installAdvice.ts'
 import { explain, lastLine, type Ran } from '../../system/ran.ts'
-import type { Host } from '../base/agent.ts'
-import { type PerlRequest, runPerl } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import { type PerlRequest, runPerl } from '../base/perl.ts'
 import { done, failed, type Seen } from '../base/results.ts'
 import { mountStatus } from './health.ts'
 import { describeMount, isBelow, type Mount, pointsOf, umountCommand } from './mountinfo.ts'

@@ -2,7 +2,7 @@
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
 import { explain } from '../../system/ran.ts'
-import type { Host } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
 import { mountStatus } from './health.ts'
 import { deepestFirst, hiderOf, type Mount, pointsOf, umountCommand } from './mountinfo.ts'

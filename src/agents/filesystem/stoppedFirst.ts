@@ -3,7 +3,9 @@
  * undoes, such as a container or a loop device, can only be guessed from its text; in doubt it counts as undone.
  */
 import type { Resource } from '../../common/types.ts'
-import type { Host, Kind, PerlRequest } from '../base/agent.ts'
+import type { Kind } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import type { PerlRequest } from '../base/perl.ts'
 import { containerOf, type FoundProcess, unitOf } from './processes.ts'
 
 export interface Service {

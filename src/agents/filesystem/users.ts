@@ -2,7 +2,8 @@
  * Finds the processes that keep a file system busy, and signals them. Child processes read /proc for this, because reading the
  * entry of a hanging process can block.
  */
-import { type Host, type PerlRequest, runPerl } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import { type PerlRequest, runPerl } from '../base/perl.ts'
 import { type Mount, unescapeOctal } from './mountinfo.ts'
 
 export interface MountUser {

@@ -1,7 +1,8 @@
 /** The agent keep: a small folder that follows its group to the other nodes. docs/keep.md says what it promises. */
 import type { NodeId, Outcome } from '../../common/types.ts'
 import { withTimeLimit } from '../../system/clock.ts'
-import { type Agent, type Bound, type DataReport, type Host, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import { type Agent, type Bound, type DataReport, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import { done, failed, isProblem } from '../base/results.ts'
 import { type Folder, type Kept, readFolder, usage } from './folder.ts'
 import { newReceiver } from './receiver.ts'

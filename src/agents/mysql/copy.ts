@@ -1,6 +1,7 @@
 /** Copies all databases of the primary into the server of this node, with the dump program and the client. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { findProgram, fixedEnvironment, notInstalled } from '../../system/program.ts'
+import { notInstalled } from '../../system/installAdvice.ts'
+import { findProgram, fixedEnvironment } from '../../system/program.ts'
 import { accountOptions, passwordEnvironment } from './clientPrograms.ts'
 import type { DatabaseState } from './databaseState.ts'
 import { type Pair, pause, withDatabaseOf, withOwn } from './pair.ts'

@@ -4,7 +4,7 @@
  */
 
 import type { TextFiles } from '../../system/durableFiles.ts'
-import type { Host } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 
 /**
  * When the replica on this node last saw the primary, and in which state. A reboot deletes this record, because this node did not

@@ -1,7 +1,9 @@
 /** The agent mysqlrole. A database server runs on every node; the agent makes one the primary, and the others replicate from it. */
 
-import { findProgram, notInstalled } from '../../system/program.ts'
-import { type Agent, type BindContext, type Bound, type Host, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import { notInstalled } from '../../system/installAdvice.ts'
+import { findProgram } from '../../system/program.ts'
+import { type Agent, type BindContext, type Bound, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import { cannot, failed, type Hindrance, isProblem, might, type Seen } from '../base/results.ts'
 import { adviceFor, readState } from './databaseState.ts'
 import { demote } from './demote.ts'

@@ -1,14 +1,7 @@
 /** The agent that delays the start of a group until a database on other servers accepts writes. */
 import { type AgentKey, usualOperations } from '../../config/operations.ts'
-import {
-  type Agent,
-  type BindContext,
-  type Bound,
-  type DataReport,
-  type Host,
-  type Timeouts,
-  timeoutsFor,
-} from '../base/agent.ts'
+import { type Agent, type BindContext, type Bound, type DataReport, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import { cannot, done, failed, type Hindrance, isProblem, might, type ResourceProblem } from '../base/results.ts'
 import { type Credentials, credentialsKey, readCredentials } from './credentials.ts'
 import { meansReadOnly } from './databaseState.ts'

@@ -7,7 +7,8 @@
  */
 
 import { explain, lastLine, type Ran } from '../../system/ran.ts'
-import { type Host, type PerlRequest, runPerl } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import { type PerlRequest, runPerl } from '../base/perl.ts'
 import type { MainConfig } from './mainConfig.ts'
 
 /** Time limit for the daemon to answer or to obey a command, in seconds. A save of 10 000 services takes a quarter of a second. */

@@ -1,7 +1,8 @@
 /** Checks whether a running daemon works: its status file, its command file and its query socket. */
 
 import { explain, type Ran } from '../../system/ran.ts'
-import { type Host, type PerlRequest, runPerl } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import { type PerlRequest, runPerl } from '../base/perl.ts'
 import type { Seen } from '../base/results.ts'
 import type { MainConfig } from './mainConfig.ts'
 

@@ -1,7 +1,8 @@
 /** Finds and reads the main configuration file (nagios.cfg) of the daemon that a resource names. */
 import { dirname, resolve } from 'node:path'
 import { explain } from '../../system/ran.ts'
-import { type Host, runPerl } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import { runPerl } from '../base/perl.ts'
 import { isProblem, type ResourceProblem } from '../base/results.ts'
 import { unitExists } from '../systemd/systemd.ts'
 import { mainSettings } from './includes.ts'

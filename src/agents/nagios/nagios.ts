@@ -6,15 +6,9 @@ import { basename } from 'node:path'
 import type { Outcome } from '../../common/types.ts'
 import { usualOperations } from '../../config/operations.ts'
 import { explain, type Ran } from '../../system/ran.ts'
-import {
-  type Agent,
-  type BindContext,
-  type Bound,
-  type Host,
-  type ResourceTrouble,
-  runPerl,
-  timeoutsFor,
-} from '../base/agent.ts'
+import { type Agent, type BindContext, type Bound, type ResourceTrouble, timeoutsFor } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import { runPerl } from '../base/perl.ts'
 import { done, failed, type Hindrance, isProblem, might } from '../base/results.ts'
 import { systemd, unitName, unitTimeouts } from '../systemd/systemd.ts'
 import { drain, resumeChecks } from './drain.ts'

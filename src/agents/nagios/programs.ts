@@ -2,7 +2,9 @@
  * The programs and broker modules that a core needs, and whether this host has them. `nagios -v` checks neither. Without a check
  * program the core runs, but the checks of that program fail. Without a broker module it ends at once.
  */
-import { type BindContext, type Host, runPerl } from '../base/agent.ts'
+import type { BindContext } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import { runPerl } from '../base/perl.ts'
 import { cannot, type Hindrance, type NeededProgram } from '../base/results.ts'
 import { mainSettings } from './includes.ts'
 

@@ -1,6 +1,8 @@
 /** Finds settings of the daemon with which a take-over loses or repeats notifications. Each warning has the line to write. */
 import { dirname } from 'node:path'
-import { type BindContext, type Host, runPerl } from '../base/agent.ts'
+import type { BindContext } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import { runPerl } from '../base/perl.ts'
 import { mainSettings } from './includes.ts'
 import { followLinks, isInside, type MainConfig } from './mainConfig.ts'
 

@@ -8,7 +8,7 @@
  */
 import { createHash } from 'node:crypto'
 import { fileName, logName } from '../../system/logs.ts'
-import type { Host } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 
 export interface InstanceNames {
   readonly short: string

@@ -1,7 +1,8 @@
 /** OCF resource agents: how haresources names them, how they are called, and what their exit codes mean. */
 import { usualOperations } from '../../config/operations.ts'
 import { explain, type Ran } from '../../system/ran.ts'
-import { type BindContext, type Bound, type Host, scriptTimeouts, timeoutsFor } from '../base/agent.ts'
+import { type BindContext, type Bound, scriptTimeouts, timeoutsFor } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import { cannot, done, failed, might, type ResourceProblem, type Seen } from '../base/results.ts'
 import { type Action, lastStopOf, limitOf, outcomeOf, runScript, type Script } from '../scripts/scripts.ts'
 import { type InstanceRecord, instanceNames, instanceRecord, lastingParameters } from './instance.ts'

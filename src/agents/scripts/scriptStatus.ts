@@ -7,7 +7,8 @@
  */
 
 import { fileName } from '../../system/logs.ts'
-import type { Bound, Host, Kind, ResourceTrouble } from '../base/agent.ts'
+import type { Bound, Kind, ResourceTrouble } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import type { Seen } from '../base/results.ts'
 
 /** Advice for the operator: how a script must answer `status`. `judgeByText` and `judgeByCode` in scripts.ts read the answers. */

@@ -8,12 +8,12 @@ import { explain, type Ran } from '../../system/ran.ts'
 import {
   type BindContext,
   type Bound,
-  type Host,
   type LastStop,
   scriptTimeouts,
   type Timeouts,
   timeoutsFor,
 } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import { done, failed, type Hindrance, type Seen, startsAtBoot } from '../base/results.ts'
 
 export type Action = 'start' | 'stop' | 'monitor'

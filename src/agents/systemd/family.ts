@@ -2,7 +2,7 @@
  * What belongs to a unit, and whether all that works. `systemctl` waits only for the unit that it was given, and that unit may be a
  * mere shell: Debian's postgresql.service runs /bin/true, and the server is its part postgresql@15-main.service.
  */
-import type { Host } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import type { Seen } from '../base/results.ts'
 import { isTemplate, namesake, runsSystemd, typeOf } from './lookup.ts'
 import {

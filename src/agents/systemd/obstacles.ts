@@ -1,7 +1,8 @@
 /** Units that cannot work as a resource as they are, each with its cure. */
 import { shellWord } from '../../common/shellWord.ts'
-import { installService } from '../../system/program.ts'
-import type { BindContext, Host } from '../base/agent.ts'
+import { installService } from '../../system/installAdvice.ts'
+import type { BindContext } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import { type Advice, cannot, type Hindrance, might } from '../base/results.ts'
 import { endsAtOnce, type Family, isShell, startsWith } from './family.ts'
 import { isTemplate, namesake, typeOf, unitExists } from './lookup.ts'

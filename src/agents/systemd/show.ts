@@ -1,7 +1,7 @@
 /** Asks systemd about units, and reads its answers. */
 
 import { explain, type Ran } from '../../system/ran.ts'
-import type { Host } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 
 export interface Unit {
   /** The main name, also if the unit was asked for by an alias. */

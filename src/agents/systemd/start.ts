@@ -2,7 +2,7 @@
 import { shellWord } from '../../common/shellWord.ts'
 import { killedText, type Outcome } from '../../common/types.ts'
 import { explain, type Ran } from '../../system/ran.ts'
-import type { Host } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
 import { outcomeOf } from '../scripts/scripts.ts'
 import { endsAtOnce, type Family, judgeUnit, lacking } from './family.ts'

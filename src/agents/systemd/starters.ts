@@ -1,8 +1,8 @@
 /** Finds what would start a unit without Tandem: the boot, other units, sockets, timers, paths and D-Bus. */
 
 import { shellWord } from '../../common/shellWord.ts'
-import { ownInstaller } from '../../system/program.ts'
-import type { Host } from '../base/agent.ts'
+import { ownInstaller } from '../../system/installAdvice.ts'
+import type { Host } from '../base/host.ts'
 import { type Hindrance, might, startsAtBoot } from '../base/results.ts'
 import { type Family, ownUnit } from './family.ts'
 import { typeOf } from './lookup.ts'

@@ -2,7 +2,8 @@
 
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
-import { type BindContext, type Bound, type Host, type ResourceTrouble, timeoutsFor } from '../base/agent.ts'
+import { type BindContext, type Bound, type ResourceTrouble, timeoutsFor } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
 import { cannot, done, failed, might, type Seen } from '../base/results.ts'
 import { watchDeaths } from './deaths.ts'
 import { broken, companions, type Family, findFamily, judgeFamily, notGone } from './family.ts'

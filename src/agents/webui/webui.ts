@@ -2,7 +2,8 @@
 
 import { request as requestHttp } from 'node:http'
 import { request as requestHttps } from 'node:https'
-import type { Agent, AskWeb, BindContext, Host, WebAnswer } from '../base/agent.ts'
+import type { Agent, BindContext } from '../base/agent.ts'
+import type { AskWeb, Host, WebAnswer } from '../base/host.ts'
 import { cannot, type Hindrance, isProblem, type ResourceProblem, type Seen } from '../base/results.ts'
 import { systemd, unitName, unitTimeouts } from '../systemd/systemd.ts'
 

@@ -2,9 +2,10 @@
 
 import { readdirSync } from 'node:fs'
 import { createColors } from 'picocolors'
-import type { Host, Kind } from '../../agents/base/agent.ts'
+import type { Kind } from '../../agents/base/agent.ts'
+import type { Host } from '../../agents/base/host.ts'
+import { builtins } from '../../agents/builtins.ts'
 import { ocfPath, ocfRoot, translatedNames } from '../../agents/ocf/ocf.ts'
-import { builtins } from '../../agents/resolve.ts'
 import { runsSystemd, unitFolders } from '../../agents/systemd/systemd.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'

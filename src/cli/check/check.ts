@@ -1,9 +1,10 @@
 /** `tandem check`: the problems of the configuration files, and the settings that Tandem has read from them. */
 
 import { isProblem } from '../../agents/base/results.ts'
+import { builtin } from '../../agents/builtins.ts'
 import { needsOf } from '../../agents/ocf/needs.ts'
 import { ocfPath, parseOcf } from '../../agents/ocf/ocf.ts'
-import { builtin, earlyContext, meaningOf, resolve } from '../../agents/resolve.ts'
+import { earlyContext, meaningOf, resolve } from '../../agents/resolve.ts'
 import type { Group, NodeId, Resource, SplitPolicy } from '../../common/types.ts'
 import { sayAlert } from '../../config/alerts.ts'
 import type { HostFacts } from '../../config/inputs.ts'

@@ -1,7 +1,8 @@
 /** `tandem check --live`: checks whether each resource could start on this host, and compares this host with the other nodes. */
 import { join } from 'node:path'
 import { createColors } from 'picocolors'
-import type { BindContext, Bound, Host } from '../../agents/base/agent.ts'
+import type { BindContext, Bound } from '../../agents/base/agent.ts'
+import type { Host } from '../../agents/base/host.ts'
 import { isProblem, might } from '../../agents/base/results.ts'
 import { createHost } from '../../agents/host.ts'
 import { bindContext, resolve, scriptFault } from '../../agents/resolve.ts'

@@ -1,5 +1,5 @@
 /** The facts about the programs that resources run or load, such as the check programs of Nagios. */
-import type { Host } from '../../agents/base/agent.ts'
+import type { Host } from '../../agents/base/host.ts'
 import { isProblem } from '../../agents/base/results.ts'
 import { bindContext, resolve } from '../../agents/resolve.ts'
 import { isPrintable } from '../../common/untrustedText.ts'

@@ -15,7 +15,7 @@ import { isInMaintenance, mayHoldOnUntilMs, releaseMs } from '../../core/suspens
 import { byMajority, majorityOf, supportedAtMs } from '../../core/votes.ts'
 import { managerGraceMs } from '../../membership/membership.ts'
 import { holds } from '../../resources/run.ts'
-import { startTimeOf } from '../../system/program.ts'
+import { startTimeOf } from '../../system/processes.ts'
 
 export interface HeldGroups {
   readonly timing: Timing

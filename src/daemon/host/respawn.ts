@@ -6,7 +6,8 @@ import type { ChildProcess } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Respawn } from '../../config/settings.ts'
-import { findProgram, startProcess, startTimeOf, withDefaultLimits } from '../../system/program.ts'
+import { startTimeOf } from '../../system/processes.ts'
+import { findProgram, startProcess, withDefaultLimits } from '../../system/program.ts'
 import type { Journal } from './journal.ts'
 
 const pauseMs = 1_000

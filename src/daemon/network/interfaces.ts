@@ -1,6 +1,7 @@
 /** Takes snapshots of the network of this host for the rules of `hostNetwork.ts`, and watches the carrier of service interfaces. */
 import { networkInterfaces } from 'node:os'
-import { parseServiceAddress, type ServiceAddress } from '../../agents/address/serviceAddress.ts'
+import { parseServiceAddress } from '../../agents/address/serviceAddress.ts'
+import type { ServiceAddress } from '../../agents/base/addresses.ts'
 import { isProblem } from '../../agents/base/results.ts'
 import {
   fromActiveInterfaces,

@@ -3,8 +3,8 @@
 import { isMine } from '../../common/hostNetwork.ts'
 import type { PingNode } from '../../config/settings.ts'
 import { type Clock, monotonicClock } from '../../system/clock.ts'
+import { toInstall } from '../../system/installAdvice.ts'
 import { longLived, realChild, type SpawnChild } from '../../system/longLived.ts'
-import { toInstall } from '../../system/program.ts'
 import { activeInterfaces } from './interfaces.ts'
 
 /** A ping node has answered a request. `atMs` is the monotonic time at which the request was sent. */

@@ -2,7 +2,7 @@
  * Chooses the probes ("questions": ARP, ping or a TCP connection) that show whether a silent node is alive, or whether another host
  * has the addresses of a group. Reads the answers from the output of ping and arping (iputils). Pure.
  */
-import type { ServiceAddress } from '../../agents/address/serviceAddress.ts'
+import type { ServiceAddress } from '../../agents/base/addresses.ts'
 import {
   addressesOn,
   fullPrefix,
@@ -14,7 +14,7 @@ import {
   routesTo,
   subnetOf,
 } from '../../common/hostNetwork.ts'
-import { toInstall } from '../../system/program.ts'
+import { toInstall } from '../../system/installAdvice.ts'
 import { isRunning } from './interfaces.ts'
 
 export interface ArpQuestion {

@@ -1,5 +1,6 @@
 /** Whether the file systems of running groups could be unmounted now. If not, a move would stop the services and then be blocked. */
-import type { Bound, Host } from '../../agents/base/agent.ts'
+import type { Bound } from '../../agents/base/agent.ts'
+import type { Host } from '../../agents/base/host.ts'
 import { findHolders, type Holder } from '../../agents/filesystem/holders.ts'
 import { mountOf } from '../../agents/filesystem/line.ts'
 import type { Service } from '../../agents/filesystem/stoppedFirst.ts'

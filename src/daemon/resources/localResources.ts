@@ -1,15 +1,9 @@
 /** Starts, stops and checks the resources of this node, each through its agent (the code that handles that kind of resource). */
 import type { AddressReport } from '../../agents/address/keeperState.ts'
-import type {
-  Bound,
-  DataReport,
-  GroupPresence,
-  Host,
-  LastStop,
-  NoAgent,
-  ResourceTrouble,
-} from '../../agents/base/agent.ts'
+import type { Bound, DataReport, GroupPresence, LastStop, NoAgent, ResourceTrouble } from '../../agents/base/agent.ts'
+import type { Host } from '../../agents/base/host.ts'
 import { failed, type Hindrance, might, type Seen } from '../../agents/base/results.ts'
+import { type DrbdCopies, drbdCopies } from '../../agents/drbd/copies.ts'
 import { createHost, type HostOptions } from '../../agents/host.ts'
 import { performJob } from '../../agents/perform.ts'
 import { bindContext } from '../../agents/resolve.ts'
@@ -19,7 +13,6 @@ import type { Group, GroupName, Job, Outcome, Resource } from '../../common/type
 import type { Settings } from '../../config/settings.ts'
 import type { Effect } from '../../core/events.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
-import { type DrbdCopies, drbdCopies } from './copies.ts'
 import { whyNoUmount } from './heldMounts.ts'
 import { type Shortage, shortagesHere } from './readiness.ts'
 

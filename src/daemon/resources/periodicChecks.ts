@@ -4,6 +4,7 @@
  */
 
 import type { DataReport, GroupPresence } from '../../agents/base/agent.ts'
+import { watchCopies } from '../../agents/drbd/copies.ts'
 import type { GroupName, NodeFlag } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
@@ -13,7 +14,6 @@ import type { StatusProblem } from '../../protocol/status.ts'
 import { type Clock, monotonicClock, nowMs } from '../../system/clock.ts'
 import type { HeartbeatClient } from '../heartbeat/heartbeatClient.ts'
 import { noPeerHeard } from '../status/hearing.ts'
-import { watchCopies } from './copies.ts'
 import type { LocalResources, ReportingResource } from './localResources.ts'
 import { startMonitors } from './monitors.ts'
 import { type ReadinessChecks, startReadinessChecks, startShortageChecks } from './readiness.ts'

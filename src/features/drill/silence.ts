@@ -7,8 +7,9 @@
  * even if tandemd has died.
  */
 import { execa } from 'execa'
+import { toInstall } from '../../system/installAdvice.ts'
 import { sshPort } from '../../system/probe.ts'
-import { findProgram, fixedEnvironment, toInstall } from '../../system/program.ts'
+import { findProgram, fixedEnvironment } from '../../system/program.ts'
 
 /** `add` before `delete`, because nft cannot delete a table that does not exist. */
 const removal = ['inet', 'arp']

@@ -8,7 +8,8 @@ import { nodesWithGroups } from '../../config/nodes.ts'
 import type { Settings } from '../../config/settings.ts'
 import { runBySsh } from '../../remote/plainSsh.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
-import { findProgram, notInstalled, toInstall } from '../../system/program.ts'
+import { notInstalled, toInstall } from '../../system/installAdvice.ts'
+import { findProgram } from '../../system/program.ts'
 import { lastLine } from '../../system/ran.ts'
 
 export interface KeyPlaces {

@@ -1,5 +1,5 @@
 /** Finds the model that `tandem simulate` uses: the settings of the files, with the state and the times of the daemon if it runs. */
-import { builtin } from '../../agents/resolve.ts'
+import { builtin } from '../../agents/builtins.ts'
 import { ask } from '../../cli/frame/client.ts'
 import { exit } from '../../common/exitCodes.ts'
 import type { Duration, Model } from '../../common/model.ts'

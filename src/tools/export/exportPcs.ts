@@ -1,6 +1,6 @@
 /** Reads the configuration files for `tandem export pcs`, and prints the script. */
 import { resolve } from 'node:path'
-import { builtin } from '../../agents/resolve.ts'
+import { builtin } from '../../agents/builtins.ts'
 import { exit } from '../../common/exitCodes.ts'
 import type { ConfigFiles, SourceFile } from '../../config/inputs.ts'
 import { wordsByLine } from '../../config/lines.ts'

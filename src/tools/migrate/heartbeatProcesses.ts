@@ -1,7 +1,7 @@
 /** Finds the processes of Heartbeat on this host, and ends them so that they stop no resource. */
 import { readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { readProcessStat } from '../../system/program.ts'
+import { readProcessStat } from '../../system/processes.ts'
 import { within } from './within.ts'
 
 const pidFile = '/run/heartbeat.pid'

@@ -1,5 +1,6 @@
 /** Checks and stops the groups on this node with the agents of Tandem, while no tandemd runs. */
-import type { Bound, Host } from '../../agents/base/agent.ts'
+import type { Bound } from '../../agents/base/agent.ts'
+import type { Host } from '../../agents/base/host.ts'
 import { isProblem, type ResourceProblem } from '../../agents/base/results.ts'
 import { bindContext, resolve } from '../../agents/resolve.ts'
 import { isScript, statusRemedy } from '../../agents/scripts/scriptStatus.ts'

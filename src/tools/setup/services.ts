@@ -1,5 +1,5 @@
 /** The services of the new group: whether each machine has them, and whether it starts them at boot. */
-import { builtin } from '../../agents/resolve.ts'
+import { builtin } from '../../agents/builtins.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { ownNameOf, packageOfService } from '../../common/packages.ts'
 import { listed } from '../../common/words.ts'

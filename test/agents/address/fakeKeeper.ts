@@ -1,7 +1,7 @@
 /** An address keeper with a simulated kernel and clock. */
 import { addressKeeper } from '../../../src/agents/address/keeper.ts'
 import type { AddressReport } from '../../../src/agents/address/keeperState.ts'
-import type { ServiceAddress } from '../../../src/agents/address/serviceAddress.ts'
+import type { ServiceAddress } from '../../../src/agents/base/addresses.ts'
 import { defaultTimeouts } from '../../../src/agents/base/agent.ts'
 import { longLived } from '../../../src/system/longLived.ts'
 import { fakeChildren, fakeClock } from '../fakes.ts'

@@ -1,6 +1,6 @@
 /** Adding, removing and watching service addresses. */
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { ServiceAddress } from '../../../src/agents/address/serviceAddress.ts'
+import type { ServiceAddress } from '../../../src/agents/base/addresses.ts'
 import { type FakeKeeper, fakeKeeper, nine, ten } from './fakeKeeper.ts'
 
 let fake: FakeKeeper

@@ -1,7 +1,8 @@
 import { isIPv6 } from 'node:net'
 import { fc, test as property } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
-import { parseServiceAddress, place, type ServiceAddress } from '../../../src/agents/address/serviceAddress.ts'
+import { parseServiceAddress, place } from '../../../src/agents/address/serviceAddress.ts'
+import type { ServiceAddress } from '../../../src/agents/base/addresses.ts'
 import { canonicalIpv6, edgesOf } from '../../../src/common/addresses.ts'
 import {
   type Interface,

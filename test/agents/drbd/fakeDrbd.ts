@@ -1,6 +1,7 @@
 /** A host with a simulated DRBD resource r0, with the exit codes and messages of the real tools. */
 
-import type { BindContext, Bound, Host } from '../../../src/agents/base/agent.ts'
+import type { BindContext, Bound } from '../../../src/agents/base/agent.ts'
+import type { Host } from '../../../src/agents/base/host.ts'
 import { isProblem } from '../../../src/agents/base/results.ts'
 import { drbd as agent } from '../../../src/agents/drbd/drbd.ts'
 import { absorbLine, type DrbdStates } from '../../../src/agents/drbd/state.ts'

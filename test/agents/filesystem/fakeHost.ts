@@ -1,6 +1,7 @@
 /** A host for tests of Filesystem: mounts, programs and time are simulated. */
 import { expect } from 'vitest'
-import type { Bound, Host } from '../../../src/agents/base/agent.ts'
+import type { Bound } from '../../../src/agents/base/agent.ts'
+import type { Host } from '../../../src/agents/base/host.ts'
 import { isProblem } from '../../../src/agents/base/results.ts'
 import { bindFilesystem, type FilesystemOptions } from '../../../src/agents/filesystem/filesystem.ts'
 import type { GroupName, NodeId } from '../../../src/common/types.ts'

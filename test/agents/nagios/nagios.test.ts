@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import type { BindContext, Bound, Host } from '../../../src/agents/base/agent.ts'
+import type { BindContext, Bound } from '../../../src/agents/base/agent.ts'
+import type { Host } from '../../../src/agents/base/host.ts'
 import { isProblem } from '../../../src/agents/base/results.ts'
 import { judgeHealth } from '../../../src/agents/nagios/health.ts'
 import { readMainConfig } from '../../../src/agents/nagios/mainConfig.ts'

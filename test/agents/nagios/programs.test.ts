@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { afterAll, expect, test } from 'vitest'
-import type { Host } from '../../../src/agents/base/agent.ts'
+import type { Host } from '../../../src/agents/base/host.ts'
 import { lackingPrograms, neededPrograms } from '../../../src/agents/nagios/programs.ts'
 import { monotonicClock } from '../../../src/system/clock.ts'
 import { runner } from '../../../src/system/runner.ts'

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { parseServiceAddress, type ServiceAddress } from '../../../src/agents/address/serviceAddress.ts'
+import { parseServiceAddress } from '../../../src/agents/address/serviceAddress.ts'
+import type { ServiceAddress } from '../../../src/agents/base/addresses.ts'
 import type { Interface, Route } from '../../../src/common/hostNetwork.ts'
 import { answerIn, questionsFor as choose, decisive, findingIn } from '../../../src/daemon/network/questions.ts'
 import { answerByArp, answerByPing, ethernet, nothingByArp, nothingByPing } from './fakeProbes.ts'

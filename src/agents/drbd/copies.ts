@@ -1,12 +1,19 @@
 /** This node's copies of the DRBD devices that the groups use: their state, their problems, and what Tandem does about them. */
-import type { Bound, Host } from '../../agents/base/agent.ts'
-import { done, failed } from '../../agents/base/results.ts'
-import { explainFailure } from '../../agents/drbd/commands.ts'
-import { isSameHost } from '../../agents/drbd/config.ts'
-import { everything } from '../../agents/drbd/events.ts'
-import { votesNeeded } from '../../agents/drbd/quorum.ts'
-import { readConfig } from '../../agents/drbd/readiness.ts'
-import { copiesOn, type DrbdProblem, problemOf, reportOf, whyNoMove, whyNoTakeOver } from '../../agents/drbd/report.ts'
+
+import type { Group, GroupName, NodeId, Outcome } from '../../common/types.ts'
+import type { Event } from '../../core/events.ts'
+import type { Cluster } from '../../core/step.ts'
+import type { DrbdReport } from '../../protocol/status.ts'
+import type { Clock } from '../../system/clock.ts'
+import type { Bound } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import { done, failed } from '../base/results.ts'
+import { explainFailure } from './commands.ts'
+import { isSameHost } from './config.ts'
+import { everything } from './events.ts'
+import { votesNeeded } from './quorum.ts'
+import { readConfig } from './readiness.ts'
+import { copiesOn, type DrbdProblem, problemOf, reportOf, whyNoMove, whyNoTakeOver } from './report.ts'
 import {
   type Connection,
   connectionsOf,
@@ -21,12 +28,7 @@ import {
   lostOf,
   primaryPeer,
   reachesAllCopies,
-} from '../../agents/drbd/state.ts'
-import type { Group, GroupName, NodeId, Outcome } from '../../common/types.ts'
-import type { Event } from '../../core/events.ts'
-import type { Cluster } from '../../core/step.ts'
-import type { DrbdReport } from '../../protocol/status.ts'
-import type { Clock } from '../../system/clock.ts'
+} from './state.ts'
 
 export interface DrbdCopies {
   /** The state of each DRBD resource that is up on this node, for `tandem status`. */

@@ -1,0 +1,81 @@
+/** Service addresses, and what keeps them on this host. */
+import type { Interface, ShownAddress } from '../../common/hostNetwork.ts'
+import type { Outcome } from '../../common/types.ts'
+import type { NoAnswer } from '../../system/longLived.ts'
+import type { ResourceProblem, Seen } from './results.ts'
+
+/** A service address as written in haresources. A start finds the missing parts in the routing table. */
+export interface ServiceAddress {
+  readonly family: 4 | 6
+  /** IPv6 in its canonical form. */
+  readonly address: string
+  readonly prefix?: number
+  readonly device?: string
+  /** An alias of the interface, such as `eth0:1`. */
+  readonly label?: string
+  readonly broadcast?: string
+  /**
+   * True if the address must never expire, because the agent IPsrcaddr might have made it the source address of routes, even of the
+   * default route. When an address expires, the kernel deletes such routes, and they do not come back with the address.
+   */
+  readonly lasts?: boolean
+}
+
+/**
+ * A later deadline for the addresses of groups in maintenance. This node may keep them longer, as no other node takes them over.
+ */
+export interface LongerHold {
+  readonly untilMs: number
+  readonly covers: (address: string) => boolean
+}
+
+export interface HeldAddress {
+  readonly address: string
+  readonly device: string
+  /** The length of the mask, as configured in the kernel. */
+  readonly prefix: number
+  /** The mask from haresources or, if none is written, that of the subnet. */
+  readonly writtenPrefix: number
+  /** Seconds until the kernel removes the address unless it is renewed, rounded to a tenth; undefined if it never expires. */
+  readonly remainingSeconds: number | undefined
+}
+
+export interface AddressKeeper {
+  /** Adds the addresses and announces the new ones to the network. Succeeds only if `ip` then lists all of them. */
+  add(wanted: readonly ServiceAddress[], holdUntilMs: number | undefined): Promise<Outcome>
+  /** Called after a restart of the manager. Resumes renewing the addresses that are still on this node; returns each status. */
+  adopt(wanted: readonly ServiceAddress[]): Promise<readonly Seen[]>
+  /**
+   * Extends the lifetime of this node's service addresses, but not beyond `holdUntilMs` (monotonic clock). An address that has
+   * disappeared is added again if `mayRestore` allows it and that deadline is at least a second away.
+   */
+  renew(holdUntilMs: number, mayRestore?: (address: string) => boolean, longer?: LongerHold): Promise<void>
+  /**
+   * Cuts the lifetime that an earlier manager gave these addresses to `seconds`, or takes the limit away if that is undefined.
+   * Resolves when that is done, or after `limitMs`.
+   */
+  shorten(wanted: readonly ServiceAddress[], seconds: number | undefined, limitMs: number): Promise<void>
+  /** The interface to which a start would add the address, or why it would fail. Changes nothing. */
+  destination(wanted: ServiceAddress): Promise<Interface | ResourceProblem | NoAnswer>
+  /** Calls back when the interfaces, the host's addresses or the routes to this address change. Returns a function that ends this. */
+  follow(address: string, changed: () => void): () => void
+  /** Why this node cannot serve the address as it should, and cannot repair that. The reason outlasts a stop, but not its cause. */
+  handicap(address: string): string | undefined
+  remove(wanted: readonly ServiceAddress[]): Promise<Outcome>
+  look(wanted: readonly ServiceAddress[]): Promise<readonly Seen[]>
+  /** Announces these service addresses to the network again, now and several times later. Default: all that this node has. */
+  announce(addresses?: readonly string[]): void
+  /** Seconds until the address expires, rounded to a tenth; undefined if it never expires or is not started on this node. */
+  remaining(address: string): number | undefined
+  held(): readonly HeldAddress[]
+  /** True if this node should have the address, but the address is not on its interface. */
+  isMissing(address: string): boolean
+  /** One message for each service address that this node should have, but that is missing from its interface or unreachable. */
+  troubles(): readonly string[]
+  /** Whether the last output of `ip` shows the address as the host's own, and not as a service address. */
+  isOwn(address: string): boolean
+  /** Returns all addresses of this host, including its own, as `ip addr` lists them. */
+  show(): Promise<readonly ShownAddress[] | { readonly problem: string }>
+  /** Ends the child processes. Removes no address. */
+  close(): void
+}

@@ -1,0 +1,69 @@
+/** What to install on this host for a missing program, service or OCF agent. */
+import { existsSync } from 'node:fs'
+import { type Installer, installCommand, installerOf, serviceAdvice } from '../common/packages.ts'
+
+export const ownInstaller = (): Installer => installerOf(existsSync)
+
+/** The command that installs a package on this host. The package is given by its name in Debian. */
+export const toInstall = (name: string): string => installCommand(ownInstaller(), name)
+
+/** The package of a program, by its name without the folder. */
+const programs: Readonly<Record<string, string>> = {
+  arping: 'iputils-arping',
+  drbdadm: 'drbd-utils',
+  drbdsetup: 'drbd-utils',
+  'fsck.ext2': 'e2fsprogs',
+  'fsck.ext3': 'e2fsprogs',
+  'fsck.ext4': 'e2fsprogs',
+  ip: 'iproute2',
+  mariadb: 'mariadb-client',
+  'mariadb-binlog': 'mariadb-client',
+  'mariadb-dump': 'mariadb-client',
+  modprobe: 'kmod',
+  mount: 'mount',
+  'mount.ceph': 'ceph-common',
+  'mount.cifs': 'cifs-utils',
+  'mount.glusterfs': 'glusterfs-client',
+  'mount.nfs': 'nfs-common',
+  mysql: 'default-mysql-client',
+  mysqlbinlog: 'default-mysql-client',
+  mysqldump: 'default-mysql-client',
+  perl: 'perl',
+  rsync: 'rsync',
+  ss: 'iproute2',
+  ssh: 'openssh-client',
+  'ssh-keygen': 'openssh-client',
+  systemctl: 'systemd',
+  umount: 'mount',
+}
+
+/** The Debian package that contains the OCF agents of each provider. */
+const ocfAgents: Readonly<Record<string, string>> = {
+  heartbeat: 'resource-agents',
+  linbit: 'drbd-utils',
+  pacemaker: 'pacemaker-resource-agents',
+}
+
+const lookUp = <T>(table: Readonly<Record<string, T>>, name: string): T | undefined =>
+  Object.hasOwn(table, name) ? table[name] : undefined
+
+/**
+ * Returns, for example, `arping is not installed; apt-get install iputils-arping`.
+ * @param program its name or path.
+ */
+export function notInstalled(program: string): string {
+  const from = lookUp(programs, program.slice(program.lastIndexOf('/') + 1))
+  return `${program} is not installed${from === undefined ? '' : `; ${toInstall(from)}`}`
+}
+
+/** Tells the operator how to install a missing service. The name of the unit may end in `.service`. */
+export const installService = (unit: string): string =>
+  serviceAdvice(ownInstaller(), unit.replace(/\.service$/, '')) ?? 'install the package that provides it'
+
+export const knowsService = (name: string): boolean => serviceAdvice(ownInstaller(), name) !== undefined
+
+/** Tells the operator how to install the OCF agents of a provider. */
+export function installOcf(provider: string): string {
+  const found = lookUp(ocfAgents, provider)
+  return found === undefined ? 'install the package that provides it' : toInstall(found)
+}
