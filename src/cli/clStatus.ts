@@ -202,7 +202,7 @@ function holding(status: Status): string {
 async function hbparameter(call: Call): Promise<number> {
   const { parameter, runDir, terminal } = call
   if (parameter === undefined) return complain(terminal, code.parameter, 'parameter name required')
-  const reply = await ask(runDir, { verb: 'parameter', name: parameter }, { timeoutMs: 5000 })
+  const reply = await ask(runDir, { verb: 'parameter', name: parameter })
   if (!reply.ok) return complain(terminal, reply.code === exit.timedOut ? code.timeout : code.fail, reply.why)
   const { value } = reply.answer
   if (value === undefined) return complain(terminal, code.fail, `Cannot get parameter ${parameter}'s value`)

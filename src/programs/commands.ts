@@ -19,7 +19,6 @@ import { addMysql } from '../features/mysql/commands.ts'
 import { addPage } from '../features/page/command.ts'
 import { addSimulate } from '../features/simulate/command.ts'
 import { addTiming } from '../features/timing/command.ts'
-import { alertTestMs } from '../protocol/requests.ts'
 import type { Terminal } from '../system/terminal.ts'
 import { addChanges } from '../tools/change/commands.ts'
 import { addExport } from '../tools/export/command.ts'
@@ -254,7 +253,7 @@ function addAlerts(program: Command, terminal: Terminal, finish: (code: number) 
     .addHelpText('after', aboutAlertTest)
     .action(async () => {
       const { runDir } = program.opts<{ runDir: string }>()
-      const reply = await ask(runDir, { verb: 'alert-test' }, { timeoutMs: alertTestMs })
+      const reply = await ask(runDir, { verb: 'alert-test' })
       if (!reply.ok) {
         terminal.err(`tandem: ${reply.why}\n`)
         return finish(reply.code)

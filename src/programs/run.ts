@@ -5,7 +5,6 @@ import { ask, defaultRunDir, orderCommand } from '../cli/frame/client.ts'
 import { exit } from '../common/exitCodes.ts'
 import { type Order, type Scope, scopes } from '../core/events.ts'
 import { drbdFence } from '../features/drbd/fencePeer.ts'
-import { acceptMs } from '../protocol/requests.ts'
 import type { Terminal } from '../system/terminal.ts'
 import { tandem } from './commands.ts'
 
@@ -59,7 +58,7 @@ async function moveGroups(
   if (name === 'hb_standby') terminal.err(`Going standby [${scope}].\n`)
   const order: Order = { verb: orders[name], scope }
   if (options.wait) return orderCommand(order, { ...options, timeoutS: 60, quiet: false }, terminal)
-  const reply = await ask(options.runDir, { verb: 'order', order, wait: false, timeoutMs: 0 }, { timeoutMs: acceptMs })
+  const reply = await ask(options.runDir, { verb: 'order', order, wait: false, timeoutMs: 0 })
   if (!reply.ok) {
     terminal.err(`${called}: ${reply.why}\n`)
     return reply.code

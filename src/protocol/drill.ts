@@ -13,8 +13,7 @@ export const longestDrillMs = 600_000
 /** How long the command waits at most for the end of a drill: groups move three times, and a server may boot. */
 export const drillMs = 2 * 3_600_000
 
-export const DrillRequestSchema = v.object({
-  verb: v.literal('drill'),
+export const drillFields = {
   /** `plan` describes the drill and changes nothing. `abort` ends a running drill early. */
   step: v.picklist(['plan', 'run', 'abort', 'list']),
   /** Missing: `network` if this cluster allows it, otherwise `move`. */
@@ -23,8 +22,8 @@ export const DrillRequestSchema = v.object({
   maxMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(longestDrillMs))),
   /** The probe connects to this TCP port of the service addresses. Missing: it pings them. */
   port: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535))),
-})
-export type DrillRequest = v.InferOutput<typeof DrillRequestSchema>
+}
+export type DrillRequest = { readonly verb: 'drill' } & v.InferOutput<v.ObjectSchema<typeof drillFields, undefined>>
 
 const Phase = v.object({
   name: v.picklist(['stop', 'fence', 'detect', 'decide', 'start', 'answer']),

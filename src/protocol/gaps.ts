@@ -30,13 +30,6 @@ export type PeerGaps = v.InferOutput<typeof PeerGaps>
 export const keptDays = 30
 export const dayMs = 86_400_000
 
-export const TimingRequestSchema = v.object({
-  verb: v.literal('timing'),
-  /** Use only the measurements of the last days, today included. */
-  days: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(keptDays)),
-})
-export type TimingRequest = v.InferOutput<typeof TimingRequestSchema>
-
 /** Rounds a gap up: to 10 ms below 2 s, and to 100 ms above. That keeps the number of different lengths small. */
 export const rounded = (ms: number): number => (ms < 2_000 ? Math.ceil(ms / 10) * 10 : Math.ceil(ms / 100) * 100)
 

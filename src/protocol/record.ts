@@ -7,6 +7,7 @@ import type { Reason } from '../common/reasons.ts'
 import type { Epoch, Job } from '../common/types.ts'
 import type { DecisionSettings, NodeView, Rejected } from '../core/note.ts'
 import type { Level, Line } from '../core/noteText.ts'
+import type { TypeOf } from './typeOf.ts'
 
 /** A group moves: from now on, another node should run it. */
 export interface MoveRecord {
@@ -112,17 +113,18 @@ export function parseRecord(line: string): HistoryRecord | undefined {
 export const recordsMax = 100_000
 
 /** Selects records. All given conditions must hold. */
-export interface RecordQuery {
+export const RecordQuerySchema = v.object({
   /** Selects the records about this group, and also those that concern no particular group, such as the death of a node. */
-  readonly group?: string
-  readonly codes?: readonly string[]
-  /** Selects the records from this time on (ISO 8601). */
-  readonly since?: string
+  group: v.exactOptional(v.string()),
+  codes: v.exactOptional(v.array(v.string())),
+  /** Selects the records from this time on. */
+  since: v.exactOptional(v.pipe(v.string(), v.isoTimestamp())),
   /** Includes records of level debug. */
-  readonly debug?: boolean
+  debug: v.exactOptional(v.boolean()),
   /** Only the newest records are returned, at most this many. */
-  readonly limit: number
-}
+  limit: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(recordsMax)),
+})
+export type RecordQuery = TypeOf<typeof RecordQuerySchema>
 
 export function matches(record: HistoryRecord, { group, codes, since, debug }: RecordQuery): boolean {
   if (group !== undefined && record.group !== undefined && record.group !== group) return false

@@ -1,61 +1,34 @@
-/** What the `tandem` command and the manager send each other over RUN_DIR/control.sock, one JSON value per line. */
-
-import type { Model } from '../common/model.ts'
-import type { Order } from '../core/events.ts'
-import type { DrillRequest } from './drill.ts'
-import type { TimingRequest } from './gaps.ts'
-import type { HistoryRecord, RecordQuery } from './record.ts'
-import type { Status } from './status.ts'
-
-export type ControlRequest =
-  | { readonly verb: 'status' }
-  | {
-      readonly verb: 'order'
-      readonly order: Order
-      readonly wait: boolean
-      readonly timeoutMs: number
-      /** Only report what the order would do. */
-      readonly dryRun?: boolean
-    }
-  /** All that the web page shows: see `Overview`. */
-  | { readonly verb: 'overview'; readonly after?: number }
-  /** What the simulator must know of the running cluster, without any secret. */
-  | { readonly verb: 'model' }
-  /** `isLenient`: doubtful lines are only warnings, as at a start. */
-  | { readonly verb: 'reload'; readonly isLenient?: boolean | undefined }
-  /** Sends a test message through each `alert` line of ha.cf. */
-  | { readonly verb: 'alert-test' }
-  | FenceRequest
-  | DrillRequest
-  | TimingRequest
-  | { readonly verb: 'parameter'; readonly name: string }
-  | { readonly verb: 'records'; readonly query: RecordQuery }
-
-export type FenceRequest =
-  /** Asks the power switches of one node, or of all nodes, for their state. Switches nothing. */
-  | { readonly verb: 'fence-test'; readonly node?: string }
-  /** Switches another node off. With `accept`, it does so even if that node is healthy. */
-  | { readonly verb: 'fence-off'; readonly node: string; readonly reason: string; readonly accept?: 'outage' }
-  /** Switches another node off and on again, as a test. */
-  | { readonly verb: 'fence-prove'; readonly node: string }
-
-/** The longest wait for the answer to `alert-test`: the `alert` programs run in parallel for up to 30 s. */
-export const alertTestMs = 40_000
-
 /**
- * How long a command waits at most for the answer to each request. `fence-test` asks one device after the other. During
- * `fence-prove`, groups move twice and a server boots.
+ * What a command can ask tandemd over its sockets. The command sends one line of JSON. tandemd sends lines with a `note` about its
+ * progress, and then the answer, in a line with `done`.
  */
-export const fenceMs = { 'fence-test': 300_000, 'fence-off': 300_000, 'fence-prove': 3_600_000 } as const
+import * as v from 'valibot'
+import type { Model } from '../common/model.ts'
+import type { GroupName, NodeId } from '../common/types.ts'
+import { damages, type Order, scopes } from '../core/events.ts'
+import { type DrillAnswer, drillFields, drillMs } from './drill.ts'
+import { keptDays } from './gaps.ts'
+import type { Overview } from './overview.ts'
+import { type HistoryRecord, RecordQuerySchema } from './record.ts'
+import type { Status } from './status.ts'
+import type { TimingReport } from './timing.ts'
+import type { TypeOf } from './typeOf.ts'
+import { answerLimitMs } from './update.ts'
 
 /** How long an order waits for the search for holders of file systems. It starts several programs, on a host that may be busy. */
 export const holderSearchMs = 30_000
 
-/** How long a command waits until the daemon has accepted or refused an order. */
-export const acceptMs = holderSearchMs + 15_000
+/** The exit code of a command and its last words. tandemd also refuses any request in this form. */
+export interface Outcome {
+  readonly code: number
+  readonly text: string
+}
 
-/** The longest wait for the answer to `reload`: it may try new keys, and stop removed resources. */
-export const reloadMs = 60_000
+interface Moved {
+  readonly group: string
+  readonly owner: string
+  readonly ms: number
+}
 
 /** A problem of a configuration file, as `reload` reports it. */
 export interface FileProblem {
@@ -68,17 +41,162 @@ export interface FileProblem {
   readonly column?: number
 }
 
-/** The last line of a response; its fields depend on the request. */
-export interface ControlResponse {
-  readonly done: true
-  readonly status?: Status
-  readonly model?: Model
-  readonly code?: number
-  readonly text?: string
-  readonly moved?: readonly { readonly group: string; readonly owner: string; readonly ms: number }[]
-  readonly problems?: readonly FileProblem[]
-  readonly value?: string
-  /** Oldest first. `skipped` counts the damaged lines of the history files. */
-  readonly records?: readonly HistoryRecord[]
-  readonly skipped?: number
+const optional = v.exactOptional
+const whole = (most: number) => v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(most))
+const named = <const Verb extends string, Fields extends v.ObjectEntries>(verb: Verb, fields: Fields) =>
+  v.object({ verb: v.literal(verb), ...fields })
+
+// The core refuses names that it does not know, and a time that is too short or too long for this cluster.
+const group = v.pipe(
+  v.string(),
+  v.transform(name => name as GroupName),
+)
+const node = v.pipe(
+  v.string(),
+  v.transform(name => name as NodeId),
+)
+const forMs = whole(31 * 86_400_000)
+const requiredReason = v.pipe(v.string(), v.maxLength(300))
+const reason = optional(requiredReason)
+const scope = v.picklist(scopes)
+const accept = optional(v.picklist(damages))
+
+const order = v.variant('verb', [
+  named('takeover', { scope, accept, reason }),
+  named('move', { group, to: node, accept, reason }),
+  named('give-away', { scope }),
+  named('standby', {}),
+  named('unstandby', {}),
+  named('fence-confirm', { node, reason: requiredReason }),
+  named('clear', { group: optional(group) }),
+  named('stop', { group, reason }),
+  named('start', { group, reason }),
+  named('disarm', { forMs, reason }),
+  named('arm', { accept: optional(v.literal('two-holders')), reason }),
+  named('maintenance-on', { group: optional(group), forMs, reason }),
+  named('maintenance-off', { group: optional(group) }),
+]) satisfies v.GenericSchema<unknown, Order>
+
+interface Terms<Request, Answer> {
+  /** reader: the request changes nothing, so the read-only sockets take it too. */
+  readonly from: 'reader' | 'root'
+  /** How long a command waits for the answer. */
+  limitMs(request: Request): number
+  /** Only its type is used. */
+  readonly answer: Answer | undefined
+}
+
+const shape = <Answer>(): Answer | undefined => undefined
+
+function row<const Verb extends string, Fields extends v.ObjectEntries, Answer>(
+  verb: Verb,
+  fields: Fields,
+  terms: Terms<TypeOf<v.ObjectSchema<Fields, undefined>>, Answer>,
+) {
+  return { verb, schema: named(verb, fields), ...terms }
+}
+
+const table = [
+  row('status', {}, { from: 'reader', limitMs: () => 5_000, answer: shape<{ status: Status }>() }),
+  // All that the web page shows.
+  row(
+    'overview',
+    { after: optional(v.number()) },
+    { from: 'reader', limitMs: () => answerLimitMs, answer: shape<{ overview: Overview }>() },
+  ),
+  row(
+    'parameter',
+    { name: v.string() },
+    { from: 'reader', limitMs: () => 5_000, answer: shape<{ value: string | undefined }>() },
+  ),
+  // `dryRun`: only report what the order would do.
+  row(
+    'order',
+    {
+      order,
+      dryRun: optional(v.boolean()),
+      wait: v.boolean(),
+      timeoutMs: v.pipe(v.number(), v.minValue(0), v.maxValue(86_400_000)),
+    },
+    {
+      from: 'root',
+      // tandemd itself reports that `timeoutMs` is over. Without `wait` it answers when it has accepted or refused the order.
+      limitMs: ({ wait, timeoutMs }) => (wait ? timeoutMs + 3_000 : holderSearchMs + 15_000),
+      answer: shape<Outcome & { moved: readonly Moved[] }>(),
+    },
+  ),
+  // What a forecast must know of the running cluster, without any secret.
+  row('model', {}, { from: 'reader', limitMs: () => 5_000, answer: shape<{ model: Model }>() }),
+  // May try new keys, and stop removed resources. `isLenient`: doubtful lines are only warnings, as at a start.
+  row(
+    'reload',
+    { isLenient: v.optional(v.boolean()) },
+    { from: 'root', limitMs: () => 60_000, answer: shape<Outcome & { problems: readonly FileProblem[] }>() },
+  ),
+  // Sends a test message through each `alert` line of ha.cf. The programs run in parallel for up to 30 s.
+  row('alert-test', {}, { from: 'root', limitMs: () => 40_000, answer: shape<Outcome>() }),
+  // Asks the power switches of one node, or of all nodes, for their state, one after the other. Switches nothing.
+  row('fence-test', { node: optional(v.string()) }, { from: 'root', limitMs: () => 300_000, answer: shape<Outcome>() }),
+  // Switches another node off. With `accept`, it does so even if that node is healthy.
+  row(
+    'fence-off',
+    { node: v.string(), reason: requiredReason, accept: optional(v.literal('outage')) },
+    { from: 'root', limitMs: () => 300_000, answer: shape<Outcome>() },
+  ),
+  // Switches another node off and on again, as a test. Groups move twice, and a server boots.
+  row('fence-prove', { node: v.string() }, { from: 'root', limitMs: () => 3_600_000, answer: shape<Outcome>() }),
+  row('drill', drillFields, {
+    from: 'root',
+    // For a plan, tandemd runs nft and searches for holders.
+    limitMs: ({ step }) => (step === 'run' ? drillMs : 35_000 + holderSearchMs),
+    answer: shape<DrillAnswer>(),
+  }),
+  // Uses only the measurements of the last `days`, today included.
+  row(
+    'timing',
+    { days: whole(keptDays) },
+    { from: 'reader', limitMs: () => 5_000, answer: shape<{ timing: TimingReport }>() },
+  ),
+  // The records come oldest first. `skipped` counts the damaged lines of the history files.
+  row(
+    'records',
+    { query: RecordQuerySchema },
+    { from: 'reader', limitMs: () => 10_000, answer: shape<{ records: readonly HistoryRecord[]; skipped: number }>() },
+  ),
+]
+
+type Rows = { [Row in (typeof table)[number] as Row['verb']]: Row }
+
+export type Verb = keyof Rows
+export type ControlRequest<V extends Verb = Verb> = {
+  [One in V]: { readonly verb: One } & TypeOf<Rows[One]['schema']>
+}[V]
+export type AnswerTo<V extends Verb> = Readonly<NonNullable<Rows[V]['answer']>>
+export type FenceRequest = ControlRequest<'fence-test' | 'fence-off' | 'fence-prove'>
+
+/** Sends a line about the progress. */
+export type Tell = (line: object) => void
+
+/** What answers each request in tandemd. */
+export type Answers = {
+  readonly [V in Verb]: (request: ControlRequest<V>, tell: Tell) => AnswerTo<V> | Promise<AnswerTo<V>>
+}
+
+export const answerWith = <V extends Verb>(
+  answers: Answers,
+  request: ControlRequest<V>,
+  tell: Tell,
+): AnswerTo<V> | Promise<AnswerTo<V>> => answers[request.verb](request, tell)
+
+export const verbs: readonly Verb[] = table.map(({ verb }) => verb)
+
+export const RequestSchema = v.variant(
+  'verb',
+  table.map(({ schema }) => schema),
+)
+
+/** Who may send the request, and how long a command waits for its answer. */
+export function termsOf(request: ControlRequest): { readonly from: 'reader' | 'root'; readonly limitMs: number } {
+  const { from, limitMs }: Terms<object, unknown> = table.find(({ verb }) => verb === request.verb)!
+  return { from, limitMs: limitMs(request) }
 }

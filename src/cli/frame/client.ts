@@ -12,13 +12,14 @@ import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'
 import type { Order } from '../../core/events.ts'
 import {
-  acceptMs,
+  type AnswerTo,
   type ControlRequest,
-  type ControlResponse,
   type FileProblem,
-  reloadMs,
+  type Outcome,
+  termsOf,
+  type Verb,
 } from '../../protocol/requests.ts'
-import type { Terminal } from '../../system/terminal.ts'
+import { failOn, type Terminal } from '../../system/terminal.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
 
 export const defaultRunDir = usualFolders.runDir
@@ -26,44 +27,65 @@ export const defaultRunDir = usualFolders.runDir
 /** The longest line that is accepted from the daemon. For comparison: the status of 100 groups of 100 resources is about 1 MB. */
 const longestLine = 8 * 1024 * 1024
 
-export type Reply =
-  | { readonly ok: true; readonly answer: ControlResponse }
+/** Any field can be missing: tandemd may have refused the request, or have another version. */
+export type Answer<V extends Verb> = Partial<AnswerTo<V>> & Partial<Outcome>
+
+export type Reply<V extends Verb> =
+  | { readonly ok: true; readonly answer: Answer<V> }
   | { readonly ok: false; readonly code: ExitCode; readonly why: string }
 
 export interface AskOptions {
-  /** Time limit from the request to the last line of the answer. */
-  readonly timeoutMs: number
+  /** Time limit from the request to the last line of the answer. Default: that of the table of requests. */
+  readonly timeoutMs?: number
   /** Called with each progress line. */
   readonly onNote?: (note: string) => void
 }
+
+/** A request whose verb the compiler can read. */
+type Asked<V extends Verb> = ControlRequest & { readonly verb: V }
 
 /**
  * Sends one request to the daemon and waits for its final answer. If this user has no permission for control.sock, a request that
  * only reads is sent to monitor.sock instead. After a failure, `code` in the reply is the exit code: 3 no daemon, 4 no permission,
  * 5 no answer in time, 1 no valid answer.
  */
-export async function ask(runDir: string, request: ControlRequest, options: AskOptions): Promise<Reply> {
+export async function ask<V extends Verb>(
+  runDir: string,
+  request: Asked<V>,
+  options: AskOptions = {},
+): Promise<Reply<V>> {
   const reply = await reach(runDir, request, options)
   if (reply.ok || reply.code !== exit.notRunning || runDir !== defaultRunDir) return reply
   const why = await fileErrorText(usualFolders.configDir)
   return why === undefined ? reply : { ...reply, why }
 }
 
-async function reach(runDir: string, request: ControlRequest, options: AskOptions): Promise<Reply> {
+/** Runs a command that asks the daemon once. `show` prints the answer and returns the exit code; without an answer, this says why. */
+export async function askAndShow<V extends Verb>(
+  runDir: string,
+  request: Asked<V>,
+  terminal: Terminal,
+  show: (answer: Answer<V>) => number,
+  options?: AskOptions,
+): Promise<number> {
+  const reply = await ask(runDir, request, options)
+  return reply.ok ? show(reply.answer) : failOn(terminal)(reply.code, reply.why)
+}
+
+async function reach<V extends Verb>(runDir: string, request: Asked<V>, options: AskOptions): Promise<Reply<V>> {
   const first = await talk(join(runDir, 'control.sock'), runDir, request, options)
-  const reading = ['status', 'model', 'parameter', 'records', 'timing'].includes(request.verb)
-  if (first.ok || first.code !== exit.refused || !reading) return first
+  if (first.ok || first.code !== exit.refused || termsOf(request).from !== 'reader') return first
   return talk(join(runDir, 'monitor.sock'), runDir, request, options)
 }
 
-function talk(
+function talk<V extends Verb>(
   path: string,
   runDir: string,
-  request: ControlRequest,
-  { timeoutMs, onNote }: AskOptions,
-): Promise<Reply> {
+  request: Asked<V>,
+  { timeoutMs = termsOf(request).limitMs, onNote }: AskOptions,
+): Promise<Reply<V>> {
   return new Promise(resolve => {
-    const end = (reply: Reply): void => {
+    const end = (reply: Reply<V>): void => {
       clearTimeout(timer)
       socket.destroy()
       resolve(reply)
@@ -89,7 +111,7 @@ function talk(
       for (const text of lines) {
         const line = parse(text)
         if (line === undefined) return fail(exit.failed, nonsense(path, text))
-        if (line['done'] === true) return end({ ok: true, answer: line as unknown as ControlResponse })
+        if (line['done'] === true) return end({ ok: true, answer: line as Answer<V> })
         if (typeof line['note'] === 'string') onNote?.(line['note'])
       }
     })
@@ -156,32 +178,24 @@ export interface OrderOptions {
   readonly dryRun?: boolean
 }
 
-/** When an order times out, the daemon itself reports that. The command waits this much longer, so that it gets the report. */
-const graceMs = 3000
-
 /** Sends an order to the daemon, prints its progress and result, and returns the exit code: done, failed, refused or timed out. */
-export async function orderCommand(order: Order, options: OrderOptions, terminal: Terminal): Promise<number> {
+export function orderCommand(order: Order, options: OrderOptions, terminal: Terminal): Promise<number> {
   const timeoutMs = Math.round(options.timeoutS * 1000)
   const say = (line: string): void => {
     if (!options.quiet) terminal.out(`${/^ */.exec(line)![0]}${clean(line)}\n`)
   }
-  const reply = await ask(
-    options.runDir,
-    { verb: 'order', order, wait: options.wait, timeoutMs, ...(options.dryRun ? { dryRun: true } : {}) },
-    { timeoutMs: options.wait ? timeoutMs + graceMs : acceptMs, onNote: say },
-  )
-  if (!reply.ok) {
-    terminal.err(`tandem: ${reply.why}\n`)
-    return reply.code
+  function show(answer: Answer<'order'>): number {
+    const code = answer.code ?? exit.done
+    const { moved, text } = resultOf(order, answer)
+    moved.forEach(say)
+    if (code === exit.done) text.forEach(say)
+    else terminal.err(`tandem: ${text.map(clean).join('; ') || failures[code] || `failed with code ${code}`}\n`)
+    const hint = undoHint(order)
+    if (code === exit.done && hint !== undefined && !options.dryRun) say(hint)
+    return code
   }
-  const code = reply.answer.code ?? exit.done
-  const { moved, text } = resultOf(order, reply.answer)
-  moved.forEach(say)
-  if (code === exit.done) text.forEach(say)
-  else terminal.err(`tandem: ${text.map(clean).join('; ') || failures[code] || `failed with code ${code}`}\n`)
-  const hint = undoHint(order)
-  if (code === exit.done && hint !== undefined && !options.dryRun) say(hint)
-  return code
+  const how = { wait: options.wait, timeoutMs, ...(options.dryRun && { dryRun: true }) }
+  return askAndShow(options.runDir, { verb: 'order', order, ...how }, terminal, show, { onNote: say })
 }
 
 /** How the operator can undo the order. */
@@ -218,7 +232,7 @@ const failures: Readonly<Record<number, string>> = {
  */
 function resultOf(
   order: Order,
-  { moved = [], text = '', code = exit.done }: ControlResponse,
+  { moved = [], text = '', code = exit.done }: Answer<'order'>,
 ): { moved: string[]; text: string[] } {
   const moving = order.verb !== 'clear' && order.verb !== 'unstandby'
   const lines = moving
@@ -233,20 +247,17 @@ function after(ms: number): string {
 }
 
 /** `tandem reload`: prints the problems of the files. With an error in a file the old settings stay in force. */
-export async function reloadCommand(runDir: string, quiet: boolean, terminal: Terminal): Promise<number> {
+export function reloadCommand(runDir: string, quiet: boolean, terminal: Terminal): Promise<number> {
   const onNote = (note: string): void => {
     if (!quiet) terminal.out(`${clean(note)}\n`)
   }
-  const reply = await ask(runDir, { verb: 'reload' }, { timeoutMs: reloadMs, onNote })
-  if (!reply.ok) {
-    terminal.err(`tandem: ${reply.why}\n`)
-    return reply.code
+  function show({ code = exit.done, text = '', problems = [] }: Answer<'reload'>): number {
+    for (const problem of problems) terminal.err(`${problemLine(problem)}\n`)
+    if (code !== exit.done) terminal.err(`tandem: ${clean(text) || 'reload failed; the old settings stay in force'}\n`)
+    else if (!quiet) terminal.out(`${clean(text) || 'reloaded'}\n`)
+    return code
   }
-  const { code = exit.done, text = '', problems = [] } = reply.answer
-  for (const problem of problems) terminal.err(`${problemLine(problem)}\n`)
-  if (code !== exit.done) terminal.err(`tandem: ${clean(text) || 'reload failed; the old settings stay in force'}\n`)
-  else if (!quiet) terminal.out(`${clean(text) || 'reloaded'}\n`)
-  return code
+  return askAndShow(runDir, { verb: 'reload' }, terminal, show, { onNote })
 }
 
 function problemLine({ file, line, column, level, code, text, fix }: FileProblem): string {

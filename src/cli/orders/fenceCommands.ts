@@ -5,11 +5,11 @@ import { exit } from '../../common/exitCodes.ts'
 import type { NodeId } from '../../common/types.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
-import { type FenceRequest, fenceMs } from '../../protocol/requests.ts'
+import type { FenceRequest } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { dayOf } from '../../views/localTime.ts'
-import { ask } from '../frame/client.ts'
+import { type Answer, askAndShow } from '../frame/client.ts'
 import { readStatus } from '../status/statusCommand.ts'
 import { type OrderFlags, senderOf, withOrderOptions } from './orderCommands.ts'
 
@@ -74,16 +74,14 @@ export function addFence(program: Command, terminal: Terminal, finish: (code: nu
     .description('Test the power switches of the nodes, switch a node off, or confirm that a node is off')
   const flags = () => program.opts<{ runDir: string; color: boolean }>()
   const fail = failOn(terminal)
-  /** Sends the request to the daemon, prints its progress and result, and returns the exit code. */
-  async function carryOut(request: FenceRequest): Promise<number> {
-    const print = (text: string): void => terminal.out(`${clean(text)}\n`)
-    const reply = await ask(flags().runDir, request, { timeoutMs: fenceMs[request.verb], onNote: print })
-    if (!reply.ok) return fail(reply.code, reply.why)
-    const { code = exit.failed, text = '' } = reply.answer
+  const print = (text: string): void => terminal.out(`${clean(text)}\n`)
+  function show({ code = exit.failed, text = '' }: Answer<FenceRequest['verb']>): number {
     if (text !== '' && code === exit.done) print(text)
     else if (text !== '') terminal.err(`tandem: ${clean(text)}\n`)
     return code
   }
+  const carryOut = (request: FenceRequest): Promise<number> =>
+    askAndShow(flags().runDir, request, terminal, show, { onNote: print })
   fence
     .command('status')
     .description(

@@ -25,7 +25,6 @@ type Read =
   | { readonly ok: true; readonly status: Status }
   | { readonly ok: false; readonly code: ExitCode; readonly why: string }
 
-const readingMs = 5000
 const homeAndClear = '\u001b[H\u001b[J'
 
 /**
@@ -73,7 +72,7 @@ export async function namesCommand(what: string, runDir: string, terminal: Termi
 
 /** The status of the daemon, or the reason why there is none. */
 export async function readStatus(runDir: string): Promise<Read> {
-  const reply = await ask(runDir, { verb: 'status' }, { timeoutMs: readingMs })
+  const reply = await ask(runDir, { verb: 'status' })
   if (!reply.ok) return { ...reply, code: reply.code === exit.timedOut ? exit.failed : reply.code }
   const { status, text } = reply.answer
   if (status?.schema === 'tandem/status/v1' && Array.isArray(status.nodes) && Array.isArray(status.groups))

@@ -9,87 +9,13 @@ import { connect, createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import * as v from 'valibot'
-import { damages, scopes } from '../../core/events.ts'
-import { DrillRequestSchema, drillMs } from '../../protocol/drill.ts'
-import { TimingRequestSchema } from '../../protocol/gaps.ts'
 import { makePageFolder } from '../../protocol/pageFolder.ts'
-import { recordsMax } from '../../protocol/record.ts'
-import { alertTestMs, type ControlRequest, fenceMs, holderSearchMs, reloadMs } from '../../protocol/requests.ts'
+import { type ControlRequest, RequestSchema, type Tell, termsOf } from '../../protocol/requests.ts'
 import { readJsonLines, writeJsonLine } from '../../system/jsonLines.ts'
 
-const Reason = v.optional(v.pipe(v.string(), v.maxLength(300)))
-/**
- * How long `disarm` or `maintenance` lasts, in milliseconds. The core refuses a time that is too short or too long for this
- * cluster.
- */
-const Span = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(31 * 86_400_000))
-const Order = v.variant('verb', [
-  v.object({
-    verb: v.literal('takeover'),
-    scope: v.picklist(scopes),
-    accept: v.optional(v.picklist(damages)),
-    reason: Reason,
-  }),
-  v.object({
-    verb: v.literal('move'),
-    group: v.string(),
-    to: v.string(),
-    accept: v.optional(v.picklist(damages)),
-    reason: v.optional(v.pipe(v.string(), v.maxLength(300))),
-  }),
-  v.object({ verb: v.literal('give-away'), scope: v.picklist(scopes) }),
-  v.object({ verb: v.literal('standby') }),
-  v.object({ verb: v.literal('unstandby') }),
-  v.object({ verb: v.literal('fence-confirm'), node: v.string(), reason: v.pipe(v.string(), v.maxLength(300)) }),
-  v.object({ verb: v.literal('clear'), group: v.optional(v.string()) }),
-  v.object({ verb: v.literal('stop'), group: v.string(), reason: Reason }),
-  v.object({ verb: v.literal('start'), group: v.string(), reason: Reason }),
-  v.object({ verb: v.literal('disarm'), forMs: Span, reason: Reason }),
-  v.object({ verb: v.literal('arm'), accept: v.optional(v.literal('two-holders')), reason: Reason }),
-  v.object({ verb: v.literal('maintenance-on'), group: v.optional(v.string()), forMs: Span, reason: Reason }),
-  v.object({ verb: v.literal('maintenance-off'), group: v.optional(v.string()) }),
-])
-const RequestSchema = v.variant('verb', [
-  v.object({ verb: v.literal('status') }),
-  v.object({ verb: v.literal('overview'), after: v.optional(v.number()) }),
-  v.object({ verb: v.literal('parameter'), name: v.string() }),
-  v.object({
-    verb: v.literal('order'),
-    order: Order,
-    /** Only report what the order would do. */
-    dryRun: v.optional(v.boolean()),
-    wait: v.boolean(),
-    timeoutMs: v.pipe(v.number(), v.minValue(0), v.maxValue(86_400_000)),
-  }),
-  v.object({ verb: v.literal('model') }),
-  v.object({ verb: v.literal('reload'), isLenient: v.optional(v.boolean()) }),
-  v.object({ verb: v.literal('alert-test') }),
-  v.object({ verb: v.literal('fence-test'), node: v.optional(v.string()) }),
-  v.object({
-    verb: v.literal('fence-off'),
-    node: v.string(),
-    reason: v.pipe(v.string(), v.maxLength(300)),
-    accept: v.optional(v.literal('outage')),
-  }),
-  v.object({ verb: v.literal('fence-prove'), node: v.string() }),
-  DrillRequestSchema,
-  TimingRequestSchema,
-  v.object({
-    verb: v.literal('records'),
-    query: v.object({
-      group: v.optional(v.string()),
-      codes: v.optional(v.array(v.string())),
-      since: v.optional(v.pipe(v.string(), v.isoTimestamp())),
-      debug: v.optional(v.boolean()),
-      limit: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(recordsMax)),
-    }),
-  }),
-])
+/** Answers one request. Resolves to the last line of the response, without `done`. */
+export type Responder = (request: ControlRequest, tell: Tell) => Promise<object>
 
-/** Answers one request; `tell` sends a line about the progress. Resolves to the last line of the response, without `done`. */
-export type Responder = (request: ControlRequest, tell: (line: object) => void) => Promise<object>
-
-const reading: readonly ControlRequest['verb'][] = ['status', 'overview', 'model', 'parameter', 'records', 'timing']
 /** The maximum number of connections to each socket. When one more client connects, the oldest connection is closed. */
 const clientsMax = 32
 const chgrpLimitMs = 5_000
@@ -98,7 +24,7 @@ const requestBytesMax = 64 * 1024
 export interface Limits {
   /** The time limit for the client to send its request. */
   readonly requestMs: number
-  /** The time limit for the answer, until the client has read it. Requests that take long get more time: see `waitOf`. */
+  /** The time limit for the answer, until the client has read it. The limit of a request that only root may send is added. */
   readonly answerMs: number
 }
 const usualLimits: Limits = { requestMs: 5_000, answerMs: 15_000 }
@@ -121,9 +47,9 @@ export async function openControl(
     page: join(makePageFolder(runDir), 'monitor.sock'),
   }
   if (await answers(paths.control)) throw new Error(`another tandemd runs already and answers on ${paths.control}`)
-  const serveReader = (socket: Socket): void => serve(socket, respond, limits, verb => reading.includes(verb))
+  const serveReader = (socket: Socket): void => serve(socket, respond, limits, 'reader')
   const servers = [
-    await listen(paths.control, 0o600, socket => serve(socket, respond, limits, () => true)),
+    await listen(paths.control, 0o600, socket => serve(socket, respond, limits, 'root')),
     await listen(paths.monitor, 0o660, serveReader),
     await listen(paths.page, 0o666, serveReader),
   ]
@@ -144,17 +70,6 @@ export async function openControl(
       for (const path of Object.values(paths)) rmSync(path, { force: true })
     },
   }
-}
-
-/** How long the request itself may take. This is added to the usual time limit for the answer. */
-function waitOf(request: ControlRequest): number {
-  if (request.verb === 'alert-test') return alertTestMs
-  if (request.verb in fenceMs) return fenceMs[request.verb as keyof typeof fenceMs]
-  if (request.verb === 'drill') return drillMs
-  if (request.verb === 'reload') return reloadMs
-  if (request.verb !== 'order') return 0
-  // Without `wait` the answer comes when the order is accepted, and a search for holders may come before that.
-  return request.wait ? request.timeoutMs : Math.max(request.timeoutMs, holderSearchMs)
 }
 
 const answers = (path: string): Promise<boolean> =>
@@ -195,12 +110,7 @@ async function listen(path: string, mode: number, serveClient: (socket: Socket) 
   return server
 }
 
-function serve(
-  socket: Socket,
-  respond: Responder,
-  { requestMs, answerMs }: Limits,
-  allowed: (verb: ControlRequest['verb']) => boolean,
-): void {
+function serve(socket: Socket, respond: Responder, { requestMs, answerMs }: Limits, client: 'reader' | 'root'): void {
   let busy = false
   let limit = setTimeout(() => socket.destroy(), requestMs)
   socket.on('error', () => socket.destroy())
@@ -213,13 +123,13 @@ function serve(
     if (busy) return
     busy = true
     const parsed = v.safeParse(RequestSchema, value)
-    const waitMs = parsed.success ? waitOf(parsed.output as ControlRequest) : 0
+    const terms = parsed.success ? termsOf(parsed.output) : undefined
     clearTimeout(limit)
-    limit = setTimeout(() => socket.destroy(), waitMs + answerMs)
+    limit = setTimeout(() => socket.destroy(), (terms?.from === 'root' ? terms.limitMs : 0) + answerMs)
     if (!parsed.success) return end({ code: 2, text: `invalid request: ${parsed.issues[0].message}` })
-    if (!allowed(parsed.output.verb))
+    if (client === 'reader' && terms?.from !== 'reader')
       return end({ code: 4, text: 'this socket is read-only; use control.sock as root' })
-    respond(parsed.output as ControlRequest, line => writeJsonLine(socket, line)).then(end, (error: Error) =>
+    respond(parsed.output, line => writeJsonLine(socket, line)).then(end, (error: Error) =>
       end({ code: 1, text: error.message }),
     )
   }

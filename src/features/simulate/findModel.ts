@@ -34,7 +34,7 @@ export type Found = { readonly model: Model; readonly basis: Basis } | { readonl
 
 export async function findModel(options: ModelOptions, color: boolean): Promise<Found> {
   const { configDir, runDir, typed, node } = options
-  const reply = await ask(runDir, { verb: 'model' }, { timeoutMs: 5_000 })
+  const reply = await ask(runDir, { verb: 'model' })
   const running = reply.ok ? reply.answer.model : undefined
   const all = readFiles(configDir)
   const isReadable = all.haCf.text !== undefined && all.haResources.text !== undefined && !all.agentsIni?.unreadable

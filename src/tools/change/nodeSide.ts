@@ -16,7 +16,7 @@ import { filesCopy, keysHash, readPresent } from '../../files/configuration.ts'
 import { forgetVersions, noteEqualVersions, type PastVersions, readPastVersions } from '../../files/pastVersions.ts'
 import { hostFacts } from '../../files/readFiles.ts'
 import { editedSince, type FileSet, readShared, type Versions, writeShared } from '../../files/sharedFiles.ts'
-import { type ControlRequest, reloadMs } from '../../protocol/requests.ts'
+import type { ControlRequest } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, thisHost } from '../../remote/remote.ts'
 import { whyNotHeard } from './contact.ts'
@@ -122,7 +122,7 @@ export const requests = {
     try {
       await writeShared(configDir, files)
       // The request `check` refuses doubtful lines. An undo, or a new key in place of a doubtful one, must work with them.
-      await askDaemon(runDir, { verb: 'reload', isLenient: true }, reloadMs)
+      await askDaemon(runDir, { verb: 'reload', isLenient: true })
     } catch (error) {
       await writeShared(configDir, former)
       throw error
@@ -142,7 +142,7 @@ export const requests = {
   },
 
   order: ({ runDir }: Folders, { verb }: { verb: 'standby' | 'unstandby' }): Promise<void> =>
-    askDaemon(runDir, { verb: 'order', order: { verb }, wait: true, timeoutMs: orderMs }, orderMs + 3000),
+    askDaemon(runDir, { verb: 'order', order: { verb }, wait: true, timeoutMs: orderMs }),
 
   async start({ runDir }: Folders, _: object): Promise<void> {
     await systemctl('enable', '--now', 'tandemd')
@@ -199,8 +199,8 @@ async function checkIn(folder: string, shownAs: string, isLenient = false) {
 }
 
 /** Does nothing if tandemd does not run. */
-async function askDaemon(runDir: string, request: ControlRequest, timeoutMs: number): Promise<void> {
-  const reply = await ask(runDir, request, { timeoutMs })
+async function askDaemon(runDir: string, request: ControlRequest<'reload' | 'order'>): Promise<void> {
+  const reply = await ask(runDir, request)
   if (!reply.ok && reply.code !== exit.notRunning) throw new Error(reply.why)
   if (reply.ok && (reply.answer.code ?? exit.done) !== exit.done)
     throw new Error(reply.answer.text?.replace(/; the old settings stay$/, ''))
