@@ -16,6 +16,8 @@ const safeAgeMs = 120_000
 /** One further power loss without any notification comes before this many others. */
 const quietEvery = 15
 const quietLosses = Math.ceil(powerLosses / quietEvery)
+/** One in this many power losses comes directly after the end of `told`; the others come while mails are being sent. */
+const toldEvery = 4
 const roundLimitMs = 600_000
 
 const whyNot =
@@ -68,19 +70,33 @@ describe.skipIf(whyNot !== undefined)('the recipe nagios-drbd on virtual machine
     return events
   }
 
+  /** Ends when the mails of its events have left the queue, and the last `told` has ended. */
+  async function causeEventsAndTell(active: GuestName): Promise<readonly number[]> {
+    const events = await causeEvents()
+    const isTelling = async () => (await lab.exec(active, ['pgrep', '-f', '/tandem/[t]old'])).code === 0
+    const isDone = async () =>
+      missingOf(events).length === 0 && (await queued(lab, active)).length === 0 && !(await isTelling())
+    await until('the end of told', 150_000, isDone, 200)
+    return events
+  }
+
+  // How many mails are doubled depends on how long told needs on the machine. So that number is reported, and has no limit.
   test(
-    `${powerLosses} power losses: no mail is missing, at most 2 are doubled, acknowledgements and downtimes stay`,
+    `${powerLosses} power losses: no mail is missing, only one whose told has not ended comes twice, and acknowledgements and downtimes stay`,
     async () => {
       const events: number[] = []
+      /** The events whose mail may come twice. */
+      const interrupted: number[] = []
       const lostMarks: string[] = []
       let marks: readonly Mark[] = []
       let marksSet = 0
+      let mailsAfterRounds = 0
 
       /** Sets a mark, runs `meanwhile`, and cuts the power. `meanwhile` returns the events that it caused. */
-      async function round(name: string, meanwhile: () => Promise<readonly number[]>): Promise<void> {
+      async function round(name: string, meanwhile: (active: GuestName) => Promise<readonly number[]>) {
         const active = await untilHealthy(lab)
         marks = [...marks, await setMark(lab, active, marksSet++)]
-        const caused = await meanwhile()
+        const caused = await meanwhile(active)
         events.push(...caused)
         const lossMs = Date.now()
         await failOver(lab, active)
@@ -99,6 +115,8 @@ describe.skipIf(whyNot !== undefined)('the recipe nagios-drbd on virtual machine
               .map(({ atMs }) => atMs - lossMs)
               .join(' and ')} ms`,
           )
+        mailsAfterRounds += caused.flatMap(mailsOf).length
+        return caused
       }
 
       /** Only `retention_update_interval` can save the mark of this round. */
@@ -111,13 +129,18 @@ describe.skipIf(whyNot !== undefined)('the recipe nagios-drbd on virtual machine
 
       for (let nth = 0; nth < powerLosses; nth += 1) {
         if (nth % quietEvery === 0) await round(`quiet power loss ${nth / quietEvery + 1}`, stayQuiet)
-        await round(`power loss ${nth + 1}`, causeEvents)
+        if (nth % toldEvery === 1) await round(`power loss ${nth + 1}, after told`, causeEventsAndTell)
+        else interrupted.push(...(await round(`power loss ${nth + 1}`, causeEvents)))
       }
       report(
         `${powerLosses} power losses and ${quietLosses} quiet ones: ${counted(events)}; ${lostMarks.length} marks lost`,
       )
       expect.soft(missingOf(events), 'events without a mail').toEqual([])
-      expect.soft(doubledOf(events).length, 'doubled mails').toBeLessThanOrEqual(2)
+      const told = events.filter(event => !interrupted.includes(event))
+      expect.soft(doubledOf(told), 'mails that came again although told had ended').toEqual([])
+      expect
+        .soft(events.flatMap(mailsOf), 'all mails, with those that a later power loss has repeated')
+        .toHaveLength(mailsAfterRounds)
       expect.soft(lostMarks, 'lost acknowledgements or downtimes').toEqual([])
     },
     (powerLosses + quietLosses) * roundLimitMs,
