@@ -25,8 +25,8 @@ function withSbin() {
   return { ...process.env, PATH: `${process.env.PATH ?? ''}:/usr/sbin:/sbin` }
 }
 
-/** Prepares everything, builds `folder/entry.ts` and imports it. Prints the progress to standard error. */
-export async function prepare(entry, folder = 'bench') {
+/** Installs what is missing, and gets the right to create namespaces. Prints the progress to standard error. */
+export async function prepareHosts() {
   process.env.PATH = withSbin().PATH
   installPrograms()
   if (!existsSync(`${root}/node_modules/esbuild`)) {
@@ -35,6 +35,11 @@ export async function prepare(entry, folder = 'bench') {
     if (done.status !== 0) fail('npm ci failed, see the messages above')
   }
   await becomeRoot()
+}
+
+/** Prepares the hosts, builds Tandem and `folder/entry.ts`, and imports that. */
+export async function prepare(entry, folder = 'bench') {
+  await prepareHosts()
   const built = spawnSync(process.execPath, [`${root}/scripts/build.mjs`], { cwd: root, stdio: ['ignore', 2, 2] })
   if (built.status !== 0) fail('the build failed, see the messages above')
   const { build } = await import('esbuild')

@@ -11,6 +11,12 @@ export function sleep(ms: number): Promise<void> {
   return new Promise(resolve => setTimeout(resolve, ms))
 }
 
+/**
+ * The limit of a wait that tests no promised time. It leaves room for a busy machine, and is still shorter than the 30 s after which
+ * the daemon repeats checks by itself, so a missed event fails the wait.
+ */
+export const patienceMs = 20_000
+
 /** Waits until the condition is true. After `limitMs` it throws an error with the text `what`. */
 export async function until(
   what: string,

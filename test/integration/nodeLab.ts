@@ -3,26 +3,27 @@ import type { ChildProcess } from 'node:child_process'
 import {
   appendFileSync,
   chmodSync,
+  copyFileSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { build } from 'esbuild'
 import { ask } from '../../src/cli/frame/client.ts'
 import type { GroupStatus, NodeStatus, Status } from '../../src/protocol/status.ts'
 import { type Shown as Said, type as typeWords } from '../cli/fake.ts'
 import { boot, closeHost, type Host, newHost, powerOff, runIn, spawnIn, waitUntilDark } from '../hosts/host.ts'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
-import { peek, run, signal, sleep, until } from '../hosts/shell.ts'
+import { patienceMs, peek, run, signal, sleep, until } from '../hosts/shell.ts'
 
 export interface NodeLab {
   readonly dir: string
-  /** The folder with tandemd.cjs, tandem-beat.cjs and tandem.cjs, built from this source tree. */
+  /** The folder with tandemd.cjs and the other programs, as `npm run build` has made them. */
   readonly dist: string
   /** The network namespace with the switches. Each cable of a node ends there at the interface `port`. */
   readonly lan: Place
@@ -64,7 +65,7 @@ export async function openNodes(names: readonly string[] = ['alpha', 'beta']): P
   }
   try {
     const dist = join(dir, 'dist')
-    await buildPrograms(dist)
+    copyPrograms(dist)
     const lan = await newPlace()
     closers.push(lan.close)
     const nodes = new Map<string, TestNode>()
@@ -95,24 +96,11 @@ export async function openNodes(names: readonly string[] = ['alpha', 'beta']): P
   }
 }
 
-async function buildPrograms(outdir: string): Promise<void> {
-  await build({
-    entryPoints: {
-      tandemd: 'src/programs/tandemd.ts',
-      'tandem-beat': 'src/beat/main.ts',
-      tandem: 'src/programs/tandem.ts',
-      'tandem-mysql2': 'mysql2',
-      'tandem-ssh': 'src/remote/sshLibrary.ts',
-    },
-    external: ['cpu-features', '*.node'],
-    outdir,
-    outExtension: { '.js': '.cjs' },
-    bundle: true,
-    platform: 'node',
-    target: 'node20',
-    format: 'cjs',
-    logLevel: 'error',
-  })
+/** A copy, because hosts run the programs as other users too, and some tests put files beside them. */
+function copyPrograms(dist: string): void {
+  if (!existsSync('dist/tandemd.cjs')) throw new Error('the programs are not built; type: npm run build')
+  mkdirSync(dist)
+  for (const name of readdirSync('dist')) if (name.endsWith('.cjs')) copyFileSync(join('dist', name), join(dist, name))
 }
 
 function newNode(host: Host): TestNode {
@@ -269,7 +257,7 @@ export async function killAll(node: TestNode): Promise<void> {
   // Look up both before killing one: while a process ends, its children have no parent for a moment.
   const pids = [pidOf(node, 'tandemd'), pidOf(node, 'beat')].filter(pid => pid !== undefined)
   for (const pid of pids) signal(pid, 'SIGKILL')
-  for (const pid of pids) await until(`end of ${pid} on ${node.name}`, 5_000, () => !lives(pid))
+  for (const pid of pids) await until(`end of ${pid} on ${node.name}`, patienceMs, () => !lives(pid))
 }
 
 const lives = (pid: number): boolean => (peek(`/proc/${pid}/stat`) ?? ') Z').split(') ')[1]?.[0] !== 'Z'
@@ -300,9 +288,12 @@ export async function status(node: TestNode): Promise<Status | undefined> {
   return reply.ok ? reply.answer.status : undefined
 }
 
+/** Each question makes the daemon compute a whole status. */
+const statusEveryMs = 100
+
 /**
  * Waits until the status meets the condition. At the time limit, the error shows the last status and the end of the log.
- * @param limitMs by default 8 s after the first answer, because a busy machine needs seconds to start tandemd.
+ * @param limitMs by default `patienceMs` after the first answer, because a busy machine needs seconds to start tandemd.
  */
 export async function untilStatus(
   node: TestNode,
@@ -318,11 +309,16 @@ export async function untilStatus(
   const wait = async (): Promise<void> => {
     let wasMet = false
     if (limitMs === undefined)
-      await until(what, 30_000, async () => {
-        wasMet = await isMet()
-        return last !== undefined
-      })
-    if (!wasMet) await until(what, limitMs ?? 8_000, isMet)
+      await until(
+        what,
+        30_000,
+        async () => {
+          wasMet = await isMet()
+          return last !== undefined
+        },
+        statusEveryMs,
+      )
+    if (!wasMet) await until(what, limitMs ?? patienceMs, isMet, statusEveryMs)
   }
   await wait().catch((error: Error) => {
     throw new Error(
@@ -375,4 +371,4 @@ export async function clean(lab: NodeLab): Promise<void> {
 }
 
 export type { Said }
-export { runIn, sleep, until }
+export { patienceMs, runIn, sleep, until }
