@@ -17,7 +17,6 @@ import {
   log,
   logMark,
   misbehave,
-  type NodeLab,
   openNodes,
   peer,
   pidOf,
@@ -26,6 +25,7 @@ import {
   runs,
   serves,
   startDaemon,
+  startNodes,
   status,
   switchOn,
   type TestNode,
@@ -34,14 +34,12 @@ import {
   untilStatus,
   well,
 } from '../integration/nodeLab.ts'
+import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
 import { isLong, rounds } from '../size.ts'
 
 const hasNft = findProgram('nft') !== undefined
 if (!hasNft) console.warn('NOT TESTED: tandem drill, because the package nftables is missing')
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 let twice = 0
 let watcher: NodeJS.Timeout
 
@@ -53,9 +51,7 @@ const haresources = 'alpha name=web 10.77.0.100/24/eth0 svc::web\n'
 async function start(files: Files): Promise<void> {
   await clean(lab)
   await switchOn(lab)
-  for (const node of [alpha, beta]) configure(node, { haresources, ...files })
-  for (const node of [alpha, beta]) startDaemon(lab, node)
-  for (const node of [alpha, beta]) await untilStatus(node, 'the start', well, 30_000)
+  await startNodes(lab, [alpha, beta], { haresources, ...files })
 }
 
 const lastDrill = async (node: TestNode): Promise<DrillRecord | undefined> => (await status(node))?.drills?.last
@@ -74,10 +70,8 @@ async function untilSilent(): Promise<void> {
 }
 
 describe.skipIf(!hasNft)('tandem drill', () => {
+  useNodes()
   beforeAll(async () => {
-    lab = await openNodes()
-    alpha = lab.node('alpha')
-    beta = lab.node('beta')
     // Read alpha before and after beta: a move between two reads must not look like two holders.
     const isTwice = () => serves(alpha, 'web') && serves(beta, 'web') && serves(alpha, 'web') && alpha.daemon
     watcher = setInterval(() => {
@@ -86,10 +80,7 @@ describe.skipIf(!hasNft)('tandem drill', () => {
     await start({ haCf: pair })
   })
   afterEach(() => expect(twice, 'web ran on both nodes').toBe(0))
-  afterAll(() => {
-    clearInterval(watcher)
-    return lab?.close()
-  })
+  afterAll(() => clearInterval(watcher))
 
   test('without a confirmation, or with a node in standby, it changes nothing', async () => {
     const unasked = await type(alpha, 'drill')

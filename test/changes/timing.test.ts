@@ -1,25 +1,11 @@
 /** `tandem timing` with real daemons: a real pause of the other node appears as a gap, and survives a restart of tandemd. */
-import { afterAll, expect, test } from 'vitest'
-import {
-  configure,
-  ended,
-  type NodeLab,
-  openNodes,
-  pidOf,
-  sleep,
-  startDaemon,
-  type,
-  until,
-  untilStatus,
-  well,
-} from '../integration/nodeLab.ts'
+import { expect, test } from 'vitest'
+import { configure, ended, pidOf, sleep, startDaemon, type, until, untilStatus, well } from '../integration/nodeLab.ts'
+import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
 
-let lab: NodeLab
-afterAll(() => lab?.close())
+useNodes()
 
 test('a pause of more than half of deadtime makes the times too short', async () => {
-  lab = await openNodes()
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
   const haCf = 'keepalive 100ms\nwarntime 4\ndeadtime 5\ninitdead 10\nbcast eth0\nauto_failback off\nnode alpha beta\n'
   for (const node of [alpha, beta]) configure(node, { haCf, haresources: 'alpha svc::web\n' })
   for (const node of [alpha, beta]) startDaemon(lab, node)

@@ -5,32 +5,16 @@
 import { execFile } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { processesOf, spawnIn } from '../hosts/host.ts'
-import {
-  configure,
-  log,
-  type NodeLab,
-  openNodes,
-  powerLoss,
-  runIn,
-  runs,
-  serves,
-  type TestNode,
-  until,
-  untilStatus,
-  well,
-} from './nodeLab.ts'
+import { configure, log, powerLoss, runIn, runs, serves, type TestNode, until, untilStatus, well } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const bin = resolve('bin')
 const nodeJs = process.env['TANDEM_TEST_NODE'] ?? process.execPath
 const PATH = `${dirname(nodeJs)}:${process.env['PATH']}`
 
-let lab: NodeLab
-beforeAll(async () => {
-  lab = await openNodes()
-})
-afterAll(() => lab.close())
+useNodes()
 
 interface Ran {
   readonly code: unknown
@@ -124,7 +108,6 @@ describe('long output', () => {
 })
 
 test('a pair moves its group, serves the page and fails over', async () => {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
   const start = (node: TestNode, name: string, ...words: string[]): unknown =>
     spawnIn(node.host, ['env', `PATH=${PATH}`, join(bin, name), '--run-dir', node.runDir, ...words], 'tandemd.log')
   const tandem = (node: TestNode, ...words: string[]): Promise<string> =>

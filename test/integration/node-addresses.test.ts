@@ -1,40 +1,18 @@
 /** Real daemons whose service address loses its network, or outlives a pause of the manager. */
 import { existsSync } from 'node:fs'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { spawnIn } from '../hosts/host.ts'
 import { ownSystem, put, shell } from '../hosts/ownSystem.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run, signal } from '../hosts/shell.ts'
-import {
-  configure,
-  hasAddress,
-  ip,
-  type NodeLab,
-  openNodes,
-  pidOf,
-  port,
-  runs,
-  sleep,
-  startDaemon,
-  type TestNode,
-  type,
-  untilStatus,
-  well,
-} from './nodeLab.ts'
+import { configure, hasAddress, ip, pidOf, port, runs, sleep, startDaemon, type, untilStatus, well } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const service = '10.78.0.100'
 const soon = { timeout: 30_000, interval: 250 }
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 
-beforeEach(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-  await lab.gateway()
-})
-afterEach(() => lab?.close())
+useNodes({ eachTest: 'new hosts' })
+beforeEach(() => lab.gateway())
 
 function write(deadtimeS: number, resource = `${service}/24/eth1`): void {
   const haCf = `keepalive 500ms\nwarntime 3\ndeadtime ${deadtimeS}\ninitdead 60\nbcast eth0\nauto_failback on\nnode alpha beta\n`

@@ -1,15 +1,12 @@
 /** Messages of a whole cluster: both nodes have the same `alert` line, and people get one message for each incident. */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeAll, beforeEach, expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { signal } from '../hosts/shell.ts'
 import {
-  clean,
   ended,
   misbehave,
-  type NodeLab,
-  openNodes,
   pidOf,
   powerLoss,
   quickPair,
@@ -19,30 +16,22 @@ import {
   startNodes,
   status,
   switchOn,
-  type TestNode,
   type,
   until,
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 /** The messages that were sent, each as a file that begins with the name of its node. */
 let inbox: string
 let haCf: string
 
-beforeAll(async () => {
-  lab = await openNodes(['alpha', 'beta', 'gamma'])
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
+useNodes({ names: ['alpha', 'beta', 'gamma'], eachTest: 'clean hosts' })
+beforeAll(() => {
   inbox = join(lab.dir, 'inbox')
 })
-afterAll(() => lab?.close())
-beforeEach(async () => {
-  await clean(lab)
-  await switchOn(lab)
+beforeEach(() => {
   rmSync(inbox, { recursive: true, force: true })
   mkdirSync(inbox)
   const program = join(lab.dir, 'tell')
@@ -117,7 +106,6 @@ test('a group fails on beta: one node reports it, and the other one does if the 
 })
 
 test('one of three nodes dies: one of the others sends one message', async () => {
-  const gamma = lab.node('gamma')
   const haresources = 'gamma svc::web\nalpha svc::db\nbeta svc::extra\n'
   await startNodes(lab, [alpha, beta, gamma], {
     haCf: haCf.replace('node alpha beta', 'node alpha beta gamma'),

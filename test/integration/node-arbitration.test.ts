@@ -1,11 +1,10 @@
 /** Split policy `ask` on two nodes with a ping node. Heartbeats use eth0; service addresses and the ping node are on eth1. */
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run, sleep, until } from '../hosts/shell.ts'
 import {
   behave,
-  clean,
   configure,
   group,
   hasAddress,
@@ -16,8 +15,6 @@ import {
   log,
   logMark,
   misbehave,
-  type NodeLab,
-  openNodes,
   port,
   powerLoss,
   runs,
@@ -25,25 +22,19 @@ import {
   startDaemon,
   startNodes,
   status,
-  switchOn,
   type,
   untilStatus,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
 const vip = '10.78.0.100'
 /** The address of the second group, which has no other resource. */
 const secondVip = '10.78.0.101'
 const deadtimeMs = 4_000
 
-beforeAll(async () => {
-  lab = await openNodes()
-})
-afterAll(() => lab?.close())
+useNodes({ eachTest: 'clean hosts' })
 
 beforeEach(async () => {
-  await switchOn(lab)
-  await clean(lab)
   const gateway = await lab.gateway()
   const ipfail = 'deadping 2s\nrespawn hacluster /usr/lib/heartbeat/ipfail\n'
   const haCf = `${leased}${ipfail}ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nauto_failback off\nnode alpha beta\nping ${gateway}\n`
@@ -64,7 +55,6 @@ const holders = async (address = vip): Promise<string[]> => {
 }
 
 test('a cut heartbeat link moves no group if the peer answers on the service network, and a takeover is refused', async () => {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
   await lab.cut('alpha', 'eth0')
   await until('beta detects that alpha is alive', 3 * deadtimeMs, () =>
     log(beta).includes('sends no heartbeats and may be alive'),
@@ -80,7 +70,6 @@ test('a cut heartbeat link moves no group if the peer answers on the service net
 })
 
 test('a node that was started with another key takes nothing, and names the key instead of a way to force a takeover', async () => {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
   await killAll(beta)
   configure(beta, { authkeys: key('6') })
   const since = logMark(beta)
@@ -96,7 +85,6 @@ test('a node that was started with another key takes nothing, and names the key 
 })
 
 test('a node that is cut off from peer and ping node stops its groups before the peer starts them', async () => {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
   await lab.cut('alpha')
   let onBoth = 0
   let onNone = false
@@ -118,16 +106,14 @@ test('a node that is cut off from peer and ping node stops its groups before the
 })
 
 test('the peer takes over after deadtime if the active node loses power', async () => {
-  const beta = lab.node('beta')
   const since = logMark(beta)
-  await powerLoss(lab, lab.node('alpha'))
+  await powerLoss(lab, alpha)
   await untilStatus(beta, 'the group on beta', runs(`IPaddr2::${vip}/24/eth1`, 'beta'), 3 * deadtimeMs)
   expect(await hasAddress(beta, vip)).toBe(true)
   expect(since()).not.toContain('sends no heartbeats and may be alive')
 })
 
 test('the peer does not take over if only the daemons of the active node died, until an operator accepts the risk', async () => {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
   const since = logMark(beta)
   await killAll(alpha)
   await until('the end of the address lease', 3 * deadtimeMs, async () => !(await hasAddress(alpha, vip)))
@@ -157,12 +143,11 @@ test('after a complete cut between the nodes, an address that both hold is relea
   await until('the address on alpha only', 3 * deadtimeMs, async () => {
     return (await holders(secondVip)).join() === 'alpha'
   })
-  expect(log(lab.node('beta'))).toContain('alpha is its home, and both nodes had its address')
+  expect(log(beta)).toContain('alpha is its home, and both nodes had its address')
   expect(await holders(), 'the group with a service still runs on both nodes').toHaveLength(2)
 })
 
 test('a group moves to the node that reaches more ping nodes, and stays there', async () => {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
   const name = `IPaddr2::${vip}/24/eth1`
   await untilStatus(beta, 'both nodes reach the ping node', seen => !seen.problems.some(({ code }) => code === 'PINGS'))
   // A wrong hardware address: only alpha cannot reach the gateway.
@@ -189,7 +174,6 @@ test('a group moves to the node that reaches more ping nodes, and stays there', 
 })
 
 test('a group moves to the peer if its service interface loses its carrier, and status shows that', async () => {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
   const setCable = (state: 'up' | 'down') =>
     run(inNetwork(lab.lan, ['ip', 'link', 'set', port('alpha', 'eth1'), state]))
   const hasWarning = (seen: Status) => seen.problems.some(({ text }) => text.startsWith('eth1 has no carrier'))
@@ -209,7 +193,6 @@ test('a group moves to the peer if its service interface loses its carrier, and 
 })
 
 test('status warns if a stop takes too long for deadtime, also after a restart of the manager', async () => {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
   misbehave(alpha, 'web.stop-slow')
   expect((await type(beta, 'takeover')).code).toBe(0)
   const slow = (seen: Status) => seen.problems.find(({ code }) => code === 'SLOW-STOP')

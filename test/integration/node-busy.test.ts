@@ -2,29 +2,26 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { setPriority } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeAll, beforeEach, expect, test } from 'vitest'
 import { ask } from '../../src/cli/frame/client.ts'
 import { mistakes } from '../config/largeFiles.ts'
 import { processesOf } from '../hosts/host.ts'
 import { signal, wake } from '../hosts/shell.ts'
 import {
   calls,
-  clean,
   configure,
   ip,
   leased,
   logMark,
-  type NodeLab,
-  openNodes,
   pidOf,
   runs,
   sleep,
   startNodes,
   status,
-  type TestNode,
   until,
   untilStatus,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const files = {
   haCf: `${leased}auto_failback off\nping 10.78.0.254\nucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nnode alpha beta\n`,
@@ -32,18 +29,11 @@ const files = {
 }
 /** Longer than a lease and the delay of the kernel. */
 const leaseMs = 4_000
-let lab: NodeLab
-let alpha: TestNode
 let logged: () => string
 
-beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  await lab.gateway()
-})
-afterAll(() => lab.close())
+useNodes({ eachTest: 'clean hosts' })
+beforeAll(() => lab.gateway())
 beforeEach(async () => {
-  await clean(lab)
   await startNodes(lab, lab.nodes.values(), files, runs('web', 'alpha'))
   logged = logMark(alpha)
 })
@@ -53,7 +43,7 @@ const reload = () => ask(alpha.runDir, { verb: 'reload' }, { timeoutMs: 60_000 }
 async function expectUndisturbed(): Promise<void> {
   await sleep(500)
   expect(logged()).not.toMatch(/kernel removed|isolated|is dead/)
-  expect([calls(alpha), calls(lab.node('beta'))]).toEqual([['start web'], []])
+  expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
 }
 
 test('large broken files are refused, and the address stays', async () => {

@@ -3,16 +3,13 @@
  * the second one another machine uses its name.
  */
 import { cpSync } from 'node:fs'
-import { afterAll, beforeEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import {
-  clean,
   configure,
   type Files,
   impatient,
   ip,
   killAll,
-  type NodeLab,
-  openNodes,
   quick,
   serves,
   sleep,
@@ -22,21 +19,16 @@ import {
   until,
   untilStatus,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
 const filesWith = (links: string): Files => ({
   haCf: impatient(`${quick}${links}\nsplit_policy take\nauto_failback off\nnode alpha beta\n`),
   haresources: 'alpha name=web svc::web\nbeta name=db svc::db\n',
 })
 
-beforeEach(async () => {
-  lab ??= await openNodes(['alpha', 'beta', 'copy'])
-  await clean(lab)
-})
-afterAll(() => lab?.close())
+useNodes({ names: ['alpha', 'beta', 'copy'], eachTest: 'clean hosts' })
 
 test('a node that the other one does not hear stops its groups, and takes none, also after a restart', async () => {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
   await startNodes(lab, [alpha, beta], filesWith('ucast eth1 10.78.0.1\nucast eth1 10.78.0.2'))
   const twice = new Set<string>()
   const look = (): void => {
@@ -66,7 +58,7 @@ test('a node that the other one does not hear stops its groups, and takes none, 
 })
 
 test('a copy of a node, started beside it, runs no groups', async () => {
-  const [alpha, beta, copy] = [lab.node('alpha'), lab.node('beta'), lab.node('copy')]
+  const copy = lab.node('copy')
   const files = filesWith('bcast eth1')
   await startNodes(lab, [alpha, beta], files)
   cpSync(alpha.stateDir, copy.stateDir, { recursive: true })

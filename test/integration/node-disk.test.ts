@@ -13,8 +13,6 @@ import {
   leased,
   log,
   misbehave,
-  type NodeLab,
-  openNodes,
   peer,
   pidOf,
   powerLoss,
@@ -23,26 +21,21 @@ import {
   sleep,
   startDaemon,
   startNodes,
-  type TestNode,
   type,
   until,
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const haCf = `${leased}bcast eth0\nbcast eth1\nauto_failback off\nnode alpha beta\n`
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 let disk: HangingDisk
 const isPossible = existsSync('/dev/fuse') && existsSync('/dev/loop-control')
 if (!isPossible) console.error('NOT RUN: a state folder that hangs. This machine has no loop device or no FUSE.')
 
+useNodes()
 beforeAll(async () => {
   if (!isPossible) return
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
   disk = await hangingDisk(join(lab.dir, 'hanging'), 24 * 1024 * 1024)
   await runIn(alpha.host, ['sh', '-c', `mkfs.ext4 -qF ${disk.device} && mount ${disk.device} ${alpha.stateDir}`])
 })
@@ -52,7 +45,6 @@ afterAll(async () => {
   // The mounts end with the namespaces of the hosts.
   for (const node of [alpha, beta]) await powerLoss(lab, node)
   await disk.close()
-  await lab.close()
 })
 
 test.runIf(isPossible)('a hanging state folder is reported, and does not stop a new heartbeat process', async () => {

@@ -1,18 +1,15 @@
 /** Resource scripts that fail, hang or report a wrong result, and a full state folder. */
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { signal } from '../hosts/shell.ts'
 import {
   behave,
   calls,
-  clean,
   ended,
   forgetCalls,
   group,
   quickPair as haCf,
   logMark,
   misbehave,
-  type NodeLab,
-  openNodes,
   peer,
   pidOf,
   runIn,
@@ -27,18 +24,9 @@ import {
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
-
-beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-})
-afterAll(() => lab?.close())
-beforeEach(() => clean(lab))
+useNodes({ eachTest: 'clean hosts' })
 
 const startBoth = (haresources: string, condition = well): Promise<void> =>
   startNodes(lab, [alpha, beta], { haCf, haresources }, condition)

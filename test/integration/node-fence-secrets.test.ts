@@ -1,27 +1,16 @@
 /** The password of a power switch reaches the standard input of its program, and no other place. */
 import { readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { peek } from '../hosts/shell.ts'
-import {
-  configure,
-  log,
-  openNodes,
-  powerLoss,
-  quickPair,
-  runs,
-  startDaemon,
-  type,
-  until,
-  untilStatus,
-} from './nodeLab.ts'
+import { configure, log, powerLoss, quickPair, runs, startDaemon, type, until, untilStatus } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const canary = 'c4n4ry'
 
+useNodes()
+
 test('passwords are in no argument list, environment, log, record, message or status', async () => {
-  const lab = await openNodes(['alpha', 'beta'])
-  onTestFinished(lab.close)
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
   const at = (name: string): string => join(lab.dir, name)
   const read = (name: string): string => peek(at(name)) ?? ''
   // Each program that tandemd starts first copies the arguments and environments of all processes of its host.

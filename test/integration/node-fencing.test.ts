@@ -1,14 +1,12 @@
 /** Two nodes with power switches: a node takes over only from a node that is off. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeAll, beforeEach, expect, test } from 'vitest'
 import {
   clean,
   configure,
   ended,
   misbehave,
-  type NodeLab,
-  openNodes,
   peer,
   pidOf,
   powerLoss,
@@ -26,10 +24,8 @@ import {
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 let files: { readonly haCf: string; readonly haresources: string }
 
 /** The state of the plug of a node, which its power switch reports. */
@@ -41,10 +37,8 @@ const startOf = (node: TestNode): string => join(lab.dir, `${node.name}.start`)
 /** While this file exists, the power switches do not answer. */
 const silence = (): string => join(lab.dir, 'silence')
 
-beforeAll(async () => {
-  lab = await openNodes(['alpha', 'beta'])
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
+useNodes({ eachTest: 'clean hosts' })
+beforeAll(() => {
   const program = join(lab.dir, 'fence_lab')
   const lines = [
     '#!/bin/sh',
@@ -59,10 +53,7 @@ beforeAll(async () => {
   const fences = ['alpha', 'beta'].map(name => `fence ${name} ${program} plug=${name}\n`).join('')
   files = { haCf: `${quickPair}${fences}`, haresources: 'alpha svc::web\nbeta svc::db\n' }
 })
-afterAll(() => lab?.close())
 beforeEach(async () => {
-  await clean(lab)
-  await switchOn(lab)
   rmSync(silence(), { force: true })
   for (const node of [alpha, beta]) {
     writeFileSync(plugOf(node), 'on')

@@ -1,7 +1,7 @@
 /** Errors in the configuration files of one node. What runs keeps running, also after a restart of the daemon. */
 import { appendFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { peek, signal } from '../hosts/shell.ts'
 import {
   behave,
@@ -16,8 +16,6 @@ import {
   killAll,
   logMark,
   misbehave,
-  type NodeLab,
-  openNodes,
   peer,
   pidOf,
   powerLoss,
@@ -28,28 +26,18 @@ import {
   startDaemon,
   startNodes,
   status,
-  switchOn,
   type TestNode,
   type,
   until,
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const files = { haCf: quickPair.replace('initdead 8s', 'initdead 3s'), haresources: 'alpha svc::web\nbeta svc::db\n' }
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 
-beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-})
-afterAll(() => lab?.close())
+useNodes({ eachTest: 'clean hosts' })
 beforeEach(async () => {
-  await switchOn(lab)
-  await clean(lab)
   await startNodes(lab, [alpha, beta], files)
 })
 

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { spawnIn } from '../hosts/host.ts'
 import { signal } from '../hosts/shell.ts'
@@ -15,8 +15,6 @@ import {
   ip,
   leased,
   misbehave,
-  type NodeLab,
-  openNodes,
   pidOf,
   runIn,
   runs,
@@ -30,19 +28,12 @@ import {
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 let loopDevice: string | undefined
 
-beforeEach(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-})
-afterEach(async () => {
-  await lab?.close()
+useNodes({ eachTest: 'new hosts' })
+afterEach(() => {
   if (loopDevice !== undefined) execFileSync('losetup', ['-d', loopDevice])
   loopDevice = undefined
 })

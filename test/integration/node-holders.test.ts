@@ -11,8 +11,6 @@ import {
   group,
   killAll,
   log,
-  type NodeLab,
-  openNodes,
   powerLoss,
   runIn,
   runs,
@@ -22,6 +20,7 @@ import {
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const isPossible = existsSync('/dev/loop-control')
 if (!isPossible) console.error('NOT RUN: the holders of a file system. This machine has no loop device.')
@@ -30,9 +29,6 @@ const haCf =
   'keepalive 200ms\nwarntime 8s\ndeadtime 20s\ninitdead 40s\nbcast eth0\nauto_failback off\nnode alpha beta\n'
 const limitMs = 60_000
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 let device: string
 /** Has the mount point `data`, and other folders. It is shared, as / is under systemd. */
 let base: string
@@ -74,9 +70,8 @@ async function expectRefusal(text: string, node = alpha, words = ['move', 'db', 
 }
 
 describe.runIf(isPossible)('a planned move', { timeout: 180_000 }, () => {
+  useNodes()
   beforeAll(async () => {
-    lab = await openNodes()
-    ;[alpha, beta] = [lab.node('alpha'), lab.node('beta')]
     base = join(lab.dir, 'base')
     for (const name of ['data', 'other', 'merged', 'pins']) mkdirSync(join(base, name), { recursive: true })
     copyFileSync('/bin/sleep', join(base, 'sshd'))
@@ -97,7 +92,6 @@ describe.runIf(isPossible)('a planned move', { timeout: 180_000 }, () => {
   afterAll(async () => {
     for (const node of [alpha, beta]) await powerLoss(lab, node)
     execFileSync('losetup', ['-d', device])
-    await lab.close()
   })
 
   test('is refused for a private mount namespace: by each command, on each node', async () => {

@@ -3,12 +3,11 @@ import { randomBytes } from 'node:crypto'
 import { appendFileSync, statSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { inNetwork } from '../hosts/place.ts'
 import { run, signal } from '../hosts/shell.ts'
 import {
   calls,
-  clean,
   configure,
   ended,
   group,
@@ -16,8 +15,6 @@ import {
   impatient,
   key,
   logMark,
-  type NodeLab,
-  openNodes,
   peer,
   pidOf,
   powerLoss,
@@ -27,28 +24,17 @@ import {
   startDaemon,
   startNodes,
   status,
-  switchOn,
-  type TestNode,
   type,
   until,
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const haresources = 'alpha svc::web\nbeta svc::db\n'
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 
-beforeAll(async () => {
-  lab = await openNodes(['alpha', 'beta', 'mallory'])
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-})
-afterAll(() => lab?.close())
+useNodes({ names: ['alpha', 'beta', 'mallory'], eachTest: 'clean hosts' })
 beforeEach(async () => {
-  await clean(lab)
-  await switchOn(lab)
   await startNodes(lab, [alpha, beta], { haCf, haresources })
 })
 

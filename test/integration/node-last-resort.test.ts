@@ -1,7 +1,7 @@
 /** If the daemon cannot be started again, bin/last-resort stops all resources, and the other node takes over at once. */
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { peek, signal } from '../hosts/shell.ts'
 import {
   calls,
@@ -12,8 +12,6 @@ import {
   killAll,
   leased,
   misbehave,
-  type NodeLab,
-  openNodes,
   peer,
   pidOf,
   runIn,
@@ -25,17 +23,9 @@ import {
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
-
-beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-})
-afterAll(() => lab?.close())
+useNodes()
 
 /** Runs the real program with a fake systemctl that reports the daemon as failed. `answer`: the commands that do so. */
 function lastResort({ host, runDir }: TestNode, answer = 'echo failed'): Promise<string> {

@@ -1,9 +1,8 @@
 /** Normal operation of two nodes: cold start, orders, failback, restart of the daemons, and shutdown. */
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { signal, wake } from '../hosts/shell.ts'
 import {
   calls,
-  clean,
   configure,
   ended,
   forgetCalls,
@@ -13,8 +12,6 @@ import {
   log,
   logMark,
   misbehave,
-  type NodeLab,
-  openNodes,
   peer,
   pidOf,
   powerLoss,
@@ -24,25 +21,15 @@ import {
   sleep,
   startDaemon,
   status,
-  type TestNode,
   type,
   until,
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
-
-beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-})
-afterAll(() => lab?.close())
-beforeEach(async () => {
-  await clean(lab)
+useNodes({ eachTest: 'clean hosts' })
+beforeEach(() => {
   for (const node of [alpha, beta]) configure(node, { haCf, haresources: 'alpha svc::web\nbeta svc::db\n' })
 })
 

@@ -1,6 +1,6 @@
 /** Heartbeat links on hosts whose interfaces have other names, alternative names or labels, or have no carrier. */
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
@@ -9,8 +9,6 @@ import {
   ip,
   key,
   log,
-  type NodeLab,
-  openNodes,
   peer,
   port,
   quick,
@@ -21,17 +19,9 @@ import {
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
-
-beforeEach(async () => {
-  lab = await openNodes(['alpha', 'beta', 'gamma'])
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-})
-afterEach(() => lab?.close())
+useNodes({ names: ['alpha', 'beta', 'gamma'], eachTest: 'new hosts' })
 
 const limitMs = 20_000
 const files = (...links: string[]) => ({
@@ -171,7 +161,7 @@ test.each([
 ])('a cluster with %s on the same port is named as another cluster', async (_, lines, name) => {
   await start('bcast eth0')
   await untilStatus(alpha, 'all well', well, limitMs)
-  const stranger = { ...lab.node('gamma'), name }
+  const stranger = { ...gamma, name }
   const haCf = `${quick}bcast eth0\n${lines}\n`
   configure(stranger, { haCf, haresources: `${name} svc::db\n`, authkeys: key('6') })
   startDaemon(lab, stranger)

@@ -1,18 +1,15 @@
 /** Three nodes with a one-way cut: alpha hears beta, but beta does not hear alpha. */
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
-import { clean, ip, type NodeLab, openNodes, quick, startNodes, type, untilStatus } from './nodeLab.ts'
+import { ip, quick, startNodes, type, untilStatus } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-
+useNodes({ names: ['alpha', 'beta', 'gamma'] })
 beforeAll(async () => {
-  lab = await openNodes(['alpha', 'beta', 'gamma'])
-  await clean(lab)
   const ucasts = [1, 2, 3].map(n => `ucast eth1 10.78.0.${n}`).join('\n')
   const haCf = `${quick}${ucasts}\nauto_failback off\nnode alpha beta gamma\nspare alpha beta\n`
   await startNodes(lab, lab.nodes.values(), { haCf, haresources: 'gamma svc::web\n' })
 })
-afterAll(() => lab?.close())
 
 const showLinks = (name: string) => type(lab.node(name), 'status', '--links')
 
@@ -27,7 +24,7 @@ const problem = (code: string) => (seen: Status) => seen.problems.some(one => on
 
 test('nodes that hear both sides report a one-way cut, and the node that does not hear its peer reports a cut', async () => {
   // A wrong hardware address for beta: the datagrams of alpha leave, but do not arrive.
-  await ip(lab.node('alpha'), 'neigh replace 10.78.0.2 lladdr 02:00:00:00:00:99 dev eth1 nud permanent')
+  await ip(alpha, 'neigh replace 10.78.0.2 lladdr 02:00:00:00:00:99 dev eth1 nud permanent')
   for (const name of ['alpha', 'gamma']) {
     const seen = await untilStatus(lab.node(name), 'the one-way cut', problem('ONE-WAY'))
     expect(seen.problems.filter(({ code }) => code === 'ONE-WAY')).toMatchObject([
@@ -35,7 +32,7 @@ test('nodes that hear both sides report a one-way cut, and the node that does no
     ])
     expect(seen.hearing!.cuts).toMatchObject([{ kind: 'one-way', deaf: ['beta'], unheard: ['alpha'] }])
   }
-  const onBeta = await untilStatus(lab.node('beta'), 'the cut', problem('CUT'))
+  const onBeta = await untilStatus(beta, 'the cut', problem('CUT'))
   expect(onBeta.hearing!.cuts).toMatchObject([{ kind: 'untold', deaf: ['beta'], unheard: ['alpha'] }])
 })
 

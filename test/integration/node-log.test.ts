@@ -1,34 +1,16 @@
 /** The log files and the syslog messages, in the format of Heartbeat, where the directives of ha.cf send them. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { peek } from '../hosts/shell.ts'
-import {
-  clean,
-  configure,
-  leased,
-  type NodeLab,
-  openNodes,
-  peer,
-  startDaemon,
-  type TestNode,
-  type,
-  until,
-  untilStatus,
-  well,
-} from './nodeLab.ts'
+import { configure, leased, peer, startDaemon, type TestNode, type, until, untilStatus, well } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 const inDir = (node: TestNode, file: string): string => join(node.host.dir, file)
 const read = (node: TestNode, file: string): string => readFileSync(inDir(node, file), 'utf8')
 
+useNodes()
 beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-  await clean(lab)
   for (const node of [alpha, beta]) {
     const logging = ['logfile ha-log', 'debugfile ha-debug']
       .map(line => line.replace(' ', ` ${node.host.dir}/`))
@@ -47,7 +29,6 @@ beforeAll(async () => {
   }
   for (const node of [alpha, beta]) await untilStatus(node, 'all well', well)
 })
-afterAll(() => lab?.close())
 
 const line = /^[A-Z][a-z]{2} \d\d \d\d:\d\d:\d\d (alpha|beta) heartbeat: \[\d+\]: (debug|info|WARN|ERROR|CRIT): \S.*$/
 

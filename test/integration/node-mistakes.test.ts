@@ -2,7 +2,7 @@
 import { type ExecFileException, execFile } from 'node:child_process'
 import { chmodSync, copyFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { signal } from '../hosts/shell.ts'
 import {
   calls,
@@ -12,28 +12,21 @@ import {
   leased,
   log,
   logMark,
-  type NodeLab,
-  openNodes,
   pidOf,
   quick,
   runIn,
   runs,
   startDaemon,
   status,
-  type TestNode,
   type,
   untilStatus,
 } from './nodeLab.ts'
+import { alpha, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-
-beforeAll(async () => {
-  lab = await openNodes(['alpha'])
-  alpha = lab.node('alpha')
+useNodes({ names: ['alpha'] })
+beforeAll(() => {
   chmodSync(lab.dir, 0o755)
 })
-afterAll(() => lab?.close())
 
 interface Ended {
   readonly code: number

@@ -2,34 +2,18 @@
 import { spawnSync } from 'node:child_process'
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { peek } from '../hosts/shell.ts'
-import {
-  configure,
-  killAll,
-  logMark,
-  type NodeLab,
-  openNodes,
-  quickPair,
-  runIn,
-  startNodes,
-  type TestNode,
-  type,
-  until,
-  untilStatus,
-} from './nodeLab.ts'
+import { configure, killAll, logMark, quickPair, runIn, startNodes, type, until, untilStatus } from './nodeLab.ts'
+import { alpha, lab, useNodes } from './useNodes.ts'
 
 const haresources = 'alpha svc::web\n'
-let lab: NodeLab
-let alpha: TestNode
 
+useNodes()
 beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
   await startNodes(lab, lab.nodes.values(), { haCf: quickPair, haresources })
   for (const dir of [lab.dir, alpha.host.dir]) chmodSync(dir, 0o755)
 })
-afterAll(() => lab?.close())
 
 async function reload(more = ''): Promise<void> {
   configure(alpha, { haCf: `${quickPair}status_group daemon\n${more}`, haresources })

@@ -1,44 +1,29 @@
 /** A group that an operator has stopped stays stopped on all nodes, also after fail-over and restarts, until an operator starts it. */
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import {
   calls,
-  clean,
   configure,
   forgetCalls,
   group,
   impatient,
   killAll,
   misbehave,
-  type NodeLab,
-  openNodes,
   pidOf,
   quickPair,
   runs,
   serves,
   startDaemon,
-  type TestNode,
+  startNodes,
   type,
   until,
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
-
-beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-})
-afterAll(() => lab?.close())
+useNodes({ eachTest: 'clean hosts' })
 beforeEach(async () => {
-  await clean(lab)
-  for (const node of [alpha, beta])
-    configure(node, { haCf: impatient(quickPair), haresources: 'alpha svc::web\nbeta svc::db\n' })
-  for (const node of [alpha, beta]) startDaemon(lab, node)
-  for (const node of [alpha, beta]) await untilStatus(node, 'all well', well)
+  await startNodes(lab, [alpha, beta], { haCf: impatient(quickPair), haresources: 'alpha svc::web\nbeta svc::db\n' })
 })
 
 const halted = (name: string) => (status: Parameters<typeof group>[0]) => group(status, name).state === 'halted'

@@ -1,31 +1,29 @@
 /** The first release cannot read today's heartbeats, and takes over. The newer node must give way, but not to a recording. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { spawnIn } from '../hosts/host.ts'
 import { lacksRelease, withRelease } from '../released/releases.ts'
 import {
   calls,
-  clean,
   configure,
   hasAddress,
   killAll,
   logMark,
   type NodeLab,
-  openNodes,
   powerLoss,
   runs,
   serves,
   sleep,
   startDaemon,
   startNodes,
-  switchOn,
   type TestNode,
   type,
   until,
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const deadtimeMs = 6_000
 const address = '10.77.0.100'
@@ -50,22 +48,12 @@ setInterval(() => existsSync(dir + '/replay') && socket.send(recorded[sent++ % 1
 setTimeout(process.exit, 90_000)`
 
 describe.skipIf(lacksRelease('3e9415d7'))('beside a node of the first release', () => {
-  let lab: NodeLab
   let old: NodeLab
-  let alpha: TestNode
-  let beta: TestNode
 
-  beforeAll(async () => {
-    lab = await openNodes(['alpha', 'beta', 'client'])
+  useNodes({ names: ['alpha', 'beta', 'client'], eachTest: 'clean hosts' })
+  beforeAll(() => {
     old = withRelease(lab, '3e9415d7')
-    alpha = lab.node('alpha')
-    beta = lab.node('beta')
   })
-  beforeEach(async () => {
-    await switchOn(lab)
-    await clean(lab)
-  })
-  afterAll(() => lab.close())
 
   const holds = async (node: TestNode) => serves(node, 'web') || (await hasAddress(node, address))
   async function restart(node: TestNode, programs: NodeLab): Promise<void> {

@@ -1,16 +1,12 @@
 /** What `tandem status` prints can be pasted into a shell and into a ticket. */
 import { execFileSync } from 'node:child_process'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { configure, impatient, type NodeLab, openNodes, quickPair, startDaemon, type, untilStatus } from './nodeLab.ts'
+import { expect, test } from 'vitest'
+import { configure, impatient, quickPair, startDaemon, type, untilStatus } from './nodeLab.ts'
+import { alpha, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-beforeAll(async () => {
-  lab = await openNodes(['alpha'])
-})
-afterAll(() => lab.close())
+useNodes({ names: ['alpha'] })
 
 test('the command for a stopped group works in a shell, and shows no password', async () => {
-  const alpha = lab.node('alpha')
   const name = 'svc::a&b=2&password=s3cret'
   const is = (state: string) => untilStatus(alpha, state, ({ groups }) => groups[0]?.state === state, 30_000)
   configure(alpha, { haCf: impatient(quickPair), haresources: `alpha ${name}\n` })

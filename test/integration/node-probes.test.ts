@@ -4,29 +4,27 @@
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { beforeEach, expect, test, vi } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { spawnIn } from '../hosts/host.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { peek, run, sleep, until } from '../hosts/shell.ts'
 import {
   calls,
-  configure,
   group,
   log,
   misbehave,
-  type NodeLab,
-  openNodes,
   port,
   powerLoss,
   runIn,
   runs,
   serves,
-  startDaemon,
+  startNodes,
   type TestNode,
   type,
   untilStatus,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 vi.setConfig({ testTimeout: 180_000 })
 const limitMs = 30_000
@@ -34,14 +32,8 @@ const timing = 'keepalive 500ms\nwarntime 3\ndeadtime 6\ninitdead 30\nauto_failb
 const onLan = 'ucast eth1 10.78.0.1\nucast eth1 10.78.0.2\n'
 const onCable = 'ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\n'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
-
+useNodes({ eachTest: 'new hosts' })
 beforeEach(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
   const gateway = await lab.gateway()
   await atRouter(
     'echo 1 >/proc/sys/net/ipv4/ip_forward; for c in all br1; do echo 0 >/proc/sys/net/ipv4/conf/$c/send_redirects; done',
@@ -49,16 +41,13 @@ beforeEach(async () => {
   for (const node of [alpha, beta])
     await on(node, `ip route add default via ${gateway}; mount -t tmpfs tmpfs /usr/local/sbin`)
 })
-afterEach(() => lab.close())
 
 const on = (node: TestNode, script: string): Promise<string> => runIn(node.host, ['sh', '-ec', script])
 const atRouter = (script: string): Promise<string> => run(inNetwork(lab.lan, ['sh', '-ec', script]))
 
 async function start(links: string, resources = '10.78.0.100/24/eth1 svc::web', home = 'alpha'): Promise<void> {
   const files = { haCf: `${timing}${links}ping 10.78.0.254\n`, haresources: `${home} name=web ${resources}\n` }
-  for (const node of [alpha, beta]) configure(node, files)
-  for (const node of [alpha, beta]) startDaemon(lab, node)
-  for (const node of [alpha, beta]) await untilStatus(node, 'the start', runs('web', home), limitMs)
+  await startNodes(lab, [alpha, beta], files, runs('web', home))
 }
 
 async function writeHosts(node: TestNode, text: string): Promise<void> {

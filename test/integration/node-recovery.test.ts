@@ -1,18 +1,15 @@
 /** Resources that fail while they run: restart on the same node, move to the other node, and what status reports. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import {
   behave,
   calls,
-  clean,
   forgetCalls,
   group,
   quickPair as haCf,
   logMark,
   misbehave,
-  type NodeLab,
-  openNodes,
   runs,
   serves,
   startNodes,
@@ -23,18 +20,9 @@ import {
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
-
-beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-})
-afterAll(() => lab?.close())
-beforeEach(() => clean(lab))
+useNodes({ eachTest: 'clean hosts' })
 
 const haresources = 'alpha svc::db svc::web svc::extra\n'
 const frequentChecks = '[default]\nmonitor_interval = 1s\nmonitor_timeout = 1s\n'

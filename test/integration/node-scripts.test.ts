@@ -1,7 +1,7 @@
 /** Resource scripts that disappear while their resource runs: a package is removed, or a file is no longer executable. */
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { signal } from '../hosts/shell.ts'
 import {
@@ -10,8 +10,6 @@ import {
   ended,
   group,
   log,
-  type NodeLab,
-  openNodes,
   pidOf,
   quickPair,
   runIn,
@@ -24,17 +22,9 @@ import {
   type,
   untilStatus,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
-
-beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-})
-afterAll(() => lab?.close())
+useNodes()
 
 /** The folder with the resource scripts of Heartbeat or a copy of them; undefined if this machine has none. */
 const heartbeatScripts = process.env['TANDEM_HEARTBEAT_WRAPPERS']

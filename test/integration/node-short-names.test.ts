@@ -1,13 +1,11 @@
 /** A short name from agents.ini changes what people read, and nothing else. */
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import {
   calls,
   configure,
   group,
   logMark,
   misbehave,
-  type NodeLab,
-  openNodes,
   runs,
   startDaemon,
   type,
@@ -15,17 +13,13 @@ import {
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-beforeAll(async () => {
-  lab = await openNodes()
-})
-afterAll(() => lab?.close())
+useNodes()
 
 const limitMs = 60_000
 
 test('a name on one node restarts nothing, and shows in its status and its log', async () => {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
   const line = ['10.77.0.100/24/eth0', 'svc::web', 'svc::db']
   const haCf = 'keepalive 200ms\nwarntime 3s\ndeadtime 6s\ninitdead 60s\nbcast eth0\nnode alpha beta\n'
   for (const node of [alpha, beta]) configure(node, { haCf, haresources: `alpha name=shop ${line.join(' ')}\n` })

@@ -1,7 +1,7 @@
 /** A host outside the cluster has the same service address, for example a server that was replaced, or because of a typing error. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { signal } from '../hosts/shell.ts'
 import {
   ended,
@@ -9,8 +9,6 @@ import {
   ip,
   leased,
   logMark,
-  type NodeLab,
-  openNodes,
   pidOf,
   powerLoss,
   runs,
@@ -21,19 +19,17 @@ import {
   type TestNode,
   until,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const address = '10.77.0.100'
 const name = `${address}/24/eth0`
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 /** The host outside the cluster. */
 let outsider: TestNode
 let hardwareAddress: string
 
+useNodes({ names: ['alpha', 'beta', 'outsider'], eachTest: 'new hosts' })
 beforeEach(async () => {
-  lab = await openNodes(['alpha', 'beta', 'gamma'])
-  ;[alpha, beta, outsider] = [...lab.nodes.values()] as [TestNode, TestNode, TestNode]
+  outsider = lab.node('outsider')
   hardwareAddress = outsider.host.mac
   const links = ['ucast eth0 10.77.0.1', 'ucast eth0 10.77.0.2', 'ucast eth1 10.78.0.1', 'ucast eth1 10.78.0.2']
   const haCf = `${leased}${links.join('\n')}\nauto_failback off\nnode alpha beta\nping ${await lab.gateway()}\n`
@@ -41,7 +37,6 @@ beforeEach(async () => {
   // Until then every answer counts as that of alpha.
   await until('the hardware address of alpha', 20_000, () => existsSync(join(beta.runDir, 'peers/alpha.json')))
 })
-afterEach(() => lab?.close())
 
 /** Checks only once a second: on a busy machine, more load would delay the answers to the check of the silent node. */
 const untilTakenOver = (): Promise<void> =>

@@ -1,24 +1,11 @@
 /** Real daemons: the node that waits stops a second copy of a unit, and the group stays where it runs. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import {
-  configure,
-  type NodeLab,
-  openNodes,
-  runIn,
-  runs,
-  startDaemon,
-  type TestNode,
-  untilStatus,
-  well,
-} from './nodeLab.ts'
+import { expect, test } from 'vitest'
+import { configure, runIn, runs, startDaemon, type TestNode, untilStatus, well } from './nodeLab.ts'
+import { lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-beforeAll(async () => {
-  lab = await openNodes(['alpha', 'beta'])
-})
-afterAll(() => lab?.close())
+useNodes()
 
 /** The unit runs while /run/demo exists. */
 const systemctl = `#!/bin/sh

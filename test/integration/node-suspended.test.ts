@@ -1,13 +1,12 @@
 /** Disarmed fail-over and groups in maintenance. Heartbeats use eth0; the service address and the ping node are on eth1. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { signal, sleep } from '../hosts/shell.ts'
 import {
   behave,
   calls,
-  clean,
   configure,
   ended,
   forgetCalls,
@@ -18,8 +17,6 @@ import {
   leased,
   log,
   logMark,
-  type NodeLab,
-  openNodes,
   pidOf,
   powerLoss,
   powerOn,
@@ -28,31 +25,20 @@ import {
   startDaemon,
   startNodes,
   status,
-  switchOn,
-  type TestNode,
   type,
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 const vip = '10.78.0.100'
 const web = `IPaddr2::${vip}/24/eth1`
 const deadtimeMs = 4_000
 let haCf: string
 
-beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-})
-afterAll(() => lab?.close())
+useNodes({ eachTest: 'clean hosts' })
 
 beforeEach(async () => {
-  await switchOn(lab)
-  await clean(lab)
   const gateway = await lab.gateway()
   haCf = `${leased}ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nauto_failback off\nnode alpha beta\nping ${gateway}\n`
   for (const node of [alpha, beta]) {

@@ -1,7 +1,6 @@
 /** Three nodes with links of all kinds, and a group with three service addresses that have leases. */
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import {
-  clean,
   configure,
   group,
   hasAddress,
@@ -10,8 +9,6 @@ import {
   leased,
   log,
   logMark,
-  type NodeLab,
-  openNodes,
   peer,
   powerLoss,
   powerOn,
@@ -26,20 +23,15 @@ import {
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
 
 const addresses = ['10.77.0.110', '10.77.0.111', '2001:db8::10']
 const name = '10.77.0.110/24/eth0'
-let lab: NodeLab
 let nodes: readonly TestNode[]
-let alpha: TestNode
-let beta: TestNode
-let gamma: TestNode
 
+useNodes({ names: ['alpha', 'beta', 'gamma'] })
 beforeAll(async () => {
-  lab = await openNodes(['alpha', 'beta', 'gamma'])
   nodes = [...lab.nodes.values()]
-  ;[alpha, beta, gamma] = nodes as [TestNode, TestNode, TestNode]
-  await clean(lab)
   const ucasts = [1, 2, 3].flatMap(n => [`ucast eth1 10.78.0.${n}`, `ucast6 eth1 fd78::${n}`]).join('\n')
   const links = `bcast eth0\nmcast eth0 239.0.0.42 694 1 0\n${ucasts}\n`
   const haCf = `${leased}${links}auto_failback off\nnode alpha beta gamma\nspare beta gamma\n`
@@ -50,7 +42,6 @@ beforeAll(async () => {
   console.log((await type(beta, 'explain', name)).out)
   expect((await type(alpha, 'takeover')).code).toBe(0)
 })
-afterAll(() => lab?.close())
 
 const held = (node: TestNode): Promise<boolean[]> => Promise.all(addresses.map(address => hasAddress(node, address)))
 const all = [true, true, true]

@@ -1,40 +1,30 @@
 /** The peer dies while a node tries new keys. The trial must not cost the node its address. */
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { ask } from '../../src/cli/frame/client.ts'
 import {
   calls,
-  clean,
   configure,
   key,
   killAll,
   leased,
   logMark,
-  type NodeLab,
-  openNodes,
   powerLoss,
   sleep,
   startNodes,
-  switchOn,
   until,
   untilStatus,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const files = {
   haCf: `${leased}auto_failback off\nping 10.78.0.254\nucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nnode alpha beta\n`,
   haresources: 'alpha name=web 10.77.0.100/24/eth0 svc::web\n',
 }
-let lab: NodeLab
 
-beforeAll(async () => {
-  lab = await openNodes(['alpha', 'beta'])
-  await lab.gateway()
-})
-afterAll(() => lab.close())
+useNodes({ eachTest: 'clean hosts' })
+beforeAll(() => lab.gateway())
 
 test.each([0, 600])('the peer dies %i ms before a reload with another key, and the group runs on', async delayMs => {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
-  await switchOn(lab)
-  await clean(lab)
   await startNodes(lab, [alpha, beta], files)
   configure(alpha, { ...files, authkeys: `${key('5')}2 sha256 ${'6'.repeat(64)}\n` })
   const logged = logMark(alpha)
@@ -48,25 +38,23 @@ test.each([0, 600])('the peer dies %i ms before a reload with another key, and t
 
 /** Starts a pair with that ha.cf, and prepares a reload of alpha with these keys. Returns a function that reads its new log. */
 async function pairBefore(haCf: string, authkeys: string) {
-  await switchOn(lab)
-  await clean(lab)
-  await startNodes(lab, [lab.node('alpha'), lab.node('beta')], { ...files, haCf })
-  configure(lab.node('alpha'), { ...files, haCf, authkeys })
-  return logMark(lab.node('alpha'))
+  await startNodes(lab, [alpha, beta], { ...files, haCf })
+  configure(alpha, { ...files, haCf, authkeys })
+  return logMark(alpha)
 }
 
-const reload = () => ask(lab.node('alpha').runDir, { verb: 'reload' }, { timeoutMs: 30_000 })
+const reload = () => ask(alpha.runDir, { verb: 'reload' }, { timeoutMs: 30_000 })
 const withTimes = (times: string): string => files.haCf.replace(leased, `${times}initdead 20\n`)
 
 test('with a short deadtime, the peer dies as a reload with another key begins, and the group runs on', async () => {
   const logged = await pairBefore(withTimes('keepalive 1\nwarntime 3\ndeadtime 7\n'), key('6'))
   const answer = reload()
   await until('the trial', 10_000, () => /wrong signature|another key|authkeys/.test(logged()))
-  await killAll(lab.node('beta'))
+  await killAll(beta)
   expect(await answer).toMatchObject({ answer: { code: 0 } })
   await sleep(5_000) // longer than a lease
   expect(logged()).not.toMatch(/kernel removed|isolated/)
-  expect(calls(lab.node('alpha'))).toEqual(['start web'])
+  expect(calls(alpha)).toEqual(['start web'])
 })
 
 test.each([leased.replace(/initdead.*\n/, ''), 'keepalive 1\nwarntime 5\ndeadtime 10\n'])(
@@ -74,12 +62,12 @@ test.each([leased.replace(/initdead.*\n/, ''), 'keepalive 1\nwarntime 5\ndeadtim
   async times => {
     const logged = await pairBefore(withTimes(times), key('6'))
     await lab.cut('alpha', 'eth1')
-    await untilStatus(lab.node('alpha'), 'a dead ping node', ({ pings }) => pings?.[0]?.state !== 'up', 20_000)
+    await untilStatus(alpha, 'a dead ping node', ({ pings }) => pings?.[0]?.state !== 'up', 20_000)
     for (let nth = 0; nth < 3; nth++) expect(await reload()).toMatchObject({ answer: { code: 4 } })
-    configure(lab.node('alpha'), { authkeys: `${key('5')}2 sha256 ${'6'.repeat(64)}\n` })
+    configure(alpha, { authkeys: `${key('5')}2 sha256 ${'6'.repeat(64)}\n` })
     expect(await reload()).toMatchObject({ answer: { code: 0 } })
     await sleep(8_000) // longer than a lease
     expect(logged()).not.toMatch(/kernel removed|isolated|was paused/)
-    expect([calls(lab.node('alpha')), calls(lab.node('beta'))]).toEqual([['start web'], []])
+    expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
   },
 )

@@ -9,32 +9,25 @@ import {
   group,
   quickPair as haCf,
   log,
-  type NodeLab,
-  openNodes,
   powerLoss,
   runIn,
   runs,
   startDaemon,
   status,
-  type TestNode,
   type,
   until,
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 let disk: HangingDisk
 const isPossible = existsSync('/dev/fuse') && existsSync('/dev/loop-control')
 if (!isPossible) console.error('NOT RUN: an umount that hangs. This machine has no loop device or no FUSE.')
 
+useNodes()
 beforeAll(async () => {
   if (!isPossible) return
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
   disk = await hangingDisk(join(lab.dir, 'hanging'), 24 * 1024 * 1024)
   execFileSync('mkfs.ext4', ['-q', '-F', disk.device], { stdio: 'pipe' })
 })
@@ -44,7 +37,6 @@ afterAll(async () => {
   // The mounts end with the namespaces of the hosts.
   for (const node of [alpha, beta]) await powerLoss(lab, node)
   await disk.close()
-  await lab.close()
 })
 
 test.runIf(isPossible)('a hanging umount is ended at its time limit, and blocks only its own group', async () => {

@@ -1,34 +1,14 @@
 /** A node that is not ready to start a group: its peer knows that, and no order stops the running group for it. */
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import {
-  configure,
-  group,
-  hasAddress,
-  ip,
-  type NodeLab,
-  openNodes,
-  quickPair,
-  startDaemon,
-  type TestNode,
-  type,
-  untilStatus,
-  well,
-} from './nodeLab.ts'
+import { beforeAll, expect, test } from 'vitest'
+import { group, hasAddress, ip, quickPair, startNodes, type, untilStatus, well } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 const address = 'IPaddr2::10.78.0.99/24/eth1'
 
+useNodes()
 beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-  for (const node of [alpha, beta]) configure(node, { haCf: quickPair, haresources: `alpha ${address}\n` })
-  for (const node of [alpha, beta]) startDaemon(lab, node)
-  for (const node of [alpha, beta]) await untilStatus(node, 'all well', well)
+  await startNodes(lab, [alpha, beta], { haCf: quickPair, haresources: `alpha ${address}\n` })
 })
-afterAll(() => lab?.close())
 
 test('a takeover to a node that is not ready is refused without stopping the group, and works after the repair', async () => {
   await ip(beta, 'link set eth1 down')

@@ -1,13 +1,11 @@
 /** A third node that only votes: it lacks the scripts and the systemd that the groups of the other nodes need. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import {
   calls,
   configure,
   group,
-  type NodeLab,
-  openNodes,
   peer,
   powerLoss,
   quick,
@@ -21,17 +19,9 @@ import {
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
-let gamma: TestNode
-
-beforeAll(async () => {
-  lab = await openNodes(['alpha', 'beta', 'gamma'])
-  ;[alpha, beta, gamma] = [...lab.nodes.values()] as [TestNode, TestNode, TestNode]
-})
-afterAll(() => lab?.close())
+useNodes({ names: ['alpha', 'beta', 'gamma'] })
 
 const name = 'svc::web'
 const unit = '[Service]\nExecStart=/bin/true\n'

@@ -1,18 +1,15 @@
 /** The commands explain, timeline and history, after a crash, after an order, after a restart, and without a daemon. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import type { Explanation } from '../../src/features/history/explain.ts'
 import type { HistoryRecord } from '../../src/protocol/record.ts'
 import type { Timeline } from '../../src/protocol/timeline.ts'
 import { signal } from '../hosts/shell.ts'
 import {
-  clean,
   ended,
   quickPair as haCf,
   killAll,
-  type NodeLab,
-  openNodes,
   pidOf,
   powerLoss,
   runIn,
@@ -20,28 +17,18 @@ import {
   type Said,
   startDaemon,
   startNodes,
-  switchOn,
   type TestNode,
   type,
   until,
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const address = 'IPaddr2::10.77.0.101/24/eth0'
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 
-beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-})
-afterAll(() => lab?.close())
+useNodes({ eachTest: 'clean hosts' })
 beforeEach(async () => {
-  await clean(lab)
-  await switchOn(lab)
   await startNodes(lab, [alpha, beta], { haCf, haresources: `alpha ${address} svc::web\nbeta svc::db\n` })
 })
 

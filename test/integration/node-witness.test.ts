@@ -1,13 +1,10 @@
 /** Two nodes and a witness, which has no haresources and no scripts. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import {
-  clean,
   configure,
   hasAddress,
-  type NodeLab,
-  openNodes,
   powerLoss,
   powerOn,
   runs,
@@ -19,20 +16,15 @@ import {
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
 
 const address = '10.77.0.110'
 const name = `${address}/24/eth0`
 const haCf =
   'keepalive 500ms\nwarntime 3s\ndeadtime 8s\ninitdead 12s\nbcast eth0\nauto_failback off\nnode alpha beta\nwitness gamma\n'
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
-let gamma: TestNode
 
+useNodes({ names: ['alpha', 'beta', 'gamma'] })
 beforeAll(async () => {
-  lab = await openNodes(['alpha', 'beta', 'gamma'])
-  ;[alpha, beta, gamma] = [...lab.nodes.values()] as [TestNode, TestNode, TestNode]
-  await clean(lab)
   for (const node of [alpha, beta]) configure(node, { haCf, haresources: `alpha ${name} svc::web\n` })
   configure(gamma, { haCf })
   for (const file of ['haresources', 'resource.d'])
@@ -40,7 +32,6 @@ beforeAll(async () => {
   for (const node of [alpha, beta, gamma]) startDaemon(lab, node)
   for (const node of [alpha, beta, gamma]) await untilStatus(node, 'the start', well, 60_000)
 }, 120_000)
-afterAll(() => lab?.close())
 
 async function boot(node: TestNode): Promise<void> {
   await powerOn(node)

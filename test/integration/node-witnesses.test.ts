@@ -1,19 +1,9 @@
 /** One host is the witness of two pairs, with the same address and port. It runs the command of tandem-witness@.service twice. */
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { onTestFinished, test } from 'vitest'
-import {
-  configure,
-  key,
-  leased,
-  openNodes,
-  powerLoss,
-  runs,
-  startDaemon,
-  type TestNode,
-  untilStatus,
-  well,
-} from './nodeLab.ts'
+import { test } from 'vitest'
+import { configure, key, leased, powerLoss, runs, startDaemon, type TestNode, untilStatus, well } from './nodeLab.ts'
+import { gamma, lab, useNodes } from './useNodes.ts'
 
 const unit = readFileSync('debian/tandem-witness@.service', 'utf8')
 
@@ -27,13 +17,13 @@ function instance(node: TestNode, name: string): TestNode {
   return { ...node, configDir: folder('config'), stateDir: folder('state'), runDir: folder('run') }
 }
 
+useNodes({ names: ['web1', 'web2', 'db1', 'db2', 'gamma'] })
+
 test('the active nodes of both pairs lose their power: the witness gives its vote in each', {
   timeout: 120_000,
 }, async () => {
-  const lab = await openNodes(['web1', 'web2', 'db1', 'db2', 'gamma'])
-  onTestFinished(lab.close)
   const pairs = ['web', 'db'].map((name, at) => {
-    const [active, waiting, witness] = [lab.node(`${name}1`), lab.node(`${name}2`), instance(lab.node('gamma'), name)]
+    const [active, waiting, witness] = [lab.node(`${name}1`), lab.node(`${name}2`), instance(gamma, name)]
     const all = [active, waiting, witness]
     const times = leased.replace(/initdead .*/, 'initdead 30s')
     const haCf = `${times}node ${name}1 ${name}2\nwitness gamma\nucast eth0 ${all.map(({ host }) => host.address).join(' ')}\n`

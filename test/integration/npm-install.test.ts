@@ -14,19 +14,8 @@ import { dirname, join, resolve } from 'node:path'
 import { execa } from 'execa'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { spawnIn } from '../hosts/host.ts'
-import {
-  configure,
-  type NodeLab,
-  openNodes,
-  powerLoss,
-  runIn,
-  runs,
-  serves,
-  switchOn,
-  until,
-  untilStatus,
-  well,
-} from './nodeLab.ts'
+import { configure, powerLoss, runIn, runs, serves, switchOn, until, untilStatus, well } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const patienceMs = 600_000
 /** Without the settings of this checkout, which npm passes on to the test. Others, such as the registry, stay. */
@@ -42,8 +31,8 @@ const install = (cwd: string, ...words: string[]): Promise<string> =>
 
 let folder: string
 let source: string
-let lab: NodeLab
 
+useNodes()
 beforeAll(async () => {
   // Not in /tmp, which the units of systemd cannot see.
   folder = mkdtempSync('/var/cache/tandem-npm-')
@@ -56,7 +45,6 @@ beforeAll(async () => {
   await run(source, 'git', 'add', '.')
   await run(source, 'git', '-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '-qm', 'all files')
   symlinkSync(resolve('node_modules'), join(source, 'node_modules'))
-  lab = await openNodes()
 
   mkdirSync(join(folder, 'git'))
   writeFileSync(join(folder, 'git/package.json'), '{}')
@@ -67,10 +55,7 @@ beforeAll(async () => {
   await Promise.all([fromTarball(), install(join(folder, 'git'), `git+file://${source}`)])
 }, patienceMs)
 
-afterAll(async () => {
-  await lab?.close()
-  rmSync(folder, { recursive: true, force: true })
-}, patienceMs)
+afterAll(() => rmSync(folder, { recursive: true, force: true }), patienceMs)
 
 const ways = {
   tarball: { bin: 'tarball/bin', home: 'tarball/lib/node_modules/tandem' },
@@ -101,8 +86,8 @@ describe.each(['tarball', 'git URL'] as const)('from a %s', way => {
 
 test('each of the two takes over from the other, and serves the page', { timeout: patienceMs }, async () => {
   const pair = [
-    { node: lab.node('alpha'), way: 'tarball' },
-    { node: lab.node('beta'), way: 'git URL' },
+    { node: alpha, way: 'tarball' },
+    { node: beta, way: 'git URL' },
   ] as const
   type Member = (typeof pair)[number]
   const PATH = `PATH=${dirname(process.execPath)}:/usr/sbin:/usr/bin:/sbin:/bin`

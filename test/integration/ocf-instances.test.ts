@@ -1,7 +1,7 @@
 /** What OCF agents are told by real daemons: instance names, also across an upgrade, and whether a check is a probe. */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { peek, signal } from '../hosts/shell.ts'
 import { lacksRelease, releases, withRelease } from '../released/releases.ts'
 import {
@@ -10,7 +10,6 @@ import {
   ended,
   killAll,
   type NodeLab,
-  openNodes,
   pidOf,
   powerLoss,
   runIn,
@@ -22,6 +21,7 @@ import {
   until,
   untilStatus,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const hasAgent = existsSync('/usr/lib/ocf/resource.d/heartbeat/anything')
 if (!hasAgent) console.warn('NOT TESTED: the instance names of OCF agents; type: apt-get install resource-agents')
@@ -31,23 +31,17 @@ const haCf = 'keepalive 200ms\nwarntime 3s\ndeadtime 6s\ninitdead 60s\nbcast eth
 const shortName = /^anything_[0-9a-f]{10}$/
 const longName = /^ocf_heartbeat_anything_.*hunter2/
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 let resource: string
 
+useNodes()
 /** The program that `anything` starts, and a hook that notes each check of it. /run is private to each node. */
-beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
+beforeAll(() => {
   const [service, hook] = [join(lab.dir, 'service'), join(lab.dir, 'hook')]
   writeFileSync(service, '#!/bin/sh\nexec sleep 7654\n', { mode: 0o755 })
   const line = '$OCF_RESKEY_CRM_meta_name $OCF_RESOURCE_INSTANCE $OCF_RESKEY_CRM_meta_interval'
   writeFileSync(hook, `#!/bin/sh\necho "${line}" >>/run/checks\n`, { mode: 0o755 })
   resource = `ocf::heartbeat:anything::binfile=${service}::monitor_hook=${hook}::cmdline_options=hunter2`
 })
-afterAll(() => lab?.close())
 beforeEach(async () => {
   for (const node of [alpha, beta]) if (node.host.power) await powerLoss(lab, node)
   await switchOn(lab)

@@ -3,19 +3,15 @@
  * their own test: npm run test:mysql -- --only nodes,four-nodes.
  */
 import { readFileSync } from 'node:fs'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { group, type NodeLab, openNodes, powerLoss, runs, startNodes, status, untilStatus } from './nodeLab.ts'
+import { expect, test } from 'vitest'
+import { group, powerLoss, runs, startNodes, status, untilStatus } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const recipe = (path: string): string => readFileSync(new URL(`../../etc-examples/${path}`, import.meta.url), 'utf8')
 
-let lab: NodeLab
-beforeAll(async () => {
-  lab = await openNodes()
-})
-afterAll(() => lab?.close())
+useNodes()
 
 test('recipe address-only: the address moves to the other node when its node loses power', async () => {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
   const haCf = recipe('address-only/ha.cf').replace('ping 10.0.0.254', `ping ${await lab.gateway()}`)
   const haresources = recipe('address-only/haresources').replace('10.0.0.100', '10.77.0.100')
   await startNodes(lab, [alpha, beta], { haCf, haresources })

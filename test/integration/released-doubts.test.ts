@@ -1,7 +1,7 @@
 /** Files with doubtful lines mean the same to the release d90248b0 and to the present code. */
 import { symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { readSettings } from '../../src/config/readSettings.ts'
 import type { Settings } from '../../src/config/settings.ts'
 import type { Status } from '../../src/protocol/status.ts'
@@ -16,8 +16,6 @@ import {
   configure,
   ended,
   key,
-  type NodeLab,
-  openNodes,
   peer,
   pidOf,
   runs,
@@ -26,18 +24,17 @@ import {
   type,
   untilStatus,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const release = 'd90248b0'
 const limitMs = 60_000
 
 describe.skipIf(lacksRelease(release))(`as ${release}`, () => {
-  let lab: NodeLab
   let readAsReleased: typeof readSettings
+  useNodes()
   beforeAll(async () => {
     readAsReleased = (await import(join(builtRelease(release), 'src/config/readSettings.ts'))).readSettings
-    lab = await openNodes()
   }, 300_000)
-  afterAll(() => lab.close())
 
   const meaningOf = ({ configDigest, groupsDigest, keys, groups, timing, fences, respawn, clusterName }: Settings) => [
     ...[configDigest, groupsDigest, keys, groups, timing, fences, respawn, clusterName],
@@ -69,7 +66,6 @@ describe.skipIf(lacksRelease(release))(`as ${release}`, () => {
     }
 
     test('a mixed pair agrees; the files survive an upgrade and a restart, but no reload', async () => {
-      const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
       for (const node of [alpha, beta]) configureDoubtful(node)
       startDaemon(withRelease(lab, release), alpha)
       startDaemon(lab, beta)
@@ -95,7 +91,6 @@ describe.skipIf(lacksRelease(release))(`as ${release}`, () => {
     }, 240_000)
 
     test('files from Windows agree with plain ones on the released node', async () => {
-      const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
       const texts = { 'ha.cf': haCf.replace('10,8', '8'), haresources: 'alpha svc::web\n', authkeys: key('5') }
       for (const node of [alpha, beta]) configure(node, { haCf: texts['ha.cf'], haresources: texts.haresources })
       const encode = encodings['UTF-16LE with a byte order mark']!

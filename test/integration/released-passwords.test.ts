@@ -11,24 +11,21 @@ import { readSettings } from '../../src/config/readSettings.ts'
 import type { Status } from '../../src/protocol/status.ts'
 import { anyHost, filesOf } from '../config/reading.ts'
 import { builtRelease, lacksRelease, withRelease } from '../released/releases.ts'
-import { clean, configure, type NodeLab, openNodes, runs, startDaemon, type, untilStatus } from './nodeLab.ts'
+import { clean, configure, runs, startDaemon, type, untilStatus } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const release = 'd90248b0'
 
 describe.skipIf(lacksRelease(release))(`passwords as in ${release}`, { timeout: 240_000 }, () => {
-  let lab: NodeLab
   let dir = ''
   let released: { readSettings: typeof readSettings; readCredentials: typeof readCredentials }
+  useNodes()
   beforeAll(async () => {
     const source = (path: string) => import(join(builtRelease(release), 'src', path))
     released = { ...(await source('config/readSettings.ts')), ...(await source('agents/mysqlrole/credentials.ts')) }
     dir = mkdtempSync(join(tmpdir(), 'tandem-passwords-'))
-    lab = await openNodes()
   }, 300_000)
-  afterAll(async () => {
-    rmSync(dir, { recursive: true })
-    await lab.close()
-  })
+  afterAll(() => rmSync(dir, { recursive: true }))
 
   const written = fc.string({ unit: fc.constantFrom(...'aà""\'#; \\s=“–\u200b\u00a0'), maxLength: 10 })
   const seeded = { seed: 1, numRuns: 100 }
@@ -66,7 +63,6 @@ describe.skipIf(lacksRelease(release))(`passwords as in ${release}`, { timeout: 
 
   test('a released and a new daemon start with doubtful lines; the new one warns, and refuses a reload', async () => {
     await clean(lab)
-    const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
     const optionFile = join(dir, 'doubtful.cnf')
     writeFileSync(optionFile, '[client]\npassword = hush#hush\n', { mode: 0o600 })
     const agentsIni = `[mysqlwait::127.0.0.1:1]\npassword = “hush”\n[mysqlwait::127.0.0.1:2]\ncredentials = ${optionFile}\n`

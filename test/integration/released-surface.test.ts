@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { peek } from '../hosts/shell.ts'
 import { fieldsIn } from '../released/fieldsIn.ts'
 import { builtRelease, lacksRelease, releases, withRelease } from '../released/releases.ts'
@@ -12,7 +12,6 @@ import {
   clean,
   configure,
   type NodeLab,
-  openNodes,
   powerLoss,
   runs,
   startDaemon,
@@ -21,16 +20,12 @@ import {
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-beforeAll(async () => {
-  lab = await openNodes()
-})
-afterAll(() => lab.close())
+useNodes()
 
 /** The exit codes, JSON fields, metrics and labels that a real pair gives before and after a fail-over. */
 async function answersOf(programs: NodeLab, hasMetrics: boolean): Promise<string[]> {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
   const lines: string[] = []
   function note(when: string, call: string): void {
     const [called, ...words] = call.split(' ')

@@ -1,13 +1,12 @@
 /** Upgrades from the real daemons of each release, and pairs of a node of the latest release with one of the present code. */
 import { cpSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { signal } from '../hosts/shell.ts'
 import { lacksRelease, releases, withRelease } from '../released/releases.ts'
 import { files, limitMs, order, playBadDay, timing } from '../released/scenario.ts'
 import {
   calls,
-  clean,
   configure,
   ended,
   forgetCalls,
@@ -15,7 +14,6 @@ import {
   hasAddress,
   logMark,
   type NodeLab,
-  openNodes,
   pidOf,
   powerLoss,
   runs,
@@ -27,20 +25,9 @@ import {
   untilStatus,
   well,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
-beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
-})
-afterAll(() => lab.close())
-beforeEach(async () => {
-  await switchOn(lab)
-  await clean(lab)
-})
+useNodes({ eachTest: 'clean hosts' })
 
 /** As `systemctl restart tandemd`: the resources and the heartbeat process run on. */
 async function restartManager(programs: NodeLab, node: TestNode): Promise<void> {

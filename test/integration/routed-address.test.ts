@@ -11,8 +11,6 @@ import {
   forgetCalls,
   group,
   hasAddress,
-  type NodeLab,
-  openNodes,
   peer,
   port,
   powerLoss,
@@ -24,16 +22,14 @@ import {
   until,
   untilStatus,
 } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const address = '203.0.113.10'
 const token = 't0ken-of-the-test'
 const limitMs = 90_000
 const example = (name: string): string => join('etc-examples/routed-address', name)
 
-let lab: NodeLab
 let provider: Started | undefined
-let alpha: TestNode
-let beta: TestNode
 
 const set = (name: 'fault' | 'server' | 'requests', text: string): void =>
   writeFileSync(join(lab.dir, 'api', name), text)
@@ -71,10 +67,8 @@ async function script(action: string): Promise<string> {
   return output.trim().replaceAll('\n', ' ')
 }
 
+useNodes()
 beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
   await atRouter(`ip addr add 10.77.0.254/24 dev br0; cd /proc/sys/net/ipv4
     echo 1 >ip_forward; echo 0 >conf/all/send_redirects; echo 0 >conf/br0/send_redirects`)
   for (const node of [alpha, beta]) {
@@ -95,7 +89,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   if (provider !== undefined) await endInput(provider.process)
-  await lab?.close()
 })
 
 // Each test goes on from the one before, so a second attempt would prove nothing.

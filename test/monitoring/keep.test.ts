@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import type { PeerRequest } from '../../src/agents/keep/requests.ts'
 import type { Stamp } from '../../src/resources/keptCopy.ts'
 import { peek, signal } from '../hosts/shell.ts'
@@ -12,8 +12,6 @@ import {
   ended,
   group,
   log,
-  type NodeLab,
-  openNodes,
   pidOf,
   powerLoss,
   runIn,
@@ -26,6 +24,7 @@ import {
   until,
   untilStatus,
 } from '../integration/nodeLab.ts'
+import { alpha, gamma, lab, useNodes } from '../integration/useNodes.ts'
 import { isLong, rounds } from '../size.ts'
 import { bootKeepHost, keepIn, onDisk, setUpKeep, whyNoKeep } from './keepHosts.ts'
 
@@ -56,7 +55,6 @@ status) if [ -e /run/writer ]; then echo running; else echo stopped; fi ;;
 esac
 `
 
-let lab: NodeLab
 const nodes = (): TestNode[] => [...lab.nodes.values()]
 const others = (node: TestNode): TestNode[] => nodes().filter(one => one !== node)
 const inFolder = (node: TestNode, name: string): string | undefined => peek(onDisk(node, `${folder}/${name}`))
@@ -118,21 +116,19 @@ const offer = (stamp: Stamp, words: string): string =>
   `rsync -rlp -e "$ssh" --rsync-path='${command({ verb: 'offer', stamp })}' ${words}`
 
 describe.skipIf(whyNoKeep)(`keep ${whyNoKeep ?? 'on three nodes'}`, { timeout: 120_000 }, () => {
+  useNodes({ names: ['alpha', 'beta', 'gamma'] })
   beforeAll(async () => {
-    lab = await openNodes(['alpha', 'beta', 'gamma'])
     for (const node of nodes()) {
       configure(node, files)
       writeFileSync(join(node.configDir, 'resource.d/writer'), writer, { mode: 0o755 })
     }
     await setUpKeep(lab)
-    await shell(lab.node('alpha'), `mkdir ${folder}; echo precious >${folder}/leases`)
-    await shell(lab.node('gamma'), `mkdir ${folder}; echo mine >${folder}/foreign`)
+    await shell(alpha, `mkdir ${folder}; echo precious >${folder}/leases`)
+    await shell(gamma, `mkdir ${folder}; echo mine >${folder}/foreign`)
     for (const node of nodes()) startDaemon(lab, node)
   }, 120_000)
-  afterAll(() => lab?.close())
 
   test('a folder that keep did not create is not replaced, and status says what to do', async () => {
-    const [alpha, gamma] = [lab.node('alpha'), lab.node('gamma')]
     const says = /copying to gamma fails: .* mv \/srv\/state \/srv\/state.old/
     const now = await untilStatus(
       alpha,

@@ -1,13 +1,11 @@
 /** `keep::FOLDER` on a pair: the setup, and what happens when ssh fails. Only in the long form. The tests run in order. */
 import { appendFileSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { peek, run } from '../hosts/shell.ts'
 import {
   configure,
   log,
-  type NodeLab,
-  openNodes,
   powerLoss,
   powerOn,
   runIn,
@@ -18,6 +16,7 @@ import {
   until,
   untilStatus,
 } from '../integration/nodeLab.ts'
+import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
 import { isLong } from '../size.ts'
 import { bootKeepHost, installSshd, keepIn, keyOptions, onDisk, whyNoKeep } from './keepHosts.ts'
 
@@ -27,9 +26,6 @@ const haCf =
 const haresources = `alpha name=app keep::${folder} svc::web\n`
 const limitMs = 60_000
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 const write = (node: TestNode, text: string): void => writeFileSync(onDisk(node, `${folder}/f`), text)
 const read = (node: TestNode, from = folder): string | undefined => peek(onDisk(node, `${from}/f`))
 const arrives = (node: TestNode, text: string) => until(`"${text}" on ${node.name}`, limitMs, () => read(node) === text)
@@ -62,13 +58,11 @@ async function allowRootLogin(): Promise<void> {
 }
 
 describe.skipIf(whyNoKeep || !isLong)(`keep ${whyNoKeep ?? 'on a pair (long form)'}`, { timeout: 240_000 }, () => {
+  useNodes()
   beforeAll(async () => {
-    lab = await openNodes()
-    ;[alpha, beta] = [lab.node('alpha'), lab.node('beta')]
     for (const node of [alpha, beta]) configure(node, { haCf, haresources })
     await installSshd(lab)
   }, 120_000)
-  afterAll(() => lab?.close())
 
   test('the agent follows the rules for agents', async () => {
     const words = `agent test keep::/srv/trial --config-dir ${alpha.configDir}`

@@ -3,23 +3,13 @@
  * It replaces only what receives the messages: sendmail and the push server write them to files.
  */
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { processesOf, spawnIn } from '../hosts/host.ts'
 import { ownSystem, put, shell, startSshd } from '../hosts/ownSystem.ts'
 import { nowMs, peek, signal, wake } from '../hosts/shell.ts'
 import { spread } from '../hosts/stats.ts'
-import {
-  behave,
-  misbehave,
-  type NodeLab,
-  openNodes,
-  powerLoss,
-  sleep,
-  startNodes,
-  type TestNode,
-  type,
-  until,
-} from '../integration/nodeLab.ts'
+import { behave, misbehave, powerLoss, sleep, startNodes, type TestNode, type, until } from '../integration/nodeLab.ts'
+import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
 import { isLong, rounds } from '../size.ts'
 import { commandsOfStep, recipeFolder } from './recipeHost.ts'
 
@@ -69,9 +59,6 @@ use IO::Socket::INET;
 my $server = IO::Socket::INET->new(LocalPort => 80, Listen => 9) or die $@;
 while (my $client = $server->accept) { while (<$client>) { last if /^\r?$/ } print $client "HTTP/1.0 200 OK\r\n\r\nfine\n" }`
 
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 let mona: TestNode
 let monb: TestNode
 let folder: string
@@ -136,9 +123,10 @@ async function measure(what: string, promisedS: number, round: () => Promise<num
 }
 
 describe.skipIf(missing)(`recipe two-mons${missing ? ` (skipped: ${missing} is not installed)` : ''}`, () => {
+  useNodes({ names })
   beforeAll(async () => {
-    lab = await openNodes(names)
-    ;[alpha, beta, mona, monb] = names.map(lab.node) as [TestNode, TestNode, TestNode, TestNode]
+    mona = lab.node('mona')
+    monb = lab.node('monb')
     folder = `${lab.dir}/recipe`
     cpSync(recipeFolder('two-mons'), folder, { recursive: true })
     const edit = (file: string, change: (text: string) => string): void =>
@@ -158,7 +146,6 @@ describe.skipIf(missing)(`recipe two-mons${missing ? ` (skipped: ${missing} is n
     expect(await Promise.all([mona, monb].map(node => follow(node, 6)))).toEqual(['all well\n', 'all well\n'])
     for (const node of [mona, monb]) startMon(node)
   }, 120_000)
-  afterAll(() => lab?.close())
 
   test('the ssh key reads the status and does nothing else', async () => {
     const ssh = 'runuser -u mon -- ssh -i /var/lib/mon/.ssh/tandem -l tandem-status'

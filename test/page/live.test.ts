@@ -5,17 +5,15 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import {
   killAll,
   misbehave,
-  type NodeLab,
-  openNodes,
   powerLoss,
   startDaemon,
   startNodes,
-  type TestNode,
   type,
   until,
   untilStatus,
   well,
 } from '../integration/nodeLab.ts'
+import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
 import { isLong, rounds } from '../size.ts'
 import { hasChromium, type Tab, useChromium } from './chromium.ts'
 import { schemaErrors } from './schema.ts'
@@ -28,17 +26,12 @@ const deadtimeS = isLong ? 7 : 4
 
 describe.skipIf(!hasChromium)('the page of beta', { retry: 0 }, () => {
   const open = useChromium()
-  let lab: NodeLab
-  let alpha: TestNode
-  let beta: TestNode
   let server: PageServer
   let tab: Tab
   const setPlug = (name: string, state: string): void => writeFileSync(join(lab.dir, `${name}.plug`), state)
 
+  useNodes()
   beforeAll(async () => {
-    lab = await openNodes()
-    alpha = lab.node('alpha')
-    beta = lab.node('beta')
     // A power switch that reports "off" only when the test says so.
     const fence = `#!/bin/sh
       while read -r line; do export "$line"; done; cd ${lab.dir}
@@ -55,10 +48,7 @@ describe.skipIf(!hasChromium)('the page of beta', { retry: 0 }, () => {
     server = await startServer(beta.runDir)
     tab = await open(server.url)
   })
-  afterAll(async () => {
-    await server?.close()
-    await lab?.close()
-  })
+  afterAll(() => server?.close())
 
   /** Times change between two readings, and the page leaves out punctuation that its columns replace. */
   const words = (text: string): string =>

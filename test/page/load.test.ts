@@ -1,18 +1,9 @@
 /** What the page costs a real pair: with twenty open pages, with none, and under an attack. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import {
-  type NodeLab,
-  openNodes,
-  peer,
-  pidOf,
-  sleep,
-  startNodes,
-  status,
-  type TestNode,
-  type,
-} from '../integration/nodeLab.ts'
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { peer, pidOf, sleep, startNodes, status, type } from '../integration/nodeLab.ts'
+import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
 import { isLong } from '../size.ts'
 import { hasChromium, useChromium } from './chromium.ts'
 import { cpuMsOf, get, memoryOf, openStream, type PageServer, startCommand, startServer } from './server.ts'
@@ -22,17 +13,13 @@ import { median, spread, untilTitle } from './statusView.ts'
 const keepaliveMs = 200
 const haCf = `keepalive ${keepaliveMs}ms\nwarntime 2\ndeadtime 6\ninitdead 12\nucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nbcast eth1\nauto_failback off\nnode alpha beta\n`
 
-let lab: NodeLab
-let alpha: TestNode
+useNodes()
 beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
   await startNodes(lab, lab.nodes.values(), {
     haCf,
     haresources: 'alpha name=web svc::web 10.77.0.100/24/eth0\nbeta svc::db\n',
   })
 })
-afterAll(() => lab?.close())
 
 /** The share of a core that each process uses during this time, in per cent. */
 async function cpuShares(pids: readonly number[], ms: number): Promise<number[]> {
@@ -99,7 +86,7 @@ test('hostile clients delay neither heartbeats nor orders', { timeout: 180_000 }
         expect(await type(alpha, 'move', 'web', '--to', to)).toMatchObject({ code: 0 })
         moves.push(performance.now() - beganMs)
         await sleep(1.5 * keepaliveMs) // a move sends extra heartbeats, which would hide a late regular one
-        const { links } = peer((await status(lab.node('beta')))!, 'alpha')
+        const { links } = peer((await status(beta))!, 'alpha')
         gapMs = Math.max(gapMs, ...links.map(({ recentGapS }) => 1000 * recentGapS!))
       }
     return { moves, gapMs, text: `moves: ${spread(moves)}; longest gap between heartbeats ${Math.round(gapMs)} ms` }

@@ -1,13 +1,11 @@
 /** The request `model` of real daemons, and `tandem simulate` beside them: no secret, the present state, measured times. */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { ask } from '../../src/cli/frame/client.ts'
 import type { Model } from '../../src/common/model.ts'
 import {
   misbehave,
-  type NodeLab,
-  openNodes,
   peer,
   powerLoss,
   quickPair,
@@ -18,16 +16,12 @@ import {
   until,
   untilStatus,
 } from '../integration/nodeLab.ts'
+import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
 
 const keyDigit = '7'
-let lab: NodeLab
-let alpha: TestNode
-let beta: TestNode
 
+useNodes()
 beforeAll(async () => {
-  lab = await openNodes()
-  alpha = lab.node('alpha')
-  beta = lab.node('beta')
   const program = join(lab.dir, 'fence_lab')
   writeFileSync(
     program,
@@ -45,7 +39,6 @@ beforeAll(async () => {
     authkeys: `auth 1\n1 sha256 ${keyDigit.repeat(64)}\n`,
   })
 })
-afterAll(() => lab?.close())
 
 /** Asks on monitor.sock, which users without privileges can read. */
 async function modelOf(node: TestNode): Promise<Model> {

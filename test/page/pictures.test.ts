@@ -3,18 +3,8 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import {
-  configure,
-  type NodeLab,
-  openNodes,
-  powerLoss,
-  runs,
-  startDaemon,
-  switchOn,
-  type TestNode,
-  untilStatus,
-  well,
-} from '../integration/nodeLab.ts'
+import { configure, powerLoss, runs, startDaemon, switchOn, untilStatus, well } from '../integration/nodeLab.ts'
+import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
 import { isLong } from '../size.ts'
 import { hasChromium, pageFile, setLook, useChromium } from './chromium.ts'
 import { expectPagePicture, expectTerminalPicture, redraws, timeless } from './picture.ts'
@@ -53,13 +43,10 @@ describe.skipIf(!hasChromium)('in Chromium', () => {
   })
 
   describe('a real pair', () => {
-    let lab: NodeLab
-    let beta: TestNode
     let server: PageServer
     let page: Page
+    useNodes()
     beforeAll(async () => {
-      lab = await openNodes()
-      beta = lab.node('beta')
       const times = 'keepalive 1\nwarntime 3\ndeadtime 10\ninitdead 60'
       const links = 'ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nbcast eth1'
       const haCf = `cluster shop\nnode alpha beta\n${times}\n${links}\nauto_failback off\nping ${await lab.gateway()}\n`
@@ -76,10 +63,7 @@ describe.skipIf(!hasChromium)('in Chromium', () => {
       server = await startServer(beta.runDir)
       page = (await open(server.url, large)).page
     })
-    afterAll(async () => {
-      await server?.close()
-      await lab?.close()
-    })
+    afterAll(() => server?.close())
 
     test('all is well', async () => {
       await untilTitle(page, 'All well')
@@ -96,7 +80,7 @@ describe.skipIf(!hasChromium)('in Chromium', () => {
 
     // It waits for deadtime, which is too long for the short form.
     test.runIf(isLong || redraws)('after a fail-over', async () => {
-      await powerLoss(lab, lab.node('alpha'))
+      await powerLoss(lab, alpha)
       await untilStatus(beta, 'the fail-over', runs('web', 'beta'), 30_000)
       await untilTitle(page, 'No standby')
       await page.locator('.last-move').waitFor()
@@ -108,7 +92,7 @@ describe.skipIf(!hasChromium)('in Chromium', () => {
         normalise: timeless,
       })
       await switchOn(lab)
-      startDaemon(lab, lab.node('alpha'))
+      startDaemon(lab, alpha)
       await untilTitle(page, 'All well')
       await setLook(page, large)
       await expectPagePicture(page, {

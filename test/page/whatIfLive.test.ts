@@ -1,6 +1,7 @@
 /** The view "What if?" on the page of a real pair. forecasts.test.ts compares its answers with real failures. */
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { openNodes, runs, startNodes, type, untilStatus } from '../integration/nodeLab.ts'
+import { runs, startNodes, type, untilStatus } from '../integration/nodeLab.ts'
+import { alpha, lab, useNodes } from '../integration/useNodes.ts'
 import { isLong } from '../size.ts'
 import { hasChromium, useChromium } from './chromium.ts'
 import { startServer } from './server.ts'
@@ -10,10 +11,9 @@ import { answered, tableDone, textOf } from './whatIf.ts'
 describe.runIf(hasChromium && isLong)('with a real daemon', () => {
   const open = useChromium()
 
+  useNodes()
+
   test('"Watch it" plays a fail-over of this cluster, and "Start over" reads its new state', async () => {
-    const lab = await openNodes()
-    onTestFinished(() => lab.close())
-    const alpha = lab.node('alpha')
     const haCf =
       'node alpha beta\nkeepalive 500ms\nwarntime 2\ndeadtime 6\ninitdead 20\nbcast eth0\nauto_failback off\n'
     await startNodes(lab, lab.nodes.values(), { haCf, haresources: 'alpha name=shop 10.77.0.100/24/eth0 svc::web\n' })

@@ -1,0 +1,37 @@
+/**
+ * The nodes of a test file. Call `useNodes` at the top of the file or of a `describe`. Its tests, and the hooks that are written
+ * after the call, then find the hosts in the variables below. Each test file has a process of its own, and so its own variables.
+ */
+import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest'
+import { clean, type NodeLab, openNodes, switchOn, type TestNode } from './nodeLab.ts'
+
+export let lab: NodeLab
+export let alpha: TestNode
+export let beta: TestNode
+export let gamma: TestNode
+
+interface Options {
+  /** By default alpha and beta. A host with another name than the three above is `lab.node(name)`. */
+  readonly names?: readonly string[]
+  /**
+   * What each test begins with: `clean hosts` are switched on and connected, without daemons, state and service addresses; `new
+   * hosts` are for tests that change the network. By default a test finds the hosts as the one before has left them.
+   */
+  readonly eachTest?: 'clean hosts' | 'new hosts'
+}
+
+export function useNodes({ names, eachTest }: Options = {}): void {
+  const [before, after] = eachTest === 'new hosts' ? [beforeEach, afterEach] : [beforeAll, afterAll]
+  before(async () => {
+    lab = await openNodes(names)
+    alpha = lab.node('alpha')
+    beta = lab.node('beta')
+    gamma = lab.node('gamma')
+  })
+  after(() => lab?.close())
+  if (eachTest === 'clean hosts')
+    beforeEach(async () => {
+      await switchOn(lab)
+      await clean(lab)
+    })
+}
