@@ -1,6 +1,17 @@
 /** `tandem timing` with real daemons: a real pause of the other node appears as a gap, and survives a restart of tandemd. */
 import { expect, test } from 'vitest'
-import { configure, ended, pidOf, sleep, startDaemon, type, until, untilStatus, well } from '../integration/nodeLab.ts'
+import {
+  configure,
+  patienceMs,
+  pidOf,
+  restartManager,
+  sleep,
+  startDaemon,
+  type,
+  until,
+  untilStatus,
+  well,
+} from '../integration/nodeLab.ts'
 import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
 
 useNodes()
@@ -17,11 +28,9 @@ test('a pause of more than half of deadtime makes the times too short', async ()
   process.kill(beat, 'SIGSTOP')
   await sleep(2_700)
   process.kill(beat, 'SIGCONT')
-  await until('the gap', 10_000, async () => (await report()).peers[0].longest?.gapS >= 2.7)
+  await until('the gap', patienceMs, async () => (await report()).peers[0].longest?.gapS >= 2.7)
 
-  process.kill(pidOf(alpha, 'tandemd')!, 'SIGUSR2')
-  await ended(alpha.daemon!)
-  startDaemon(lab, alpha)
+  await restartManager(lab, alpha)
   await untilStatus(alpha, 'the restart', well, 20_000)
   expect(await type(alpha, 'timing')).toMatchObject({ code: 6, out: expect.stringContaining('TOO SHORT') })
   expect((await report()).needs[0].deadtimeS).toBeGreaterThanOrEqual(5.4)

@@ -18,8 +18,17 @@ export interface Host {
   /** The folder with its configuration, state and logs. It is the same path inside and outside of the host. */
   readonly dir: string
   readonly place: Place
-  /** Undefined while the power is off. `init`: process 1 of the host, as numbered outside. */
-  power: { readonly unshare: ChildProcess; readonly init: number; readonly pidns: string } | undefined
+  /** Undefined while the power is off. */
+  power: Power | undefined
+}
+
+interface Power {
+  readonly unshare: ChildProcess
+  /** Process 1 of the host, as numbered outside. */
+  readonly init: number
+  readonly pidns: string
+  /** The nsenter of each program of `spawnIn`. They are outside of the host. */
+  readonly entered: ChildProcess[]
 }
 
 export async function newHost(name: string, number: number, labDir: string, prefix = 24): Promise<Host> {
@@ -54,12 +63,14 @@ export async function powerOn(host: Host): Promise<void> {
   const pid = started.process.pid ?? 0
   const children = peek(`/proc/${pid}/task/${pid}/children`) ?? ''
   const first = Number(children.trim().split(' ')[0])
-  host.power = { unshare: started.process, init: first, pidns: readlinkSync(`/proc/${first}/ns/pid`) }
+  host.power = { unshare: started.process, init: first, pidns: readlinkSync(`/proc/${first}/ns/pid`), entered: [] }
 }
 
 /** Kills all processes of the host at once. The addresses stay on the interface. */
 export function powerOff(host: Host): void {
   if (host.power) signal(host.power.init, 'SIGKILL')
+  // nsenter stops itself when its program is stopped, and would then neither collect that program nor end.
+  for (const nsenter of host.power?.entered ?? []) nsenter.kill('SIGCONT')
   host.power = undefined
 }
 
@@ -88,6 +99,7 @@ export function spawnIn(host: Host, argv: readonly string[], log: string): Child
   const [file = '', ...args] = inHost(host, argv)
   const child = spawn(file, args, { stdio: ['ignore', out, out] })
   closeSync(out)
+  host.power?.entered.push(child)
   return child
 }
 

@@ -207,12 +207,17 @@ withDisk('a disk that stops answering', () => {
   })
 
   test('a stop after a hanging start succeeds only after mount has ended', async () => {
-    const limits = { startMs: 3_000, stopMs: 3_000, monitorMs: 20_000 }
+    const limits = { startMs: 600_000, stopMs: 3_000, monitorMs: 20_000 }
     const bound = bind([hanging.device, point, 'ext4'], { timeouts: limits })
-    execFileSync('blockdev', ['--flushbufs', hanging.device])
-    hanging.hang()
-    expect(await bound.start(host, noLease)).toMatchObject(why(/still running after .* s, killed/))
-    expect((await bound.stop(host)).ok).toBe(false)
+    // The disk answers until mount begins. A blkid that hangs before does not claim the device, so a stop may then succeed.
+    const run: Host['run'] = request => {
+      if (request.file !== 'mount') return host.run(request)
+      execFileSync('blockdev', ['--flushbufs', hanging.device])
+      hanging.hang()
+      return host.run({ ...request, timeoutMs: 3_000 })
+    }
+    expect(await bound.start({ ...host, run }, noLease)).toMatchObject(why(/mount .*still running after 3 s, killed/))
+    expect(await bound.stop(host)).toMatchObject(why(/still in use/))
     hanging.answer()
     await expect.poll(() => bound.stop(host), { timeout: 20_000 }).toEqual({ ok: true })
     expect(mounted()).toBe(false)

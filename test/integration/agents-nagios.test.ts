@@ -20,7 +20,7 @@ import { checkHealth } from '../../src/agents/nagios/health.ts'
 import { readMainConfig } from '../../src/agents/nagios/mainConfig.ts'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { runner } from '../../src/system/runner.ts'
-import { until } from './nodeLab.ts'
+import { patienceMs, until } from './nodeLab.ts'
 
 const program = '/usr/sbin/nagios4'
 const isInstalled = existsSync(program)
@@ -115,7 +115,7 @@ define service {
       status: 'unknown',
       why: `the daemon does not answer on ${dir}/rw/nagios.qh within 2 s: it hangs`,
     })
-    await until('Nagios answers again', 10_000, async () => (await check()).status === 'running')
+    await until('Nagios answers again', patienceMs, async () => (await check()).status === 'running')
   })
 
   test('reports a command file that is missing or not a pipe', async () => {

@@ -1,7 +1,7 @@
 /** Ping nodes, the check of a silent peer, and the carrier watch, with the real programs ping, arping and ip in network namespaces. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { nowMs } from '../../src/system/clock.ts'
-import { signal, sleep, until } from '../hosts/shell.ts'
+import { patienceMs, signal, sleep, until } from '../hosts/shell.ts'
 import { type ArbitrationLab, type Driver, type DriverEvent, openArbitrationLab, untilEnded } from './arbitrationLab.ts'
 
 let lab: ArbitrationLab
@@ -42,11 +42,11 @@ const openPings = (...pings: { name: string; addresses: string[] }[]): void =>
   driver.order({ do: 'open-pings', pings, keepaliveMs: 200 })
 const untilMore = (name: string, count: number): Promise<void> => {
   const before = pingsOf(name).length
-  return until(`${count} more answers of ${name}`, 8_000, () => pingsOf(name).length >= before + count)
+  return until(`${count} more answers of ${name}`, patienceMs, () => pingsOf(name).length >= before + count)
 }
 
 describe('ping nodes', () => {
-  test('answer over IPv4 and IPv6, at once and then repeatedly', async () => {
+  test('answer repeatedly over IPv4 and IPv6; each answer is reported within a second of its probe', async () => {
     openPings(
       gateway,
       { name: 'six', addresses: ['fd79::3'] },
@@ -82,7 +82,7 @@ describe('ping nodes', () => {
     const beforeMs = nowMs()
     driver.order({ do: 'open-pings', pings: [gateway], keepaliveMs: 20_000 })
     const ping = (): number | undefined => driver.children().find(({ command }) => command.startsWith('ping '))?.pid
-    await until('a probe that waits for ARP', 5_000, async () =>
+    await until('a probe that waits for ARP', patienceMs, async () =>
       (await lab.inside('here', 'ip neigh show 10.79.0.3 dev eth0')).includes('INCOMPLETE'),
     )
     signal(ping()!, 'SIGSTOP')
@@ -91,7 +91,7 @@ describe('ping nodes', () => {
     await sleep(2_500)
     expect(eventsOf('ping')).toEqual([])
     signal(ping()!, 'SIGCONT')
-    await until('the late answer', 5_000, () => eventsOf('ping').length > 0)
+    await until('the late answer', patienceMs, () => eventsOf('ping').length > 0)
     const { atMs, nowMs: postedMs } = eventsOf('ping')[0]!
     expect(atMs!).toBeLessThan(stoppedMs)
     expect(atMs!).toBeGreaterThan(beforeMs - 500)
@@ -109,7 +109,7 @@ describe('ping nodes', () => {
     signal(driver.process.pid!, 'SIGCONT')
     await until(
       'the answers that were printed while the driver was stopped',
-      5_000,
+      patienceMs,
       () => eventsOf('ping').length > count + 5,
     )
     const [late] = eventsOf('ping').slice(count)
@@ -127,7 +127,7 @@ describe('ping nodes', () => {
 
   test('an address of this host is refused as ping node', async () => {
     openPings({ name: 'gw', addresses: ['10.79.0.1'] })
-    await until('the reported problem', 5_000, () => eventsOf('trouble').length > 0)
+    await until('the reported problem', patienceMs, () => eventsOf('trouble').length > 0)
     expect(eventsOf('trouble')[0]!.text).toBe(
       'ping node gw: 10.79.0.1 is an address of this host; use the address of a router instead',
     )
@@ -171,7 +171,7 @@ describe('the check of a silent node', () => {
     driver.order({ do: 'open-peer-check', keepaliveMs, node, addresses, ...options })
     await sleep(500)
     driver.order({ do: 'check-peer', node, addresses })
-    await until('the result of the check', 5_000, () => eventsOf('asked').length > 0)
+    await until('the result of the check', patienceMs, () => eventsOf('asked').length > 0)
     await untilEnded(driver.children().map(({ pid }) => pid))
     return eventsOf('asked')[0]!
   }
@@ -181,7 +181,7 @@ describe('the check of a silent node', () => {
       'echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all; echo 1 >/proc/sys/net/ipv6/icmp/echo_ignore_all',
     )
 
-  test('ARP shows that the host still holds a service address, even if it ignores pings', async () => {
+  test('ARP shows that the host still holds a service address, even if it ignores pings, within a second', async () => {
     await ignorePings()
     await lab.inside('there', 'ip addr add 10.79.0.100/32 dev eth0')
     const asked = await ask({ connects: false })
@@ -197,7 +197,7 @@ describe('the check of a silent node', () => {
     expect(await ask({ connects: false })).toMatchObject({ outcome: 'alive', by })
     await ignorePings()
     driver.order({ do: 'check-peer', node: '10.79.0.2', addresses: [service] })
-    await until('the result of the check', 5_000, () => eventsOf('asked').length === 2)
+    await until('the result of the check', patienceMs, () => eventsOf('asked').length === 2)
     expect(eventsOf('asked')[1]).toMatchObject({
       outcome: 'alive',
       by: expect.stringContaining('10.79.0.2 answered ARP'),
@@ -217,7 +217,7 @@ describe('the check of a silent node', () => {
   })
 
   test.each([200, 1_000])(
-    'a host that is cut off is silent; the result comes within the longer of 500 ms and one keepalive of %i ms',
+    'a host that is cut off is silent; the check takes a keepalive of %i ms but at least 500 ms, and its result is at most 500 ms late',
     async keepaliveMs => {
       await lab.inside('there', 'ip addr add 10.79.0.100/32 dev eth0')
       await lab.cut('there')
@@ -225,7 +225,7 @@ describe('the check of a silent node', () => {
       for (let i = 2; i < 10 && asked.outcome === 'unable'; i += 1) {
         // On a busy machine, the probes may not be sent within a short keepalive. Then check again.
         driver.order({ do: 'check-peer', node: '10.79.0.2', addresses: [service] })
-        await until('the result of the check', 5_000, () => eventsOf('asked').length === i)
+        await until('the result of the check', patienceMs, () => eventsOf('asked').length === i)
         asked = eventsOf('asked').at(-1)!
       }
       expect(asked).toMatchObject({
@@ -265,7 +265,7 @@ describe('the check of a silent node', () => {
     driver.order({ do: 'check-peer', node: '10.79.0.2', addresses: [service] })
     await sleep(100)
     await lab.port('here', 'down')
-    await until('the result of the check', 5_000, () => eventsOf('asked').length > 0)
+    await until('the result of the check', patienceMs, () => eventsOf('asked').length > 0)
     expect(eventsOf('asked')[0]).toMatchObject({
       outcome: 'unable',
       by: 'eth0 might have lost its carrier during the check',
@@ -285,13 +285,13 @@ describe('the check of a silent node', () => {
 
 test('a change of carrier on a service interface is reported once', async () => {
   driver.order({ do: 'watch-carrier', runDir: lab.dir, addresses: ['10.79.0.100'] })
-  await until('the probe', 5_000, () => eventsOf('probed').length > 0)
+  await until('the probe', patienceMs, () => eventsOf('probed').length > 0)
   await sleep(2_500) // until ip monitor runs and the first state is read
   expect(eventsOf('carrier')).toEqual([])
   const changes = (): string[] => eventsOf('carrier').map(({ device, up }) => `${device} ${up ? 'up' : 'down'}`)
   await lab.port('here', 'down')
-  await until('no carrier', 5_000, () => changes().length === 1)
+  await until('no carrier', patienceMs, () => changes().length === 1)
   await lab.port('here', 'up')
-  await until('carrier again', 5_000, () => changes().length === 2)
+  await until('carrier again', patienceMs, () => changes().length === 2)
   expect(changes()).toEqual(['eth0 down', 'eth0 up'])
 })

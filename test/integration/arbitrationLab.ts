@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline'
 import { build } from 'esbuild'
 import type { PingNode } from '../../src/config/settings.ts'
 import { endInput, inNetwork, newPlace, type Place } from '../hosts/place.ts'
-import { peek, run, until } from '../hosts/shell.ts'
+import { patienceMs, peek, run, until } from '../hosts/shell.ts'
 
 export type Order =
   | { readonly do: 'open-pings'; readonly pings: readonly PingNode[]; readonly keepaliveMs: number }
@@ -154,6 +154,6 @@ function childrenOf(parent: number): { pid: number; command: string }[] {
 
 /** Waits until all these processes have ended. */
 export const untilEnded = (pids: readonly number[]): Promise<void> =>
-  until(`end of ${pids.join(' ')}`, 5_000, () =>
+  until(`end of ${pids.join(' ')}`, patienceMs, () =>
     pids.every(pid => (peek(`/proc/${pid}/stat`) ?? ') Z').split(') ')[1]?.[0] === 'Z'),
   )

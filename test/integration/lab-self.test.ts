@@ -6,7 +6,7 @@ import { crash, cut, forget, heal, type Lab, openLab, reboot } from '../hosts/la
 import { answeredByTwo, longestGap, overlapMs, steady } from '../hosts/observer.ts'
 import { inNetwork } from '../hosts/place.ts'
 import type { Product } from '../hosts/product.ts'
-import { nowMs, run, sleep, until } from '../hosts/shell.ts'
+import { nowMs, patienceMs, run, sleep, until } from '../hosts/shell.ts'
 import type { Testbed } from '../hosts/testbed.ts'
 
 const address = '10.77.0.100'
@@ -29,27 +29,27 @@ const held = (host: Host) => lab.observer.holders(address).includes(host.name)
 async function take(host: Host): Promise<void> {
   await ip(host, `addr add ${address}/32 dev eth0`)
   await flushClientCache()
-  await until(`the address on ${host.name}`, 2000, () => held(host))
+  await until(`the address on ${host.name}`, patienceMs, () => held(host))
 }
 
 async function release(host: Host): Promise<void> {
   await ip(host, `addr del ${address}/32 dev eth0`)
-  await until(`the address is gone from ${host.name}`, 2000, () => !held(host))
+  await until(`the address is gone from ${host.name}`, patienceMs, () => !held(host))
 }
 
 const untilSteady = (by: Host) =>
-  until(`steady answers of ${by.name}`, 5000, () => steady(lab.observer.answers, 300, by.name))
+  until(`steady answers of ${by.name}`, patienceMs, () => steady(lab.observer.answers, 300, by.name))
 
 beforeEach(async () => {
   for (const host of [alpha, beta]) if (held(host)) await release(host)
   await take(alpha)
   await untilSteady(alpha)
   forget(lab)
-  await until('a first answer', 5000, () => lab.observer.answers.length > 0)
+  await until('a first answer', patienceMs, () => lab.observer.answers.length > 0)
 })
 
 describe('the observer', () => {
-  test.each([300, 2500])('measures an outage of %i ms', async outageMs => {
+  test.each([300, 2500])('measures an outage of %i ms, at most 20 ms too short and 500 ms too long', async outageMs => {
     const sinceMs = nowMs()
     await release(alpha)
     await sleep(outageMs)
@@ -99,7 +99,7 @@ describe('the observer', () => {
     const perl = `use IO::Socket::INET; my $s = IO::Socket::INET->new(Proto => 'udp', Broadcast => 1);
       for (@ARGV) { send $s, 'x', 0, pack_sockaddr_in($_, inet_aton('10.77.0.255')) }`
     await runIn(alpha, ['perl', '-MSocket', '-e', perl, '694', '695'])
-    await until('a heartbeat', 2000, () => lab.observer.beats.length > 0)
+    await until('a heartbeat', patienceMs, () => lab.observer.beats.length > 0)
     await cut(lab, alpha)
     await runIn(alpha, ['perl', '-MSocket', '-e', perl, '694'])
     await heal(lab, alpha)
@@ -113,7 +113,7 @@ test('a host has its own name and files; a power loss ends its processes and lea
   await runIn(alpha, ['touch', '/run/mark'])
   expect(await runIn(beta, ['ls', '/run'])).not.toContain('mark')
   spawnIn(alpha, ['sleep', '1000'], 'sleep.log')
-  await until('the process sleep', 2000, () => processesOf(alpha).some(one => one.command === 'sleep 1000'))
+  await until('the process sleep', patienceMs, () => processesOf(alpha).some(one => one.command === 'sleep 1000'))
   const pid = processesOf(alpha).find(one => one.command === 'sleep 1000')?.pid ?? 0
   await crash(lab, alpha)
   expect(() => process.kill(pid, 0)).toThrow('ESRCH')

@@ -122,7 +122,7 @@ describe('the last-resort stop', () => {
     return told
   }
 
-  test('stops everything in time if the daemon does not come back, and the heartbeats tell the peers', async () => {
+  test('stops everything a second before two deadtimes have passed if the daemon does not come back, and the heartbeats tell the peers', async () => {
     state('activating')
     const told = await heartbeats()
     hold(holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid))
@@ -171,7 +171,7 @@ describe('the last-resort stop', () => {
     expect(log()).toEqual([])
   })
 
-  test('stops everything in time if the start of the daemon hangs', async () => {
+  test('stops everything a keepalive before 1.75 deadtimes have passed if the start of the daemon hangs', async () => {
     state('activating')
     starting()
     hold(holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid))

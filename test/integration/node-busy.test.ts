@@ -13,6 +13,7 @@ import {
   ip,
   leased,
   logMark,
+  patienceMs,
   pidOf,
   runs,
   sleep,
@@ -64,7 +65,7 @@ test('thousands of words that are no error are refused too', async () => {
 test('the leases are renewed while the reading of the files hangs, and a reading that dies changes nothing', async () => {
   const answer = reload()
   const reader = () => processesOf(alpha.host).find(({ command }) => command.startsWith('tandem-read-files'))?.pid
-  await until('the process that reads', 10_000, () => reader() !== undefined, 1)
+  await until('the process that reads', patienceMs, () => reader() !== undefined, 1)
   const pid = reader()
   signal(pid!, 'SIGSTOP')
   await sleep(leaseMs)
@@ -91,7 +92,7 @@ test('after a pause at the end of a reload, the log blames the pause', async () 
   signal(pid, 'SIGSTOP')
   await sleep(5_500) // longer than the time limit for a write of the state
   wake(pid)
-  await until('the message', 10_000, () => /tandemd did not run for \d+\.\d s/.test(logged()))
+  await until('the message', patienceMs, () => /tandemd did not run for \d+\.\d s/.test(logged()))
   await untilStatus(alpha, 'the group', runs('web', 'alpha'))
   expect(logged()).not.toMatch(/authkeys|disk does not answer/)
 })
@@ -108,7 +109,7 @@ test('resources and respawn programs do not inherit the priority of tandemd', as
   configure(alpha, { haCf, haresources })
   await reload()
   const lines = (): string[] => readFileSync(noted, 'utf8').trim().split('\n').sort()
-  await until('both programs', 10_000, () => lines().length >= 2)
+  await until('both programs', patienceMs, () => lines().length >= 2)
   expect(lines()).toEqual(['respawn 0', 'start 0'])
   rmSync(program)
 })

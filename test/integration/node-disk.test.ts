@@ -13,6 +13,7 @@ import {
   leased,
   log,
   misbehave,
+  patienceMs,
   peer,
   pidOf,
   powerLoss,
@@ -55,7 +56,7 @@ test.runIf(isPossible)('a hanging state folder is reported, and does not stop a 
   expect(seen.headline).toContain('DEGRADED: the state folder cannot be written (the disk does not answer)')
   const before = pidOf(alpha, 'beat')!
   signal(before, 'SIGKILL')
-  await until('a new heartbeat process', 5_000, () => ![undefined, before].includes(pidOf(alpha, 'beat')))
+  await until('a new heartbeat process', patienceMs, () => ![undefined, before].includes(pidOf(alpha, 'beat')))
   // The peer learns that alpha takes over no groups.
   await untilStatus(beta, 'alpha is sick', status => peer(status, 'alpha').state === 'sick')
   await sleep(4_000) // a deadtime

@@ -7,6 +7,7 @@ import {
   configure,
   ended,
   misbehave,
+  patienceMs,
   peer,
   pidOf,
   powerLoss,
@@ -60,7 +61,7 @@ beforeEach(async () => {
     for (const path of [orderOf(node), startOf(node)]) rmSync(path, { force: true })
   }
   await startNodes(lab, [alpha, beta], files)
-  await until('tests of the power switches', 10_000, async () =>
+  await until('tests of the power switches', patienceMs, async () =>
     (await status(alpha))!.nodes.some(({ fenceTestedS }) => fenceTestedS !== undefined),
   )
 })
@@ -83,7 +84,7 @@ test('a node loses its power: its power switch says so, and the other node takes
 
 test('a node is cut off, but runs: it is switched off before the other node takes over', async () => {
   await lab.cut('beta')
-  await until('the order', 10_000, () => existsSync(orderOf(beta)))
+  await until('the order', patienceMs, () => existsSync(orderOf(beta)))
   await sleep(1_000)
   expect(serves(alpha, 'db')).toBe(false)
   await switchOff(beta)
@@ -94,7 +95,7 @@ test('a node is cut off, but runs: it is switched off before the other node take
 test('fencing of beta is proven: beta is switched off and on, and runs its group again', async () => {
   expect((await type(alpha, 'fence', 'status')).out).toMatch(/beta .* never .*fence_lab plug=beta/)
   const proof = type(alpha, 'fence', 'prove', 'beta', '--yes')
-  await until('the order', 10_000, () => existsSync(orderOf(beta)))
+  await until('the order', patienceMs, () => existsSync(orderOf(beta)))
   expect(serves(alpha, 'db')).toBe(true)
   await switchOff(beta)
   await until('the order to start', 20_000, () => existsSync(startOf(beta)))
@@ -121,7 +122,7 @@ async function bootOnOrder(node: TestNode): Promise<void> {
 
 test('tandemd is killed during a proof: the next one switches beta on, and gives it its group back', async () => {
   const proof = type(alpha, 'fence', 'prove', 'beta', '--yes')
-  await until('the order', 10_000, () => existsSync(orderOf(beta)))
+  await until('the order', patienceMs, () => existsSync(orderOf(beta)))
   process.kill(pidOf(alpha, 'tandemd')!, 'SIGKILL')
   await Promise.all([ended(alpha.daemon!), proof, switchOff(beta)])
   startDaemon(lab, alpha)
@@ -135,7 +136,7 @@ test('tandemd is killed during a proof: the next one switches beta on, and gives
 test('a proof is ordered on both nodes at the same moment: only one node is switched off', async () => {
   const proofs = [alpha, beta].map(node => type(node, 'fence', 'prove', '--yes'))
   const ordered = () => [alpha, beta].filter(node => existsSync(orderOf(node)))
-  await until('an order', 10_000, () => ordered().length > 0)
+  await until('an order', patienceMs, () => ordered().length > 0)
   await sleep(1_000)
   expect(ordered().length).toBe(1)
   const [loser] = ordered() as [TestNode]
@@ -149,7 +150,7 @@ test('a proof is ordered on both nodes at the same moment: only one node is swit
 
 test('the power switches are swapped: alpha loses its power in the test, and beta does not switch itself off', async () => {
   const proof = type(alpha, 'fence', 'prove', 'beta', '--yes')
-  await until('the order', 10_000, () => existsSync(orderOf(beta)))
+  await until('the order', patienceMs, () => existsSync(orderOf(beta)))
   await switchOff(alpha)
   expect((await proof).out).toContain('type on the other nodes: tandem fence confirm alpha')
   await untilStatus(beta, 'the death of alpha', ({ nodes }) => nodes.some(({ state }) => state === 'dead'))
@@ -165,7 +166,7 @@ test('beta cannot stop its group: an operator switches it off, and alpha takes o
   misbehave(beta, 'db.stop-fails')
   await type(alpha, 'move', 'svc::db', '--to', 'alpha')
   const order = type(alpha, 'fence', 'off', 'beta', '--reason', 'cannot stop db')
-  await until('the order', 10_000, () => existsSync(orderOf(beta)))
+  await until('the order', patienceMs, () => existsSync(orderOf(beta)))
   await switchOff(beta)
   expect(await order).toMatchObject({ code: 0, out: expect.stringMatching(/svc::db: runs on alpha\nbeta is off\n$/) })
   expect((await type(alpha, 'history')).out).toContain('cannot stop db')
@@ -179,7 +180,7 @@ test('failed_stop fence: beta cannot stop its group, so alpha switches it off an
   for (const node of [alpha, beta]) await untilStatus(node, 'equal files', well)
   misbehave(beta, 'db.stop-fails')
   await type(alpha, 'move', 'svc::db', '--to', 'alpha')
-  await until('the order', 10_000, () => existsSync(orderOf(beta)))
+  await until('the order', patienceMs, () => existsSync(orderOf(beta)))
   expect(serves(alpha, 'db')).toBe(false)
   await switchOff(beta)
   await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'), 15_000)

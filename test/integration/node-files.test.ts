@@ -16,6 +16,7 @@ import {
   killAll,
   logMark,
   misbehave,
+  patienceMs,
   peer,
   pidOf,
   powerLoss,
@@ -96,7 +97,7 @@ test('with an error in authkeys, the heartbeat process keeps its keys; no copy o
     one => runs('svc::web', 'alpha')(one) && peer(one, 'beta').state === 'up',
   )
   expect(seen.problems[0]!.text).toContain('authkeys')
-  await until('beta reports alpha as sick', 3_000, async () => (await status(beta))?.nodes[0]?.state === 'sick')
+  await until('beta reports alpha as sick', patienceMs, async () => (await status(beta))?.nodes[0]?.state === 'sick')
   expect(readdirSync(join(alpha.stateDir, 'files')).sort()).toEqual([
     'authkeys.sha256',
     'ha.cf',
@@ -108,7 +109,7 @@ test('with an error in authkeys, the heartbeat process keeps its keys; no copy o
   const since = logMark(alpha)
   const before = pidOf(alpha, 'beat')!
   signal(before, 'SIGKILL')
-  await until('a new heartbeat process', 3_000, () => ![before, undefined].includes(pidOf(alpha, 'beat')))
+  await until('a new heartbeat process', patienceMs, () => ![before, undefined].includes(pidOf(alpha, 'beat')))
   await sleep(2_000)
   await untilStatus(beta, 'alpha heard', one => peer(one, 'alpha').state === 'sick' && runs('svc::web', 'alpha')(one))
 
@@ -132,7 +133,7 @@ test('files that were changed before a restart take effect soon after it, as aft
   }
   for (const node of [alpha, beta]) await untilStatus(node, 'the new files', one => well(one) && one.autoFailback)
   const copy = join(alpha.stateDir, 'files', 'ha.cf')
-  await until('the copy of the new files', 3_000, () => peek(copy) === changed.haCf)
+  await until('the copy of the new files', patienceMs, () => peek(copy) === changed.haCf)
   expect([calls(alpha), calls(beta)]).toEqual([['start web'], ['start db']])
 })
 
@@ -181,7 +182,7 @@ test('a resource that is moved to the line of the other node keeps running until
   expect([serves(alpha, 'db'), serves(beta, 'db')]).toEqual([true, false])
   configure(beta, after)
   expect((await type(beta, 'reload')).code).toBe(0)
-  await until('db on beta', 8_000, () => serves(beta, 'db'))
+  await until('db on beta', patienceMs, () => serves(beta, 'db'))
   expect(serves(alpha, 'db')).toBe(false)
 })
 
@@ -207,7 +208,7 @@ describe('a group that runs', () => {
     expect(await hasAddress(alpha, '10.77.0.100')).toBe(true)
   })
 
-  test('changes its address at once, while the services go on', async () => {
+  test('changes its address within 3 s, while the services go on', async () => {
     await use(alpha, 'name=web 10.77.0.101/24/eth0 svc::web')
     await until('the new address', 3_000, () => hasAddress(alpha, '10.77.0.101'))
     expect(await hasAddress(alpha, '10.77.0.100')).toBe(false)
@@ -220,12 +221,12 @@ describe('a group that runs', () => {
   test('always has an address while it changes, also with a slow status, if both are in its line for a while', async () => {
     misbehave(alpha, 'web.status-slow')
     expect(await use(alpha, `name=web 10.77.0.101/24/eth0 ${service} svc::web`)).toMatchObject({ code: 0 })
-    await until('both addresses', 8_000, async () => {
+    await until('both addresses', patienceMs, async () => {
       expect(await hasAddress(alpha, '10.77.0.100')).toBe(true)
       return hasAddress(alpha, '10.77.0.101')
     })
     const reloaded = use(alpha, 'name=web 10.77.0.101/24/eth0 svc::web')
-    await until('the end of the old address', 8_000, async () => {
+    await until('the end of the old address', patienceMs, async () => {
       expect(await hasAddress(alpha, '10.77.0.101')).toBe(true)
       return !(await hasAddress(alpha, '10.77.0.100'))
     })
@@ -246,7 +247,7 @@ describe('a group that runs', () => {
     )
     forgetCalls(alpha)
     expect(await use(alpha, `name=web ${service} svc::db`)).toMatchObject({ code: 0 })
-    await until('db', 5_000, () => serves(alpha, 'db'))
+    await until('db', patienceMs, () => serves(alpha, 'db'))
     expect(calls(alpha)).toEqual(['stop db', 'stop web', 'start db'])
   })
 

@@ -12,6 +12,7 @@ import {
   killAll,
   leased,
   misbehave,
+  patienceMs,
   peer,
   pidOf,
   runIn,
@@ -40,7 +41,7 @@ function lastResort({ host, runDir }: TestNode, answer = 'echo failed'): Promise
 test('the peer takes over although the host is alive, and the daemon can be started again later', async () => {
   const haCf = `${leased}ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nbcast eth1\nauto_failback off\nnode alpha beta\nping ${await lab.gateway()}\n`
   await startNodes(lab, [alpha, beta], { haCf, haresources: 'alpha 10.77.0.100/24/eth0 svc::web\n' })
-  await until('the file with the groups that alpha holds', 3_000, async () =>
+  await until('the file with the groups that alpha holds', patienceMs, async () =>
     (await runIn(alpha.host, ['cat', join(alpha.runDir, 'held')])).includes('group '),
   )
   signal(pidOf(alpha, 'tandemd')!, 'SIGKILL')
@@ -70,7 +71,7 @@ async function startWith(resources: string): Promise<string> {
   const haresources = `alpha name=web 10.77.0.100/24/eth0 ${resources}\n`
   await startNodes(lab, [alpha, beta], { haCf, haresources }, () => true)
   await untilStatus(alpha, 'the group', runs('web', 'alpha'), 30_000)
-  await until('the file held', 10_000, () => peek(join(alpha.runDir, 'held'))?.includes('group ') === true)
+  await until('the file held', patienceMs, () => peek(join(alpha.runDir, 'held'))?.includes('group ') === true)
   return before
 }
 
@@ -91,7 +92,7 @@ test('the host gets back the routes that the kernel has deleted at the end of a 
   const asked = join(alpha.host.dir, 'asked')
   const slowly = `: >${asked}; while ip route | grep -q 'src 10.77.0.100'; do sleep 0.1; done; echo failed`
   const said = lastResort(alpha, slowly)
-  await until('the first question to systemd', 10_000, () => existsSync(asked))
+  await until('the first question to systemd', patienceMs, () => existsSync(asked))
   await killAll(alpha)
   expect(await said).toContain('route repaired: default via 10.77.0.254')
   expect(await routes()).toBe(before)

@@ -12,6 +12,7 @@ import {
   log,
   logMark,
   misbehave,
+  patienceMs,
   peer,
   pidOf,
   powerLoss,
@@ -219,7 +220,7 @@ describe('a process that ends or hangs', () => {
     const old = pidOf(alpha, 'beat')!
     const since = logMark(beta)
     signal(old, 'SIGKILL')
-    await until('a new heartbeat process', 5_000, () => ![undefined, old].includes(pidOf(alpha, 'beat')))
+    await until('a new heartbeat process', patienceMs, () => ![undefined, old].includes(pidOf(alpha, 'beat')))
     const after = await untilStatus(beta, 'the new generation', seen => peer(seen, 'alpha').generation === 2)
     expect(after.state).toBe('ok')
     await sleep(500)
@@ -271,7 +272,7 @@ describe('a process that ends or hangs', () => {
   test('a stop right after the start also ends a heartbeat process that is not connected yet', async () => {
     configure(alpha, { haCf, haresources: '' }) // so that the stop takes less time than the start of the heartbeat process
     startDaemon(lab, alpha)
-    await until('a process that will send heartbeats', 5_000, () => pidOf(alpha, 'beat') !== undefined)
+    await until('a process that will send heartbeats', patienceMs, () => pidOf(alpha, 'beat') !== undefined)
     signal(pidOf(alpha, 'tandemd')!, 'SIGTERM')
     expect(await ended(alpha.daemon!)).toBe(0)
     await until('the end of the heartbeat process', 2_000, () => pidOf(alpha, 'beat') === undefined)

@@ -3,7 +3,18 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import { peek } from '../hosts/shell.ts'
-import { configure, leased, peer, startDaemon, type TestNode, type, until, untilStatus, well } from './nodeLab.ts'
+import {
+  configure,
+  leased,
+  patienceMs,
+  peer,
+  startDaemon,
+  type TestNode,
+  type,
+  until,
+  untilStatus,
+  well,
+} from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const inDir = (node: TestNode, file: string): string => join(node.host.dir, file)
@@ -54,7 +65,9 @@ test('every line of logfile and debugfile has the format of Heartbeat; debug lin
 })
 
 test('logfacility uses one logger(1) process, with facility, priority and the tag of Heartbeat', async () => {
-  await until('the line at the logger', 2_000, () => (peek(inDir(alpha, 'syslog')) ?? '').includes('is running here'))
+  await until('the line at the logger', patienceMs, () =>
+    (peek(inDir(alpha, 'syslog')) ?? '').includes('is running here'),
+  )
   const syslog = read(alpha, 'syslog')
   expect(syslog.match(/called with .*/g)).toEqual(['called with -t heartbeat -p local0.info --prio-prefix'])
   expect(syslog).toMatch(/^<6>\[\d+\]: info: Link beta:bcast eth0 up\.$/m)
@@ -65,27 +78,27 @@ test('the log reports a late node, a dead node, and its return', async () => {
   const isLogged = (text: string | RegExp): boolean =>
     texts(read(alpha, 'ha-log')).some(one => one.match(text) !== null)
   await lab.cut('beta')
-  await until('the message about a late heartbeat', 4_000, () =>
+  await until('the message about a late heartbeat', patienceMs, () =>
     isLogged(/^WARN: Late heartbeat: Node beta: interval \d+ ms$/),
   )
   await untilStatus(alpha, 'beta late', seen => peer(seen, 'beta').state === 'late')
   await lab.heal('beta')
-  await until('beta heard again', 4_000, () => isLogged('info: node beta: heard again'))
+  await until('beta heard again', patienceMs, () => isLogged('info: node beta: heard again'))
   await lab.cut('beta')
-  await until('the message about the dead node', 8_000, () => isLogged(/^WARN: node beta: is dead/))
-  await until('the message about the dead link', 8_000, () => isLogged(/^WARN: Link beta:bcast eth0 dead\.$/))
+  await until('the message about the dead node', patienceMs, () => isLogged(/^WARN: node beta: is dead/))
+  await until('the message about the dead link', patienceMs, () => isLogged(/^WARN: Link beta:bcast eth0 dead\.$/))
   await lab.heal('beta')
-  await until('the message about the return of beta', 4_000, () =>
+  await until('the message about the return of beta', patienceMs, () =>
     isLogged(/^CRIT: Cluster node beta returning after partition\.$/),
   )
   await until(
     'the second message about the link',
-    4_000,
+    patienceMs,
     () => texts(read(alpha, 'ha-log')).filter(one => one === 'info: Link beta:bcast eth0 up.').length === 2,
   )
   // The logger gets its lines through a pipe, so they may arrive after those of the file.
   const link = /^<6>\[\d+\]: info: Link beta:bcast eth0 up\..*^<6>\[\d+\]: info: Link beta:bcast eth0 up\./ms
-  await until('both messages at the logger', 4_000, () => link.test(read(alpha, 'syslog')))
+  await until('both messages at the logger', patienceMs, () => link.test(read(alpha, 'syslog')))
   expect(read(alpha, 'syslog')).toMatch(/^<4>\[\d+\]: WARN: node beta: is dead/m)
   expect(read(alpha, 'syslog')).toMatch(/^<2>\[\d+\]: CRIT: Cluster node beta returning/m)
 })

@@ -4,7 +4,18 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from '
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import { peek } from '../hosts/shell.ts'
-import { configure, killAll, logMark, quickPair, runIn, startNodes, type, until, untilStatus } from './nodeLab.ts'
+import {
+  configure,
+  killAll,
+  logMark,
+  patienceMs,
+  quickPair,
+  runIn,
+  startNodes,
+  type,
+  until,
+  untilStatus,
+} from './nodeLab.ts'
 import { alpha, lab, useNodes } from './useNodes.ts'
 
 const haresources = 'alpha svc::web\n'
@@ -30,7 +41,7 @@ function plugin(): { readonly code: number | null; readonly out: string } {
 test('the plugin works for a user of status_group, and tells others what is missing', async () => {
   expect(plugin()).toEqual({ code: 3, out: expect.stringMatching(/^TANDEM UNKNOWN - .* write "status_group GROUP"/) })
   await reload()
-  await until('the plugin', 5_000, () => plugin().code === 0)
+  await until('the plugin', patienceMs, () => plugin().code === 0)
   expect(plugin().out).toMatch(/^TANDEM OK - all well: svc::web runs on alpha \| nodes_heard=2;/)
 })
 
@@ -38,7 +49,7 @@ test('the metrics are in the file that ha.cf names, and a full disk causes one w
   const folder = join(alpha.host.dir, 'metrics')
   mkdirSync(folder)
   await reload(`metrics ${folder}/tandem.prom\n`)
-  await until('the metrics', 5_000, () => peek(`${folder}/tandem.prom`) !== undefined)
+  await until('the metrics', patienceMs, () => peek(`${folder}/tandem.prom`) !== undefined)
   expect(readFileSync(`${folder}/tandem.prom`, 'utf8')).toMatch(
     /^tandem_group_active\{.*group="svc::web",node="alpha"\} 1$/m,
   )

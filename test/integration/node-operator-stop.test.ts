@@ -8,6 +8,7 @@ import {
   impatient,
   killAll,
   misbehave,
+  patienceMs,
   pidOf,
   quickPair,
   runs,
@@ -120,7 +121,7 @@ test('a group that an operator stops during a reload stays stopped under its new
   for (const node of [alpha, beta]) configure(node, files('alpha svc::first svc::web\nbeta svc::db\n'))
   forgetCalls(beta)
   const reload = type(beta, 'reload')
-  await until('the stop of the removed resource', 10_000, () => calls(beta).includes('stop extra'))
+  await until('the stop of the removed resource', patienceMs, () => calls(beta).includes('stop extra'))
   expect((await type(beta, 'stop', 'svc::web')).code).toBe(0)
   expect((await reload).code).toBe(0)
   await untilStatus(beta, 'the new name', status => group(status, 'svc::first')?.state === 'halted')

@@ -2,6 +2,7 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { processesOf } from '../hosts/host.ts'
 import {
   behave,
   calls,
@@ -10,6 +11,7 @@ import {
   quickPair as haCf,
   logMark,
   misbehave,
+  patienceMs,
   runs,
   serves,
   startNodes,
@@ -40,7 +42,7 @@ describe('a resource that fails', () => {
     await startBoth(frequentChecks)
     const since = logMark(alpha)
     crash(alpha, 'web')
-    await until('the restart of svc::web and svc::extra', 10_000, () => calls(alpha).length === 4)
+    await until('the restart of svc::web and svc::extra', patienceMs, () => calls(alpha).length === 4)
     expect(calls(alpha)).toEqual(['stop extra', 'stop web', 'start web', 'start extra'])
     await untilStatus(alpha, 'all well again', well)
     expect(since()).toContain('svc::web of svc::db has failed: it does not run; restarting it here (1 of 2)')
@@ -50,7 +52,7 @@ describe('a resource that fails', () => {
   test('too often moves its group to the other node, and status and explain show the reason', async () => {
     await startBoth(`${frequentChecks}retries = 1\n`)
     crash(alpha, 'web')
-    await until('the restart of svc::web', 10_000, () => calls(alpha).length === 4)
+    await until('the restart of svc::web', patienceMs, () => calls(alpha).length === 4)
     crash(alpha, 'web')
     const seen = await untilStatus(beta, 'the group on beta', runs('svc::db', 'beta'))
     expect(group(seen, 'svc::db')).toMatchObject({
@@ -86,9 +88,11 @@ describe('a resource that fails', () => {
   test('is restarted if two checks of its status hang, and the manager still answers meanwhile', async () => {
     await startBoth(frequentChecks)
     misbehave(alpha, 'web.status-hangs')
-    const begun = Date.now()
-    expect((await status(alpha))!.state).toBe('ok')
-    expect(Date.now() - begun).toBeLessThan(1_000)
+    const hangingCheck = () => processesOf(alpha.host).find(({ command }) => command === 'sleep 600')?.pid
+    await until('an answer while a check hangs', patienceMs, async () => {
+      const pid = hangingCheck()
+      return pid !== undefined && (await status(alpha)) !== undefined && hangingCheck() === pid
+    })
     await until('the stop of svc::web', 15_000, () => calls(alpha).includes('stop web'))
     behave(alpha, 'web.status-hangs')
     await untilStatus(alpha, 'all well again', well)

@@ -3,20 +3,17 @@ import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
-import { signal } from '../hosts/shell.ts'
 import {
   calls,
   clean,
-  ended,
   group,
   log,
-  pidOf,
   quickPair,
+  restartManager,
   runIn,
   runs,
   serves,
   sleep,
-  startDaemon,
   startNodes,
   type TestNode,
   type,
@@ -58,9 +55,7 @@ esac
 
 /** The same signal as `systemctl restart tandemd`: all resources keep running. */
 async function restart(node: TestNode): Promise<void> {
-  signal(pidOf(node, 'tandemd')!, 'SIGUSR2')
-  await ended(node.daemon!)
-  startDaemon(lab, node)
+  await restartManager(lab, node)
 }
 
 test('a resource whose script is no longer executable keeps running, and its group can move only after the repair', async () => {

@@ -9,8 +9,10 @@ import {
   ip,
   leased,
   logMark,
+  patienceMs,
   pidOf,
   powerLoss,
+  restartManager,
   runs,
   sleep,
   startDaemon,
@@ -45,7 +47,7 @@ const untilTakenOver = (): Promise<void> =>
 /** Waits until status and log name the other host. */
 async function untilReported(since: () => string): Promise<void> {
   const text = `${address} is also used by a host that is not a node of this cluster (hardware address ${hardwareAddress}, on eth0)`
-  await until('the warning about the other host', 10_000, async () =>
+  await until('the warning about the other host', patienceMs, async () =>
     (await status(beta))!.problems.some(problem => problem.text.includes(text)),
   )
   expect(since()).toContain(text)
@@ -57,9 +59,7 @@ test('the remaining node keeps the service address, also during a restart of its
   await untilTakenOver()
   await ip(outsider, `addr add ${address}/24 dev eth0`)
   await untilReported(since)
-  signal(pidOf(beta, 'tandemd')!, 'SIGUSR2')
-  await ended(beta.daemon!)
-  startDaemon(lab, beta)
+  await restartManager(lab, beta)
   await sleep(6_000)
   await untilTakenOver() // if the restart took longer than the address lease, the address is started again
   expect(since()).not.toMatch(/Both alpha and this node/)
@@ -68,7 +68,7 @@ test('the remaining node keeps the service address, also during a restart of its
 test('the remaining node brings back an address that it loses just after a restart of its manager', async () => {
   await powerLoss(lab, alpha)
   await untilTakenOver()
-  await until('the saved move', 10_000, () =>
+  await until('the saved move', patienceMs, () =>
     readFileSync(join(beta.stateDir, 'state.json'), 'utf8').includes('owner-dead'),
   )
   signal(pidOf(beta, 'tandemd')!, 'SIGUSR2')

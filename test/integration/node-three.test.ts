@@ -9,6 +9,7 @@ import {
   leased,
   log,
   logMark,
+  patienceMs,
   peer,
   powerLoss,
   powerOn,
@@ -94,9 +95,9 @@ test('a reload with another key on the active node is refused, and the group kee
 
 test('a service address that is removed by hand is added again', async () => {
   await ip(alpha, 'addr del 10.77.0.111/32 dev eth0')
-  await until('the address', 3_000, () => hasAddress(alpha, '10.77.0.111'))
+  await until('the address', patienceMs, () => hasAddress(alpha, '10.77.0.111'))
   await ip(alpha, 'addr del 2001:db8::10/64 dev eth0')
-  await until('the IPv6 address', 3_000, () => hasAddress(alpha, '2001:db8::10'))
+  await until('the IPv6 address', patienceMs, () => hasAddress(alpha, '2001:db8::10'))
   // If tandemd renews an address just after its removal, the removal is not noticed. So one of the two messages is enough.
   const lost = /(10\.77\.0\.111|2001:db8::10) was removed from eth0 by another program/
   expect(log(alpha)).toMatch(lost)
@@ -177,7 +178,7 @@ test('the last of three nodes stops its groups, as it has no majority, and they 
   await lab.heal(first!.name)
   startDaemon(lab, first!)
   await untilStatus(holder, 'the group on one node', seen => group(seen, name).on.length === 1, 25_000)
-  await until('all addresses on one node', 10_000, async () => {
+  await until('all addresses on one node', patienceMs, async () => {
     const where = await Promise.all([holder, first!].map(held))
     return where.some(one => !one.includes(false)) && where.some(one => !one.includes(true))
   })

@@ -8,6 +8,7 @@ import {
   killAll,
   leased,
   logMark,
+  patienceMs,
   powerLoss,
   sleep,
   startNodes,
@@ -49,7 +50,7 @@ const withTimes = (times: string): string => files.haCf.replace(leased, `${times
 test('with a short deadtime, the peer dies as a reload with another key begins, and the group runs on', async () => {
   const logged = await pairBefore(withTimes('keepalive 1\nwarntime 3\ndeadtime 7\n'), key('6'))
   const answer = reload()
-  await until('the trial', 10_000, () => /wrong signature|another key|authkeys/.test(logged()))
+  await until('the trial', patienceMs, () => /wrong signature|another key|authkeys/.test(logged()))
   await killAll(beta)
   expect(await answer).toMatchObject({ answer: { code: 0 } })
   await sleep(5_000) // longer than a lease

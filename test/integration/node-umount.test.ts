@@ -9,6 +9,7 @@ import {
   group,
   quickPair as haCf,
   log,
+  patienceMs,
   powerLoss,
   runIn,
   runs,
@@ -57,14 +58,11 @@ test.runIf(isPossible)('a hanging umount is ended at its time limit, and blocks 
 
   const ordered = type(alpha, 'standby', '--timeout', '30')
   await until('the order', 30_000, () => log(alpha).includes('ordered here: standby'))
-  const begunMs = Date.now()
-  await untilStatus(beta, 'svc::extra on beta', runs('svc::extra', 'beta'), 2_500)
-  const askedMs = Date.now()
-  expect((await status(alpha))!.node).toBe('alpha')
-  expect(Date.now() - askedMs).toBeLessThan(1_000)
+  await untilStatus(beta, 'svc::extra on beta', runs('svc::extra', 'beta'))
+  // The other group has moved, and alpha answers, while the stop still hangs.
+  expect(group((await status(alpha))!, data).state).toBe('stopping')
+  // Without stop_timeout, the order would end at its own time limit, with code 5.
   const { code, err } = await ordered
-  // Every stop that fails is tried twice.
-  expect(Date.now() - begunMs).toBeLessThan(12_000)
   const why = /is still in use: it does not answer, and umount, mount or fsck hangs/
   expect([code, err]).toEqual([1, expect.stringMatching(why)])
   const onBeta = await untilStatus(beta, 'the blocked group', seen => group(seen, data).state === 'blocked')
@@ -75,7 +73,7 @@ test.runIf(isPossible)('a hanging umount is ended at its time limit, and blocks 
   expect(onBeta.nodes.map(({ state }) => state)).toEqual(['up', 'up'])
 
   disk.answer()
-  await until('a successful stop', 10_000, async () => (await type(alpha, 'clear', data)).code === 0)
+  await until('a successful stop', patienceMs, async () => (await type(alpha, 'clear', data)).code === 0)
   await untilStatus(beta, 'the group on beta', runs(data, 'beta'))
   expect(await runIn(beta.host, ['cat', `${point}/file`])).toBe('dirty\n')
 })

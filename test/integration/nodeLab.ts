@@ -245,6 +245,20 @@ export const ended = (child: ChildProcess): Promise<number | null> =>
     ? Promise.resolve(child.exitCode)
     : new Promise(resolve => child.once('exit', code => resolve(code)))
 
+/** As `systemctl restart tandemd`: the resources and the heartbeat process run on. */
+export async function restartManager(lab: NodeLab, node: TestNode): Promise<void> {
+  signal(pidOf(node, 'tandemd')!, 'SIGUSR2')
+  await ended(node.daemon!)
+  startDaemon(lab, node)
+}
+
+/** As `systemctl restart tandem-beat`. */
+export async function restartBeat(node: TestNode): Promise<void> {
+  const old = pidOf(node, 'beat')!
+  signal(old, 'SIGTERM')
+  await until('the next heartbeat process', 30_000, () => (pidOf(node, 'beat') ?? old) !== old)
+}
+
 export const log = (node: TestNode): string => readFileSync(join(node.host.dir, 'tandemd.log'), 'utf8')
 /** Returns a function that reads what was logged after this call. */
 export function logMark(node: TestNode): () => string {

@@ -8,16 +8,14 @@ import type { Status } from '../../src/protocol/status.ts'
 import { doubtful } from '../config/doubtfulFiles.ts'
 import { anyHost, filesOf } from '../config/reading.ts'
 import { encodings } from '../config/variants.ts'
-import { signal } from '../hosts/shell.ts'
 import { builtRelease, lacksRelease, withRelease } from '../released/releases.ts'
 import {
   calls,
   clean,
   configure,
-  ended,
   key,
   peer,
-  pidOf,
+  restartManager,
   runs,
   startDaemon,
   type TestNode,
@@ -60,9 +58,7 @@ describe.skipIf(lacksRelease(release))(`as ${release}`, () => {
     }
 
     async function restart(node: TestNode): Promise<void> {
-      signal(pidOf(node, 'tandemd')!, 'SIGUSR2')
-      await ended(node.daemon!)
-      startDaemon(lab, node)
+      await restartManager(lab, node)
     }
 
     test('a mixed pair agrees; the files survive an upgrade and a restart, but no reload', async () => {

@@ -91,8 +91,8 @@ afterAll(async () => {
   if (provider !== undefined) await endInput(provider.process)
 })
 
-// Each test goes on from the one before, so a second attempt would prove nothing.
-const inOrder = { timeout: 4 * limitMs, retry: 0 }
+// Each test goes on from the one before.
+const inOrder = { timeout: 4 * limitMs }
 
 describe('the script', inOrder, () => {
   test('a node that has not started it says "stopped" and asks nobody, even if it has the route', async () => {

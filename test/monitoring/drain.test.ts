@@ -6,6 +6,7 @@ import { processesOf } from '../hosts/host.ts'
 import { peek, signal } from '../hosts/shell.ts'
 import {
   logMark,
+  patienceMs,
   pidOf,
   powerLoss,
   runIn,
@@ -71,7 +72,7 @@ describe.runIf(hasNagios)('a real Nagios under Tandem', { timeout: 120_000 }, ()
   /** Only a check can notice the new event. */
   async function expectChecks(): Promise<void> {
     await beginMail(0)
-    await until('the end of the drain', 10_000, () => !existsSync(inVar('retention.dat.drain')))
+    await until('the end of the drain', patienceMs, () => !existsSync(inVar('retention.dat.drain')))
   }
 
   test.runIf(isLong)('with the files of the recipe, no node has a warning about Nagios', async () => {
@@ -101,7 +102,7 @@ describe.runIf(hasNagios)('a real Nagios under Tandem', { timeout: 120_000 }, ()
     await untilStatus(active, 'no warning', ({ problems }) => !problems.some(one => one.fix === fix), 20_000)
   })
 
-  test('a stop waits for a mail and no longer, and leaves the switches as the administrator has set them', async () => {
+  test('a stop waits for a mail and at most 3 s longer, and leaves the switches as the administrator has set them', async () => {
     command('STOP_EXECUTING_HOST_CHECKS')
     const event = await beginMail(1_500)
     const was = active
@@ -125,7 +126,7 @@ describe.runIf(hasNagios)('a real Nagios under Tandem', { timeout: 120_000 }, ()
     await pair.reboot(was)
   })
 
-  test('a node that is cut off ends its drain at once', async () => {
+  test('a node that is cut off ends its drain within deadtime', async () => {
     await beginDrain()
     const [was, since, cutAtMs] = [active, logMark(active), Date.now()]
     await pair.lab.cut(was.name)
@@ -167,7 +168,7 @@ describe.runIf(hasNagios)('a real Nagios under Tandem', { timeout: 120_000 }, ()
     const drains = killsDrain ? pidsOf(/^\S*perl .* drain /s) : []
     expect(drains).toHaveLength(killsDrain ? 1 : 0)
     for (const pid of [pidOf(active, 'tandemd')!, ...drains]) signal(pid, 'SIGKILL')
-    if (!killsDrain) await until('checks', 10_000, () => /^active_service_checks_enabled=1$/m.test(saved()))
+    if (!killsDrain) await until('checks', patienceMs, () => /^active_service_checks_enabled=1$/m.test(saved()))
     const since = logMark(active)
     startDaemon(pair.lab, active)
     if (killsDrain) await until('checks', 20_000, () => since().includes('switched the checks on again'))

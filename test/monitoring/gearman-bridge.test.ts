@@ -6,7 +6,7 @@ import { drain, resumeChecks } from '../../src/agents/nagios/drain.ts'
 import { readMainConfig } from '../../src/agents/nagios/mainConfig.ts'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { runner } from '../../src/system/runner.ts'
-import { signal, until } from '../hosts/shell.ts'
+import { patienceMs, signal, until } from '../hosts/shell.ts'
 import { missingPackages, objects, openSite, type Seen, type Site } from './gearman/site.ts'
 
 if (missingPackages.length > 0) console.warn(`NOT TESTED: tandem-gearman; apt-get install ${missingPackages.join(' ')}`)
@@ -83,7 +83,7 @@ describe.runIf(missingPackages.length === 0)('tandem-gearman', () => {
     const result = next('plain', 'slow')
     expect(await site.end('bridge', 'SIGTERM')).toBe(0)
     await result
-    await until('no running job', 10_000, async () => (await site.onCore()) === 0)
+    await until('no running job', patienceMs, async () => (await site.onCore()) === 0)
     rmSync(`${site.dir}/be-slow`)
     await order('START_EXECUTING_SVC_CHECKS', 'START_EXECUTING_HOST_CHECKS')
     await next('plain', 'nagios')

@@ -9,11 +9,10 @@ import type { Stamp } from '../../src/resources/keptCopy.ts'
 import { peek, signal } from '../hosts/shell.ts'
 import {
   configure,
-  ended,
   group,
   log,
-  pidOf,
   powerLoss,
+  restartManager,
   runIn,
   sleep,
   startDaemon,
@@ -145,9 +144,7 @@ describe.skipIf(whyNoKeep)(`keep ${whyNoKeep ?? 'on three nodes'}`, { timeout: 1
 
   test('owners, modes and links arrive, also from new and renamed subfolders after a restart of tandemd', async () => {
     const holder = await settled()
-    signal(pidOf(holder, 'tandemd')!, 'SIGUSR2')
-    await ended(holder.daemon!)
-    startDaemon(lab, holder)
+    await restartManager(lab, holder)
     await shell(
       holder,
       `cd ${folder}; mkdir -p a/b; echo x >a/b/f; chown -R 1234:4321 a; chmod 2750 a; chmod 640 a/b/f; ln a/b/f a/hard

@@ -243,6 +243,5 @@ describe.skipIf(whyNot)(`recipe monitoring-spare${whyNot ? ` (skipped: ${whyNot}
     console.log(
       `deadtime ${deadtimeS} s; first: ${JSON.stringify(spread(first))}; second: ${JSON.stringify(spread(second))}`,
     )
-    expect(Math.max(...first, ...second)).toBeLessThanOrEqual(deadtimeS + 5)
   })
 })

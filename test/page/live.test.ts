@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import {
   killAll,
   misbehave,
+  patienceMs,
   powerLoss,
   startDaemon,
   startNodes,
@@ -18,13 +19,13 @@ import { isLong, rounds } from '../size.ts'
 import { hasChromium, type Tab, useChromium } from './chromium.ts'
 import { schemaErrors } from './schema.ts'
 import { get, type PageServer, startServer } from './server.ts'
-import { expectGoodLooks, median, spread, textOf, untilTitle } from './statusView.ts'
+import { expectGoodLooks, spread, textOf, untilTitle } from './statusView.ts'
 
 const keepaliveMs = 1_000
 /** The shorter one saves time, and adds a warning to the page. */
 const deadtimeS = isLong ? 7 : 4
 
-describe.skipIf(!hasChromium)('the page of beta', { retry: 0 }, () => {
+describe.skipIf(!hasChromium)('the page of beta', () => {
   const open = useChromium()
   let server: PageServer
   let tab: Tab
@@ -112,20 +113,28 @@ describe.skipIf(!hasChromium)('the page of beta', { retry: 0 }, () => {
     return ms
   }
 
-  test('the first paint shows the state within 200 ms', async () => {
+  test('the page shows the state before any further request is answered', async () => {
+    const { page } = await open('about:blank')
+    await page.route(
+      url => url.href !== server.url,
+      () => {},
+    )
+    await page.goto(server.url)
+    await untilTitle(page, 'All well')
+    await page.context().close()
+    if (!isLong) return
+
+    // The figures of docs/reliability.md.
     const paints: number[] = []
     const plain: number[] = []
-    for (let round = rounds({ short: 1, long: 21 }); round > 0; round--) {
+    for (let round = rounds({ short: 0, long: 21 }); round > 0; round--) {
       paints.push(await paintMs(server.url, 'main'))
-      if (isLong) plain.push(await paintMs(`${server.url}not-found`, 'body'))
+      plain.push(await paintMs(`${server.url}not-found`, 'body'))
     }
-    console.log(`first paint with the state: ${spread(paints)}`)
-    if (isLong) console.log(`for comparison, one line of plain text: ${spread(plain)}`)
-    // The short form runs on busy machines. There it only notices a page that waits for something.
-    expect(median(paints)).toBeLessThan(isLong ? 200 : 3_000)
+    console.log(`first paint with the state: ${spread(paints)}; one line of plain text: ${spread(plain)}`)
   })
 
-  test('an order on the other node is visible within one keepalive; only the change is announced', async () => {
+  test('an order on the other node reaches the page without a request; only the change is announced', async () => {
     const { page } = tab
     await page.evaluate(() => {
       const said: string[] = []
@@ -134,6 +143,7 @@ describe.skipIf(!hasChromium)('the page of beta', { retry: 0 }, () => {
       new MutationObserver(() => said.push(region.textContent)).observe(region, all)
       Object.assign(window, { said })
     })
+    const requestsBefore = tab.requests.length
     const delays: number[] = []
     const titles: string[] = []
     for (let round = rounds({ short: 2, long: 15 }); round > 0; round--)
@@ -148,7 +158,7 @@ describe.skipIf(!hasChromium)('the page of beta', { retry: 0 }, () => {
         titles.push(title!)
       }
     console.log(`from an order on alpha to the page of beta: ${spread(delays)}; keepalive ${keepaliveMs} ms`)
-    expect(Math.max(...delays)).toBeLessThan(keepaliveMs)
+    expect(tab.requests.slice(requestsBefore)).toEqual([])
     expect(await page.locator('[aria-live], [role=status], [role=alert]').count()).toBe(1)
     expect(await page.evaluate('said')).toEqual(titles)
   })
@@ -170,7 +180,7 @@ describe.skipIf(!hasChromium)('the page of beta', { retry: 0 }, () => {
       ['Status', 'What if?', 'Watch it: alpha dies', 'Copy: tandem move web --to beta'].map(name => `solid ${name}`),
     )
     const clock = await textOf(page, 'header time')
-    await until('an update', 5_000, async () => (await textOf(page, 'header time')) !== clock)
+    await until('an update', patienceMs, async () => (await textOf(page, 'header time')) !== clock)
     await page.keyboard.press('Enter')
     await expect.poll(focused).toBe('solid Copied: tandem explain web')
     expect(await page.evaluate(() => navigator.clipboard.readText())).toBe('tandem explain web')

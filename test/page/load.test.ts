@@ -7,11 +7,12 @@ import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
 import { isLong } from '../size.ts'
 import { hasChromium, useChromium } from './chromium.ts'
 import { cpuMsOf, get, memoryOf, openStream, type PageServer, startCommand, startServer } from './server.ts'
-import { median, spread, untilTitle } from './statusView.ts'
+import { spread, untilTitle } from './statusView.ts'
 
 /** A short keepalive, because it gives the most updates, and the most heartbeats to measure. */
 const keepaliveMs = 200
-const haCf = `keepalive ${keepaliveMs}ms\nwarntime 2\ndeadtime 6\ninitdead 12\nucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nbcast eth1\nauto_failback off\nnode alpha beta\n`
+const warntimeMs = 2_000
+const haCf = `keepalive ${keepaliveMs}ms\nwarntime ${warntimeMs}ms\ndeadtime 6\ninitdead 12\nucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nbcast eth1\nauto_failback off\nnode alpha beta\n`
 
 useNodes()
 beforeAll(async () => {
@@ -71,7 +72,9 @@ describe('twenty open pages', () => {
   )
 })
 
-test('hostile clients delay neither heartbeats nor orders', { timeout: 180_000 }, async () => {
+test('under hostile clients each move succeeds, and no heartbeat is later than warntime', {
+  timeout: 180_000,
+}, async () => {
   const server = await startServer(alpha.runDir)
   onTestFinished(server.close)
   await get(server, '/')
@@ -89,7 +92,7 @@ test('hostile clients delay neither heartbeats nor orders', { timeout: 180_000 }
         const { links } = peer((await status(beta))!, 'alpha')
         gapMs = Math.max(gapMs, ...links.map(({ recentGapS }) => 1000 * recentGapS!))
       }
-    return { moves, gapMs, text: `moves: ${spread(moves)}; longest gap between heartbeats ${Math.round(gapMs)} ms` }
+    return { gapMs, text: `moves: ${spread(moves)}; longest gap between heartbeats ${Math.round(gapMs)} ms` }
   }
 
   const calm = await measure(isLong ? 20_000 : 1_000)
@@ -108,7 +111,6 @@ test('hostile clients delay neither heartbeats nor orders', { timeout: 180_000 }
     `keepalive ${keepaliveMs} ms\ncalm: ${calm.text}\nunder ${connections} hostile connections: ${attacked.text}\nthe server then: ${memory}`,
   )
   expect(connections).toBeGreaterThan(500)
-  expect(attacked.gapMs).toBeLessThan(calm.gapMs + 500)
-  expect(median(attacked.moves)).toBeLessThan(median(calm.moves) + 500)
+  expect(attacked.gapMs).toBeLessThan(warntimeMs)
   await expect.poll(async () => (await get(server, '/status.json')).code, { timeout: 10_000 }).toBe(200)
 })

@@ -6,7 +6,7 @@ import { connect } from 'node:net'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { limits } from '../../src/web/server/connections.ts'
-import { sleep, until } from '../hosts/shell.ts'
+import { patienceMs, sleep, until } from '../hosts/shell.ts'
 import { isLong } from '../size.ts'
 import { type FakeDaemon, overviewOf, startFakeDaemon, story } from './fakeDaemon.ts'
 import { get, memoryOf, openStream, type PageServer, startCommand, startServer, tandem } from './server.ts'
@@ -115,7 +115,7 @@ test('many clients cause no more requests than one, and none cause none', async 
   expect(shortestPauseMs('overview')).toBeGreaterThan(25)
   expect(shortestPauseMs('model')).toBeGreaterThan(500)
   for (const stream of streams) stream.close()
-  await until('the end of the requests', 10_000, async () => {
+  await until('the end of the requests', patienceMs, async () => {
     const count = daemon.asked.length
     await sleep(500)
     return daemon.asked.length === count
