@@ -43,7 +43,7 @@ describe.skipIf(!existsSync('/usr/sbin/fence_redfish'))('needs the package fence
     expect(messages('fence_redfish ipaddr=b login=u ssl-insecure=Yes ipport=@/port')).toEqual([]))
 
   test('the lines in the documentation are valid', () => {
-    const lines = [...readFileSync('docs/data.md', 'utf8').matchAll(/^ {4}fence \w+ +(.*)/gm)]
+    const lines = [...readFileSync('docs/fencing.md', 'utf8').matchAll(/^ {4}fence \w+ +(.*)/gm)]
     expect(lines.length).toBeGreaterThan(5)
     expect(lines.flatMap(([, device]) => messages(device!))).toEqual([])
   })

@@ -62,7 +62,10 @@ export function Headline({ plan, question }: { readonly plan: Plan; readonly que
   )
 }
 
-/** The `data-` attributes repeat each answer for programs; docs/what-if.md describes them. */
+/**
+ * The `data-` attributes repeat each answer for tests, and are valid while `main` has `aria-busy="false"`. `data-outage-ms` is there
+ * only if the outage ends, and `data-because` only if the group was moved.
+ */
 export function Outcome({ plan: { steps, forecast } }: { readonly plan: Plan }) {
   if (steps.length === 0) return null
   return (
