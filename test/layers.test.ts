@@ -148,6 +148,12 @@ describe('nothing imports in a circle', () => {
   })
 })
 
+test('only src/system starts programs', () => {
+  const starts = /^import (?!type ).* from '(node:child_process|execa)'/m
+  const starters = [...sources].filter(([, source]) => starts.test(source)).map(([path]) => path)
+  expect(starters.sort()).toEqual(['src/system/program.ts', 'src/system/runner.ts'])
+})
+
 test('the bundler finds the same imports as this test', async () => {
   const pure = [...sources.keys()].filter(path => layerOf(path)?.pure === true)
   const { metafile } = await bundle(pure, { packages: 'external' })

@@ -3,6 +3,7 @@
  * After each step monitor must report the right status.
  * Each step runs exactly as tandemd would run it, with the same time limit.
  */
+import { wholeSeconds } from '../common/duration.ts'
 import type { Outcome } from '../common/types.ts'
 import { explain, lastLine, type Ran } from '../system/ran.ts'
 import type { RunRequest } from '../system/runner.ts'
@@ -147,7 +148,7 @@ async function tryStep(step: ContractStep, bound: Bound, host: Host): Promise<St
   const action = late?.request.action ?? step.action
   const slow = programs.length === 0 && tookMs > limitOf(bound.timeouts, step.action)
   const rule = late || slow ? 'in-time' : brokenBy(step, result)
-  const why = late ? explain(late.ended) : slow ? `${step.action} took ${Math.round(tookMs / 1_000)} s` : told
+  const why = late ? explain(late.ended) : slow ? `${step.action} took ${wholeSeconds(tookMs)}` : told
   return {
     step,
     tookMs,

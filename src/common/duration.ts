@@ -1,4 +1,10 @@
-/** Durations as text for people. */
+/** Durations as text for people: all forms that messages use. */
+
+/** A configured time, which must not be rounded: `30 s`, `0.25 s`. */
+export const exactSeconds = (ms: number): string => `${ms / 1_000} s`
+
+/** `12 s`. */
+export const wholeSeconds = (ms: number): string => `${Math.round(ms / 1_000)} s`
 
 /** A short duration as text, rounded to a tenth of a second: `2.5 s`. */
 export const seconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`
@@ -22,3 +28,23 @@ export function fineSpan(ms: number): string {
   if (ms < 999.5) return `${Math.round(ms)} ms`
   return ms < 59_999 ? `${(ms / 1000).toFixed(3)} s` : `${(ms / 1000).toFixed(1)} s`
 }
+
+/** A duration as text, such as `90 s`, `30 min` or `2 h 5 min`. */
+export function longSpan(ms: number): string {
+  const s = Math.max(0, Math.round(ms / 1000))
+  if (s < 120) return `${s} s`
+  const minutes = Math.round(s / 60)
+  if (minutes < 120) return `${minutes} min`
+  return minutes % 60 === 0 ? `${minutes / 60} h` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`
+}
+
+/** For messages: `30 s`, `1500 ms`. */
+export function sayDuration(ms: number): string {
+  return ms % 1_000 === 0 ? `${ms / 1_000} s` : `${ms} ms`
+}
+
+/** Always with one decimal, so that figures line up: `3.0 s`. */
+export const tenths = (seconds: number): string => `${seconds.toFixed(1)} s`
+
+/** `43 ms`, `2.0 s`. */
+export const spanText = (ms: number): string => (ms < 1_000 ? `${Math.round(ms)} ms` : tenths(ms / 1_000))

@@ -2,6 +2,8 @@
  * Sentences for operators: why a group was given to a node, and why a node stops all its groups. The log, `tandem status`,
  * `tandem explain` and `--dry-run` use them. This file imports nothing, because `types.ts` imports it.
  */
+import { seconds } from './duration.ts'
+
 interface Text {
   /** The general rule. */
   readonly rule: string
@@ -16,9 +18,7 @@ export type Fenced =
 
 /** Says how a node was fenced, in words that can follow "NODE was" or stand alone. */
 export const fencedText = (how: Fenced): string =>
-  how.by === 'switch'
-    ? `fenced after ${Math.round(how.afterMs / 100) / 10} s`
-    : `declared off by an operator (${how.reason})`
+  how.by === 'switch' ? `fenced after ${seconds(how.afterMs)}` : `declared off by an operator (${how.reason})`
 
 /** Heartbeats contain the position of a reason in this list, so add new ones only at the end. */
 const texts = {

@@ -1,5 +1,6 @@
 /** Reads ha.cf. Other files read some of its directives, for example `nodes.ts` and `fence.ts`. This file reads the rest. */
 
+import { sayDuration } from '../common/duration.ts'
 import { type NodeId, type SplitPolicy, splitPolicies, type Timing } from '../common/types.ts'
 import { readAlerts } from './alerts.ts'
 import { directives } from './directives.ts'
@@ -14,7 +15,7 @@ import { type Diagnostics, type ProblemText, rangeOf, type TextRange, wholeFile 
 import type { AddressFacts } from './serviceAddress.ts'
 import type { Respawn, Settings } from './settings.ts'
 import { mustStopWhenIsolated, readTiming } from './timing.ts'
-import { failback, oneOf, sayDuration, truth, word, writeDuration } from './values.ts'
+import { failback, oneOf, truth, word, writeDuration } from './values.ts'
 
 /** The settings that ha.cf contains. */
 export interface HaCf extends Omit<Settings, 'groups' | 'operations' | 'keys' | 'configDigest' | 'groupsDigest'> {

@@ -1,7 +1,8 @@
 /** How one resource is monitored, started and stopped: the keys of agents.ini, their defaults, and the resulting values. */
 
+import { sayDuration } from '../common/duration.ts'
 import type { ProblemText } from './problem.ts'
-import { parseDuration, sayDuration, truth, wholeNumber } from './values.ts'
+import { parseDuration, truth, wholeNumber } from './values.ts'
 
 /** The type of a value in agents.ini. A `secret` is a text that no output shows. A `switch` is on or off. */
 export type KeyKind = 'time' | 'time or off' | 'count' | 'switch' | 'text' | 'secret'

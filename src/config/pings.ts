@@ -4,6 +4,7 @@
  */
 
 import { comparable, ipv6Words, isInterfaceName, isIpv4, isIpv6, isMulticast } from '../common/addresses.ts'
+import { sayDuration as say } from '../common/duration.ts'
 import type { NodeId } from '../common/types.ts'
 import { type Entry, lastOf, readLast } from './entries.ts'
 import { splitWord, type Word } from './lines.ts'
@@ -11,7 +12,7 @@ import { findNode } from './nodes.ts'
 import { type Diagnostics, rangeOf } from './problem.ts'
 import type { AddressFacts } from './serviceAddress.ts'
 import type { PingNode } from './settings.ts'
-import { sayDuration as say, time, writeDuration as write } from './values.ts'
+import { time, writeDuration as write } from './values.ts'
 
 /** Whether ha.cf has ping nodes. True also if their line has an error, so that no message says that ping nodes are missing. */
 export function hasPings(entries: readonly Entry[], pings: readonly PingNode[], { problems }: Diagnostics): boolean {

@@ -1,10 +1,11 @@
 /** Reads keepalive, warntime, deadtime and initdead, with the defaults of Heartbeat, and checks that they fit together. */
 
+import { sayDuration as say } from '../common/duration.ts'
 import type { NodeId, Timing } from '../common/types.ts'
 import { type Entry, lastOf } from './entries.ts'
 import type { Word } from './lines.ts'
 import { type Diagnostics, wholeFile } from './problem.ts'
-import { sayDuration as say, time, writeDuration as write } from './values.ts'
+import { time, writeDuration as write } from './values.ts'
 
 const names = ['keepalive', 'warntime', 'deadtime', 'initdead'] as const
 type Name = (typeof names)[number]

@@ -51,11 +51,6 @@ export function writeDuration(ms: number): string {
   return ms % 1_000 === 0 ? `${ms / 1_000}` : `${ms}ms`
 }
 
-/** For messages: `30 s`, `1500 ms`. */
-export function sayDuration(ms: number): string {
-  return ms % 1_000 === 0 ? `${ms / 1_000} s` : `${ms} ms`
-}
-
 const examples = 'write seconds, such as 2 or 1.5, or a number with a unit, such as 500ms, 2s or 5m'
 
 function notATime(text: string): { bad: ProblemText } {

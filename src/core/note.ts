@@ -89,15 +89,6 @@ export type Note =
   | { readonly code: 'left-running'; readonly groups: readonly GroupName[] }
   | { readonly code: 'leaving' | 'left' }
 
-/** A duration as text, such as `90 s`, `30 min` or `2 h 5 min`. */
-export function longSpan(ms: number): string {
-  const s = Math.max(0, Math.round(ms / 1000))
-  if (s < 120) return `${s} s`
-  const minutes = Math.round(s / 60)
-  if (minutes < 120) return `${minutes} min`
-  return minutes % 60 === 0 ? `${minutes / 60} h` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`
-}
-
 /** What this node knew about one node of the cluster when it recorded the move of a group. */
 export interface NodeView {
   readonly node: NodeId

@@ -3,10 +3,11 @@
  * search for them.
  */
 
+import { longSpan, tenths } from '../common/duration.ts'
 import { becauseOf, fencedText, isolations, silentAlive } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Assignment, GroupName, Job, NodeId } from '../common/types.ts'
-import { longSpan, type Note } from './note.ts'
+import type { Note } from './note.ts'
 
 /** The levels of log lines, written as in Heartbeat. */
 export type Level = 'debug' | 'info' | 'WARN' | 'ERROR' | 'CRIT'
@@ -16,7 +17,7 @@ export interface Line {
   readonly text: string
 }
 
-const seconds = (ms: number): string => `${(ms / 1000).toFixed(1).replace(/\.0$/, '')} s`
+const seconds = (ms: number): string => tenths(ms / 1000).replace('.0 ', ' ')
 
 const reasonText = (reason: string | undefined): string => (reason === undefined ? '' : ` (${reason})`)
 const overText = (by: NodeId | undefined): string => (by === undefined ? 'the time has run out' : `ordered on ${by}`)

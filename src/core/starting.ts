@@ -5,6 +5,7 @@
  * For each peer, the first entry that applies counts. Starts, orders, `tandem status`, `--dry-run` and the log all use this list.
  */
 
+import { exactSeconds } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Claim, Group, NodeId } from '../common/types.ts'
 import { deadtimeOf, type Peer } from '../membership/membership.ts'
@@ -82,7 +83,7 @@ const constraints: readonly Constraint[] = [
     always: true,
     when: ({ kind }) => kind === 'unseen', // rule: no-start-before-peer-was-seen
     says: (c, node) =>
-      `waits for the first heartbeat of ${node}; if none arrives, this node starts the group after initdead (${c.config.timing.initdeadMs / 1000} s)`,
+      `waits for the first heartbeat of ${node}; if none arrives, this node starts the group after initdead (${exactSeconds(c.config.timing.initdeadMs)})`,
     passes: true,
   },
   // The entries below advise an override, which does not lift a failed stop. A fence does, so with fence lines they come first.

@@ -1,10 +1,10 @@
 /** Orders that suspend something in the whole cluster: `disarm` and `arm`, `maintenance on` and `off`. */
 
-import { seconds } from '../common/duration.ts'
+import { longSpan, seconds } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { GroupName, Next, NodeId } from '../common/types.ts'
 import type { Answer, Effect, Order, OwnSuspension, SuspensionOrder } from './events.ts'
-import { longSpan, type Note } from './note.ts'
+import type { Note } from './note.ts'
 import type { Cluster } from './state.ts'
 import { boundEndAfter, releaseMs } from './suspension.ts'
 

@@ -1,6 +1,5 @@
 /** Reads the configuration files, and the facts about this host with which `readSettings` checks them. */
 
-import { execFileSync } from 'node:child_process'
 import { lstatSync, readFileSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
@@ -19,7 +18,7 @@ import type { AddressFacts } from '../config/serviceAddress.ts'
 import { decode, linesOf } from '../config/text.ts'
 import { filesIn, readText } from '../system/optionalFiles.ts'
 import { ownedOf } from '../system/owners.ts'
-import { filesHere, fixedEnvironment, isExecutable } from '../system/program.ts'
+import { filesHere, fixedEnvironment, isExecutable, outputNow } from '../system/program.ts'
 import { programFault } from '../system/programFault.ts'
 import { readBytes } from '../system/readBytes.ts'
 import { linkFacts } from './linkPlaces.ts'
@@ -201,11 +200,7 @@ export const gatewaysIn = (routes: string): readonly string[] =>
 
 /** Returns the default routes as `ip` prints them, or an empty text if `ip` fails. */
 function showDefaultRoutes(family: string): string {
-  try {
-    return runIp(family, 'route', 'show', 'default')
-  } catch {
-    return ''
-  }
+  return runIp(family, 'route', 'show', 'default')
 }
 
 /**
@@ -220,5 +215,6 @@ function showInterfaces(): readonly Interface[] {
   }
 }
 
+/** Empty if `ip` fails. */
 const runIp = (...args: readonly string[]): string =>
-  execFileSync('ip', args, { encoding: 'utf8', timeout: 1_000, env: fixedEnvironment() })
+  outputNow('ip', args, { timeout: 1_000, env: fixedEnvironment() }) ?? ''

@@ -1,10 +1,10 @@
 /** What this host shows of a watchdog device. The device is never opened, because that would start its timer. */
 
-import { spawnSync } from 'node:child_process'
 import { existsSync, realpathSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import type { WatchdogFacts } from '../config/inputs.ts'
 import { filesIn, readText } from '../system/optionalFiles.ts'
+import { outputNow } from '../system/program.ts'
 
 /** Reads what this host knows about a watchdog device. Tests pass another `root` folder. */
 export function watchdogFacts(device: string, root = '/'): WatchdogFacts | undefined {
@@ -55,5 +55,5 @@ const signsOfVirtual: readonly (readonly [string, RegExp])[] = [
 
 function isVirtual(root: string): boolean {
   if (signsOfVirtual.some(([path, sign]) => sign.test(readText(join(root, path))))) return true
-  return spawnSync(join(root, '/usr/bin/systemd-detect-virt'), ['--vm'], { timeout: 5_000 }).status === 0
+  return outputNow(join(root, '/usr/bin/systemd-detect-virt'), ['--vm'], { timeout: 5_000 }) !== undefined
 }

@@ -2,7 +2,9 @@
  * The connection to gearmand, which submits jobs and fetches results. The protocol is at gearman.org/protocol: a packet is
  * `\0REQ` or `\0RES`, a type, a length, and arguments separated by zero bytes. The command `status` and its answer are text lines.
  */
+
 import { createConnection, type Socket } from 'node:net'
+import { exactSeconds } from '../common/duration.ts'
 
 const types = { canDo: 1, preSleep: 4, noop: 6, grab: 9, noJob: 10, assign: 11, complete: 13, submitBackground: 18 }
 const headerBytes = 12
@@ -91,7 +93,7 @@ export function openQueue(host: string, port: number, resultQueue: string, handl
   function ask(): void {
     if (socket === undefined) connect()
     if (unanswered++ < mostUnanswered) socket?.write('status\n')
-    else socket?.destroy(new Error(`silent for ${(mostUnanswered * askEveryMs) / 1000} s`))
+    else socket?.destroy(new Error(`silent for ${exactSeconds(mostUnanswered * askEveryMs)}`))
   }
   ask()
   setInterval(ask, askEveryMs)

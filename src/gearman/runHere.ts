@@ -1,7 +1,8 @@
 /** Runs a job of Nagios on this host, as Nagios' own workers do. */
-import { spawn } from 'node:child_process'
+
 import { constants } from 'node:os'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { startProcess } from '../system/program.ts'
 import { fieldsOf, type Job, mostOutputLength, type Result } from './querySocket.ts'
 
 /** A program that the command left in the background may keep the output open. Wait this long for the rest of the output. */
@@ -26,12 +27,16 @@ const run = (job: Job, cancel: AbortSignal): Promise<Result> =>
   new Promise((resolve, reject) => {
     cancel.throwIfAborted()
     const env = { ...process.env, ...fieldsOf(job.environment.split('\n')) }
-    const child = spawn('/bin/sh', ['-c', job.command], { detached: true, env, stdio: ['ignore', 'pipe', 'pipe'] })
+    const child = startProcess('/bin/sh', ['-c', job.command], {
+      detached: true,
+      env,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    })
     child.on('error', reject)
     if (child.pid === undefined) return
     const output = { stdout: '', stderr: '' }
     for (const name of ['stdout', 'stderr'] as const)
-      child[name].setEncoding('utf8').on('data', (text: string) => {
+      child[name]?.setEncoding('utf8').on('data', (text: string) => {
         if (output[name].length < mostOutputLength) output[name] += text
       })
 
@@ -39,8 +44,8 @@ const run = (job: Job, cancel: AbortSignal): Promise<Result> =>
       const { exitCode, signalCode } = child
       clearTimeout(timer)
       if (exitCode === null && signalCode === null) killGroup(child.pid!)
-      child.stdout.destroy()
-      child.stderr.destroy()
+      child.stdout?.destroy()
+      child.stderr?.destroy()
       const waitStatus = exitCode === null ? constants.signals[signalCode ?? 'SIGKILL'] : exitCode << 8
       resolve({ ...output, waitStatus, isTimedOut })
     }

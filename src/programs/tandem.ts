@@ -1,6 +1,6 @@
 /** The entry point of bin/tandem, also under its other names (hb_takeover, cl_status, ...). */
+import { outputNow } from '../system/program.ts'
 import '../system/noDebugger.ts'
-import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { safeForTerminal, type Terminal } from '../system/terminal.ts'
 import { keepOutputWhole } from '../system/wholeOutput.ts'
@@ -26,7 +26,7 @@ const terminal: Terminal = {
 function question(text: string, how?: { readonly hidden: boolean }): Promise<string> {
   // stty leaves line editing and Ctrl-C to the terminal. Node.js restores the settings if a signal ends it.
   const echo = (mode: string): unknown =>
-    how?.hidden && spawnSync('stty', [mode], { stdio: ['inherit', 'ignore', 'ignore'] })
+    how?.hidden && outputNow('stty', [mode], { stdio: ['inherit', 'ignore', 'ignore'] })
   echo('-echo')
   terminal.err(text)
   return new Promise(resolve => {

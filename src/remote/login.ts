@@ -1,11 +1,12 @@
 /** One attempt to log in to a node with node-ssh: the connection, the check of its host key, and the keys or passwords. */
-import { spawn } from 'node:child_process'
+
 import { existsSync } from 'node:fs'
 import { createConnection } from 'node:net'
 import { dirname, join } from 'node:path'
 import { Duplex, PassThrough } from 'node:stream'
 import type { NodeSSH } from 'node-ssh'
 import type { AnyAuthMethod, AuthHandlerMiddleware, ServerHostKeyAlgorithm } from 'ssh2'
+import { startProcess } from '../system/program.ts'
 import { fingerprintOf, knownKeys } from './hostKeys.ts'
 import { type Attempt, type Link, type Login, loginLimitMs, passwordTries, readIfPresent, unreachable } from './link.ts'
 import { askPassword, askText } from './questions.ts'
@@ -111,8 +112,12 @@ function open({ settings: { host, port, proxy, account }, terminal }: Attempt): 
   if (proxy === undefined) return createConnection({ host, port, noDelay: true, autoSelectFamily: true })
   // A detached proxy cannot ask questions on /dev/tty, where nobody would answer.
   const detached = terminal.question === undefined
-  const child = spawn('/bin/sh', ['-c', `exec ${proxy}`], { ...account, detached, stdio: ['pipe', 'pipe', 'inherit'] })
-  const stream = Duplex.from({ readable: child.stdout, writable: child.stdin })
+  const child = startProcess('/bin/sh', ['-c', `exec ${proxy}`], {
+    ...account,
+    detached,
+    stdio: ['pipe', 'pipe', 'inherit'],
+  })
+  const stream = Duplex.from({ readable: child.stdout!, writable: child.stdin! })
   child.on('error', error => stream.destroy(error))
   return stream.on('close', () => child.kill())
 }

@@ -1,6 +1,7 @@
 /** Runs one command on a node just as `ssh NODE COMMAND` does: as the user of the login, and with the host key checks of ssh. */
-import { spawn } from 'node:child_process'
+
 import { shellWord } from '../common/shellWord.ts'
+import { startProcess } from '../system/program.ts'
 import type { Terminal } from '../system/terminal.ts'
 import { notFinished, type Result, runProgram } from './remote.ts'
 
@@ -27,7 +28,7 @@ export const runBySsh = (node: string, words: readonly string[], input: string):
 export function showBySsh(node: string, words: readonly string[], terminal: Terminal): Promise<number> {
   return new Promise(resolve => {
     const args = [...(terminal.isTty ? ['-t'] : []), '--', node, commandLine(words)]
-    const child = spawn('ssh', args, { stdio: terminal.isTty ? 'inherit' : ['inherit', 'pipe', 'pipe'] })
+    const child = startProcess('ssh', args, { stdio: terminal.isTty ? 'inherit' : ['inherit', 'pipe', 'pipe'] })
     child.stdout?.setEncoding('utf8').on('data', terminal.out)
     child.stderr?.setEncoding('utf8').on('data', terminal.err)
     child.on('error', () => resolve(notFinished.lost))

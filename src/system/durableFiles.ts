@@ -1,5 +1,5 @@
-/** Small files that survive a crash. */
-import { readFileSync, rmSync } from 'node:fs'
+/** Replaces small files, so that no reader and no crash finds half of one. */
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import * as promises from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 
@@ -37,6 +37,26 @@ async function writeAndSync(files: Files, path: string, text: string | Buffer, m
     await file.sync()
   } finally {
     await file.close()
+  }
+}
+
+/** For the run folder, which a crash empties anyway: nothing waits for a disk. Throws if the text is not there. */
+export function replaceNow(path: string, text: string, mode: number): void {
+  writeFileSync(`${path}.new`, text, { mode })
+  renameSync(`${path}.new`, path)
+}
+
+/** For a file that is written often, may be lost in a crash, and lies in a folder of another user. All may read it. */
+export async function replaceShared(path: string, text: string): Promise<void> {
+  const next = `${path}.new`
+  try {
+    await promises.rm(next, { force: true })
+    // With `wx` the write fails if the name exists. So another user cannot redirect the write with a symbolic link.
+    await promises.writeFile(next, text, { flag: 'wx', mode: 0o644 })
+    await promises.rename(next, path)
+  } catch (error) {
+    await promises.rm(next, { force: true }).catch(() => undefined)
+    throw error
   }
 }
 

@@ -1,9 +1,10 @@
-/** Finds and starts programs. No other file uses `node:child_process`. */
+/** Finds and starts programs. No file outside this folder starts one itself. `runner.ts` runs those of agents. */
 
-import { ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
+import { ChildProcess, execFile, type SpawnOptions, type SpawnSyncOptions, spawn, spawnSync } from 'node:child_process'
 import { accessSync, closeSync, constants, existsSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
 import { getPriority, setPriority } from 'node:os'
 import { join } from 'node:path'
+import { exactSeconds } from '../common/duration.ts'
 import { processStat } from './processes.ts'
 
 export const fixedPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
@@ -29,6 +30,38 @@ export function startProcess(file: string, args: readonly string[], options: Spa
     process.nextTick(() => notStarted.emit('error', error))
     return notStarted
   }
+}
+
+export interface Brief {
+  readonly limitMs: number
+  readonly input?: string
+  /** Default: `fixedEnvironment()`. */
+  readonly env?: NodeJS.ProcessEnv
+}
+
+/** Runs a short program to its end. Never rejects. `failure` is what it said on stderr, or else how it ended. */
+export function runBriefly(
+  file: string,
+  args: readonly string[],
+  { limitMs, input = '', env = fixedEnvironment() }: Brief,
+): Promise<{ readonly output: string; readonly failure?: string }> {
+  const signal = AbortSignal.timeout(limitMs)
+  return new Promise<{ output: string; failure?: string }>(resolve => {
+    const child = execFile(file, args, { env, signal }, (error, output, said) => {
+      if (error === null) return resolve({ output })
+      child.kill('SIGKILL')
+      child.unref() // a process that hangs in the kernel cannot be killed, and must not delay the answer
+      const end = signal.aborted ? `${file} did not end within ${exactSeconds(limitMs)}` : error.message.trim()
+      resolve({ output: '', failure: said.trim() || end })
+    })
+    child.stdin?.on('error', () => undefined).end(input) // the program may end without reading
+  }).catch((error: Error) => ({ output: '', failure: error.message }))
+}
+
+/** Blocks this process until the program has ended, so it suits only a start or a command. Undefined: the program has failed. */
+export function outputNow(file: string, args: readonly string[], options: SpawnSyncOptions = {}): string | undefined {
+  const { status, stdout } = spawnSync(file, args, { killSignal: 'SIGKILL', ...options, encoding: 'utf8' })
+  return status === 0 ? (stdout ?? '') : undefined
 }
 
 /** Searches `fixedPath` as execvp(3) would. */

@@ -1,4 +1,5 @@
 /** How a program has ended, and that as a sentence. */
+import { exactSeconds } from '../common/duration.ts'
 import { notInstalled } from './installAdvice.ts'
 
 /** A program that has ended. */
@@ -29,7 +30,7 @@ export function explain({ command, end, output, fault }: Ran): string {
     case 'signal':
       return `${command}: killed by ${end.signal}${saying}`
     case 'timeout':
-      return `${command}: still running after ${end.afterMs / 1_000} s, killed${saying}`
+      return `${command}: still running after ${exactSeconds(end.afterMs)}, killed${saying}`
     case 'missing':
       return `${command}: ${notInstalled(end.file)}`
     case 'refused':

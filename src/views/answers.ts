@@ -3,7 +3,7 @@
  * dies, whether fencing works, and the last fail-over. This file runs in a browser too.
  */
 
-import { span } from '../common/duration.ts'
+import { span, tenths } from '../common/duration.ts'
 import { clean } from '../common/untrustedText.ts'
 import { listed } from '../common/words.ts'
 import type { GroupStatus, NodeStatus, Status } from '../protocol/status.ts'
@@ -150,7 +150,7 @@ function failoverAnswer({ lastFailover, time: now, node }: Status): Answer {
   const question = 'last fail-over:'
   if (lastFailover === undefined) return { question, answer: 'none', detail: `in the history of ${node}` }
   const { time, earlier, because, groups, tookS } = lastFailover
-  const result = tookS === undefined ? 'had to move' : `ran again after ${tookS.toFixed(1)} s`
+  const result = tookS === undefined ? 'had to move' : `ran again after ${tenths(tookS)}`
   const answer = `${earlier ? 'before ' : ''}${momentOf(time, now)}`
   return { question, answer, detail: `(${because}; ${someOf(groups)} ${result})` }
 }

@@ -1,5 +1,6 @@
 /** The result of a drill in a few words, for `tandem drill`, `tandem status` and the page. */
 
+import { tenths } from '../common/duration.ts'
 import type { DrillKind, DrillRecord } from '../protocol/drill.ts'
 import { shortDay } from './localTime.ts'
 
@@ -8,9 +9,6 @@ const kindWords: Readonly<Record<DrillKind, string>> = {
   node: 'fail-over after a power loss',
   move: 'planned move',
 }
-
-/** The probe asks 20 times a second, so finer figures would be noise. */
-export const tenths = (seconds: number): string => `${seconds.toFixed(1)} s`
 
 /** `measured 12 Dec: 10.6 s`. */
 export const measuredText = ({ time, tookS }: { time: string; tookS: number }, now: string): string =>

@@ -1,5 +1,6 @@
 /** What `tandem status` shows about one group: where it is, why, what it waits for, and what happens if its node dies. Pure. */
 
+import { exactSeconds } from '../common/duration.ts'
 import { becauseOf, isolatedText } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId } from '../common/types.ts'
@@ -192,7 +193,7 @@ function whyItWaits(c: Cluster, group: Group): string {
 function whyStopped(c: Cluster, group: Group, successor: NodeId | undefined): string {
   const { self } = c.config
   const { owner } = c.groups.get(group.name)!.assignment
-  const afterInitdead = `after initdead (${c.config.timing.initdeadMs / 1000} s)`
+  const afterInitdead = `after initdead (${exactSeconds(c.config.timing.initdeadMs)})`
   if (owner !== self) {
     const peer = c.members.peers.get(owner)
     if (peer?.health === 'unseen')

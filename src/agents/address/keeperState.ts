@@ -1,5 +1,6 @@
 /** The state that the files in this folder share: which service addresses this node has, and until when it may keep them. */
 
+import { spanText } from '../../common/duration.ts'
 import { addressesOn, type Interface, type IsService, type ShownAddress } from '../../common/hostNetwork.ts'
 import type { Clock } from '../../system/clock.ts'
 import type { LongLived, NoAnswer } from '../../system/longLived.ts'
@@ -64,8 +65,6 @@ export interface Handicap {
 }
 
 export const isHere = (one: Held | undefined): boolean => one !== undefined && one.gone === undefined
-
-export const spanText = (ms: number): string => (ms < 1_000 ? `${Math.round(ms)} ms` : `${(ms / 1_000).toFixed(1)} s`)
 
 export interface KeeperState
   extends Pick<KeeperOptions, 'clock' | 'leaseSeconds' | 'sysctl' | 'report' | 'isManaged' | 'onHandicap'> {

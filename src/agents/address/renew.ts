@@ -1,9 +1,10 @@
+import { spanText } from '../../common/duration.ts'
 import { type Interface, interfaceNamed } from '../../common/hostNetwork.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
 import { addNow } from './addRemove.ts'
 import { hostAddresses } from './footing.ts'
 import { changeAndShow, changeAndShowOnly, deleteLine, replaceLine } from './ipBatch.ts'
-import { type Held, isHere, type KeeperState, keepSecondaries, order, spanText, whereItIs } from './keeperState.ts'
+import { type Held, isHere, type KeeperState, keepSecondaries, order, whereItIs } from './keeperState.ts'
 import { findAnywhere, otherInterfaceText, type PlacedAddress } from './serviceAddress.ts'
 
 /** The longest time limit for `ip` in a renewal, and in the checks that delay one. It leaves time for another attempt within a lease. */

@@ -2,6 +2,7 @@
  * Finds problems of a DRBD resource on this node: a copy that must not be made primary, or options of DRBD that can lose data,
  * can hang, or compete with Tandem.
  */
+import { exactSeconds } from '../../common/duration.ts'
 import { type Advice, cannot, type Hindrance, might } from '../base/results.ts'
 import { type DrbdOperation, explainFailure, readState, resourceNames, runCommand } from './commands.ts'
 import { type DrbdHost, isSameHost, type Link, type Options, type ResourceConfig, readResources } from './config.ts'
@@ -323,7 +324,7 @@ function detection(name: string, link: Judged, { deadtimeMs }: Circumstances): H
   const timeoutMs = peerTimeoutMs(key => net(link.options, key))
   if (deadtimeMs === undefined || !(timeoutMs > deadtimeMs)) return undefined
   return might(
-    `${name} can take ${timeoutMs / 1_000} s to notice a dead peer${link.place(...keys)}, longer than deadtime (${deadtimeMs / 1_000} s). This delays a take-over; write "ping-int 2; timeout 20;" in ${link.section(...keys)}`,
+    `${name} can take ${exactSeconds(timeoutMs)} to notice a dead peer${link.place(...keys)}, longer than deadtime (${exactSeconds(deadtimeMs)}). This delays a take-over; write "ping-int 2; timeout 20;" in ${link.section(...keys)}`,
   )
 }
 

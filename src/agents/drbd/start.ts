@@ -1,5 +1,6 @@
 /** Starts a DRBD resource: loads the module, connects the resource, and makes it primary if the state of its disk allows that. */
 
+import { wholeSeconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
 import type { Ran } from '../../system/ran.ts'
 import { done, failed } from '../base/results.ts'
@@ -141,7 +142,7 @@ function reasonOf(ran: Ran, name: string): string {
 }
 
 function whyGivenUp(name: string, refusal: Ran | undefined, waitedMs: number): string {
-  const after = `after ${Math.round(waitedMs / 1_000)} s`
+  const after = `after ${wholeSeconds(waitedMs)}`
   if (refusal !== undefined && stateErrorOf(refusal) !== stateErrors.twoPrimaries)
     return `DRBD still refuses ${after}: ${reasonOf(refusal, name)}; to see why, type on each node: drbdadm status ${name}`
   const said = refusal === undefined ? '' : ` (${reasonOf(refusal, name)})`

@@ -1,5 +1,7 @@
 /** Whether a file system is mounted and usable. */
+
 import { constants } from 'node:os'
+import { exactSeconds } from '../../common/duration.ts'
 import { processStat } from '../../system/processes.ts'
 import { explain } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
@@ -109,7 +111,7 @@ export function newAccessCheck(readWithinMs: number | undefined): AccessCheck {
   return async (host, request, { fstype, source, point }, device) => {
     const death = silentDeaths.find(({ types }) => types.test(fstype))
     if (death === undefined && readWithinMs === undefined) return { status: 'running' }
-    const hangs = `${point} is mounted, but does not answer within ${(readWithinMs ?? 0) / 1_000} s: its device or server hangs`
+    const hangs = `${point} is mounted, but does not answer within ${exactSeconds(readWithinMs ?? 0)}: its device or server hangs`
     if (stuck && isAlive(host, stuck)) return unless(hangs)
     stuck = undefined
     const ran =

@@ -1,7 +1,8 @@
 /** Copies all databases of the primary into the server of this node, with the dump program and the client. */
-import { type ChildProcess, spawn } from 'node:child_process'
+
+import type { ChildProcess } from 'node:child_process'
 import { notInstalled } from '../../system/installAdvice.ts'
-import { findProgram, fixedEnvironment } from '../../system/program.ts'
+import { findProgram, fixedEnvironment, startProcess } from '../../system/program.ts'
 import { accountOptions, passwordEnvironment } from './clientPrograms.ts'
 import type { DatabaseState } from './databaseState.ts'
 import { type Pair, pause, withDatabaseOf, withOwn } from './pair.ts'
@@ -74,7 +75,7 @@ export async function findMissingPrivileges(pair: Pair, from: string): Promise<s
  */
 export async function tryCopy({ dump, client, env, primary: [from, { version }] }: Copy): Promise<string | undefined> {
   const run = ({ file, args }: Command, more: string): Promise<string | undefined> =>
-    endOf(spawn(file, [...args, more], { env, cwd: '/', stdio: ['ignore', 'ignore', 'pipe'] }))
+    endOf(startProcess(file, [...args, more], { env, cwd: '/', stdio: ['ignore', 'ignore', 'pipe'] }))
   const clientError = await run(client, `--execute=${statementsFor(version).disableBinlog}`)
   if (clientError !== undefined) return `${client.file} could not load a copy: ${clientError}`
   const dumpError = await run(dump, '--where=0')
@@ -131,22 +132,22 @@ export async function copyAll(
   { dump, client, env, primary: [, { version }] }: Copy,
   onBytes: (done: number) => void,
 ): Promise<Copied> {
-  const source = spawn(dump.file, dump.args, { env, cwd: '/', stdio: ['ignore', 'pipe', 'pipe'] })
-  const target = spawn(client.file, client.args, { env, cwd: '/', stdio: ['pipe', 'ignore', 'pipe'] })
+  const source = startProcess(dump.file, dump.args, { env, cwd: '/', stdio: ['ignore', 'pipe', 'pipe'] })
+  const target = startProcess(client.file, client.args, { env, cwd: '/', stdio: ['pipe', 'ignore', 'pipe'] })
   const [sourceEnd, targetEnd] = [endOf(source), endOf(target)]
   let bytes = 0
-  target.stdin.on('error', () => source.kill())
-  target.stdin.write(`${statementsFor(version).disableBinlog}\n`)
-  source.stdout.on('data', (chunk: Buffer) => {
+  target.stdin?.on('error', () => source.kill())
+  target.stdin?.write(`${statementsFor(version).disableBinlog}\n`)
+  source.stdout?.on('data', (chunk: Buffer) => {
     bytes += chunk.length
     onBytes(bytes)
   })
   // `end: false` keeps the input of the client open if the dump program fails: at the end of its input, the client would commit the
   // incomplete dump. The input is closed below, only after the dump has succeeded.
-  source.stdout.pipe(target.stdin, { end: false })
+  if (target.stdin) source.stdout?.pipe(target.stdin, { end: false })
   const sourceKilled = targetEnd.then(() => source.kill())
   const sourceError = await sourceEnd
-  if (sourceError === undefined) target.stdin.end()
+  if (sourceError === undefined) target.stdin?.end()
   else target.kill()
   const targetError = await targetEnd
   await sourceKilled

@@ -1,4 +1,5 @@
 /** The agent that delays the start of a group until a database on other servers accepts writes. */
+import { exactSeconds } from '../../common/duration.ts'
 import { type AgentKey, usualOperations } from '../../config/operations.ts'
 import { type Agent, type BindContext, type Bound, type DataReport, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
@@ -167,7 +168,7 @@ async function waitFor(database: Database, resource: string, limitMs: number, ho
     if (notReady !== last) host.note(`${resource}: the start waits until the database accepts writes: ${notReady}`)
     last = notReady
     if (host.clock.nowMs() + askAgainMs > untilMs)
-      return `the database accepted no writes within start_timeout ${limitMs / 1_000} s: ${notReady}`
+      return `the database accepted no writes within start_timeout ${exactSeconds(limitMs)}: ${notReady}`
     await new Promise<void>(resolve => void host.clock.after(askAgainMs, resolve))
   }
 }

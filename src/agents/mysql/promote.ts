@@ -1,4 +1,5 @@
 /** Makes the database of this node the primary, or returns why not. */
+import { exactSeconds } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
 import { explain } from '../../system/ran.ts'
@@ -277,7 +278,7 @@ export async function applyRelayLog(pair: Pair, session: Session, target: Target
 
 function explainTimeout({ settings }: Pair, { applied, replica }: DatabaseState, target: Target): string {
   const goal = target === 'received' ? replica!.received : target.to
-  return `the replica needs longer than drain_timeout (${settings.drainTimeoutMs / 1_000} s) to apply what it has received (it is at ${applied || 'the beginning'} and must reach ${goal})`
+  return `the replica needs longer than drain_timeout (${exactSeconds(settings.drainTimeoutMs)}) to apply what it has received (it is at ${applied || 'the beginning'} and must reach ${goal})`
 }
 
 /**

@@ -2,6 +2,7 @@
  * Decides whether a database may become the primary. This depends on the state of all databases, and on what this node last saw
  * of the old primary.
  */
+import { exactSeconds, wholeSeconds } from '../../common/duration.ts'
 import { type DatabaseState, type Replica, replicationFailure } from './databaseState.ts'
 import { formatGtids, type Gtids, hasReached, isWrittenBy, parseGtids, subtract, union } from './gtids.ts'
 import type { Memory, Sighting } from './memory.ts'
@@ -204,7 +205,7 @@ function decideWithoutSource(situation: Situation, replica: Replica): Promotion 
 }
 
 const refuseLag = (lagMs: number, maxLagMs: number): Promotion =>
-  refuse('lagging', `the replica was ${Math.round(lagMs / 1_000)} s behind, more than max_lag ${maxLagMs / 1_000} s`)
+  refuse('lagging', `the replica was ${wholeSeconds(lagMs)} behind, more than max_lag ${exactSeconds(maxLagMs)}`)
 
 function errantSince(own: DatabaseState, { has, writer }: Sighting): string | undefined {
   const errant = errantIn(own, parseGtids(own.flavour, has), writer)
@@ -229,7 +230,7 @@ function whyCommitsMayBeMissing({ settings, aliveUntilMs, node }: Situation, sig
     return `commits on ${source} did not wait for the replica on ${node} when ${node} last checked: the newest commits may be missing on ${node}`
   const unseenMs = unseenWritableMs(sighting, aliveUntilMs.get(source))
   if (unseenMs > settings.semiSyncTimeoutMs)
-    return `${source} was alive for up to ${Math.ceil(unseenMs / 1_000)} s after ${node} last reached its database. After semi_sync_timeout (${settings.semiSyncTimeoutMs / 1_000} s) commits no longer wait for a replica, so the last commits may be missing on ${node}`
+    return `${source} was alive for up to ${Math.ceil(unseenMs / 1_000)} s after ${node} last reached its database. After semi_sync_timeout (${exactSeconds(settings.semiSyncTimeoutMs)}) commits no longer wait for a replica, so the last commits may be missing on ${node}`
   return undefined
 }
 

@@ -1,5 +1,6 @@
 /** Replaces the data of this node's database by a copy of the primary: `tandem mysql reseed`. */
 
+import { exactSeconds } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { type Copy, copyAll, findMissingPrivileges, prepareCopy, tryCopy, untilUnblocked } from './copy.ts'
 import { type DatabaseState, readState } from './databaseState.ts'
@@ -233,7 +234,7 @@ async function catchUp(
     const error = replica?.applierError || replica?.receiverError
     if (error) return `replication does not work: ${error}`
     if (pair.host.clock.nowMs() >= untilMs)
-      return `this replica has not caught up within ${limitMs / 1_000} s; to see how far it is behind, type: tandem status`
+      return `this replica has not caught up within ${exactSeconds(limitMs)}; to see how far it is behind, type: tandem status`
     tell({ doing: 'catching up' })
     await pause(pair, 200)
   }

@@ -1,7 +1,9 @@
 /** A connection to one database. Queries have a time limit, because a server that hangs may accept connections but not answer. */
+
 import { existsSync, readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { dirname, join } from 'node:path'
+import { exactSeconds } from '../../common/duration.ts'
 
 /** One row of a result: numbers, text, or null for unknown values, by the name of the column. */
 export type Row = Readonly<Record<string, unknown>>
@@ -136,7 +138,9 @@ export const openDatabase: OpenDatabase = async (address, withinMs) => {
     new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         drop()
-        reject(new DatabaseError('silent', `the database at ${textOf(address)} does not answer within ${ms / 1_000} s`))
+        reject(
+          new DatabaseError('silent', `the database at ${textOf(address)} does not answer within ${exactSeconds(ms)}`),
+        )
       }, ms)
       work((error, value) => {
         clearTimeout(timer)
@@ -147,7 +151,7 @@ export const openDatabase: OpenDatabase = async (address, withinMs) => {
   try {
     await limited<void>(withinMs, end => {
       const late = setTimeout(
-        () => end({ message: `its host does not answer within ${connectMs / 1_000} s` }),
+        () => end({ message: `its host does not answer within ${exactSeconds(connectMs)}` }),
         connectMs,
       )
       streamOf()?.once('connect', () => clearTimeout(late))

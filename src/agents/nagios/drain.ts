@@ -6,6 +6,7 @@
  * the file STATE-FILE.drain, which says which checks were on. This file moves with the state, and `resumeChecks` uses it on any node.
  */
 
+import { exactSeconds } from '../../common/duration.ts'
 import { explain, lastLine, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { type PerlRequest, runPerl } from '../base/perl.ts'
@@ -147,7 +148,7 @@ export async function drain(host: Host, request: PerlRequest, config: MainConfig
   const why = request.cancel?.aborted
     ? 'this node is cut off'
     : ran.end.by === 'timeout' && lastLine(ran.output) === 'waiting'
-      ? `checks or notifications still run after ${ran.end.afterMs / 1_000} s`
+      ? `checks or notifications still run after ${exactSeconds(ran.end.afterMs)}`
       : whyFailed(ran, 'the drain')
   host.note(`${request.resource}: the stop may cut off a notification that is being sent, because ${why}`)
   return true

@@ -2,6 +2,7 @@
 
 import { request as requestHttp } from 'node:http'
 import { request as requestHttps } from 'node:https'
+import { exactSeconds } from '../../common/duration.ts'
 import type { Agent, BindContext } from '../base/agent.ts'
 import type { AskWeb, Host, WebAnswer } from '../base/host.ts'
 import { cannot, type Hindrance, isProblem, type ResourceProblem, type Seen } from '../base/results.ts'
@@ -141,7 +142,7 @@ export const askWeb: AskWeb = ({ url, timeoutMs, certificate }) =>
       request.destroy()
       resolve(answer)
     }
-    const limit = setTimeout(() => end({ failure: `no answer within ${timeoutMs / 1_000} s` }), timeoutMs)
+    const limit = setTimeout(() => end({ failure: `no answer within ${exactSeconds(timeoutMs)}` }), timeoutMs)
     request.on('error', (error: NodeJS.ErrnoException) => end({ failure: explainError(error) }))
     request.on('response', response => {
       const status = response.statusCode ?? 0

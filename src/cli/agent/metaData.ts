@@ -2,10 +2,10 @@
  * Reads the XML in which OCF agents and fence programs describe themselves (ra-api-1). Only the command line imports this file, so
  * that the daemons do not load an XML parser.
  */
-import { spawnSync } from 'node:child_process'
+
 import { XMLParser } from 'fast-xml-parser'
 import type { MetaData, Parameter } from '../../config/inputs.ts'
-import { fixedEnvironment } from '../../system/program.ts'
+import { fixedEnvironment, outputNow } from '../../system/program.ts'
 
 /** An XML element: its attributes in `$`, its text in `_`, and a list of children for each tag. */
 type Element = { readonly $?: Readonly<Record<string, string>>; readonly _?: string } & {
@@ -68,13 +68,6 @@ const summaryOf = ({ shortdesc }: Element): string => oneLine(shortdesc?.[0]?._)
  * program fails, prints no description, or takes longer than 20 s.
  */
 export function fenceMetaData(path: string): MetaData | undefined {
-  const limits = { timeout: 20_000, killSignal: 'SIGKILL' } as const
-  const ran = spawnSync(path, {
-    input: 'action=metadata\n',
-    encoding: 'utf8',
-    cwd: '/',
-    env: fixedEnvironment(),
-    ...limits,
-  })
-  return ran.status === 0 ? readMetaData(ran.stdout) : undefined
+  const output = outputNow(path, [], { input: 'action=metadata\n', cwd: '/', env: fixedEnvironment(), timeout: 20_000 })
+  return output === undefined ? undefined : readMetaData(output)
 }

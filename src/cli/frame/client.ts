@@ -5,7 +5,7 @@
 
 import { connect } from 'node:net'
 import { join } from 'node:path'
-import { span } from '../../common/duration.ts'
+import { exactSeconds, span } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { shellWord } from '../../common/shellWord.ts'
@@ -141,7 +141,7 @@ function unreachable(error: NodeJS.ErrnoException, path: string, runDir: string)
 }
 
 function noAnswer(request: ControlRequest, timeoutMs: number): string {
-  const after = `no answer from the daemon within ${timeoutMs / 1000} s`
+  const after = `no answer from the daemon within ${exactSeconds(timeoutMs)}`
   return request.verb === 'order'
     ? `${after}; the order might still be in progress; to follow it, type: tandem status --watch`
     : `${after}; for the reason, see "journalctl -u tandemd"; to restart the daemon, type: systemctl restart tandemd (resources keep running)`

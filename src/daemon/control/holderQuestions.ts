@@ -3,10 +3,12 @@
  * node, and nodes have no connection but their heartbeats. So a question, and then its answer, is part of the report of a node for
  * as long as the other side needs it, usually a fraction of a second.
  */
+
 import { randomInt } from 'node:crypto'
 import * as v from 'valibot'
 import { mountOf } from '../../agents/filesystem/line.ts'
 import { fnv1a } from '../../common/digest.ts'
+import { exactSeconds } from '../../common/duration.ts'
 import type { Group, NodeId, Report } from '../../common/types.ts'
 import { holders } from '../../core/claims.ts'
 import type { Cluster } from '../../core/step.ts'
@@ -136,7 +138,9 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     let cancel = (): void => {}
     const late = new Promise<undefined>(resolve => {
       cancel = clock.after(limitMs, () => {
-        say(`the check of the file systems before a move has not ended within ${limitMs / 1_000} s, and is left out`)
+        say(
+          `the check of the file systems before a move has not ended within ${exactSeconds(limitMs)}, and is left out`,
+        )
         resolve(undefined)
       })
     })

@@ -3,15 +3,15 @@
  * nothing. Only these file modes decide which users may send requests. Nothing that a client sends gives it more rights.
  * The server of the web page has a monitor.sock of its own: see pageFolder.ts.
  */
-import { execFile } from 'node:child_process'
+
 import { chmodSync, rmSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import * as v from 'valibot'
 import { makePageFolder } from '../../protocol/pageFolder.ts'
 import { type ControlRequest, RequestSchema, type Tell, termsOf } from '../../protocol/requests.ts'
 import { readJsonLines, writeJsonLine } from '../../system/jsonLines.ts'
+import { runBriefly } from '../../system/program.ts'
 
 /** Answers one request. Resolves to the last line of the response, without `done`. */
 export type Responder = (request: ControlRequest, tell: Tell) => Promise<object>
@@ -56,14 +56,8 @@ export async function openControl(
   return {
     async letRead(group = 'root') {
       // Run chgrp, because it also knows Unix groups from directory services such as LDAP. Those can be slow, hence the timeout.
-      const options = {
-        timeout: chgrpLimitMs,
-        killSignal: 'SIGKILL',
-        env: { PATH: '/usr/bin:/bin', LC_ALL: 'C' },
-      } as const
-      await promisify(execFile)('chgrp', ['--', group, paths.monitor], options).catch(({ stderr, message }) => {
-        throw new Error(stderr?.trim() || message)
-      })
+      const { failure } = await runBriefly('chgrp', ['--', group, paths.monitor], { limitMs: chgrpLimitMs })
+      if (failure !== undefined) throw new Error(failure)
     },
     close() {
       for (const server of servers) server.close()

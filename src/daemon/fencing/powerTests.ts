@@ -4,6 +4,7 @@
  * before.
  */
 
+import { tenths } from '../../common/duration.ts'
 import type { NodeId } from '../../common/types.ts'
 import type { Membership, Peer } from '../../membership/membership.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
@@ -130,7 +131,7 @@ export function startPowerTests({ switches, clock, say, cancel }: PowerTestsOpti
           answers.push(answer)
           const isOn = runs(node)
           for (const device of answer.devices) {
-            tell(`${node}: ${resultText(node, device, isOn)} (${(device.tookMs / 1000).toFixed(1)} s)`)
+            tell(`${node}: ${resultText(node, device, isOn)} (${tenths(device.tookMs / 1000)})`)
             good &&= device.power === 'on' || (device.power === 'off' && !isOn)
           }
         }

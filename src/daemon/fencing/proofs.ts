@@ -4,6 +4,7 @@
  * to fence this one, would switch itself off too.
  */
 
+import { tenths } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Order } from '../../core/events.ts'
@@ -98,7 +99,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     const done = await fencer.switchOff(name)
     if ('why' in done) return { why: `${name} could not be switched off: ${done.why}` }
     const { tookMs } = done
-    tell(`${name}: its power switch says off${tookMs === undefined ? '' : ` after ${seconds(tookMs)}`}`)
+    tell(`${name}: its power switch says off${tookMs === undefined ? '' : ` after ${tenths(tookMs / 1000)}`}`)
     const silentMs = deadtimeOf(members, members.peers.get(name)!) + marginMs
     await until(silentMs, () => [name, ...others].some(one => healthOf(one) === 'dead'))
     const silent = others.filter(one => healthOf(one) !== 'up')
@@ -157,7 +158,8 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
         if (why === undefined) tell(`${name}: switched on${wasMissing.length > 0 ? '; waiting until it is back' : ''}`)
       }
       if (missing().length === 0) {
-        if (wasMissing.length > 0) tell(`${wasMissing.join(' and ')}: back after ${seconds(clock.nowMs() - startMs)}`)
+        if (wasMissing.length > 0)
+          tell(`${wasMissing.join(' and ')}: back after ${tenths((clock.nowMs() - startMs) / 1000)}`)
         return undefined
       }
       await pause(pollMs)
@@ -215,7 +217,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     const isProven = why === undefined && tookMs !== undefined
     await save(name, { why, unfinished: at('on'), ...(isProven && { off: { atMs: clocks().wallMs, tookMs } }) })
     const left = await restore(name, at('on'), tell)
-    const result = why ?? `fencing of ${name} is proven: off after ${seconds(tookMs ?? 0)}`
+    const result = why ?? `fencing of ${name} is proven: off after ${tenths((tookMs ?? 0) / 1000)}`
     return { code: why === undefined && left === undefined ? 0 : 1, text: sentence(result, left) }
   }
 
@@ -247,7 +249,6 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
   return { until, obey, switchOff, switchOn, moveBack, prove, resume }
 }
 
-const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`
 const sentence = (...parts: readonly (string | undefined)[]): string =>
   parts.filter(part => part !== undefined).join('; ')
 

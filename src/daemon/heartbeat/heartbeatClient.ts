@@ -10,6 +10,7 @@ import {
   toWire,
 } from '../../beat/lines.ts'
 import { readFromBeat } from '../../beat/readLine.ts'
+import { tenths } from '../../common/duration.ts'
 import type { NodeId, Report } from '../../common/types.ts'
 import type { Keys, Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
@@ -202,10 +203,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   function noteDelay(delayMs: number): void {
     if (delayMs < Math.max(1_000, settings.timing.deadtimeMs / 4) || nowMs() - delayToldAtMs < delayMs) return
     delayToldAtMs = nowMs()
-    journal.say(
-      'WARN',
-      `tandemd did not run for ${(delayMs / 1000).toFixed(1)} s: it was stopped, or this host is overloaded`,
-    )
+    journal.say('WARN', `tandemd did not run for ${tenths(delayMs / 1000)}: it was stopped, or this host is overloaded`)
   }
 
   const tellAlive = (isCalm: boolean): void =>

@@ -1,12 +1,13 @@
 /** Finds or starts the heartbeat process, connects to it, and starts it again when it ends. */
-import { type ChildProcess, spawnSync } from 'node:child_process'
+
+import type { ChildProcess } from 'node:child_process'
 import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { dirname, join } from 'node:path'
 import { highestGen } from '../../membership/packet.ts'
 import { nowMs } from '../../system/clock.ts'
 import { readJsonLines, writeJsonLine } from '../../system/jsonLines.ts'
-import { startProcess } from '../../system/program.ts'
+import { outputNow, startProcess } from '../../system/program.ts'
 
 export interface HeartbeatProcess {
   send(line: object): void
@@ -180,7 +181,7 @@ function openLog(runDir: string): number | undefined {
 let allowed: boolean | undefined
 /** Whether real-time priority (SCHED_RR) is allowed; tested once. Containers and cgroups without a real-time budget refuse it. */
 export function realtimeAllowed(): boolean {
-  allowed ??= spawnSync('chrt', ['-R', '-r', '20', 'true'], { stdio: 'ignore' }).status === 0
+  allowed ??= outputNow('chrt', ['-R', '-r', '20', 'true'], { stdio: 'ignore' }) !== undefined
   return allowed
 }
 

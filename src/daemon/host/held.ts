@@ -3,7 +3,8 @@
  * ended and cannot be started again, the Perl script `bin/last-resort` reads the file and stops them. That script has no JSON
  * parser, so each line of the file is a list of words, with special characters written as %XX.
  */
-import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+
+import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LastStop } from '../../agents/base/agent.ts'
 import type { HoldLimit } from '../../beat/lines.ts'
@@ -15,6 +16,7 @@ import { isInMaintenance, mayHoldOnUntilMs, releaseMs } from '../../core/suspens
 import { byMajority, majorityOf, supportedAtMs } from '../../core/votes.ts'
 import { managerGraceMs } from '../../membership/membership.ts'
 import { holds } from '../../resources/run.ts'
+import { replaceNow } from '../../system/durableFiles.ts'
 import { startTimeOf } from '../../system/processes.ts'
 
 export interface HeldGroups {
@@ -91,8 +93,7 @@ export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; cl
     if (latest === undefined) return
     try {
       if (latest.groups.length + latest.untouched.length === 0) return rmSync(path, { force: true })
-      writeFileSync(`${path}.new`, heldFileText(latest, startTimeOf), { mode: 0o600 })
-      renameSync(`${path}.new`, path)
+      replaceNow(path, heldFileText(latest, startTimeOf), 0o600)
     } catch {
       timer = setTimeout(write, againMs).unref()
     }

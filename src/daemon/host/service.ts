@@ -1,9 +1,10 @@
 /** What the manager tells systemd: that it is ready, alive, or stopping; and which units to stop after it at a shutdown. */
 
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { notifier, type Write, watchdogLine, watchdogMs } from '../../beat/serviceManager.ts'
 import { nowMs } from '../../system/clock.ts'
+import { replaceNow } from '../../system/durableFiles.ts'
 import { startProcess } from '../../system/program.ts'
 import type { RunProgram } from '../../system/runner.ts'
 
@@ -141,10 +142,7 @@ export async function orderAtShutdown(units: readonly string[], { folder, run, s
     mkdirSync(folder, { recursive: true, mode: 0o755 })
     writeFileSync(unread, '')
     if (wanted === undefined) rmSync(path, { force: true })
-    else {
-      writeFileSync(`${path}.new`, wanted, { mode: 0o644 })
-      renameSync(`${path}.new`, path)
-    }
+    else replaceNow(path, wanted, 0o644)
     const words = { resource: 'tandemd', action: 'daemon-reload', file: 'systemctl', args: ['daemon-reload'] }
     const ran = await run({ ...words, timeoutMs: reloadLimitMs })
     if (ran.ok) rmSync(unread, { force: true })

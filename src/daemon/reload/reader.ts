@@ -3,6 +3,7 @@
  * tandemd must renew its leases meanwhile. The child is the program of tandemd under another name.
  */
 
+import { exactSeconds } from '../../common/duration.ts'
 import type { ConfigFiles } from '../../config/inputs.ts'
 import { type ReadFiles, readPresent } from '../../files/configuration.ts'
 import { fixedEnvironment, resetNice, startProcess } from '../../system/program.ts'
@@ -47,7 +48,10 @@ export function readInChild(question: Question): Promise<ReadFiles | { readonly 
   })
   return new Promise(resolve => {
     const fail = (why: string): void => end({ failure: `the files could not be checked: ${why}` })
-    const timer = setTimeout(() => fail(`reading ${question.configDir} took more than ${limitMs / 1000} s`), limitMs)
+    const timer = setTimeout(
+      () => fail(`reading ${question.configDir} took more than ${exactSeconds(limitMs)}`),
+      limitMs,
+    )
     function end(result: ReadFiles | { readonly failure: string }): void {
       clearTimeout(timer)
       child.kill('SIGKILL')

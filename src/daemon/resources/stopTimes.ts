@@ -3,6 +3,7 @@
  * after warntime, and another node starts them after deadtime. If the stop is not finished by then, the group runs on two nodes.
  */
 
+import { exactSeconds } from '../../common/duration.ts'
 import type { Group } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import { lateStop, mustStopWhenIsolated } from '../../config/timing.ts'
@@ -53,4 +54,4 @@ export function newStopTimes(): StopTimes {
   }
 }
 
-const seconds = (ms: number): string => `${Math.ceil(ms / 100) / 10} s`
+const seconds = (ms: number): string => exactSeconds(Math.ceil(ms / 100) * 100)

@@ -1,5 +1,7 @@
 /** Builds the answer of `tandem status` from the state of the core (`cluster.ts`) and other facts of the daemon. Pure. */
+
 import type { DataReport } from '../../agents/base/agent.ts'
+import { exactSeconds } from '../../common/duration.ts'
 import { leaseSeconds } from '../../common/lease.ts'
 import { fencedText } from '../../common/reasons.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
@@ -240,13 +242,13 @@ function whyOf(c: Cluster, peer: Peer, silentS: number): string | undefined {
   const { timing } = c.config
   if (peer.left) return 'was shut down, and had stopped its groups before'
   if (peer.health === 'dead' && peer.gen === 0)
-    return `no heartbeat since tandemd started on this node, for longer than initdead (${timing.initdeadMs / 1000} s)`
+    return `no heartbeat since tandemd started on this node, for longer than initdead (${exactSeconds(timing.initdeadMs)})`
   if (peer.health === 'dead')
-    return `no heartbeat for ${silentS} s, longer than deadtime (${timing.deadtimeMs / 1000} s)${peer.fenced ? `; ${fencedText(peer.fenced)}` : ''}`
+    return `no heartbeat for ${silentS} s, longer than deadtime (${exactSeconds(timing.deadtimeMs)})${peer.fenced ? `; ${fencedText(peer.fenced)}` : ''}`
   if (peer.health === 'late')
-    return `no heartbeat for ${silentS} s, longer than warntime; it counts as dead after ${timing.deadtimeMs / 1000} s`
+    return `no heartbeat for ${silentS} s, longer than warntime; it counts as dead after ${exactSeconds(timing.deadtimeMs)}`
   if (peer.health === 'unseen')
-    return `no heartbeat since tandemd started on this node; it counts as dead after initdead (${timing.initdeadMs / 1000} s)`
+    return `no heartbeat since tandemd started on this node; it counts as dead after initdead (${exactSeconds(timing.initdeadMs)})`
   if (peer.sick) return 'its heartbeats arrive, but its tandemd does not respond'
   if (peer.report?.unwritable === true) return 'cannot write its state folder, and takes over no groups'
   if (peer.report?.oldFiles === true) return `${oldFilesText}; to see the errors, type there: tandem check`
@@ -263,7 +265,7 @@ function delayProblem(c: Cluster, { lateMaxMs, realtime }: Status['beat']): Stat
   const { keepaliveMs, deadtimeMs } = c.config.timing
   const needMs = deadtimeForDelay(keepaliveMs, lateMaxMs)
   if (needMs <= deadtimeMs) return undefined
-  const text = `in the last hour, the heartbeat process of this node was delayed by up to ${lateMaxMs} ms: with a deadtime of ${deadtimeMs / 1000} s the other nodes might consider this node dead although it runs`
+  const text = `in the last hour, the heartbeat process of this node was delayed by up to ${lateMaxMs} ms: with a deadtime of ${exactSeconds(deadtimeMs)} the other nodes might consider this node dead although it runs`
   const fix = `write deadtime ${Math.ceil(needMs / 1000)} or more in ha.cf${realtime ? '' : ', or allow the heartbeat process to use real-time priority'}`
   return { level: 'warning', code: 'LATE', text, fix }
 }

@@ -3,9 +3,9 @@
  * says first what happened, then the present state, then what to do. Pure.
  */
 
+import { longSpan } from '../../common/duration.ts'
 import { isFailure } from '../../common/reasons.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
-import { longSpan } from '../../core/note.ts'
 import type { Cluster } from '../../core/step.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
 import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../protocol/status.ts'

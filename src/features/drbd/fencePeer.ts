@@ -3,10 +3,12 @@
  * Until the program exits, DRBD freezes the I/O of the resource, or does not make it primary. Replaces Heartbeat's
  * drbd-peer-outdater and dopd.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { defaultRunDir } from '../../cli/frame/client.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
+import { wholeSeconds } from '../../common/duration.ts'
 import type { GroupStatus, NodeStatus, Status } from '../../protocol/status.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { askAboutDisk } from './peerDisk.ts'
@@ -73,8 +75,7 @@ export async function drbdFence(words: readonly string[], terminal: Terminal): P
     if (answer.untilOff) untilMs = Math.min(sinceMs + longestMs, Math.max(untilMs, nowMs + seconds * 1_000))
     if (answer.untilOff && !hasTold) say(`${answer.why}; waits until it is off or heard again`)
     hasTold ||= answer.untilOff === true
-    if (nowMs + retryMs >= untilMs)
-      return end(answer.later, `${answer.why} (waited ${Math.round((nowMs - sinceMs) / 1_000)} s)`)
+    if (nowMs + retryMs >= untilMs) return end(answer.later, `${answer.why} (waited ${wholeSeconds(nowMs - sinceMs)})`)
     await sleep(retryMs)
   }
 }

@@ -1,8 +1,8 @@
 /** Finds out whether a peer of DRBD 9 has `disk none` by configuration. It asks DRBD itself, so it works without tandemd. */
-import { execFile } from 'node:child_process'
+
 import { type DrbdHost, readResources } from '../../agents/drbd/config.ts'
 import { absorbLine, type DrbdStates, isDisklessPeer, isSnapshotEnd } from '../../agents/drbd/state.ts'
-import { beginningOf, fixedEnvironment } from '../../system/program.ts'
+import { beginningOf, fixedEnvironment, runBriefly } from '../../system/program.ts'
 import type { Terminal } from '../../system/terminal.ts'
 
 interface Peer {
@@ -52,11 +52,5 @@ function isDisklessInFiles(dump: string, { resource, peer, nodeId }: Peer): bool
 /** What a program prints; empty if it fails or hangs. */
 function outputOf(file: string, args: readonly string[], env: Terminal['env']): Promise<string> {
   const PATH = [env['PATH'], fixedEnvironment()['PATH']].filter(Boolean).join(':')
-  const options = { env: { ...env, PATH }, signal: AbortSignal.timeout(limitMs) }
-  return new Promise(resolve => {
-    const child = execFile(file, args, options, (error, output) => {
-      child.unref() // a process that hangs in the kernel cannot be killed, and must not delay the answer
-      resolve(error ? '' : output)
-    })
-  })
+  return runBriefly(file, args, { env: { ...env, PATH }, limitMs }).then(({ output }) => output)
 }

@@ -1,9 +1,10 @@
 /** The results of `tandem drill` as text: one drill in detail, the list of all, and the words for `tandem status`. */
 
+import { tenths } from '../../common/duration.ts'
 import { clean } from '../../common/untrustedText.ts'
 import type { DrilledGroup, DrillKind, DrillRecord } from '../../protocol/drill.ts'
 import { wrap } from '../../system/terminal.ts'
-import { slowestS, tenths, verdictOf } from '../../views/drillTexts.ts'
+import { slowestS, verdictOf } from '../../views/drillTexts.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
 
 export function renderDrill(drill: DrillRecord, width: number): string {

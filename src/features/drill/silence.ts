@@ -6,10 +6,10 @@
  * not find them dead, and sees how they take over. Each rule depends on an element with a timeout, so the kernel ends the silence
  * even if tandemd has died.
  */
-import { execa } from 'execa'
+
 import { toInstall } from '../../system/installAdvice.ts'
 import { sshPort } from '../../system/probe.ts'
-import { findProgram, fixedEnvironment } from '../../system/program.ts'
+import { findProgram, runBriefly } from '../../system/program.ts'
 
 /** `add` before `delete`, because nft cannot delete a table that does not exist. */
 const removal = ['inet', 'arp']
@@ -53,9 +53,8 @@ function rules(ports: readonly number[], forMs: number): string {
 async function nft(input: string, ...options: readonly string[]): Promise<string | undefined> {
   const program = findProgram('nft')
   if (program === undefined) return `the program nft is missing (to install it, type: ${toInstall('nftables')})`
-  const settings = { input, env: fixedEnvironment(), extendEnv: false, timeout: 10_000, reject: false }
-  const { failed, stderr, shortMessage } = await execa(program, [...options, '-f', '-'], settings)
-  return failed ? `nft has failed (${stderr?.split('\n')[0] || shortMessage})` : undefined
+  const { failure } = await runBriefly(program, [...options, '-f', '-'], { input, limitMs: 10_000 })
+  return failure === undefined ? undefined : `nft has failed (${failure.split('\n')[0]})`
 }
 
 /** Why this host cannot go silent; undefined: it can. Changes nothing. */

@@ -1,7 +1,7 @@
 /** `tandem keep setup`, `key` and `trust`: the ssh keys with which nodes deliver copies to each other. */
+
 import { existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { execa } from 'execa'
 import { keyDirIn } from '../../agents/keep/folder.ts'
 import { keyFile, knownHostsFile } from '../../agents/keep/ssh.ts'
 import { nodesWithGroups } from '../../config/nodes.ts'
@@ -9,7 +9,7 @@ import type { Settings } from '../../config/settings.ts'
 import { runBySsh } from '../../remote/plainSsh.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
 import { notInstalled, toInstall } from '../../system/installAdvice.ts'
-import { findProgram } from '../../system/program.ts'
+import { findProgram, runBriefly } from '../../system/program.ts'
 import { lastLine } from '../../system/ran.ts'
 
 export interface KeyPlaces {
@@ -31,7 +31,12 @@ export async function keyLine({ self }: Settings, { configDir, hostKey }: KeyPla
     throw new Error(`${hostKey} is missing; type "${toInstall('openssh-server')}", or name the file with --host-key`)
   const key = keyFile(keyDirIn(configDir))
   mkdirSync(dirname(key), { recursive: true, mode: 0o700 })
-  if (!existsSync(key)) await execa('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', '', '-f', key])
+  if (!existsSync(key)) {
+    const { failure } = await runBriefly('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', '', '-f', key], {
+      limitMs: 60_000,
+    })
+    if (failure !== undefined) throw new Error(`ssh-keygen could not write ${key}: ${failure}`)
+  }
   return `${self} ${publicKey(`${key}.pub`)} ${publicKey(hostKey)}`
 }
 

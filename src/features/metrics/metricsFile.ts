@@ -1,8 +1,10 @@
 /** Writes the metrics to the file that ha.cf names, for the textfile collector of Prometheus. */
-import { rename, rm, writeFile } from 'node:fs/promises'
+
+import { rm } from 'node:fs/promises'
 import type { Level } from '../../core/noteText.ts'
 import type { Status, StatusProblem } from '../../protocol/status.ts'
 import { withTimeLimit } from '../../system/clock.ts'
+import { replaceShared } from '../../system/durableFiles.ts'
 import { metricsText } from '../../views/metrics.ts'
 
 /** The file that the `metrics` line in ha.cf names. The textfile collector of node_exporter reads it. */
@@ -29,7 +31,7 @@ export function keepMetricsFile(
     if (to === undefined || asked === undefined) return
     writing = true
     const work = asked
-      .then(found => replace(to, metricsText(found)))
+      .then(found => replaceShared(to, metricsText(found)))
       .finally(() => {
         writing = false
         if (to === path) return
@@ -73,17 +75,3 @@ export function keepMetricsFile(
 const intervalMs = 15_000
 
 const writeLimitMs = 5_000
-
-/** Writes to `FILE.new` and renames it, so node_exporter never reads half a file: it reads only names that end in .prom. */
-async function replace(path: string, text: string): Promise<void> {
-  const next = `${path}.new`
-  try {
-    await rm(next, { force: true })
-    // With `wx` the write fails if the name exists. So another user cannot redirect the write with a symbolic link.
-    await writeFile(next, text, { flag: 'wx', mode: 0o644 })
-    await rename(next, path)
-  } catch (error) {
-    await rm(next, { force: true }).catch(() => undefined)
-    throw error
-  }
-}

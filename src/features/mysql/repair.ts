@@ -4,6 +4,7 @@ import { type Progress, type Rebuilt, reseed } from '../../agents/mysql/reseed.t
 import { DatabaseError } from '../../agents/mysql/session.ts'
 import { orderCommand } from '../../cli/frame/client.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
+import { tenths } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { NodeId } from '../../common/types.ts'
@@ -100,7 +101,7 @@ export function report(resource: string, result: Rebuilt, terminal: Terminal): E
   else {
     const { from, bytes, tookMs } = result
     terminal.out(
-      `${resource} copied from ${from}: ${megabytes(bytes)} in ${(tookMs / 1_000).toFixed(1)} s; replication runs\n`,
+      `${resource} copied from ${from}: ${megabytes(bytes)} in ${tenths(tookMs / 1_000)}; replication runs\n`,
     )
   }
   return exit.done

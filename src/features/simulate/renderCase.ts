@@ -1,4 +1,5 @@
 /** The text of `tandem simulate` for one case: the question, the answer for each group, and the time line. */
+import { tenths } from '../../common/duration.ts'
 import type { Answer, Decision, MatrixRow } from '../../forecast/types.ts'
 import { type Layout, painter, type Tone, wrap } from '../../system/terminal.ts'
 import type { Basis } from './findModel.ts'
@@ -57,7 +58,7 @@ const titleWidthMax = 44
 
 function timeLine(decisions: readonly Decision[], { width, color }: Layout): string[] {
   const paint = painter(color)
-  const times = decisions.map(({ atMs }) => `${(atMs / 1000).toFixed(1)} s`)
+  const times = decisions.map(({ atMs }) => tenths(atMs / 1000))
   const timeWidth = Math.max(...times.map(({ length }) => length))
   const fitting = decisions.filter(
     ({ title, reason }) => reason !== '' && title.length <= Math.min(titleWidthMax, width - 45),

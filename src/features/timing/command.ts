@@ -1,7 +1,8 @@
 /** `tandem timing`: which deadtime is safe on this node, from what tandemd has measured. */
+
 import { type Command, InvalidArgumentError } from 'commander'
 import { ask } from '../../cli/frame/client.ts'
-import { span } from '../../common/duration.ts'
+import { span, tenths } from '../../common/duration.ts'
 import { exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
@@ -51,7 +52,7 @@ const weekS = 7 * 86_400
 
 const fine = (seconds: number): string => (seconds < 1 ? `${Math.round(seconds * 1000)} ms` : `${seconds.toFixed(2)} s`)
 /** A lower limit is rounded up. */
-const atLeast = (seconds: number): string => `${(Math.ceil(seconds * 10 - 1e-6) / 10).toFixed(1)} s`
+const atLeast = (seconds: number): string => tenths(Math.ceil(seconds * 10 - 1e-6) / 10)
 
 const needWords: Readonly<Record<Need['code'], (need: Need) => readonly [what: string, why: string]>> = {
   gap: () => ['longest gap', 'twice the gap'],

@@ -1,7 +1,7 @@
 /** Decides from the reports of both nodes whether Heartbeat can be replaced without an outage, and in which order. Does no I/O. */
 
+import { sayDuration } from '../../common/duration.ts'
 import { listed } from '../../common/words.ts'
-import { sayDuration } from '../../config/values.ts'
 import { advice } from './advice.ts'
 import type { GroupReport } from './localGroups.ts'
 import type { FilesReport, NodeReport, RunningReport } from './nodeReport.ts'

@@ -1,6 +1,8 @@
 /** Sends one request to the monitoring socket of tandemd. Nothing that a web client has sent is ever part of a request. */
+
 import { connect } from 'node:net'
 import { hostname } from 'node:os'
+import { exactSeconds } from '../../common/duration.ts'
 import { answerLimitMs, type NoAnswer } from '../../protocol/update.ts'
 import { readJsonLines } from '../../system/jsonLines.ts'
 
@@ -25,7 +27,7 @@ export const daemonAt =
         resolve(asked)
       }
       const fail = (why: string): void => end({ noAnswer: unanswered(why) })
-      const limit = setTimeout(() => fail(`it has been silent for ${answerLimitMs / 1000} s`), answerLimitMs)
+      const limit = setTimeout(() => fail(`it has been silent for ${exactSeconds(answerLimitMs)}`), answerLimitMs)
       socket.on('error', (error: NodeJS.ErrnoException) => end({ noAnswer: unreachable(error) }))
       socket.on('close', () => fail('it has closed the connection'))
       socket.write(`${JSON.stringify(request)}\n`)

@@ -1,5 +1,5 @@
 /** A move as a picture: a bar for each phase, which begins where the one before it has ended. */
-import { fineSpan } from '../../../common/duration.ts'
+import { fineSpan, tenths } from '../../../common/duration.ts'
 import type { Overview } from '../../../protocol/overview.ts'
 import type { Phase } from '../../../protocol/timeline.ts'
 import { Text } from './Text.tsx'
@@ -10,7 +10,7 @@ export interface Bar extends Omit<Phase, 'name'> {
   readonly isOpen?: true
 }
 
-const duration = (ms: number): string => (ms < 999.5 ? fineSpan(ms) : `${(ms / 1000).toFixed(1)} s`)
+const duration = (ms: number): string => (ms < 999.5 ? fineSpan(ms) : tenths(ms / 1000))
 
 const captions: Partial<Record<Phase['name'], (what: string) => string>> = {
   detect: what => `since the ${what}`,
