@@ -1,6 +1,10 @@
 /** Two virtual machines with the installed package, functions to control them, and a client that sends requests to the service. */
 import { spawn, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
+import { labFolder as lab } from '../test/machines/folder.mjs'
+import { must, run } from './debSystem.mjs'
 
 const address = '10.77.0.100'
 
@@ -18,7 +22,7 @@ while (1) {
   for (sort { $a <=> $b } keys %open) { last if time - $open{$_} < 1; delete $open{$_}; $lost++; print "lost $lost\\n" }
 }`
 
-export async function openGuests({ lab, disks, keep, tree, run, must, sleep, client, networks = 1 }) {
+export async function openGuests({ disks, keep, tree, networks = 1 }) {
   process.env.LAB_DIR = disks
   const program = join(lab, 'lab')
   run(program, [
@@ -34,7 +38,7 @@ export async function openGuests({ lab, disks, keep, tree, run, must, sleep, cli
     'systemd',
     ...(keep ? [] : ['--owner', String(process.pid)]),
   ])
-  const { exec, control } = await import(client)
+  const { exec, control } = await import(pathToFileURL(join(lab, 'client.mjs')).href)
 
   async function sh(node, command, { allow = false, timeout = 120_000 } = {}) {
     const { code, stdout, stderr } = await exec(node, ['sh', '-c', command], { timeout })

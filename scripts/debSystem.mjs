@@ -1,6 +1,6 @@
 /** What the tests with a real Debian share: a minimal Debian in a folder, and programs that run in it or on this host. */
 import { spawnSync } from 'node:child_process'
-import { existsSync, statfsSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { root } from './steps.mjs'
@@ -21,28 +21,52 @@ export function must(holds, why) {
   if (!holds) throw new Error(why)
 }
 
-const stars = '*'.repeat(78)
-export const notTested = (what, why) => console.log(`${stars}\n  NOT TESTED: ${what}. ${why}\n${stars}`)
+const cached = name => join(process.env.TANDEM_DEB_CACHE ?? tmpdir(), name)
 
-/** Creates the minimal Debian once, so that later runs do not depend on the package archive. */
-export function minimalDebian(suite) {
-  const tar = join(process.env.TANDEM_DEB_CACHE ?? tmpdir(), `tandem-base-${suite}.tar`)
-  if (!existsSync(tar)) {
-    const include = '--include=systemd,systemd-sysv,dbus,iproute2,procps,kmod,udev,ca-certificates'
-    run('mmdebstrap', ['--mode=root', '--format=tar', '--variant=minbase', include, suite, `${tar}.new`])
-    run('mv', [`${tar}.new`, tar])
+/** Makes `path` if it does not exist. `make` gets another path to fill, so that nothing half made is ever found. */
+function once(path, make) {
+  if (existsSync(path)) return path
+  const part = `${path}.${process.pid}`
+  try {
+    make(part)
+    if (!existsSync(path)) renameSync(part, path) // another process may have been quicker
+  } finally {
+    rmSync(part, { recursive: true, force: true })
   }
-  return tar
+  return path
 }
 
+/** Creates the minimal Debian once, so that later runs do not depend on the package archive. */
+export const minimalDebian = suite =>
+  once(cached(`tandem-base-${suite}.tar`), tar => {
+    const include = '--include=systemd,systemd-sysv,dbus,iproute2,procps,kmod,udev,ca-certificates'
+    run('mmdebstrap', ['--mode=root', '--format=tar', '--variant=minbase', include, suite, tar])
+  })
+
+/** Makes the folder `tree` a minimal Debian that knows the packages of the archive. */
+export function unpackDebian(suite, tree) {
+  mkdirSync(tree)
+  run('tar', ['-C', tree, '-xf', minimalDebian(suite)])
+  cpSync('/etc/resolv.conf', join(tree, 'etc/resolv.conf'), { dereference: true })
+  inTree(tree, 'apt-get update -q -o Acquire::Retries=3')
+}
+
+/** A minimal Debian in which `script` has run without starting services. The folder is made once and reused. */
+export const debianTree = (name, suite, script) =>
+  once(cached(name), tree => {
+    unpackDebian(suite, tree)
+    const policy = join(tree, 'usr/sbin/policy-rc.d')
+    writeFileSync(policy, '#!/bin/sh\nexit 101\n', { mode: 0o755 })
+    const settings = join(tree, 'etc/apt/apt.conf.d/90tests')
+    writeFileSync(settings, 'Acquire::Retries "3";\nDpkg::Options { "--force-unsafe-io"; };\n')
+    inTree(tree, script)
+    for (const file of [policy, settings]) rmSync(file, { force: true })
+  })
+
+/** Runs a shell command in the tree. Its /proc is mounted in a namespace of its own, so that no other test sees it. */
 export function inTree(tree, command) {
-  run('mount', ['-t', 'proc', 'proc', join(tree, 'proc')])
-  try {
-    const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', DEBIAN_FRONTEND: 'noninteractive', LC_ALL: 'C.UTF-8' }
-    return run('chroot', [tree, 'sh', '-ec', command], { env })
-  } finally {
-    run('umount', [join(tree, 'proc')])
-  }
+  const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', DEBIAN_FRONTEND: 'noninteractive', LC_ALL: 'C.UTF-8' }
+  return run('unshare', [`--mount-proc=${join(tree, 'proc')}`, 'chroot', tree, 'sh', '-ec', command], { env })
 }
 
 /** The folder for the disks of the machines: in memory if possible, because a slow fsync delays both machines. */

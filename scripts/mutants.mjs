@@ -12,7 +12,8 @@ import { mutation } from './mutate.mjs'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const batch = 20
-const silentMs = 60_000
+/** In processor time, because a busy machine must not count as a mutant that hangs. */
+const silentMs = 120_000
 const folder = isMainThread ? temporaryFolder(root) : ''
 
 if (isMainThread) await main()
@@ -133,27 +134,24 @@ async function testMutant(mutate, { entry, stories, seeds, first, stopAtStory, i
       resourceLimits,
     })
     const result = {}
-    let timer
+    let atProgress = process.cpuUsage()
+    const timer = setInterval(() => {
+      if (process.cpuUsage(atProgress).user / 1000 < silentMs) return
+      result.seed ??= { seed: '-', after: '-', text: `no progress for ${silentMs / 1000} s` }
+      end()
+    }, 1000)
     const end = () => {
-      clearTimeout(timer)
+      clearInterval(timer)
       void worker.terminate()
       resolve(result)
     }
-    const restartTimer = () => {
-      clearTimeout(timer)
-      timer = setTimeout(() => {
-        result.seed ??= { seed: '-', after: '-', text: `no progress for ${silentMs / 1000} s` }
-        end()
-      }, silentMs)
-    }
-    restartTimer()
     worker.on('error', error => {
       result.trouble = String(error)
       end()
     })
     worker.on('exit', end)
     worker.on('message', message => {
-      restartTimer()
+      atProgress = process.cpuUsage()
       if (message.story !== undefined) {
         result.story = message.story
         if (stopAtStory) end()

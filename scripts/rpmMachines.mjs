@@ -2,24 +2,15 @@
  * Two virtual machines that are as close to RHEL as Debian gets: real dnf, rpm, firewalld and systemd, bash as /bin/sh, no apt, and
  * the os-release of a RHEL 9. The packages of their repository are empty stand-ins with the names of RHEL; the programs are Debian's.
  */
-import { cpSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { inTree, minimalDebian, run } from './debSystem.mjs'
+import { debianTree, run } from './debSystem.mjs'
 
-/** It is made once and reused. */
-export function debianWithDnf() {
-  const tree = join(process.env.TANDEM_DEB_CACHE ?? tmpdir(), 'tandem-dnf-bookworm')
-  if (existsSync(tree)) return tree
-  const part = `${tree}.new`
-  rmSync(part, { recursive: true, force: true })
-  mkdirSync(part)
-  run('tar', ['-C', part, '-xf', minimalDebian('bookworm')])
-  cpSync('/etc/resolv.conf', join(part, 'etc/resolv.conf'), { dereference: true })
-  inTree(
-    part,
-    `apt-get update -q
-    apt-get install -y -q --no-install-recommends dnf rpm createrepo-c firewalld iptables nodejs openssh-server e2fsprogs iputils-ping
+export const debianWithDnf = () =>
+  debianTree(
+    'tandem-dnf-bookworm',
+    'bookworm',
+    `apt-get install -y -q --no-install-recommends dnf rpm createrepo-c firewalld iptables nodejs openssh-server e2fsprogs iputils-ping
     mkdir -p /var/log/journal /etc/rpm /etc/yum.repos.d
     echo '%_dbpath /var/lib/rpm' >/etc/rpm/macros
     systemctl disable firewalld
@@ -28,9 +19,6 @@ export function debianWithDnf() {
     sed -i 's/^FirewallBackend=.*/FirewallBackend=iptables/; s/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf
     ln -sf bash /bin/sh; rm /usr/bin/apt-get /usr/bin/dpkg-query /usr/bin/deb-systemd-*`,
   )
-  renameSync(part, tree)
-  return tree
-}
 
 const perlModules = ['Cwd', 'Errno', 'Fcntl', 'IO::Handle', 'IO::Socket::IP', 'POSIX', 'Socket', 'strict', 'warnings']
 

@@ -1,10 +1,11 @@
 /** Runs programs as named steps. Each step has a time limit and is reported with its duration, and none keeps running. */
 import { spawn } from 'node:child_process'
+import { rmSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
 export const root = fileURLToPath(new URL('..', import.meta.url))
 /** The folder for the machine-readable results of the last run, which `.ci/run` counts. */
-export const results = 'dist/results'
+const results = `${root}dist/results`
 
 /** Returns a command that runs a JavaScript file with the same Node.js as this script. */
 export const node = (script, ...args) => [process.execPath, script, ...args]
@@ -13,24 +14,52 @@ export const biome = (...args) => node('node_modules/@biomejs/biome/bin/biome', 
 export const tsc = (...args) => node('node_modules/typescript/bin/tsc', ...args)
 export const knip = (...args) => node('node_modules/knip/bin/knip.js', ...args)
 
-const maxOutput = 200_000
+export const build = { name: 'build', command: node('scripts/build.mjs'), limitSeconds: 120 }
+
+/** The file into which vitest writes the results of the step with this name. */
+export const reportOf = name => `${results}/${name.replaceAll(/\W+/g, '-')}.json`
+
+/** A step that runs projects of vitest, or some of their files. */
+export function testStep(name, projects, files = [], env = {}) {
+  const report = reportOf(name)
+  // The projects with thousands of tests get a line for each file. The others get one for each test, and print their figures.
+  const isLarge = projects.some(project => ['unit', 'integration', 'long'].includes(project))
+  const printing = isLarge ? ['--reporter=default'] : ['--reporter=verbose', '--disable-console-intercept']
+  const reporters = [...printing, '--reporter=json', `--outputFile.json=${report}`]
+  return { name, command: vitest(...projects.map(one => `--project=${one}`), ...reporters, ...files), env, report }
+}
+
+const stars = '*'.repeat(78)
+export const notTested = (what, why) => console.log(`${stars}\n  NOT TESTED: ${what}. ${why}\n${stars}`)
+
+const maxOutput = 500_000
 
 /**
- * @typedef {{ name: string, command: string[], limitSeconds: number, env?: Record<string, string> }} Step
+ * @typedef {object} Step
+ * @property {string} name
+ * @property {string[]} command
+ * @property {number} [limitSeconds]
+ * @property {Record<string, string>} [env]
+ * @property {string} [cwd]
+ * @property {string} [report] the file into which the command writes its results
+ */
+
+/**
  * @typedef {Step & { ok: boolean, seconds: number, output: string, why: string }} Done
  */
 
 /**
- * Runs one step. `keep` returns its output in the result, to explain a failure. `terminal` prints it, and `both` does both.
+ * Runs one step. `keep` returns its output in the result, to explain a failure. `terminal` prints it.
  * @param {Step} step
- * @param {'keep' | 'terminal' | 'both'} output
+ * @param {'keep' | 'terminal'} output
  * @returns {Promise<Done>}
  */
 export function runStep(step, output = 'keep') {
   const startedMs = performance.now()
   const [file = '', ...args] = step.command
+  if (step.report !== undefined) rmSync(step.report, { force: true }) // or a step that fails would count with old results
   const child = spawn(file, args, {
-    cwd: root,
+    cwd: step.cwd ?? root,
     env: { ...process.env, ...step.env },
     detached: true, // in its own process group, so that the time limit also ends its children
     stdio: ['ignore', ...(output === 'terminal' ? ['inherit', 'inherit'] : ['pipe', 'pipe'])],
@@ -39,17 +68,18 @@ export function runStep(step, output = 'keep') {
   let kept = ''
   const keep = chunk => {
     kept = (kept + chunk).slice(-maxOutput)
-    if (output === 'both') process.stdout.write(chunk)
   }
   child.stdout?.setEncoding('utf8').on('data', keep)
   child.stderr?.setEncoding('utf8').on('data', keep)
 
   return new Promise(resolve => {
     let timedOut = false
-    const timer = setTimeout(() => {
-      timedOut = true
-      endGroup(child)
-    }, step.limitSeconds * 1000)
+    const timer =
+      step.limitSeconds &&
+      setTimeout(() => {
+        timedOut = true
+        endGroup(child)
+      }, step.limitSeconds * 1000)
     const finish = why => {
       clearTimeout(timer)
       running.delete(child)
@@ -90,7 +120,7 @@ export async function runAll(steps, width, report) {
 
 /** @param {Done} done */
 export const line = done =>
-  `${done.ok ? 'ok    ' : 'FAILED'} ${done.name.padEnd(24)} ${done.seconds.toFixed(1).padStart(6)} s${done.ok ? '' : `   ${done.why}`}`
+  `${done.ok ? 'ok    ' : 'FAILED'} ${done.name.padEnd(28)} ${done.seconds.toFixed(1).padStart(6)} s${done.ok ? '' : `   ${done.why}`}`
 
 const running = new Set()
 

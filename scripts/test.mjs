@@ -1,27 +1,13 @@
 /** `npm test`: builds, then runs unit tests, stories, and integration tests of the build. It takes about three minutes. */
-import { mkdirSync, rmSync } from 'node:fs'
 import { installPrograms } from './programs.mjs'
-import { line, node, results, runStep, vitest } from './steps.mjs'
+import { build, line, runStep, testStep } from './steps.mjs'
 
 const isRoot = process.getuid?.() === 0
-const withJson = name => ['--reporter=default', '--reporter=json', `--outputFile.json=${results}/${name}.json`]
 const steps = [
-  { name: 'build', command: node('scripts/build.mjs'), limitSeconds: 60 },
-  {
-    name: 'unit and stories',
-    command: vitest('--project', 'unit', ...withJson('unit')),
-    limitSeconds: 400,
-  },
-  {
-    name: 'integration',
-    command: vitest('--project', 'integration', ...withJson('integration')),
-    limitSeconds: 400,
-    needsRoot: true,
-  },
+  build,
+  { ...testStep('unit', ['unit']), limitSeconds: 600 },
+  { ...testStep('integration', ['integration']), limitSeconds: 400, needsRoot: true },
 ]
-
-rmSync(results, { recursive: true, force: true }) // otherwise `.ci/run` could count old results
-mkdirSync(results, { recursive: true })
 
 const installing = isRoot ? installPrograms() : undefined // while the unit tests run
 const skipped = []

@@ -28,7 +28,7 @@ describe('versions', () => {
     for (const version of Object.values(wanted)) expect(version).toMatch(/^\d+\.\d+\.\d+$/)
   })
 
-  // vitest accepts no older types. `npm run test:nodes -- 18` finds what the servers' Node.js lacks.
+  // vitest accepts no older types. `npm run suite -- nodes 18` finds what the servers' Node.js lacks.
   test('the types of Node are those of the oldest version that builds Tandem', () => {
     const [, oldest] = /Node\.js (\d+)\.\d+ or newer/.exec(read('CONTRIBUTING.md')) ?? []
     expect(about.devDependencies['@types/node'].split('.')[0]).toBe(oldest)

@@ -6,7 +6,7 @@ export const isPunctual =
   async () =>
     (await sh(node, 'test -e /run/tandem/slow && echo slow || echo punctual')).includes('punctual') || 'still slow'
 
-/** `guests` comes from openGuests, `scene` from test-deb.mjs. */
+/** `guests` comes from openGuests, `scene` from test/install/deb.suite.mjs. */
 export async function faults(guests, scene) {
   const { sh, until, events, uninterrupted, restarted, startClient, must, sleep } = guests
   const { check, always, figures } = scene

@@ -28,7 +28,7 @@ export async function configure(sh, node) {
   )
 }
 
-/** `guests` comes from openGuests, `scene` from test-deb.mjs. */
+/** `guests` comes from openGuests, `scene` from test/install/deb.suite.mjs. */
 export async function forming(guests, scene) {
   const { sh, until, bothUp, runsOn, pace, must } = guests
   const { check, always, figures } = scene

@@ -1,6 +1,6 @@
 /** If the daemons cannot be started again, the node releases its resources before the peer takes them over. */
 
-/** `guests` comes from openGuests, `scene` from test-deb.mjs. */
+/** `guests` comes from openGuests, `scene` from test/install/deb.suite.mjs. */
 export async function lastResort(guests, scene) {
   const { sh, pid, until, bothUp, runsOn, instant, must } = guests
   const { check, figures } = scene

@@ -1,6 +1,6 @@
 /** Stops, removes and purges the package, and tests the commands of Heartbeat. */
 
-/** `guests` comes from openGuests, `scene` from test-deb.mjs. */
+/** `guests` comes from openGuests, `scene` from test/install/deb.suite.mjs. */
 export async function leaving(guests, scene) {
   const { sh, until, bothUp, runsOn, events, must } = guests
   const { check, figures, commands } = scene

@@ -1,6 +1,6 @@
 /** Mistakes of an administrator on one node. They must not stop the service. */
 
-/** `guests` comes from openGuests, `scene` from test-deb.mjs. */
+/** `guests` comes from openGuests, `scene` from test/install/deb.suite.mjs. */
 export async function mistakes(guests, scene) {
   const { sh, web, until, bothUp, runsOn, restarted, must } = guests
   const { check } = scene

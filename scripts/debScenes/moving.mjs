@@ -20,7 +20,7 @@ ExecStop=/bin/sh -c 'sleep 1; test -e /srv/data/here && echo ${name} stops with 
 const linesBeforeReboot = async (sh, node, pattern) =>
   (await sh(node, 'journalctl -b -1 --no-pager -o cat')).split('\n').flatMap(line => pattern.exec(line)?.[1] ?? [])
 
-/** `guests` comes from openGuests, `scene` from test-deb.mjs. */
+/** `guests` comes from openGuests, `scene` from test/install/deb.suite.mjs. */
 export async function moving(guests, scene) {
   const { sh, until, status, bothUp, runsOn, events, run, program, control, must } = guests
   const { check, figures } = scene

@@ -1,15 +1,14 @@
 /** The other ways to a running node: an upgrade from the last release, the package with a private Node.js, and npm. */
 import { cpSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { notTested } from '../debSystem.mjs'
-import { root } from '../steps.mjs'
+import { notTested, root } from '../steps.mjs'
 import { configure } from './forming.mjs'
 
 const release = 'd90248b0'
 const nodes = ['alpha', 'beta']
 const restart = 'systemctl restart tandemd && systemctl restart tandem-beat'
 
-/** `guests` comes from openGuests, `scene` from test-deb.mjs. */
+/** `guests` comes from openGuests, `scene` from test/install/deb.suite.mjs. */
 export async function otherWays(guests, scene) {
   const { sh, pid, until, bothUp, runsOn, events, uninterrupted, run, program, control, must } = guests
   const { check, former, work, withNode } = scene

@@ -1,6 +1,6 @@
 /** The web page under systemd: started on demand, without rights, and ended when idle. */
 
-/** `guests` comes from openGuests, `scene` from test-deb.mjs. */
+/** `guests` comes from openGuests, `scene` from test/install/deb.suite.mjs. */
 export async function page(guests, scene) {
   const { sh, pid, until, bothUp, must } = guests
   const { check, figures } = scene

@@ -1,7 +1,7 @@
 /** The systemd settings of both services, and what resources inherit from them. */
 import { isPunctual } from './faults.mjs'
 
-/** `guests` comes from openGuests, `scene` from test-deb.mjs. */
+/** `guests` comes from openGuests, `scene` from test/install/deb.suite.mjs. */
 export async function protection(guests, scene) {
   const { sh, pid, web, until, status, bothUp, restarted, must } = guests
   const { check, figures } = scene

@@ -5,7 +5,7 @@ const listener = `use Socket; socket(S, AF_INET, SOCK_DGRAM, 0); bind(S, sockadd
 alarm 3; $SIG{ALRM} = sub { print join ", ", map { "$_ reads " . ($last{$_} >> 4) . " writes " . $last{$_} % 16 } sort keys %last; exit };
 while (1) { my $from = recv(S, my $b, 2000, 0); $last{inet_ntoa((sockaddr_in($from))[1])} = ord substr $b, 3, 1 }`
 
-/** `guests` comes from openGuests, `scene` from test-deb.mjs. */
+/** `guests` comes from openGuests, `scene` from test/install/deb.suite.mjs. */
 export async function upgrading(guests, scene) {
   const { sh, pid, until, status, bothUp, uninterrupted, run, program, must } = guests
   const { check, deb, former, next } = scene

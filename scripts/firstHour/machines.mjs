@@ -1,9 +1,8 @@
 /** Two fresh Debian machines as the installer leaves them, and a terminal on alpha at which the test types. */
 import { spawn } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { inTree, minimalDebian, must, run } from '../debSystem.mjs'
+import { debianTree, inTree, must } from '../debSystem.mjs'
 
 export const passwords = { anna: 'secret of anna', root: 'secret of root', board: 'secret' }
 export const nodes = ['alpha', 'beta']
@@ -13,22 +12,13 @@ export const nodes = ['alpha', 'beta']
  * cannot reach the archive, so the packages that apt will want are in its cache; none of them is installed.
  */
 export function freshDebian(deb) {
-  const tree = join(process.env.TANDEM_DEB_CACHE ?? tmpdir(), 'tandem-first-hour-trixie')
-  if (!existsSync(tree)) {
-    const part = `${tree}.new`
-    rmSync(part, { recursive: true, force: true })
-    mkdirSync(part)
-    run('tar', ['-C', part, '-xf', minimalDebian('trixie')])
-    cpSync('/etc/resolv.conf', join(part, 'etc/resolv.conf'), { dereference: true })
-    inTree(
-      part,
-      `apt-get update -q
-      apt-get install -y -q --no-install-recommends openssh-server sudo e2fsprogs iputils-ping iptables perl python3
-      useradd -m -s /bin/bash -G sudo anna; printf 'anna:${passwords.anna}\\nroot:${passwords.root}\\n' | chpasswd
-      mkdir -p /var/log/journal`,
-    )
-    renameSync(part, tree)
-  }
+  const tree = debianTree(
+    'tandem-first-hour-trixie',
+    'trixie',
+    `apt-get install -y -q --no-install-recommends openssh-server sudo e2fsprogs iputils-ping iptables perl python3
+    useradd -m -s /bin/bash -G sudo anna; printf 'anna:${passwords.anna}\\nroot:${passwords.root}\\n' | chpasswd
+    mkdir -p /var/log/journal`,
+  )
   cpSync(deb, join(tree, 'tmp/tandem.deb'))
   inTree(tree, 'apt-get install -y -q --download-only /tmp/tandem.deb nginx fence-agents-redfish; rm /tmp/tandem.deb')
   return tree

@@ -1,4 +1,4 @@
-/** The rounds of `npm run pauses`. Each one pauses processes or changes the clock, and checks how the cluster reacts. */
+/** The rounds of `npm run suite -- pauses`. Each one pauses processes or changes the clock, and checks how the cluster reacts. */
 
 import { between, pick } from '../../src/forecast/hosts/random.ts'
 import { nowMs, run, sleep, until } from '../hosts/shell.ts'

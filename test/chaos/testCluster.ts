@@ -57,7 +57,7 @@ export interface TestCluster {
 export const timings: Readonly<Record<TimingName, Timing>> = {
   quick: { keepaliveMs: 200, warntimeMs: 800, deadtimeMs: 2_000, initdeadMs: 5_000 },
   leased: { keepaliveMs: 500, warntimeMs: 1_500, deadtimeMs: 5_000, initdeadMs: 10_000 },
-  // For `npm run pauses`. The short keepalive leaves time for a heartbeat after a pause of 0.9 deadtime, also on a loaded machine.
+  // For `npm run suite -- pauses`. The short keepalive leaves time for a heartbeat after a pause of 0.9 deadtime, also on a loaded machine.
   quickPauses: { keepaliveMs: 100, warntimeMs: 800, deadtimeMs: 2_000, initdeadMs: 5_000 },
   leasedPauses: { keepaliveMs: 200, warntimeMs: 1_500, deadtimeMs: 5_000, initdeadMs: 10_000 },
 }

@@ -93,7 +93,7 @@ export async function repeatRounds(
         if (rounds.inARow().filter(round => round.scenario === name).length >= nth) continue
         const round = await runRound(pair, writer, watch, scenario).catch(error => {
           rounds.add({ scenario: name, failed: error.message })
-          throw new Error(`${name}: ${error.message}\nto repeat it, type: npm run test:lab -- --only '${name}'`)
+          throw new Error(`${name}: ${error.message}\nto repeat it, type: npm run suite -- lab --only '${name}'`)
         })
         rounds.add(round)
         console.log(`${name}: passed (${nth} of ${times}), ${(round.silentMs / 1_000).toFixed(1)} s without an answer`)

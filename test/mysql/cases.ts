@@ -91,7 +91,7 @@ const withoutLines =
   (server: Server): void =>
     server.configure(text => text.replace(pattern, ''))
 
-const all: readonly Case[] = [
+export const cases: readonly Case[] = [
   {
     name: 'long GTID set: a planned move fetches what the replica lacks, also after a rebuild',
     run: onPair(
@@ -459,24 +459,3 @@ const all: readonly Case[] = [
     }),
   },
 ]
-
-export interface CaseResult {
-  readonly name: string
-  readonly failure: string | undefined
-}
-
-/** Runs the cases that have one of `words` in their name. */
-export async function cases(words: readonly string[], print: (line: string) => void): Promise<CaseResult[]> {
-  const results: CaseResult[] = []
-  for (const { name, only, run } of all) {
-    if (only?.test(product().name) === false || !words.some(word => name.includes(word))) continue
-    const beganMs = Date.now()
-    const failure = await run().then(
-      () => undefined,
-      (error: Error) => error.message || String(error),
-    )
-    print(`${((Date.now() - beganMs) / 1_000).toFixed(1)} s: ${name}${failure === undefined ? '' : `: ${failure}`}`)
-    results.push({ name, failure })
-  }
-  return results
-}

@@ -1,10 +1,6 @@
 /**
- * `npm run test:rpm`: tests the RPMs as far as Debian allows. It builds them, runs rpmlint, compares them with the Debian packages,
- * and runs their scripts in a minimal Debian. Then dnf and `tandem setup` install them on two virtual machines (scripts/rpmMachines.mjs).
- *   --no-machines    start no virtual machines
- *   --node BINARY    test the package with this private Node.js; --node-license FILE as for `npm run rpm`
- *   --keep           leave the machines running at the end
- * It requires root; without that or its tools it tests nothing and prints what is missing.
+ * The RPMs, as far as Debian allows: builds them, runs rpmlint, compares them with the Debian packages, and runs their scripts in a
+ * minimal Debian. Then dnf and `tandem setup` install them on two virtual machines (scripts/rpmMachines.mjs).
  */
 import { createHash } from 'node:crypto'
 import {
@@ -21,35 +17,18 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { pathToFileURL } from 'node:url'
-import { parseArgs } from 'node:util'
 import { gunzipSync } from 'node:zlib'
-import { labFolder as lab, whyNoLab } from '../test/machines/folder.mjs'
-import { openGuests } from './debGuests.mjs'
-import { diskFolder, has, minimalDebian, must, notTested, run, seconds } from './debSystem.mjs'
-import { pathsIn } from './rpmFiles.mjs'
-import { debianWithDnf, makeLikeRhel } from './rpmMachines.mjs'
-import { onMachines } from './rpmScenes.mjs'
+import { afterAll, beforeAll, describe, test } from 'vitest'
+import { openGuests } from '../../scripts/debGuests.mjs'
+import { diskFolder, has, minimalDebian, must, run } from '../../scripts/debSystem.mjs'
+import { pathsIn } from '../../scripts/rpmFiles.mjs'
+import { debianWithDnf, makeLikeRhel } from '../../scripts/rpmMachines.mjs'
+import { onMachines } from '../../scripts/rpmScenes.mjs'
+import { notTested } from '../../scripts/steps.mjs'
+import { whyNoLab } from '../machines/folder.mjs'
+import { endAtFirstFailure, options, stage } from '../suite.ts'
 
-const [flag, text] = [{ type: 'boolean' }, { type: 'string' }]
-const { values: options } = parseArgs({
-  options: { 'no-machines': flag, keep: flag, node: text, 'node-license': text },
-})
 const ownNode = ['node', 'node-license'].flatMap(name => (options[name] ? [`--${name}`, options[name]] : []))
-const counts = { passed: 0, failed: 0 }
-
-/** Runs one test. A failure ends the run, because each test needs what the earlier ones have left. */
-async function check(name, work) {
-  const startedMs = performance.now()
-  try {
-    await work()
-    counts.passed++
-    console.log(`ok     ${seconds(startedMs)}  ${name}`)
-  } catch (error) {
-    throw new Error(`${seconds(startedMs)}  ${name}\n${error.message}`)
-  }
-}
 
 const digest = bytes => createHash('sha256').update(bytes).digest('hex')
 const filesIn = (folder, ending) =>
@@ -155,63 +134,59 @@ function runScripts(tree, rpm) {
   must(`${left}` === './etc/firewalld/services/tandem.xml,./etc/ha.d/ha.cf,./var/lib/tandem', `files remain: ${left}`)
 }
 
-async function withMachines(work, rpms) {
-  let guests
-  const disks = mkdtempSync(join(diskFolder(), 'tandem-test-rpm-disks-'))
-  try {
-    await check('two virtual machines with dnf start', async () => {
-      const [next] = build(join(work, 'next'), ['--version', '0.1.1~next'])
-      const client = pathToFileURL(join(lab, 'client.mjs')).href
-      guests = await openGuests({ lab, disks, keep: options.keep, tree: debianWithDnf(), run, must, sleep, client })
-      const names = ['tandem', 'commands']
-      for (const [at, file] of rpms.entries()) cpSync(file, join(disks, `share/${names[at]}.rpm`))
-      cpSync(next, join(disks, 'share/next.rpm'))
-      await makeLikeRhel(guests, join(disks, 'share'), rpms[0])
-    })
-    await onMachines(guests, check, options.node !== undefined)
-  } catch (error) {
-    throw new Error(`${error.message}\n${(await guests?.journals().catch(String)) ?? ''}`)
-  } finally {
-    if (options.keep) console.log(`the virtual machines keep running; their folder: LAB_DIR=${disks}`)
-    else {
-      guests?.down()
-      rmSync(disks, { recursive: true, force: true })
-    }
-  }
-}
+const canRun = process.getuid?.() === 0 && ['rpmbuild', 'rpmlint', 'gpg', 'gpg-agent', 'mmdebstrap', 'dh'].every(has)
+const whyNoMachines = options['no-machines'] ? 'Leave out --no-machines' : whyNoLab
+if (!canRun) notTested('the RPMs', 'As root, type: apt-get install rpm rpmlint gpg gpg-agent mmdebstrap debhelper')
+else if (whyNoMachines !== undefined) notTested('the RPMs with dnf, systemd and firewalld', whyNoMachines)
 
-async function main(work) {
-  const tools = ['rpmbuild', 'rpmlint', 'gpg', 'gpg-agent', 'mmdebstrap', 'dh']
-  if (process.getuid?.() !== 0 || !tools.every(has))
-    return notTested('the RPMs', 'As root, type: apt-get install rpm rpmlint gpg gpg-agent mmdebstrap debhelper')
-  let rpms = []
-  await check('the packages are built', () => {
+describe.runIf(canRun)('rpm', () => {
+  let work, rpms, guests
+  beforeAll(() => {
+    work = mkdtempSync(join(tmpdir(), 'tandem-test-rpm-'))
+  })
+  endAtFirstFailure(async () => console.log((await guests?.journals().catch(String)) ?? ''))
+  afterAll(() => rmSync(work, { recursive: true, force: true }))
+
+  test('the packages are built', () => {
     rpms = build(join(work, 'rpm'))
     must(rpms.length === (options.node ? 1 : 2), `built: ${rpms}`)
   })
-  await check('a second build with other settings gives identical packages', () => {
+
+  test('a second build with other settings gives identical packages', () => {
     const umask = process.umask(0o077)
     const again = build(join(work, 'again'), [], { TZ: 'Pacific/Auckland', LANG: 'de_DE.UTF-8', TMPDIR: work })
     process.umask(umask)
     for (const [at, file] of rpms.entries()) must(readFileSync(file).equals(readFileSync(again[at])), `${file} differs`)
   })
-  await check('rpmlint finds no error in the signed packages', () => lintSigned(work))
-  await check('they have the files of the Debian packages', () => compareWithDebs(work, rpms))
-  await check('the package requires each module of Perl that is used', () => checkPerlModules(rpms[0]))
-  await check('the scripts run at installation, upgrade and removal', () => runScripts(join(work, 'tree'), rpms[0]))
-  const whyNot = options['no-machines'] ? 'Leave out --no-machines' : whyNoLab
-  if (whyNot !== undefined) return notTested('the RPMs with dnf, systemd and firewalld', whyNot)
-  await withMachines(work, rpms)
-}
 
-const work = mkdtempSync(join(tmpdir(), 'tandem-test-rpm-'))
-try {
-  await main(work)
-} catch (error) {
-  counts.failed++
-  console.log(`FAILED ${error.message}`)
-  process.exitCode = 1
-} finally {
-  rmSync(work, { recursive: true, force: true })
-}
-console.log(`\n${counts.passed} passed, ${counts.failed} failed`)
+  test('rpmlint finds no error in the signed packages', () => lintSigned(work))
+
+  test('they have the files of the Debian packages', () => compareWithDebs(work, rpms))
+
+  test('the package requires each module of Perl that is used', () => checkPerlModules(rpms[0]))
+
+  test('the scripts run at installation, upgrade and removal', () => runScripts(join(work, 'tree'), rpms[0]))
+
+  describe.runIf(whyNoMachines === undefined)('on two virtual machines', () => {
+    let disks
+    beforeAll(() => {
+      disks = mkdtempSync(join(diskFolder(), 'tandem-test-rpm-disks-'))
+    })
+    afterAll(() => {
+      if (options.keep) return console.log(`the virtual machines keep running; their folder: LAB_DIR=${disks}`)
+      guests?.down()
+      rmSync(disks, { recursive: true, force: true })
+    })
+
+    test('the machines start, with dnf', async () => {
+      const [next] = build(join(work, 'next'), ['--version', '0.1.1~next'])
+      guests = await openGuests({ disks, keep: options.keep, tree: debianWithDnf() })
+      const names = ['tandem', 'commands']
+      for (const [at, file] of rpms.entries()) cpSync(file, join(disks, `share/${names[at]}.rpm`))
+      cpSync(next, join(disks, 'share/next.rpm'))
+      await makeLikeRhel(guests, join(disks, 'share'), rpms[0])
+    })
+
+    test('installation, setup, upgrade and removal', () => onMachines(guests, stage, options.node !== undefined))
+  })
+})

@@ -1,0 +1,196 @@
+/** The suites of `npm run suite` and their options. vitest.config.ts has their files; the tests get the options from test/suite.ts. */
+import { parseArgs } from 'node:util'
+import { stepsOnVersions } from './nodeVersions.mjs'
+import { node, testStep } from './steps.mjs'
+
+const form = {
+  '--short': 'the short form, which .ci/run uses',
+  '--rounds N': 'the number of rounds of each repeated test',
+}
+const keep = { '--keep': 'leave the virtual machines running at the end' }
+const noMachines = { '--no-machines': 'leave out the tests on virtual machines' }
+
+/**
+ * An option is written as in its help: `N` is a whole number, `COUNT` one from 1, `a|b` a choice, `X,...` a list, and `X...` may be
+ * repeated. `projects` are those of vitest; the default is the name of the suite. `skipsBuild`: it needs no build, or makes its own.
+ */
+export const suites = {
+  unit: { about: 'unit tests and stories', skipsBuild: true },
+  stories: { about: 'only the stories', skipsBuild: true, projects: ['unit'], files: ['test/stories.test.ts'] },
+  fencing: {
+    about: 'simulated fail-overs with the real fencer',
+    skipsBuild: true,
+    options: {
+      '--failovers COUNT': 'play seeds until so many have happened (3000)',
+      '--first N': 'the first seed (1)',
+      '--log N': 'print the log of this seed',
+    },
+    steps: ({ words }) => [{ name: 'fencing', command: node('scripts/sim-fencing.mjs', ...words) }],
+  },
+  integration: { about: 'the tests with real daemons that npm test runs', needs: 'root' },
+  long: { about: 'the other tests with real daemons', needs: 'root', projects: ['long', 'long-npm'] },
+  monitoring: { about: 'the monitoring recipes', needs: 'root', projects: ['monitoring*'], options: form },
+  changes: { about: 'commands that change a running cluster', needs: 'root', projects: ['changes*'], options: form },
+  page: { about: 'the web page in Chromium', needs: 'root', options: form },
+  pictures: {
+    about: 'makes the pictures of the documents that are out of date',
+    needs: 'root',
+    projects: ['page'],
+    files: ['pictures'],
+    env: { REDRAW: '1', TANDEM_FORM: 'short' },
+  },
+  recipes: { about: 'PostgreSQL, NFS and Ansible on machines with the package', needs: 'root', options: form },
+  systemd: { about: 'units as resources, in a virtual machine', needs: 'root', options: form },
+  chaos: {
+    about: 'random faults on real processes',
+    needs: 'namespaces',
+    options: {
+      '--iterations N': 'each runs one scenario (10)',
+      '--seed N': 'determines the scenarios, their order and their details (random)',
+      '--from N': 'the first iteration of the seed (1)',
+      '--only NAME,...': 'only these scenarios',
+      '--timing quick|leased': 'replaces the choice of the seed',
+      '--policy take|ask|majority': 'likewise; take and ask need 2 nodes, majority needs 3',
+      '--nodes 2|3': 'likewise',
+    },
+  },
+  pauses: {
+    about: 'paused processes and steps of the clock',
+    needs: 'namespaces',
+    options: {
+      '--short N': 'pauses of 0.1 to 0.9 deadtime (500)',
+      '--long N': 'pauses of 1.2 to 3 deadtimes (50)',
+      '--steps N': 'changes of the wall clock (200)',
+      '--own-clock': "allow changes of this machine's clock; only for a virtual machine made for this test",
+      '--pairs 1|2|3|4|5|6|7|8': 'clusters that run at the same time (4)',
+      '--seed N': 'determines the nodes, the processes and the lengths of the pauses (random)',
+    },
+  },
+  networks: {
+    about: 'what status promises, in generated networks',
+    needs: 'namespaces',
+    options: {
+      '--first COUNT': 'the first seed (1)',
+      '--seeds COUNT': 'the number of networks (100)',
+      '--only COUNT,...': 'these seeds instead',
+      '--short': 'a few networks with the most different features',
+      '--at-once COUNT': 'networks that run at the same time (10)',
+      '--product DIR': 'test the built programs of another source tree',
+      '--show': 'print the networks, and play nothing',
+    },
+  },
+  mysql: {
+    about: 'moves of the primary between real database servers',
+    options: {
+      '--servers NAME,...': 'mariadb (the installed one; default), mariadb-11.8, mysql-8.0, mysql-8.4, mysql-9, or all',
+      '--times COUNT': 'repetitions of each test (100)',
+      '--only PART,...':
+        'crashes, switchovers, refusals, returns, reseeds, demotes, hang, cases; not by default: nodes, standstill, four-nodes, compare',
+      '--case WORD,...': 'of the part cases, only those with one of these words in their name',
+    },
+  },
+  lab: {
+    about: 'real DRBD on two virtual machines',
+    options: {
+      '--iterations N': 'power losses of the active node (20); with --only, rounds of each scenario of fencing (1)',
+      '--reboots N': 'orderly reboots of the active node (a quarter of the iterations)',
+      '--only WHAT...': 'deaths, scenes, fencing, endurance, or a part of the name of a scenario',
+      '--record FILE': 'adds each round of fencing to this file, so that a later run continues',
+    },
+  },
+  deb: {
+    about: 'the Debian packages, from the build to the purge',
+    skipsBuild: true,
+    options: {
+      '--suite NAME': 'the Debian release (trixie)',
+      '--node FILE': 'a package of Node.js (that of the release)',
+      '--private-node PROGRAM': 'the Node.js for the package that includes one (the one that runs this test)',
+      '--only PATTERN': 'on the machines, only the stages with a matching name and those that they need',
+      ...noMachines,
+      ...keep,
+    },
+  },
+  rpm: {
+    about: 'the RPMs, as far as Debian allows',
+    skipsBuild: true,
+    options: {
+      '--node PROGRAM': 'test the package with this private Node.js',
+      '--node-license FILE': 'as for npm run rpm',
+      ...noMachines,
+      ...keep,
+    },
+  },
+  firsthour: {
+    about: '"Your first pair" of the README on fresh virtual machines',
+    skipsBuild: true,
+    options: { '--only readme|unfenced|mistakes': 'only this part', ...keep },
+  },
+  nodes: {
+    about: 'each supported version of Node.js; in place of FILE, name versions: 18 20 22 24 newest',
+    options: { '--launchers': 'only the launchers and a pair', '--unit': 'only the unit tests' },
+    steps: stepsOnVersions,
+  },
+}
+
+export function usageOf(name) {
+  const rows =
+    name === undefined
+      ? Object.entries(suites).map(([one, { about }]) => [one, about])
+      : [['FILE', 'only files with this in their path'], ...Object.entries(suites[name].options ?? {})]
+  const width = Math.max(...rows.map(([left]) => left.length))
+  const lines = rows.map(([left, right]) => `  ${left.padEnd(width)}  ${right}`)
+  const about = name === undefined ? 'NAME --help lists the options of a suite.' : suites[name].about
+  return [`usage: npm run suite -- ${name ?? 'NAME'} [OPTION...] [FILE...]`, about, '', ...lines].join('\n')
+}
+
+/** Returns the options and the files, or a text that says what is wrong. */
+export function readWords(name, words) {
+  const kinds = Object.fromEntries(
+    Object.keys(suites[name].options ?? {}).map(text => text.slice(2).split(' ').concat('')),
+  )
+  const declared = Object.entries(kinds).map(([option, kind]) => [
+    option,
+    { type: kind === '' ? 'boolean' : 'string', multiple: /\w\.\.\.$/.test(kind) },
+  ])
+  try {
+    const { values, positionals } = parseArgs({
+      args: words,
+      options: Object.fromEntries(declared),
+      allowPositionals: true,
+    })
+    const options = Object.entries(values).map(([option, text]) => [option, readValue(option, kinds[option], text)])
+    return { words, options: Object.fromEntries(options), files: positionals }
+  } catch (error) {
+    return error.message
+  }
+}
+
+function readValue(option, kind, text) {
+  if (kind.endsWith(',...'))
+    return text
+      .split(',')
+      .filter(Boolean)
+      .map(one => readValue(option, kind.slice(0, -4), one))
+  const least = { N: 0, COUNT: 1 }[kind]
+  if (least !== undefined) {
+    if (/^\d{1,9}$/.test(text) && Number(text) >= least) return Number(text)
+    throw new Error(`--${option} ${text}: write a whole number from ${least}`)
+  }
+  if (kind.includes('|') && !kind.split('|').includes(text))
+    throw new Error(`--${option} ${text}: write ${kind.replaceAll('|', ' or ')}`)
+  return text
+}
+
+/** @returns {Promise<import('./steps.mjs').Step[]>} */
+export async function stepsOf(name, typed) {
+  const { steps, projects = [name], files = [], env } = suites[name]
+  if (steps !== undefined) return steps(typed)
+  const { short, rounds } = typed.options
+  const step = testStep(typed.label ?? name, projects, [...files, ...typed.files], {
+    TANDEM_OPTIONS: JSON.stringify(typed.options),
+    ...(suites[name].options === form && { TANDEM_FORM: short ? 'short' : 'long' }),
+    ...(rounds !== undefined && { TANDEM_ROUNDS: String(rounds) }),
+    ...env,
+  })
+  return [step]
+}

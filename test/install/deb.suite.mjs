@@ -1,0 +1,211 @@
+/**
+ * The Debian packages: builds them twice, runs lintian, installs them into a minimal Debian, and forms a cluster of two virtual machines
+ * with that Debian and the example files. A client sends requests to the service all the time.
+ */
+import { createHash } from 'node:crypto'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { afterAll, beforeAll, describe, test } from 'vitest'
+import { openGuests } from '../../scripts/debGuests.mjs'
+import { faults } from '../../scripts/debScenes/faults.mjs'
+import { forming } from '../../scripts/debScenes/forming.mjs'
+import { lastResort } from '../../scripts/debScenes/lastResort.mjs'
+import { leaving } from '../../scripts/debScenes/leaving.mjs'
+import { mistakes } from '../../scripts/debScenes/mistakes.mjs'
+import { moving } from '../../scripts/debScenes/moving.mjs'
+import { otherWays } from '../../scripts/debScenes/otherWays.mjs'
+import { page } from '../../scripts/debScenes/page.mjs'
+import { protection } from '../../scripts/debScenes/protection.mjs'
+import { upgrading } from '../../scripts/debScenes/upgrading.mjs'
+import { diskFolder, has, inTree, must, run, seconds, unpackDebian } from '../../scripts/debSystem.mjs'
+import { inspectNode } from '../../scripts/privateNode.mjs'
+import { notTested } from '../../scripts/steps.mjs'
+import { whyNoLab } from '../machines/folder.mjs'
+import { endAtFirstFailure, options, stage } from '../suite.ts'
+
+const { suite = 'trixie', only = '' } = options
+const next = '0.1.1~next'
+const figures = new Map()
+
+function whatIsMissing() {
+  if (process.getuid?.() !== 0) return 'Run this test as root'
+  const tools = ['mmdebstrap', 'lintian', 'dpkg-buildpackage', 'dh'].filter(tool => !has(tool))
+  if (tools.length > 0)
+    return `Missing programs: ${tools.join(', ')}; type: apt-get install mmdebstrap lintian dpkg-dev debhelper`
+  return undefined
+}
+
+const digest = file => createHash('sha256').update(readFileSync(file)).digest('hex')
+const debsIn = folder =>
+  readdirSync(folder)
+    .filter(name => name.endsWith('.deb'))
+    .sort()
+
+/** The Node.js package that apt installs. */
+function nodeFor(tree) {
+  if (options.node === undefined) return 'nodejs'
+  cpSync(options.node, join(tree, 'root/nodejs.deb'))
+  return '/root/nodejs.deb'
+}
+
+/** Removes and purges the package in the minimal Debian. Only used without virtual machines. */
+function removePackage(tree) {
+  inTree(tree, 'cd /usr/share/doc/tandem/examples; cp ha.cf haresources authkeys /etc/ha.d; mkdir -p /var/lib/tandem')
+  inTree(tree, 'touch /var/lib/tandem/state.json; apt-get remove -y -q tandem')
+  const lines = inTree(tree, 'apt-get purge -y -q tandem')
+    .split('\n')
+    .filter(line => line.startsWith('tandem:'))
+  const files = ['authkeys', 'ha.cf', 'haresources'].map(name => `/etc/ha.d/${name}`)
+  must(lines.length === 1 && files.every(file => lines[0].includes(file)), `unexpected output: ${lines.join('; ')}`)
+  const left = inTree(
+    tree,
+    "find / -xdev -iname '*tandem*' -not -path '/root/*' -not -path '/proc/*' -not -path '/var/log/*'",
+  )
+  must(left.trim() === '', `files remain: ${left}`)
+}
+
+/** Undefined if that Node.js cannot be packed. */
+function privateNode() {
+  try {
+    return inspectNode(options['private-node'] ?? process.execPath)
+  } catch (error) {
+    notTested('the package with a private Node.js', `${error.message}, with --private-node PROGRAM`)
+    return undefined
+  }
+}
+
+/** Builds the package with this Node.js, tries it in the minimal Debian, which has no other yet, and returns its path. */
+function tryPrivateNode({ program, version, sha256 }, tree, out) {
+  const deb = run('npm', ['run', '-s', 'deb', '--', '--out', out, '--node', program], { quiet: false })
+    .stdout.trim()
+    .split('\n')
+    .at(-1)
+  cpSync(deb, join(tree, 'root/private.deb'))
+  inTree(tree, 'apt-get install -y -q --no-install-recommends /root/private.deb; rm /root/private.deb')
+  const said = inTree(
+    tree,
+    `command -v node && exit 1
+    for name in tandem tandemd tandem-gearman; do $name --version; done
+    cd /usr/lib/tandem/node; cat ORIGIN; sha256sum --quiet -c ORIGIN; head -n 1 LICENSE`,
+  )
+  for (const part of ['tandem 0.', 'tandemd 0.', 'tandem-gearman 0.', version, sha256, 'Node.js is licensed'])
+    must(said.includes(part), `"${part}" is missing in:\n${said}`)
+  inTree(tree, 'apt-get purge -y -q tandem; test ! -e /usr/lib/tandem')
+  figures.set('size of the package with Node.js', `${(statSync(deb).size / 1e6).toFixed(0)} MB`)
+  return deb
+}
+
+const missing = whatIsMissing()
+const whyNoMachines = options['no-machines'] ? 'Leave out --no-machines' : whyNoLab
+if (missing !== undefined) notTested('the Debian packages', missing)
+else if (whyNoMachines !== undefined)
+  notTested('a cluster with the packages: stop, crash, upgrade, loss of power, reboot', whyNoMachines)
+
+describe.skipIf(missing !== undefined)('deb', () => {
+  let work, disks, out, tree, debs, deb, withNode, guests
+  beforeAll(() => {
+    work = mkdtempSync(join(tmpdir(), 'tandem-test-deb-'))
+    disks = mkdtempSync(join(diskFolder(), 'tandem-test-deb-disks-'))
+    out = join(work, 'deb')
+    tree = join(work, 'tree')
+  })
+  endAtFirstFailure(async () => console.log((await guests?.journals().catch(String)) ?? ''))
+  afterAll(() => {
+    for (const [name, value] of figures) console.log(`${name.padEnd(48)} ${value}`)
+    if (options.keep) return console.log(`the virtual machines keep running; their folder: LAB_DIR=${disks}`)
+    guests?.down()
+    for (const folder of [work, disks]) rmSync(folder, { recursive: true, force: true })
+  })
+
+  test('the packages are built', () => {
+    run('npm', ['run', '-s', 'deb', '--', '--out', out])
+    debs = debsIn(out).map(name => join(out, name))
+    deb = debs.find(name => /tandem_/.test(name))
+  })
+
+  test('a second build with other settings gives identical packages', () => {
+    const again = join(work, 'again')
+    const env = { ...process.env, TZ: 'Pacific/Auckland', LANG: 'de_DE.UTF-8', TMPDIR: work }
+    run('sh', ['-c', 'umask 077; exec npm run -s deb -- --out "$1"', 'sh', again], { env })
+    for (const name of debsIn(out)) must(digest(join(out, name)) === digest(join(again, name)), `${name} differs`)
+  })
+
+  test('lintian finds no problem', () => {
+    const said = run('lintian', ['--pedantic', '-I', '--fail-on', 'error,warning,info,pedantic', ...debs])
+    must(!/^[EWIP]: /m.test(said), said)
+    figures.set('size of the package', `${(statSync(deb).size / 1000).toFixed(0)} kB`)
+  })
+
+  test(`a minimal Debian is unpacked (${suite})`, () => {
+    unpackDebian(suite, tree)
+    for (const file of debs) cpSync(file, join(tree, 'root', basename(file)))
+  })
+
+  test('the package with a private Node.js runs without another one, and is purged', ({ skip }) => {
+    withNode = tryPrivateNode(privateNode() ?? skip(), tree, join(work, 'private'))
+  })
+
+  test('apt installs the package, with a Node.js that is new enough', () => {
+    const node = nodeFor(tree)
+    // As in a normal Debian installation: fsck.ext4, and a journal that is kept at a reboot.
+    inTree(tree, `apt-get install -y -q --no-install-recommends e2fsprogs ${node}; mkdir -p /var/log/journal`)
+    const startedMs = performance.now()
+    const said = inTree(tree, `apt-get install -y -q --no-install-recommends /root/${basename(deb)}`)
+    figures.set('installation', seconds(startedMs).trim())
+    must(/idle until \/etc\/ha\.d has/.test(said), `the output does not say what to do next:\n${said}`)
+    must(/tandem 0\.\d/.test(inTree(tree, 'tandem --version')), 'tandem --version')
+    figures.set(
+      `Node.js of ${node === 'nodejs' ? 'the release' : 'another package'}`,
+      inTree(tree, 'node --version').trim(),
+    )
+  })
+
+  test('the package has no file in common with heartbeat, and has all manual pages', () => {
+    const files = from =>
+      new Set(from.split('\n').flatMap(line => / \.(\/.*[^/])$/.exec(line.split(' -> ')[0])?.[1] ?? []))
+    const ours = files(run('dpkg-deb', ['-c', deb]))
+    const pages = [
+      'man8/tandem.8',
+      'man8/tandem-gearman.8',
+      'man8/tandemd.8',
+      ...['ha.cf', 'haresources', 'authkeys', 'agents.ini'].map(name => `man5/${name}.5tandem`),
+    ]
+    const lacking = pages.filter(page => !ours.has(`/usr/share/man/${page}.gz`))
+    must(lacking.length === 0, `missing manual pages: ${lacking.join(', ')}`)
+    inTree(tree, 'mkdir /tmp/heartbeat; cd /tmp/heartbeat; apt-get download -q heartbeat; mv *.deb heartbeat.deb')
+    must(
+      run('dpkg-deb', ['-f', debs.find(name => /commands_/.test(name)), 'Conflicts']).trim() === 'heartbeat',
+      'the package with the commands does not conflict with heartbeat',
+    )
+    const theirs = files(inTree(tree, 'dpkg-deb -c /tmp/heartbeat/heartbeat.deb; rm -r /tmp/heartbeat'))
+    must(theirs.has('/usr/bin/cl_status'), `the list of files of heartbeat is incomplete: ${[...theirs].slice(0, 5)}`)
+    const both = [...ours].filter(file => theirs.has(file))
+    must(both.length === 0, `heartbeat has the same files: ${both.join(', ')}`)
+  })
+
+  test.runIf(whyNoMachines !== undefined)('removed and purged: only files of the administrator remain', () =>
+    removePackage(tree),
+  )
+
+  describe.runIf(whyNoMachines === undefined)('on two virtual machines', () => {
+    let scene
+    test('the next version is built, and the machines start', async () => {
+      const upgrade = join(work, 'next')
+      run('npm', ['run', '-s', 'deb', '--', '--out', upgrade, '--version', next, '--next'])
+      for (const name of debsIn(upgrade)) cpSync(join(upgrade, name), join(tree, 'root', name))
+      const newer = name => `/root/${debsIn(upgrade).find(file => file.startsWith(`${name}_`))}`
+      const packages = {
+        deb: newer('tandem'),
+        commands: newer('tandem-heartbeat-commands'),
+        former: `/root/${basename(deb)}`,
+      }
+      const check = (name, work) => (new RegExp(only).test(name) ? stage(name, work) : undefined)
+      scene = { check, always: stage, figures, next, work, withNode, ...packages }
+      guests = await openGuests({ disks, keep: options.keep, tree })
+    })
+
+    const scenes = { forming, protection, page, faults, mistakes, upgrading, moving, lastResort, leaving, otherWays }
+    for (const [name, play] of Object.entries(scenes)) test(name, () => play(guests, scene))
+  })
+})

@@ -1,0 +1,13 @@
+/** Makes the Debian systems that other tests reuse. `.ci/run` starts with this, so that no test in real time waits for the archive. */
+import { existsSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { debian13 } from '../changes/login/systems.ts'
+import { debianWith, whyNoMachines } from '../recipes/debian.ts'
+import { readRecipe } from '../recipes/recipe.ts'
+
+const systems = { login: debian13, PostgreSQL: () => debianWith(readRecipe('postgresql-drbd').packages) }
+
+for (const [name, make] of Object.entries(systems))
+  test.runIf(whyNoMachines === undefined)(`the Debian for the tests of ${name} is made`, () => {
+    expect(existsSync(`${make()}/usr/sbin/sshd`)).toBe(true)
+  })

@@ -1,0 +1,72 @@
+/**
+ * Types the commands of "Your first pair" in the README on two fresh virtual machines, and answers their questions at a terminal. The
+ * machines have a direct cable and different names for their interfaces, and each loses its power in turn. Two more machines do the same
+ * without fencing, and on two more it makes the mistakes of a beginner. TANDEM_SHOW=1 prints all that the terminal shows.
+ */
+import { spawn } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { beforeAll, describe, test } from 'vitest'
+import { openGuests } from '../../scripts/debGuests.mjs'
+import { diskFolder, has, run } from '../../scripts/debSystem.mjs'
+import { freshDebian, nodes, personalize } from '../../scripts/firstHour/machines.mjs'
+import { plantMistakes } from '../../scripts/firstHour/mistakes.mjs'
+import { layCable } from '../../scripts/firstHour/network.mjs'
+import { commandsOfReadme, firstHour, withoutFencing } from '../../scripts/firstHour/readme.mjs'
+import { notTested } from '../../scripts/steps.mjs'
+import { labFolder as lab, whyNoLab } from '../machines/folder.mjs'
+import { options, root, stage } from '../suite.ts'
+
+const parts = {
+  readme: { play: firstHour, hasCable: true },
+  unfenced: { play: withoutFencing, hasCable: true },
+  mistakes: { play: plantMistakes, hasCable: false },
+}
+const diagnosis = 'tandem status; journalctl -u "tandem*" -n 60 --no-pager -o short-precise | cut -c8-240'
+
+async function onFreshMachines(deb, hasCable, work) {
+  const tree = freshDebian(deb)
+  const disks = mkdtempSync(join(diskFolder(), 'tandem-first-hour-'))
+  const guests = await openGuests({ disks, keep: options.keep, tree, networks: 2 }).catch(error => {
+    run(join(lab, 'lab'), ['down'], { allow: true }) // removes the disks
+    throw error
+  })
+  let unplug
+  try {
+    // The management boards end with the machines.
+    spawn(guests.program, ['net', process.execPath, join(lab, 'redfish.mjs')], { stdio: 'ignore' }).unref()
+    await personalize(guests, deb)
+    if (hasCable) unplug = await layCable(guests)
+    await work(guests)
+  } catch (error) {
+    for (const node of nodes)
+      console.log(`--- ${node}\n${await guests.sh(node, diagnosis, { allow: true }).catch(String)}`)
+    throw error
+  } finally {
+    await unplug?.()
+    if (options.keep) console.log(`the virtual machines keep running; their folder: LAB_DIR=${disks}`)
+    else {
+      guests.down()
+      rmSync(disks, { recursive: true, force: true })
+    }
+  }
+}
+
+const whyNot = process.getuid?.() === 0 && has('mmdebstrap') ? whyNoLab : 'It needs root and mmdebstrap'
+if (whyNot !== undefined) notTested('the first hour', whyNot)
+
+describe.runIf(whyNot === undefined)('the first hour', () => {
+  const [build, ...commands] = commandsOfReadme()
+  const deb = join(root, commands[0].split(' ').at(-1))
+  let buildS
+  beforeAll(() => {
+    const startedMs = performance.now()
+    run('sh', ['-c', build.replace('npm ci && ', '')])
+    buildS = (performance.now() - startedMs) / 1000
+  })
+
+  for (const [name, { play, hasCable }] of Object.entries(parts))
+    test.runIf((options.only ?? name) === name)(name, () =>
+      onFreshMachines(deb, hasCable, guests => play(guests, { check: stage, commands, buildS })),
+    )
+})

@@ -1,0 +1,169 @@
+/** An Opsview cluster on two guests with real DRBD, under power losses, reboots and other faults. */
+import { afterAll, beforeAll, describe, test } from 'vitest'
+import { labFolder, whyNoLab } from '../machines/folder.mjs'
+import { endAtFirstFailure, options, root } from '../suite.ts'
+import { startWriter } from './client.ts'
+import { type NodeFailure, orderlyReboot, powerLoss } from './deaths.ts'
+import { fencingScenarios } from './fencing.ts'
+import { installFiles, installSecondGroup, missingPrograms, mountPoint } from './files.ts'
+import { hangScenarios } from './hangs.ts'
+import { guests, openLaboratory } from './laboratory.ts'
+import { networkScenarios } from './network.ts'
+import { type Pair, untilWell } from './pair.ts'
+import { powerScenarios } from './powerSwitches.ts'
+import { installed, protect } from './protection.ts'
+import { recipeScenarios } from './recipe.ts'
+import { type FencingScenario, openRounds, repeatRounds } from './rounds.ts'
+import { diskScenarios } from './scenes.ts'
+import { fencingTableOf, tableOf } from './table.ts'
+import { ensureOnce, startWatch } from './watch.ts'
+import { watchdogScenarios } from './watchdog.ts'
+
+const { iterations = 20, reboots = Math.ceil(iterations / 4) } = options
+const only: readonly string[] | undefined = options.only
+
+const scenarios = [
+  ...hangScenarios,
+  ...networkScenarios,
+  ...fencingScenarios,
+  ...diskScenarios,
+  ...recipeScenarios(root),
+]
+const withFencing = [...powerScenarios, ...watchdogScenarios(root)]
+const names = ['deaths', 'scenes', ...[...scenarios, ...withFencing].map(({ name }) => name)]
+for (const text of only ?? [])
+  if (!names.some(name => name.includes(text))) throw new Error(`--only ${text}: no scenario has this in its name`)
+
+const isChosen = ({ name }: { readonly name: string }): boolean => only?.some(text => name.includes(text)) ?? true
+const chosen = only?.includes('scenes') ? scenarios : scenarios.filter(isChosen)
+const chosenFencing = withFencing.filter(one =>
+  one.isLong ? only?.some(text => one.name.startsWith(text)) : isChosen(one),
+)
+
+const whyNot = process.getuid?.() === 0 ? whyNoLab : 'virtual machines require root; type: sudo npm run suite -- lab'
+if (whyNot !== undefined) console.log(`NOT TESTED: real DRBD: ${whyNot}`)
+
+const failures: NodeFailure[] = []
+const rounds = openRounds(options.record)
+
+describe.runIf(whyNot === undefined)('real DRBD', () => {
+  let pair: Pair
+  beforeAll(async () => {
+    pair = { lab: await openLaboratory(labFolder), root: `/lab/host${root}` }
+  })
+  endAtFirstFailure(() => printDiagnosis(pair))
+  afterAll(() => {
+    if (failures.length > 0) console.log(tableOf(failures))
+    if (rounds.inARow().length > 0) console.log(fencingTableOf(rounds.inARow()))
+    pair?.lab.close()
+  })
+  beforeAll(() => installAll(pair))
+
+  test.runIf(only?.includes('deaths') ?? true)(
+    `${iterations} power losses and ${reboots} reboots lose no record`,
+    async () => {
+      await start(pair)
+      const watch = startWatch(pair.lab)
+      try {
+        await repeatFailures(pair, () => ensureOnce(watch))
+        console.log(`never primary or mounted on both nodes, in ${watch.samples()} samples`)
+      } finally {
+        watch.stop() // one of the scenarios is a split brain, where two primaries are expected
+      }
+    },
+  )
+
+  let hasSecondGroup = false
+  for (const { name, programs = [], run } of chosen)
+    test(name, async ({ skip }) => {
+      if (!hasSecondGroup) {
+        await stop(pair)
+        await Promise.all(guests.map(guest => installSecondGroup(pair.lab, guest)))
+        await start(pair)
+        hasSecondGroup = true
+      }
+      const missing = await missingPrograms(pair.lab, 'n1', programs)
+      skip(missing.length > 0, `${missing.join(', ')} is missing`)
+      await run(pair)
+    })
+
+  for (const protection of new Set(chosenFencing.map(one => one.protection)))
+    test(`the scenarios with a ${protection}`, async ({ skip }) => {
+      const own = chosenFencing.filter(one => one.protection === protection)
+      const missing = await runFencing({ lab: pair.lab, root: installed }, own)
+      skip(missing !== undefined, missing)
+    })
+})
+
+async function installAll(pair: Pair): Promise<void> {
+  const { lab } = pair
+  const [missing] = await Promise.all(guests.map(guest => installFiles(lab, guest, pair.root)))
+  for (const program of missing!) console.log(`*** ${program} is not installed: the group runs without it ***`)
+  await Promise.all(
+    guests.map(guest => lab.sh(guest, 'modprobe drbd && drbdadm create-md --force r0 && drbdadm up r0 && sync')),
+  )
+  await lab.sh('n1', 'drbdsetup wait-connect-resource r0 || sleep 3')
+  // Both disks are new and contain only zeros, so no initial copy is needed.
+  await lab.sh('n1', 'drbdadm -- --clear-bitmap new-current-uuid r0 && drbdadm primary r0')
+  await lab.sh('n1', 'mkfs.ext4 -q /dev/drbd0 && drbdadm secondary r0')
+  await Promise.all(guests.map(guest => lab.sh(guest, `mkdir -p ${mountPoint} && sync`)))
+  console.log(`two guests with DRBD ${await lab.sh('n1', 'head -1 /proc/drbd')}`)
+}
+
+async function start(pair: Pair): Promise<void> {
+  await Promise.all(guests.map(guest => pair.lab.sh(guest, 'systemctl start tandemd')))
+  console.log(`the group runs on ${await untilWell(pair)}`)
+}
+
+const stop = ({ lab }: Pair): Promise<unknown> =>
+  Promise.all(guests.map(guest => lab.sh(guest, 'systemctl stop tandemd')))
+
+/** Runs scenarios that all have the same protection. Throws after the first failed one. Returns what is missing, if they cannot run. */
+async function runFencing(pair: Pair, chosen: readonly FencingScenario[]): Promise<string | undefined> {
+  const { protection } = chosen[0]!
+  const log: string[] = []
+  await stop(pair)
+  const missing = await protect(pair.lab, root, protection, line => log.push(line))
+  if (missing !== undefined) return missing
+  try {
+    await start(pair)
+    await repeatRounds(pair, chosen, only === undefined ? 1 : (options.iterations ?? 1), rounds)
+    return undefined
+  } catch (error) {
+    const whose = protection === 'board' ? 'management boards' : 'witness'
+    console.error(`--- the log of the ${whose}\n${log.slice(-30).join('\n')}`)
+    throw error
+  }
+}
+
+async function repeatFailures(pair: Pair, check: () => void): Promise<void> {
+  const writer = startWriter(pair.lab, 1)
+  const late: number[] = []
+  try {
+    for (let nth = 1; nth <= iterations + reboots; nth += 1) {
+      const failure = await (nth <= iterations ? powerLoss : orderlyReboot)(pair, writer)
+      failures.push(failure)
+      check()
+      const { what, node, answerMs, limitMs, records } = failure
+      if (limitMs !== undefined && answerMs > limitMs) late.push(nth)
+      console.log(
+        `${String(nth).padStart(3)} ${what} of ${node}: first answer after ${(answerMs / 1_000).toFixed(2)} s${limitMs === undefined ? '' : ` (limit ${(limitMs / 1_000).toFixed(2)} s)`}, ${records} records, none lost`,
+      )
+    }
+  } finally {
+    writer.stop()
+  }
+  // Reported at the end, so that the other measurements are complete.
+  if (late.length > 0) throw new Error(`answer after the limit in iteration ${late.join(', ')}`)
+}
+
+/** Prints status and logs of both guests after a failure. */
+async function printDiagnosis({ lab, root }: Pair): Promise<void> {
+  const command = `cat /proc/drbd; ${root}/bin/tandem status; tail -40 /var/log/ha-log; journalctl -t systemd -t tandem-watchdog -t tandem-last-resort -t tandem-beat -n 20 --no-pager; dmesg | tail -15`
+  for (const guest of guests) {
+    const { stdout } = await lab
+      .exec(guest, ['sh', '-c', `(${command}) 2>&1`], { timeout: 90_000 })
+      .catch(error => ({ stdout: String(error) }))
+    console.error(`--- ${guest}\n${stdout}`)
+  }
+}

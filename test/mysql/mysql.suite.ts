@@ -1,0 +1,140 @@
+/** A pair of real MariaDB or MySQL servers with each kind of fault, N times. */
+import { execFileSync } from 'node:child_process'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { options } from '../suite.ts'
+import { cases } from './cases.ts'
+import { compare, describeAll, isSafe } from './compare.ts'
+import { crashes } from './crashes.ts'
+import { demotes } from './demotes.ts'
+import { fourNodes } from './fourNodes.ts'
+import { hang } from './hang.ts'
+import { nodes } from './nodes.ts'
+import { agentsVersion, missingAgent } from './ocfAgents.ts'
+import { getProduct, isMysql, productNames, useProduct } from './products.ts'
+import { refusals, returns } from './refusals.ts'
+import { reseeds } from './reseeds.ts'
+import { standstill } from './standstill.ts'
+import { switchovers } from './switchovers.ts'
+import { setups } from './variations.ts'
+
+const { times = 100, servers = ['mariadb'], case: words = [''] } = options
+const print = (line: string): void => console.log(`  ${line}`)
+
+/** Prints what was measured, and returns it. */
+function shown<T>(figures: T): T {
+  print(JSON.stringify(figures))
+  return figures
+}
+
+/** Each part declares its tests for a server. */
+const usualParts: Readonly<Record<string, (server: string) => void>> = {
+  crashes() {
+    for (const setup of setups(times))
+      test(`${setup.rounds} crashes lose no row (${setup.name})`, async () => {
+        expect(shown(await crashes(setup, print))).toMatchObject({ lost: 0, duplicates: 0, twoWriters: 0 })
+      })
+  },
+  switchovers() {
+    for (const setup of setups(times))
+      test(`${setup.rounds} switchovers lose no row, and end at equal positions (${setup.name})`, async () => {
+        expect(shown(await switchovers(setup, print))).toMatchObject({
+          lost: 0,
+          duplicates: 0,
+          twoWriters: 0,
+          equal: setup.rounds,
+        })
+      })
+  },
+  refusals: () =>
+    test('each unsafe promotion is refused', async () => {
+      expect(shown(await refusals(times, print)).filter(({ tried, refused }) => refused !== tried)).toEqual([])
+    }),
+  returns: () =>
+    test('an old primary with extra transactions is refused as replica, and equal after a rebuild', async () => {
+      const { tried, keptOut, rebuilt } = shown(await returns(times, print))
+      expect({ keptOut, rebuilt }).toEqual({ keptOut: tried, rebuilt: tried })
+    }),
+  reseeds: () =>
+    test('a rebuilt replica takes over at the position of the primary, which can then replicate from it', async () => {
+      const { tried, good } = shown(await reseeds(times, print))
+      expect(good).toBe(tried)
+    }),
+  demotes: () =>
+    test('privileged clients change nothing after the stop of the primary', async () => {
+      const { tried, final } = shown(await demotes(times, print))
+      expect(final).toBe(tried)
+    }),
+  hang: () =>
+    test('a database that hangs is reported within 2 s, and delays no timer by 0.5 s', async () => {
+      const { status, detectedMs, peerCheckMs, timerDelayMs, stop } = shown(await hang())
+      expect(status).toBe('unknown')
+      expect(detectedMs).toBeLessThan(2_000)
+      expect(peerCheckMs).toBeLessThan(2_500)
+      expect(timerDelayMs).toBeLessThan(500)
+      expect(stop).toContain('does not answer within 1 s')
+    }),
+  cases(server) {
+    for (const { name, only, run } of cases)
+      if (only?.test(server) !== false && words.some((word: string) => name.includes(word))) test(name, () => run())
+  },
+}
+
+/** These need root and namespaces, or the agents of ClusterLabs. */
+const parts: typeof usualParts = {
+  ...usualParts,
+  nodes: () =>
+    test('whole nodes lose no row at a switchover and a power loss', async () => {
+      expect(shown(await nodes(times, print)).lost).toBe(0)
+    }),
+  standstill: () =>
+    // A check starts every 2 s and takes at most 5 s.
+    test('on whole nodes, a primary that hangs is reported within 9 s, and delays nothing by 2 s', async () => {
+      const { detectedMs, statusMs, silenceMs, group } = shown(await standstill(print))
+      expect(detectedMs).toBeLessThan(9_000)
+      expect(statusMs).toBeLessThan(2_000)
+      expect(silenceMs).toBeLessThan(2_000)
+      expect(group).toContain('tandem clear')
+    }),
+  'four-nodes': () =>
+    test('of four nodes, the application waits for its database and outlasts its move', async () => {
+      shown(await fourNodes(print))
+    }),
+  compare: () =>
+    test('mysqlrole keeps all rows or refuses; the agents of ClusterLabs are only printed', async ({ skip }) => {
+      skip(isMysql(), 'it needs MariaDB')
+      skip(missingAgent !== undefined, missingAgent)
+      for (const { what, promotions } of await compare(times, print)) {
+        const summary = Object.entries(promotions).map(([label, all]) => `${label} ${describeAll(all)}`)
+        print(`replica that ${what} (resource-agents ${agentsVersion()}): ${summary.join('; ')}`)
+        expect
+          .soft(
+            promotions['mysqlrole']?.filter(one => !isSafe(one)),
+            what,
+          )
+          .toEqual([])
+      }
+    }),
+}
+
+function checked(option: string, names: readonly string[], known: readonly string[]): readonly string[] {
+  for (const name of names) if (!known.includes(name)) throw new Error(`--${option} ${name}: write ${known.join(', ')}`)
+  return names
+}
+
+const chosen = checked('only', options.only ?? Object.keys(usualParts), Object.keys(parts))
+
+for (const server of checked('servers', servers.includes('all') ? productNames : servers, productNames)) {
+  const found = getProduct(server)
+  if (typeof found === 'string') {
+    console.log(`NOT TESTED: the database role with ${server}: ${found}`)
+    test.skip(server)
+    continue
+  }
+  describe(server, () => {
+    beforeAll(() => {
+      useProduct(found)
+      print(execFileSync(found.daemon, ['--no-defaults', '--version'], { encoding: 'utf8' }).trim())
+    })
+    for (const [name, declare] of Object.entries(parts)) if (chosen.includes(name)) declare(server)
+  })
+}

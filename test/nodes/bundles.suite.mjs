@@ -1,0 +1,23 @@
+/** Searches the bundles for functions that the oldest supported Node.js lacks. The suite `nodes` names the two programs. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { newerFunctions } from '../../scripts/newerFunctions.mjs'
+import { options } from '../suite.ts'
+
+test.skipIf(options.oldest === undefined)('no bundle uses a function that Node.js 18.19 lacks', () => {
+  const search = newerFunctions(options.oldest, options.newest)
+  const planted = [
+    'var fs = require("node:fs"); fs.openAsBlob(file)',
+    'text.isWellFormed()',
+    'require("node:util").styleText',
+    'crypto.randomUUID()',
+  ]
+  expect(
+    planted.filter(code => search(`// src/sample.ts\n${code}`).length === 0),
+    'the search overlooks these',
+  ).toEqual([])
+  const bundles = readdirSync('dist').filter(name => name.endsWith('.cjs'))
+  expect(bundles).toContain('tandemd.cjs')
+  const found = new Set(bundles.flatMap(name => search(readFileSync(`dist/${name}`, 'utf8'))))
+  expect([...found], 'do without these, or see scripts/newerFunctions.mjs').toEqual([])
+})
