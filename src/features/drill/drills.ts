@@ -4,11 +4,10 @@
  */
 
 import { exit } from '../../common/exitCodes.ts'
-import type { Group, Report } from '../../common/types.ts'
+import type { Report } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
-import type { Settings } from '../../config/settings.ts'
 import type { Cluster } from '../../core/step.ts'
-import type { OperatorFencingOptions } from '../../daemon/fencing/operatorFencing.ts'
+import type { NodeTools } from '../../daemon/feature.ts'
 import { openProofs, type Tell } from '../../daemon/fencing/proofs.ts'
 import { flagsOf } from '../../daemon/status/outlook.ts'
 import { type DrillAnswer, type DrillRecord, type DrillRequest, drillStatus } from '../../protocol/drill.ts'
@@ -18,24 +17,15 @@ import { ownerOf, planDrill, planText } from './plan.ts'
 import { type DrillTools, runDrill, undoDrill } from './run.ts'
 import { whyNoSilence } from './silence.ts'
 
-interface DrillOptions extends OperatorFencingOptions {
-  readonly settings: Pick<Settings, 'self' | 'links' | 'timing'>
-  readonly dirs: { readonly stateDir: string }
-  /** Gives a report of this node to the heartbeat process. */
-  readonly publish: (report: Report) => void
-  /** Gets the present state of the links from the heartbeat process. */
-  readonly refresh: () => Promise<void>
-  /** Why the file systems of these groups could not be unmounted where they run. */
-  readonly whyHeld?: (groups: readonly Group[]) => Promise<string | undefined>
-}
-
 /** After a restart of tandemd, the groups of an older drill are not moved back: an operator may have moved them since. */
 const resumeMs = 3_600_000
 const underWayText = 'a drill is running; try again when it has ended'
 
-export function openDrills(options: DrillOptions) {
+export type Drills = ReturnType<typeof openDrills>
+
+export function openDrills(options: NodeTools, stateDir: string) {
   const { settings, node, noted, say } = options
-  const file = openDrillFile(options.dirs.stateDir, text => say('ERROR', text))
+  const file = openDrillFile(stateDir, text => say('ERROR', text))
   const deadtimeS = settings.timing.deadtimeMs / 1000
   let running: AbortController | undefined
   let isWithholding = false
@@ -48,13 +38,14 @@ export function openDrills(options: DrillOptions) {
     ports: settings.links.map(({ port }) => port),
     withholdReports(is) {
       isWithholding = is
-      if (withheld !== undefined) publish(withheld)
+      const report = withheld
+      if (report !== undefined && !withholds(report)) options.publish(report)
     },
   }
 
-  function publish(report: Report): void {
+  function withholds(report: Report): boolean {
     withheld = isWithholding && !report.leaving ? report : undefined
-    if (withheld === undefined) options.publish(report)
+    return withheld !== undefined
   }
 
   async function finish({ time, kind }: Unfinished, outcome: Pick<DrillRecord, 'result' | 'why' | 'left' | 'groups'>) {
@@ -98,13 +89,13 @@ export function openDrills(options: DrillOptions) {
     }
     const whyNoRules = (request.kind ?? 'network') === 'network' ? await whyNoSilence(tools.ports) : undefined
     await tools.proofs.until(settleMs, () => !isSettling(node().state()))
-    await options.refresh() // just after `tandem fence prove`, the last figures still show the links as dead
-    const plan = options.busy?.() ?? planDrill(node(), request, whyNoRules)
+    await options.heartbeat.refresh() // just after `tandem fence prove`, the last figures still show the links as dead
+    const plan = options.busy() ?? planDrill(node(), request, whyNoRules)
     if (typeof plan === 'string') return { code: exit.refused, text: plan }
     const { kind, target } = plan
     const stops = kind !== 'node' || plan.movesFirst
     // Another drill may have begun during the wait.
-    const against = (stops ? await options.whyHeld?.(plan.groups) : undefined) ?? options.busy?.()
+    const against = (stops ? await options.whyHeld(plan.groups) : undefined) ?? options.busy()
     if (against !== undefined) return { code: exit.refused, text: against }
     if (request.step === 'plan') return { code: exit.done, text: planText(node(), plan), kind }
     return alone(async abort => {
@@ -131,8 +122,7 @@ export function openDrills(options: DrillOptions) {
 
   return {
     answer,
-    /** All reports of this node must go through this function, because a drill withholds them for a while. */
-    publish,
+    withholds,
     /** The reason for refusing `tandem reload` and `tandem fence` while a drill runs. */
     underWay: (): string | undefined => running && underWayText,
     /** Adds the results of the drills to a status. */

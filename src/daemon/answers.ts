@@ -1,0 +1,40 @@
+/** Answers the requests on the control sockets: some itself, the others through the features. */
+
+import { withGroupName } from '../config/groupNames.ts'
+import type { FenceRequest } from '../protocol/requests.ts'
+import { type Answers, answerWith, type Tell } from '../protocol/requests.ts'
+import { ownTurn } from '../system/clock.ts'
+import type { Responder } from './control/sockets.ts'
+import type { Daemon, Feature } from './feature.ts'
+import { type Present, warningsAgeMs } from './present.ts'
+import type { Reloader } from './reloader.ts'
+import { parameterOf } from './state/settingsFor.ts'
+import { withHiddenPasswords } from './status/hiddenPasswords.ts'
+
+export function ownAnswers(present: Present, { status }: Daemon, reload: Reloader['reload']): Partial<Answers> {
+  const fence = (request: FenceRequest, tell: Tell) => present.node!.fence(request, note => tell({ note }))
+  return {
+    async status() {
+      await present.fileWarnings!.refresh(warningsAgeMs.asked)
+      return { status: withHiddenPasswords(await status(), present.settings.groups) }
+    },
+    parameter: ({ name }) => ({ value: parameterOf(present.settings, name) }),
+    order(request, tell) {
+      const [node, order] = [present.node!, withGroupName(request.order, present.settings.groups)]
+      return request.dryRun ? node.dryRun(order, tell) : node.order(order, request.wait, request.timeoutMs, tell)
+    },
+    reload: ({ isLenient }, tell) => reload(note => tell({ note }), !isLenient),
+    'fence-test': fence,
+    'fence-off': fence,
+    'fence-prove': fence,
+  }
+}
+
+export function responder(present: Present, own: Partial<Answers>, features: readonly Feature[]): Responder {
+  const answers: Answers = Object.assign({}, own, ...features.map(feature => feature.answers))
+  return async (request, tell) => {
+    if (present.node === undefined) throw new Error('tandemd is still starting; try again')
+    await ownTurn()
+    return answerWith(answers, request, tell)
+  }
+}

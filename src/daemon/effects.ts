@@ -1,0 +1,35 @@
+/** Passes each effect that the core returns to the part that performs it. */
+import type { Effect } from '../core/events.ts'
+import type { NodeParts } from './nodeParts.ts'
+
+export function performer(parts: NodeParts, onExit: () => void): (effect: Effect) => void {
+  const { core, resources, network, fencer, questions, orders, hooks, disk } = parts
+  return effect => {
+    switch (effect.type) {
+      case 'publish':
+        if (!hooks.some(one => one.withholds?.(effect.report))) questions.publish(effect.report)
+        return
+      case 'run':
+        void resources.perform(effect.job).then(outcome => core.post({ type: 'done', job: effect.job.id, outcome }))
+        return
+      case 'hold':
+        return resources.renew(effect)
+      case 'announce':
+        return resources.announce(effect.group)
+      case 'save':
+        return disk.save(effect.saved)
+      case 'ask':
+        return network.ask(effect.node, effect.groups)
+      case 'watch':
+        return network.watch(effect.groups)
+      case 'fence':
+        return fencer.fence(effect.node, effect.holdOffMs)
+      case 'answer':
+        return orders.answered(effect.id, effect.answer)
+      case 'note':
+        return core.noted(effect.note)
+      case 'exit':
+        return onExit()
+    }
+  }
+}

@@ -1,0 +1,164 @@
+/** The parts of tandemd that outlive a reload, and the order of their work at the start, at a reload and at the end. */
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { ConfigFiles } from '../config/inputs.ts'
+import type { ConfigProblem } from '../config/problem.ts'
+import type { Settings } from '../config/settings.ts'
+import { notCopiedText, type ReadFiles } from '../files/configuration.ts'
+import { clocks, monotonicClock } from '../system/clock.ts'
+import { runner } from '../system/runner.ts'
+import { ownAnswers, responder } from './answers.ts'
+import { openControl } from './control/sockets.ts'
+import type { Daemon, Feature } from './feature.ts'
+import { fail } from './host/fatal.ts'
+import { keepHeldFile } from './host/held.ts'
+import { version } from './host/options.ts'
+import { keepRespawning } from './host/respawn.ts'
+import type { Service } from './host/service.ts'
+import { dropInFolder, orderAtShutdown } from './host/service.ts'
+import { startNode } from './node.ts'
+import type { NodeOptions } from './nodeParts.ts'
+import { daemonOf, type Present } from './present.ts'
+import { type FileWarnings, newFileWarnings } from './reload/fileWarnings.ts'
+import { savedForNext, untilSaved } from './reload/reload.ts'
+import { watchChanges } from './reload/watchChanges.ts'
+import { newReloader } from './reloader.ts'
+import type { Startup } from './startup.ts'
+import { savedOf } from './state/savedState.ts'
+import { newGroupHistory } from './status/groupHistory.ts'
+
+export interface Manager {
+  start(): void
+  reload(): void
+  /** Stops the groups of this node, tells the peers, and exits. */
+  shutDown(): void
+  /** Exits. The resources keep running, and the next tandemd manages them. */
+  endForRestart(): Promise<void>
+}
+
+export async function openManager(
+  startup: Startup,
+  service: Service,
+  openFeatures: (daemon: Daemon) => Promise<readonly Feature[]>,
+): Promise<Manager> {
+  const { dirs, journal, stateFile, first, initial, copy } = startup
+  const present: Present = { settings: initial.settings, notInForce: startup.notInForce }
+  const inform = (text: string): void => journal.say('info', text)
+  const daemon = daemonOf(startup, present)
+  const features = await openFeatures(daemon)
+  const milestone: NonNullable<Feature['milestone']> = (code, text) => {
+    for (const feature of features) feature.milestone?.(code, text)
+  }
+  milestone('manager-started', `tandemd started on ${initial.settings.self} (version ${version})`)
+  if (initial.from === 'old') milestone('old-files', present.notInForce!.text)
+
+  const { reload, applyChanged } = newReloader(startup, present, replaceNode)
+  const respond = responder(present, ownAnswers(present, daemon, reload), features)
+  const sockets = await openControl(dirs.runDir, respond).catch((error: Error) => fail(error.message, 1))
+  const heldFile = keepHeldFile(dirs.runDir)
+  const onSystemdUnits = shutdownOrderOf(startup)
+  const respawned = keepRespawning(dirs.runDir, journal)
+  const state = () => present.node?.state()
+  const changes = watchChanges({
+    ...dirs,
+    settings: daemon.settings,
+    state,
+    reload: () => reload(inform),
+    say: journal.say,
+  })
+  const groupHistory = newGroupHistory()
+  const watchService = ({ timing }: Settings): void => service.watch(timing.deadtimeMs, () => present.node?.poke())
+
+  function runNode(fileWarnings: FileWarnings, was: Settings, oldFiles: boolean): void {
+    const { settings } = present
+    present.fileWarnings = fileWarnings
+    respawned.use(settings.respawn)
+    sockets.letRead(settings.statusGroup).catch((error: Error) => {
+      journal.say('WARN', `only root can read the status: ${error.message}; correct status_group in ha.cf`)
+    })
+    present.node = startNode(startup, {
+      settings,
+      oldFiles,
+      saved: savedForNext(savedOf(stateFile.kept, clocks()), was, settings),
+      features,
+      groupHistory,
+      notInForce: () => present.notInForce,
+      otherProblems: () => [
+        ...[...features, changes].flatMap(one => one.problems?.() ?? []),
+        ...present.fileWarnings!.list().map(({ level, code, text, fix }) => ({ level, code, text, fix })),
+      ],
+      onRound: service.alive,
+      onHeldGroups: heldFile.tell,
+      onSystemdUnits,
+      onExit: exit,
+    })
+    for (const feature of features) feature.started?.()
+    watchService(settings)
+  }
+
+  function replaceNode(next: Settings, { problems, files }: ReadFiles): void {
+    const was = present.settings
+    watchService(next) // gives the following work more time
+    present.node!.detach()
+    present.settings = next
+    present.notInForce = undefined
+    journal.use(next.logging)
+    inform('configuration reloaded')
+    milestone('reloaded', 'the configuration was reloaded')
+    runNode(warningsOf(startup, problems, files), was, false)
+    keepCopy(files)
+  }
+
+  /** If the files have errors at a later start, tandemd uses this copy of those that are in use now. */
+  function keepCopy(files: ConfigFiles): void {
+    changes.noteReload()
+    copy.save(files, present.settings).catch((error: Error) => journal.say('WARN', notCopiedText(copy.folder, error)))
+  }
+
+  function exit(): void {
+    present.isEnding = true
+    respawned.stop()
+    const closed = Promise.all(features.map(feature => feature.close?.()))
+    heldFile.close()
+    sockets.close()
+    journal.close()
+    void Promise.race([closed, sleep(1_000)]).then(() => process.exit())
+  }
+
+  return {
+    start() {
+      const warnings = warningsOf(startup, initial.problems, initial.from === 'new' ? first.files : undefined)
+      runNode(warnings, initial.settings, initial.from === 'old')
+      if (initial.from === 'changed') void applyChanged()
+      else if (first.settings !== undefined) keepCopy(first.files)
+    },
+    reload: () => void reload(inform, true),
+    shutDown() {
+      service.stopping()
+      present.node!.leave()
+    },
+    async endForRestart() {
+      await untilSaved(present.node!)
+      inform('tandemd ends for a restart; all resources keep running')
+      present.node!.detach()
+      exit()
+    },
+  }
+}
+
+/** @param files the texts that have these problems; undefined: the settings are from an older copy. */
+const warningsOf = ({ read }: Startup, problems: readonly ConfigProblem[], files?: ConfigFiles): FileWarnings =>
+  newFileWarnings(problems, async () => {
+    const found = files && (await read(false, files))
+    return found && 'problems' in found ? found.problems : undefined
+  })
+
+/** Only as a systemd unit can tandemd tell systemd to stop it before the units of its resources. */
+function shutdownOrderOf({ dirs, journal, beatProgram }: Startup): NodeOptions['onSystemdUnits'] {
+  const tools = {
+    folder: dropInFolder,
+    run: runner(join(dirs.runDir, 'agents'), monotonicClock),
+    say: (text: string) => journal.say('WARN', text),
+  }
+  return beatProgram === undefined ? units => void orderAtShutdown(units, tools) : undefined
+}

@@ -1,0 +1,60 @@
+/** The way of an operator's order to the core: first come the checks that the core cannot make itself. */
+import type { GroupName, NodeId } from '../common/types.ts'
+import type { Order } from '../core/events.ts'
+import type { Tell } from '../protocol/requests.ts'
+import { nowMs } from '../system/clock.ts'
+import type { Result } from './control/orders.ts'
+import { groupsArriving, orderWords, planOf, whenEpochReserved, whyNoData, whyNoStop } from './control/submitOrder.ts'
+import type { NodeParts } from './nodeParts.ts'
+import type { PeriodicChecks } from './resources/periodicChecks.ts'
+
+export interface NodeOrders {
+  order(order: Order, wait: boolean, timeoutMs: number, tell: Tell): Promise<Result>
+  /** Describes what the order would do now, without carrying it out. */
+  plan(order: Order): Result
+  /** Like `plan`, and also looks for what would keep a file system from being unmounted (`--dry-run`). */
+  dryRun(order: Order, tell: Tell): Promise<Result>
+}
+
+export function nodeOrders({ core, resources, questions, orders }: NodeParts, checks: PeriodicChecks): NodeOrders {
+  const { state, post, noted } = core
+  /** Why the state of its data forbids a move of the group; undefined: it allows the move, or it is unknown. */
+  const lackingNow = (group: GroupName, to: NodeId): string | undefined =>
+    resources.copies.of(group).length > 0 ? resources.copies.lacking(group, to) : undefined
+  const refusal = (order: Order): string | undefined => whyNoData(state(), order, lackingNow, nowMs())
+  const whyInUse = (order: Order, tell: Tell): Promise<string | undefined> =>
+    whyNoStop(state(), order, groups => questions.whyHeld(groups, note => tell({ note })), nowMs())
+
+  async function submit(id: number, order: Order, tell: Tell): Promise<void> {
+    await checks.checkNow(groupsArriving(state(), order))
+    await new Promise<void>(resolve => whenEpochReserved(state, resolve))
+    const why = await whyInUse(order, tell)
+    if (why === undefined) return whenEpochReserved(state, () => post({ type: 'order', id, order }))
+    noted({ code: 'refused', words: orderWords(order), why })
+    orders.answered(id, { ok: false, why })
+  }
+
+  const wouldBeRefused = (why: string): Result => ({ code: 4, text: `would be refused: ${why}`, moved: [] })
+  function plan(order: Order): Result {
+    const why = refusal(order)
+    return why === undefined ? planOf(state(), order, nowMs()) : wouldBeRefused(why)
+  }
+
+  return {
+    order(order, wait, timeoutMs, tell) {
+      const why = refusal(order)
+      if (why !== undefined) {
+        noted({ code: 'refused', words: orderWords(order), why })
+        return Promise.resolve({ code: 4, text: why, moved: [] })
+      }
+      const { id, result } = orders.open(order, wait, timeoutMs, tell)
+      void submit(id, order, tell)
+      return result
+    },
+    plan,
+    async dryRun(order, tell) {
+      const why = refusal(order) ?? (await whyInUse(order, tell))
+      return why === undefined ? plan(order) : wouldBeRefused(why)
+    },
+  }
+}

@@ -1,0 +1,58 @@
+/** Puts the status together: from the state of the core, the facts of the parts around it, and the fields of the features. */
+
+import type { Status } from '../protocol/status.ts'
+import { nowMs } from '../system/clock.ts'
+import { watchdogProblems } from './heartbeat/linkStatus.ts'
+import { version } from './host/options.ts'
+import type { NodeOptions, NodeParts } from './nodeParts.ts'
+import type { PeriodicChecks } from './resources/periodicChecks.ts'
+import { outlookOf } from './status/outlook.ts'
+import { statusOf } from './status/status.ts'
+
+/** @param unwritable the error of a test write to the state folder just now. */
+export function nodeStatus(
+  { settings, groupHistory, otherProblems, notInForce }: NodeOptions,
+  { core, resources, heartbeat, network, fencer, fenceFacts, disk, hooks }: NodeParts,
+  checks: PeriodicChecks,
+  unwritable?: string,
+): Status {
+  const state = core.state()
+  const status = statusOf(state, {
+    version,
+    clusterName: settings.clusterName,
+    time: new Date(),
+    nowMs: nowMs(),
+    beat: heartbeat.status(),
+    links: heartbeat.links,
+    hearing: heartbeat.hearing(),
+    closedLinks: heartbeat.closedLinks(),
+    ears: heartbeat.listening(),
+    troubles: heartbeat.troubles(),
+    outside: network.troubles(),
+    drbd: resources.copies.reports(),
+    drbdProblems: [...resources.copies.problems(), ...resources.troubles()],
+    lacking: core.lacking,
+    outlook: (group, from, to) => outlookOf(state, group, from, to, fenceFacts),
+    rehearsed: network.verdict(),
+    shortNames: settings.logging.shortNames,
+    noteOf: resources.copies.noteOf,
+    leaseS: resources.leaseS,
+    lowestLeaseS: resources.lowestLeaseS(),
+    sinceMs: groupHistory.sinceMs,
+    formerOwner: groupHistory.formerOwner,
+    takeovers: groupHistory.takeovers,
+    standing: [
+      ...watchdogProblems(settings, heartbeat.status()),
+      ...fencer.problems(),
+      ...resources.missingAgents(),
+      ...checks.problems(resources.copies.isTold),
+      ...otherProblems(),
+    ],
+    told: checks.reports(),
+    diskWhy: disk.lastError(),
+    unwritable,
+    notInForce: notInForce(),
+  })
+  const own: Status = { ...status, nodes: status.nodes.map(fencer.withTest) }
+  return hooks.reduce((soFar, one) => one.status?.(soFar) ?? soFar, own)
+}

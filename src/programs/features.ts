@@ -1,0 +1,23 @@
+/** The features of tandemd. Their problems and their fields appear in the status in this order. */
+import type { Daemon, Feature } from '../daemon/feature.ts'
+import { alertsFeature } from '../features/alerts/daemon.ts'
+import { drillFeature } from '../features/drill/daemon.ts'
+import { historyFeature } from '../features/history/daemon.ts'
+import { metricsFeature } from '../features/metrics/daemon.ts'
+import { pageFeature } from '../features/page/daemon.ts'
+import { simulateFeature } from '../features/simulate/daemon.ts'
+import { timingFeature } from '../features/timing/daemon.ts'
+
+export async function openFeatures(daemon: Daemon): Promise<readonly Feature[]> {
+  const history = await historyFeature(daemon)
+  const timing = timingFeature(daemon, history)
+  return [
+    timing,
+    metricsFeature(daemon),
+    alertsFeature(daemon, history),
+    drillFeature(daemon),
+    history,
+    pageFeature(daemon, history, timing),
+    simulateFeature(daemon, history),
+  ]
+}
