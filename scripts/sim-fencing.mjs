@@ -1,6 +1,6 @@
 // Simulates fail-overs with the real fencer and faulty devices; see test/fencing/README.md.
-// npm run sim:fencing -- [--failovers 3000] [--first 1]: plays seeds on one core until that many fail-overs have happened.
-// npm run sim:fencing -- --log SEED: prints the log of one seed. Exit code 1: a rule was violated.
+// npm run suite -- fencing [--failovers 3000] [--first 1]: plays seeds on one core until that many fail-overs have happened.
+// npm run suite -- fencing --log SEED: prints the log of one seed. Exit code 1: a rule was violated.
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { build } from 'esbuild'

@@ -1,4 +1,4 @@
-/** The two forms of `npm run test:monitoring`, `test:changes` and `test:page`: the long one, and with `-- --short` the one of `.ci/run`. */
+/** The two forms of the suites monitoring, changes, page and recipes: the long one, and with `--short` the one of `.ci/run`. */
 
 export const isLong = process.env.TANDEM_FORM === 'long'
 
