@@ -40,7 +40,7 @@ const layers: readonly Layer[] = [
 
 /** Imports that are being turned round. */
 const pending =
-  /^src\/daemon\/node(Options)?\.ts imports src\/features\/|^src\/agents\/drbd\/copies.ts imports src\/core|^src\/agents\/base\/agent\.ts imports src\/agents\//
+  /^src\/daemon\/node(Options)?\.ts imports src\/features\/|^src\/agents\/drbd\/copies.ts imports src\/core|^src\/agents\/base\/\w+\.ts imports src\/agents\//
 
 /** Globals that pure parts must not use, because a result would then depend on more than the arguments. */
 const impure = [

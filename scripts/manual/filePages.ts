@@ -23,8 +23,8 @@ const supportedAs = (is: DirectiveRule['support']['is']) => rules.filter(([, rul
 /** The heading for a directive of ha.cf. If Tandem refuses all its values but one, the heading is like `crm (except "crm no")`. */
 const term = ([name, { usage, support }]: readonly [Directive, DirectiveRule]): string =>
   `${bold(name)} ${roff(support.is === 'refused' && support.unless ? `(except "${name} ${usage}")` : usage)}`
-const because = ([, { support: why }]: readonly [Directive, DirectiveRule]): string =>
-  why.is === 'supported' ? '' : `${why.because}${'fix' in why ? `; ${why.fix}` : ''}`
+const manualText = ([, { support: why }]: readonly [Directive, DirectiveRule]): string =>
+  why.is === 'supported' ? why.manual : `${why.because}${'fix' in why ? `; ${why.fix}` : ''}`
 
 export function haCfPage(version: string, sample: string): string {
   return page(
@@ -37,23 +37,23 @@ export function haCfPage(version: string, sample: string): string {
       paragraph('The four times must be in this order: keepalive < warntime < deadtime <= initdead.'),
       paragraph(checkText),
     ),
-    section('DIRECTIVES', ...supportedAs('supported').map(one => tagged(term(one), directiveTexts[one[0]] ?? ''))),
+    section('DIRECTIVES', ...supportedAs('supported').map(one => tagged(term(one), manualText(one)))),
     section(
       'NOT YET SUPPORTED',
       paragraph('Tandem ignores these directives, and prints a warning.'),
-      ...supportedAs('ignored').map(one => tagged(term(one), because(one))),
+      ...supportedAs('ignored').map(one => tagged(term(one), manualText(one))),
     ),
     section(
       'REFUSED',
       paragraph(
         'These directives switch on functions of Heartbeat that Tandem does not have. Tandem refuses to start with them, so that you do not rely on a function that is missing. Three lines are allowed, because they switch such a function off: "crm no", "pacemaker no" and "autojoin none".',
       ),
-      ...supportedAs('refused').map(one => tagged(term(one), because(one))),
+      ...supportedAs('refused').map(one => tagged(term(one), manualText(one))),
     ),
     section(
       'NOT NEEDED',
       paragraph('Tandem accepts these directives, but they have no effect. You can remove them.'),
-      ...supportedAs('unneeded').map(one => tagged(bold(one[0]), because(one))),
+      ...supportedAs('unneeded').map(one => tagged(bold(one[0]), manualText(one))),
     ),
     example('ha.cf', sample),
     seeAlso('haresources(5)', 'authkeys(5)', 'agents.ini(5)', 'tandem(8)', 'tandemd(8)'),
@@ -186,62 +186,4 @@ export function agentsIniPage(version: string, sample: string): string {
     example('agents.ini', sample),
     seeAlso('haresources(5)', 'tandem(8)'),
   )
-}
-
-/** What each supported directive does, and its default. */
-export const directiveTexts: Readonly<Partial<Record<Directive, string>>> = {
-  keepalive: 'time between two heartbeats of a node; deadtime should be at least five times as long; default: 1 s',
-  deadtime:
-    'if no heartbeat of a node arrives on any link for this time, the node counts as dead, and other nodes start its groups; default: 30 s',
-  warntime:
-    'if no heartbeat of a node arrives for this time, the other nodes log a warning. Default: half of deadtime\n\nIt has a second effect if ha.cf has a ping line, or three or more nodes: a node that has been cut off from the cluster for this time stops its groups',
-  initdead:
-    'after its start, a node waits at most this long for the first heartbeat of another node, and then treats that node as dead. The default depends on deadtime: 12 s for a deadtime of up to 6 s, twice deadtime for one of up to 10 s, and otherwise the same as deadtime',
-  udpport:
-    'UDP port for the heartbeats of bcast and ucast; write this line above all bcast and ucast lines; default: 694',
-  bcast: 'send heartbeats as broadcasts on these interfaces',
-  ucast:
-    'send heartbeats to this address; write one line for each node, so that all nodes can have the same file: a node ignores the line with its own address',
-  ucast6: 'like ucast, for an IPv6 address; a link-local address may end with the interface, such as fe80::2%eth1',
-  mcast:
-    'send heartbeats to this multicast group. With TTL 1 they stay in the local network. With LOOP 0 the sender does not receive its own heartbeats',
-  mcast6: 'like mcast, for an IPv6 group',
-  node: 'the nodes of the cluster, with the names that "uname -n" prints on them',
-  auto_failback:
-    'whether a group returns to its home, the first node of its line in haresources, after a fail-over. Default: off\n\non: the group returns when its home has been up for deadtime. legacy means the same.\n\noff: the group stays on the new node until you move it.',
-  nice_failback: 'a directive of old versions of Heartbeat; it has no effect: write auto_failback instead',
-  logfile:
-    'write the log, with the decisions of Tandem and their reasons, to this file; under systemd, the journal has the log even without this line',
-  debugfile: 'write the log, with additional debug messages, to this file',
-  logfacility: 'write the log to syslog too, with this facility, such as local0; default: none, which means no syslog',
-  cluster: 'name of the cluster; nodes that have different cluster names ignore each other; default: linux-ha',
-  realtime:
-    'on: the heartbeat process has real-time priority, so that a busy host still sends heartbeats in time; default: on',
-  respawn:
-    'run this program as USER while tandemd runs, and start it again if it ends.\n\nIf the program is ipfail of Heartbeat, Tandem does not run it, but does its work itself: it moves groups away from a node that reaches fewer ping nodes than another node.',
-  alert:
-    'send messages to people, for example when a group is down or has moved because of a failure.\n\nmail: send a mail to these addresses through the mail server of this host, or through RELAY if the line ends with "via RELAY".\n\nprogram: run this program as root. It gets the subject and then the message on its standard input.\n\nmon: run an alert script that was written for the monitoring tool mon.\n\nTandem sends each message through all alert lines at once, and tries again until one of them succeeds. Only one node sends each message. If that node dies within 10 minutes, another node sends it again, in case it was not delivered. To send a test message, type: tandem alert test',
-  fence:
-    'how Tandem switches off NODE when it is dead. Other nodes take over its groups only when its power switch has confirmed that it is off. Write at least one line for each node; without fence lines, Tandem never switches a node off.\n\nPROGRAM is a program of the package fence-agents, such as fence_redfish or fence_ipmilan for management boards, or the path of another program with the same protocol. "man fence_redfish" lists the parameters. In place of a password, write @FILE: Tandem then reads the password from the first line of that file, which must have mode 0600.\n\nIf a node has several fence lines, Tandem tries them from top to bottom. If a server gets power from two sockets, put both on one line: PROGRAM PARAMETERS + PROGRAM PARAMETERS. The node is off only when both report "off".\n\nExample: fence alpha fence_redfish ip=10.1.0.11 username=ha password=@/etc/ha.d/fence.key',
-  failed_stop:
-    'what happens when a running node cannot stop a group. Default: block\n\nblock: no node starts the group until a repetition of the stop succeeds, or you type "tandem clear" or "tandem fence off".\n\nfence: after deadtime, another node switches that node off and takes over all its groups. This needs fence lines.\n\nEven with fence, the node stays on and the group stays blocked in these cases: one of its groups could not run on another node; a node is down or has different configuration files; a power switch is faulty; stops have failed on two nodes; an operator has stopped the group or suspended fail-over.',
-  watchdog:
-    'the watchdog device of this host, usually /dev/watchdog. If the host hangs for half of deadtime, the device resets it before another node takes over. Default: no watchdog\n\nThe host is also reset if it cannot stop its groups before another node takes them over, after it was cut off or tandemd has ended.\n\nThis line may differ between the nodes. After you have changed DEVICE, type: systemctl restart tandem-watchdog',
-  allow_insecure_auth:
-    'yes: accept the method crc and keys of less than 16 bytes in authkeys, with a warning. Other hosts can then forge heartbeats. Default: no',
-  split_policy:
-    'only with two nodes: what a node does when it has received no heartbeat of the other node for deadtime. With fence lines it switches the other node off instead, whatever this line says. Default: ask if ha.cf has a ping line, otherwise take\n\ntake: it takes over the groups of the other node.\n\nask: it first checks the network, and takes over only if it reaches a ping node but not the other node.\n\nwait: it does not take over until you order it; "tandem status" then shows the command to type.',
-  unfenced_takeover:
-    'only without fence lines: whether groups with data (a disk, a file system, DRBD or a replicated database) move automatically when their node stops sending heartbeats. That node may still be writing to the data. Default: yes, with a warning\n\nyes: they move like other groups.\n\nno: they move only when you order it; "tandem status" then shows the command to type. Groups without data still move automatically.',
-  ping: 'ping nodes: hosts outside the cluster that are always up, such as the router of the clients. In a cluster of two nodes, a node that reaches neither the other node nor a ping node stops its groups, and takes over no groups',
-  ping_group: 'several addresses that together count as one ping node: it is reachable if at least one of them answers',
-  deadping:
-    'a ping node that does not answer for this time counts as dead. This matters only with a respawn line for ipfail, which moves groups to the node that reaches more ping nodes. Default: deadtime',
-  status_group: 'members of this Unix group may read the status, for example for monitoring; default: only root',
-  metrics:
-    'write metrics for Prometheus to this file every 15 s; the textfile collector of node_exporter reads the file; the file name must end in .prom; default: no file',
-  witness:
-    'only with two other nodes: a third host that helps to decide which node is dead, and never runs groups. A node that receives heartbeats from neither the other node nor the witness stops its groups, and the other node takes them over. The witness needs only ha.cf and authkeys, the same as on the nodes',
-  spare:
-    'only with three or more nodes: the nodes that take over the groups of a dead node, in the order of preference.\n\nIf no spare can run a group, it moves to another node that begins a line in haresources. If there are neither spares nor such nodes, it can move to any node.',
 }

@@ -1,6 +1,7 @@
 /**
- * All directives of ha.cf, those of Heartbeat 3.0.6 and those of Tandem, with their syntax. A directive either takes effect, or
- * causes a message that says why it does not. An unknown directive is an error, so no line is ignored silently.
+ * All directives of ha.cf, those of Heartbeat 3.0.6 and those of Tandem, one row each: its syntax, its reader and its manual text.
+ * A directive either takes effect, or causes a message that says why it does not. An unknown directive is an error, so no
+ * line is ignored silently.
  */
 
 import { splitPolicies } from '../common/types.ts'
@@ -8,7 +9,8 @@ import { fenceInstead, insteadOfStonith, insteadOfStonithHost } from './fencePro
 import { failback, metricsPath, oneOf, type Parsed, path, time, truth, wholeNumber, word } from './values.ts'
 
 export type DirectiveSupport =
-  | { readonly is: 'supported' }
+  /** `manual` is its text in ha.cf(5): what it does, and its default. */
+  | { readonly is: 'supported'; readonly manual: string }
   /** Tandem does not need this directive. The operator gets a note. */
   | { readonly is: 'unneeded'; readonly because: string }
   /** The directive has no effect. The operator gets a warning, except for values that match `unless`. */
@@ -31,14 +33,13 @@ export type DirectiveSupport =
  */
 export type Takes = 'one' | 'each' | 'line'
 
-export interface DirectiveRule {
+export interface DirectiveRule<T = unknown> {
   readonly takes: Takes
   readonly usage: string
-  readonly read: (text: string) => Parsed<unknown>
+  readonly read: (text: string) => Parsed<T>
   readonly support: DirectiveSupport
 }
 
-const supported: DirectiveSupport = { is: 'supported' }
 const facilities = [
   'auth',
   'authpriv',
@@ -64,36 +65,31 @@ const facilities = [
 ] as const
 const switchedOff = /^(no|n|off|false|0|none)$/i
 
-const one = (
-  usage: string,
-  read: DirectiveRule['read'] = word,
-  support: DirectiveSupport = supported,
-): DirectiveRule => ({
+type Read<T> = (text: string) => Parsed<T>
+
+const one = <T>(usage: string, read: Read<T>, manual: string): DirectiveRule<T> => ({
   takes: 'one',
   usage,
   read,
-  support,
+  support: { is: 'supported', manual },
 })
-const each = (usage: string, support: DirectiveSupport = supported): DirectiveRule => ({
-  takes: 'each',
-  usage,
-  read: word,
-  support,
-})
-const line = (usage: string, support: DirectiveSupport = supported): DirectiveRule => ({
+const each = (usage: string, manual: string): DirectiveRule<string> => ({ ...one(usage, word, manual), takes: 'each' })
+const line = (usage: string, manual: string): DirectiveRule<string> => ({ ...one(usage, word, manual), takes: 'line' })
+
+const unsupported = (usage: string, support: DirectiveSupport): DirectiveRule => ({
   takes: 'line',
   usage,
   read: word,
   support,
 })
-const unneeded = (because: string): DirectiveRule => line('...', { is: 'unneeded', because })
+const unneeded = (because: string): DirectiveRule => unsupported('...', { is: 'unneeded', because })
 const ignored = (usage: string, because: string, fix: string): DirectiveRule =>
-  line(usage, { is: 'ignored', because, fix })
+  unsupported(usage, { is: 'ignored', because, fix })
 const refused = (usage: string, because: string, fix: string, unless?: RegExp): DirectiveRule =>
-  line(usage, { is: 'refused', because, fix, ...(unless ? { unless } : {}) })
+  unsupported(usage, { is: 'refused', because, fix, ...(unless ? { unless } : {}) })
 
 const oldFence = (usage: string, fixFor: (values: readonly string[]) => string): DirectiveRule =>
-  line(usage, { is: 'refused', because: 'Tandem has fence lines for this purpose', fix: fenceInstead, fixFor })
+  unsupported(usage, { is: 'refused', because: 'Tandem has fence lines for this purpose', fix: fenceInstead, fixFor })
 const noSerial = 'Tandem sends heartbeats only over networks'
 const ourWire = 'heartbeats of Tandem have a format of their own'
 const noCrm = 'Tandem runs the resources in haresources itself, and cannot work with Pacemaker'
@@ -101,46 +97,158 @@ const ofPacemaker = 'a setting of Pacemaker, which Tandem does not use'
 const journal = 'Tandem writes its log itself, without a logging daemon'
 
 const table = {
-  keepalive: one('TIME', time),
-  deadtime: one('TIME', time),
-  warntime: one('TIME', time),
-  initdead: one('TIME', time),
-  udpport: one('PORT', wholeNumber(1, 65_535)),
-  bcast: each('INTERFACE ...'),
-  ucast: line('INTERFACE ADDRESS'),
-  ucast6: line('INTERFACE ADDRESS'),
-  mcast: line('INTERFACE GROUP PORT TTL LOOP'),
-  mcast6: line('INTERFACE GROUP PORT TTL LOOP'),
-  node: each('NAME ...'),
-  auto_failback: one('on|off|legacy', failback),
-  nice_failback: one('on|off', truth),
-  logfile: one('PATH', path),
-  debugfile: one('PATH', path),
-  logfacility: one('FACILITY', oneOf(facilities, 'a syslog facility')),
-  cluster: one('NAME'),
-  realtime: one('on|off', truth),
-  respawn: line('USER PROGRAM ARGUMENT ...'),
-  alert: line('mail|program|mon ADDRESS|PROGRAM ...'),
-  fence: line('NODE PROGRAM PARAMETER=VALUE ...'),
-  failed_stop: one('block|fence', oneOf(['block', 'fence'])),
-  watchdog: one('DEVICE', path),
-  allow_insecure_auth: one('yes|no', truth),
-  unfenced_takeover: one('yes|no', truth),
-  split_policy: one('take|ask|wait', oneOf(splitPolicies)),
-  ping: each('ADDRESS ...'),
-  ping_group: line('NAME ADDRESS ...'),
-  deadping: one('TIME', time),
-  spare: each('NODE ...'),
-  witness: one('NODE'),
-  status_group: one('GROUP'),
-  metrics: one('FILE', metricsPath),
-  announce: one('frames|kernel', oneOf(['frames', 'kernel']), {
-    is: 'ignored',
-    because: 'Tandem itself always announces service addresses, by gratuitous ARP and IPv6 neighbour advertisements',
-    fix: 'remove the line',
-    unless: /^frames$/i,
-  }),
+  keepalive: one(
+    'TIME',
+    time,
+    'time between two heartbeats of a node; deadtime should be at least five times as long; default: 1 s',
+  ),
+  deadtime: one(
+    'TIME',
+    time,
+    'if no heartbeat of a node arrives on any link for this time, the node counts as dead, and other nodes start its groups; default: 30 s',
+  ),
+  warntime: one(
+    'TIME',
+    time,
+    'if no heartbeat of a node arrives for this time, the other nodes log a warning. Default: half of deadtime\n\nIt has a second effect if ha.cf has a ping line, or three or more nodes: a node that has been cut off from the cluster for this time stops its groups',
+  ),
+  initdead: one(
+    'TIME',
+    time,
+    'after its start, a node waits at most this long for the first heartbeat of another node, and then treats that node as dead. The default depends on deadtime: 12 s for a deadtime of up to 6 s, twice deadtime for one of up to 10 s, and otherwise the same as deadtime',
+  ),
+  udpport: one(
+    'PORT',
+    wholeNumber(1, 65_535),
+    'UDP port for the heartbeats of bcast and ucast; write this line above all bcast and ucast lines; default: 694',
+  ),
+  bcast: each('INTERFACE ...', 'send heartbeats as broadcasts on these interfaces'),
+  ucast: line(
+    'INTERFACE ADDRESS',
+    'send heartbeats to this address; write one line for each node, so that all nodes can have the same file: a node ignores the line with its own address',
+  ),
+  ucast6: line(
+    'INTERFACE ADDRESS',
+    'like ucast, for an IPv6 address; a link-local address may end with the interface, such as fe80::2%eth1',
+  ),
+  mcast: line(
+    'INTERFACE GROUP PORT TTL LOOP',
+    'send heartbeats to this multicast group. With TTL 1 they stay in the local network. With LOOP 0 the sender does not receive its own heartbeats',
+  ),
+  mcast6: line('INTERFACE GROUP PORT TTL LOOP', 'like mcast, for an IPv6 group'),
+  node: each('NAME ...', 'the nodes of the cluster, with the names that "uname -n" prints on them'),
+  auto_failback: one(
+    'on|off|legacy',
+    failback,
+    'whether a group returns to its home, the first node of its line in haresources, after a fail-over. Default: off\n\non: the group returns when its home has been up for deadtime. legacy means the same.\n\noff: the group stays on the new node until you move it.',
+  ),
+  nice_failback: one(
+    'on|off',
+    truth,
+    'a directive of old versions of Heartbeat; it has no effect: write auto_failback instead',
+  ),
+  logfile: one(
+    'PATH',
+    path,
+    'write the log, with the decisions of Tandem and their reasons, to this file; under systemd, the journal has the log even without this line',
+  ),
+  debugfile: one('PATH', path, 'write the log, with additional debug messages, to this file'),
+  logfacility: one(
+    'FACILITY',
+    oneOf(facilities, 'a syslog facility'),
+    'write the log to syslog too, with this facility, such as local0; default: none, which means no syslog',
+  ),
+  cluster: one(
+    'NAME',
+    word,
+    'name of the cluster; nodes that have different cluster names ignore each other; default: linux-ha',
+  ),
+  realtime: one(
+    'on|off',
+    truth,
+    'on: the heartbeat process has real-time priority, so that a busy host still sends heartbeats in time; default: on',
+  ),
+  respawn: line(
+    'USER PROGRAM ARGUMENT ...',
+    'run this program as USER while tandemd runs, and start it again if it ends.\n\nIf the program is ipfail of Heartbeat, Tandem does not run it, but does its work itself: it moves groups away from a node that reaches fewer ping nodes than another node.',
+  ),
+  alert: line(
+    'mail|program|mon ADDRESS|PROGRAM ...',
+    'send messages to people, for example when a group is down or has moved because of a failure.\n\nmail: send a mail to these addresses through the mail server of this host, or through RELAY if the line ends with "via RELAY".\n\nprogram: run this program as root. It gets the subject and then the message on its standard input.\n\nmon: run an alert script that was written for the monitoring tool mon.\n\nTandem sends each message through all alert lines at once, and tries again until one of them succeeds. Only one node sends each message. If that node dies within 10 minutes, another node sends it again, in case it was not delivered. To send a test message, type: tandem alert test',
+  ),
+  fence: line(
+    'NODE PROGRAM PARAMETER=VALUE ...',
+    'how Tandem switches off NODE when it is dead. Other nodes take over its groups only when its power switch has confirmed that it is off. Write at least one line for each node; without fence lines, Tandem never switches a node off.\n\nPROGRAM is a program of the package fence-agents, such as fence_redfish or fence_ipmilan for management boards, or the path of another program with the same protocol. "man fence_redfish" lists the parameters. In place of a password, write @FILE: Tandem then reads the password from the first line of that file, which must have mode 0600.\n\nIf a node has several fence lines, Tandem tries them from top to bottom. If a server gets power from two sockets, put both on one line: PROGRAM PARAMETERS + PROGRAM PARAMETERS. The node is off only when both report "off".\n\nExample: fence alpha fence_redfish ip=10.1.0.11 username=ha password=@/etc/ha.d/fence.key',
+  ),
+  failed_stop: one(
+    'block|fence',
+    oneOf(['block', 'fence']),
+    'what happens when a running node cannot stop a group. Default: block\n\nblock: no node starts the group until a repetition of the stop succeeds, or you type "tandem clear" or "tandem fence off".\n\nfence: after deadtime, another node switches that node off and takes over all its groups. This needs fence lines.\n\nEven with fence, the node stays on and the group stays blocked in these cases: one of its groups could not run on another node; a node is down or has different configuration files; a power switch is faulty; stops have failed on two nodes; an operator has stopped the group or suspended fail-over.',
+  ),
+  watchdog: one(
+    'DEVICE',
+    path,
+    'the watchdog device of this host, usually /dev/watchdog. If the host hangs for half of deadtime, the device resets it before another node takes over. Default: no watchdog\n\nThe host is also reset if it cannot stop its groups before another node takes them over, after it was cut off or tandemd has ended.\n\nThis line may differ between the nodes. After you have changed DEVICE, type: systemctl restart tandem-watchdog',
+  ),
+  allow_insecure_auth: one(
+    'yes|no',
+    truth,
+    'yes: accept the method crc and keys of less than 16 bytes in authkeys, with a warning. Other hosts can then forge heartbeats. Default: no',
+  ),
+  unfenced_takeover: one(
+    'yes|no',
+    truth,
+    'only without fence lines: whether groups with data (a disk, a file system, DRBD or a replicated database) move automatically when their node stops sending heartbeats. That node may still be writing to the data. Default: yes, with a warning\n\nyes: they move like other groups.\n\nno: they move only when you order it; "tandem status" then shows the command to type. Groups without data still move automatically.',
+  ),
+  split_policy: one(
+    'take|ask|wait',
+    oneOf(splitPolicies),
+    'only with two nodes: what a node does when it has received no heartbeat of the other node for deadtime. With fence lines it switches the other node off instead, whatever this line says. Default: ask if ha.cf has a ping line, otherwise take\n\ntake: it takes over the groups of the other node.\n\nask: it first checks the network, and takes over only if it reaches a ping node but not the other node.\n\nwait: it does not take over until you order it; "tandem status" then shows the command to type.',
+  ),
+  ping: each(
+    'ADDRESS ...',
+    'ping nodes: hosts outside the cluster that are always up, such as the router of the clients. In a cluster of two nodes, a node that reaches neither the other node nor a ping node stops its groups, and takes over no groups',
+  ),
+  ping_group: line(
+    'NAME ADDRESS ...',
+    'several addresses that together count as one ping node: it is reachable if at least one of them answers',
+  ),
+  deadping: one(
+    'TIME',
+    time,
+    'a ping node that does not answer for this time counts as dead. This matters only with a respawn line for ipfail, which moves groups to the node that reaches more ping nodes. Default: deadtime',
+  ),
+  spare: each(
+    'NODE ...',
+    'only with three or more nodes: the nodes that take over the groups of a dead node, in the order of preference.\n\nIf no spare can run a group, it moves to another node that begins a line in haresources. If there are neither spares nor such nodes, it can move to any node.',
+  ),
+  witness: one(
+    'NODE',
+    word,
+    'only with two other nodes: a third host that helps to decide which node is dead, and never runs groups. A node that receives heartbeats from neither the other node nor the witness stops its groups, and the other node takes them over. The witness needs only ha.cf and authkeys, the same as on the nodes',
+  ),
+  status_group: one(
+    'GROUP',
+    word,
+    'members of this Unix group may read the status, for example for monitoring; default: only root',
+  ),
+  metrics: one(
+    'FILE',
+    metricsPath,
+    'write metrics for Prometheus to this file every 15 s; the textfile collector of node_exporter reads the file; the file name must end in .prom; default: no file',
+  ),
 
+  announce: {
+    takes: 'one',
+    usage: 'frames|kernel',
+    read: oneOf(['frames', 'kernel']),
+    support: {
+      is: 'ignored',
+      because: 'Tandem itself always announces service addresses, by gratuitous ARP and IPv6 neighbour advertisements',
+      fix: 'remove the line',
+      unless: /^frames$/i,
+    },
+  },
   hbaping: ignored(
     '...',
     'Tandem does not check storage networks',
@@ -203,6 +311,8 @@ const table = {
 } satisfies Record<string, DirectiveRule>
 
 export type Directive = keyof typeof table
+/** What the reader in the row of this directive returns. */
+export type ValueOf<D extends Directive> = (typeof table)[D] extends DirectiveRule<infer T> ? T : never
 export const directives: Readonly<Record<Directive, DirectiveRule>> = table
 
 /** Directives that had another name in earlier versions of Heartbeat: the old name, and the present one. */

@@ -1,11 +1,12 @@
 /** Parses ha.cf into directives with their values, and checks each line without regard to the others. */
 
+import type { ValueOf } from './directives.ts'
 import { type Directive, type DirectiveRule, directives, isDirective, renamed } from './directives.ts'
 import { checkCharacters, checkHash, checkLineSeparators } from './doubts.ts'
 import { type Word, wordsOf } from './lines.ts'
 import { closestWord, type Diagnostics, rangeOf } from './problem.ts'
 import { linesOf } from './text.ts'
-import { type Parsed, time } from './values.ts'
+import { time } from './values.ts'
 
 export interface Entry {
   readonly directive: Directive
@@ -125,15 +126,11 @@ export function allOf(entries: readonly Entry[], directive: Directive): Word[] {
   return entries.flatMap(entry => (entry.isValid && entry.directive === directive ? entry.values : []))
 }
 
-/** The value that takes effect, parsed by `read`. Undefined if there is no valid value. */
-export function readLast<T>(
-  entries: readonly Entry[],
-  directive: Directive,
-  read: (text: string) => Parsed<T>,
-): T | undefined {
+/** The value that takes effect, parsed as the row of the directive says. Undefined if there is no valid value. */
+export function readLast<D extends Directive>(entries: readonly Entry[], directive: D): ValueOf<D> | undefined {
   const word = lastOf(entries, directive)
-  const parsed = word && read(word.text)
-  return parsed && 'value' in parsed ? parsed.value : undefined
+  const parsed = word && directives[directive].read(word.text)
+  return parsed && 'value' in parsed ? (parsed.value as ValueOf<D>) : undefined
 }
 
 function directiveOf(name: Word, values: readonly Word[], diagnostics: Diagnostics): Directive | undefined {

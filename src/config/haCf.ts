@@ -1,21 +1,20 @@
-/** Reads ha.cf. Other files read some of its directives, for example `nodes.ts` and `fence.ts`. This file reads the rest. */
+/** Turns ha.cf into settings. A directive with rules of its own, such as `node` or `fence`, has a file beside this one. */
 
-import { sayDuration } from '../common/duration.ts'
-import { type NodeId, type SplitPolicy, splitPolicies, type Timing } from '../common/types.ts'
 import { readAlerts } from './alerts.ts'
 import { directives } from './directives.ts'
 import { type Entry, lastOf, readEntries, readLast } from './entries.ts'
 import { fencesFailedStop, readFences } from './fence.ts'
-import type { HostFacts, WatchdogFacts } from './inputs.ts'
-import type { Word } from './lines.ts'
+import type { HostFacts } from './inputs.ts'
 import { peersOf, readLinks } from './links.ts'
 import { readNodes, readSpares, refuseTooManyNodes } from './nodes.ts'
 import { hasPings, readDeadping, readPings } from './pings.ts'
-import { type Diagnostics, type ProblemText, rangeOf, type TextRange, wholeFile } from './problem.ts'
+import { type Diagnostics, wholeFile } from './problem.ts'
+import { readIpfail, readRespawns } from './respawn.ts'
 import type { AddressFacts } from './serviceAddress.ts'
-import type { Respawn, Settings } from './settings.ts'
+import type { Settings } from './settings.ts'
+import { readSplitPolicy } from './splitPolicy.ts'
 import { mustStopWhenIsolated, readTiming } from './timing.ts'
-import { failback, oneOf, truth, word, writeDuration } from './values.ts'
+import { isReliable, readWatchdog } from './watchdog.ts'
 
 /** The settings that ha.cf contains. */
 export interface HaCf extends Omit<Settings, 'groups' | 'operations' | 'keys' | 'configDigest' | 'groupsDigest'> {
@@ -34,12 +33,12 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
   const pings = readPings(entries, { nodes, peers: peersOf(links), factsOf, isGateway }, diagnostics)
   const pinged = hasPings(entries, pings, diagnostics)
   const timing = readTiming(entries, mustStopWhenIsolated(nodes, pinged), diagnostics)
-  const statusGroup = readLast(entries, 'status_group', word)
-  const metricsFile = readLast(entries, 'metrics', word)
+  const statusGroup = readLast(entries, 'status_group')
+  const metricsFile = readLast(entries, 'metrics')
   const watchdog = readWatchdog(entries, timing, host, diagnostics)
-  const unfencedTakeover = readLast(entries, 'unfenced_takeover', truth)
+  const unfencedTakeover = readLast(entries, 'unfenced_takeover')
   return {
-    clusterName: readLast(entries, 'cluster', word) ?? 'linux-ha',
+    clusterName: readLast(entries, 'cluster') ?? 'linux-ha',
     self,
     nodes,
     ...(witness && { witness }),
@@ -53,10 +52,10 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
     ...(unfencedTakeover === undefined ? {} : { unfencedTakeover }),
     spares: readSpares(entries, able, host.nodeName, diagnostics),
     autoFailback: readFailback(entries, diagnostics),
-    allowInsecureAuth: readLast(entries, 'allow_insecure_auth', truth) ?? false,
+    allowInsecureAuth: readLast(entries, 'allow_insecure_auth') ?? false,
     logging: {
-      logfile: readLast(entries, 'logfile', word),
-      debugfile: readLast(entries, 'debugfile', word),
+      logfile: readLast(entries, 'logfile'),
+      debugfile: readLast(entries, 'debugfile'),
       facility: readFacility(entries),
     },
     respawn: readRespawns(entries, host, diagnostics),
@@ -68,7 +67,7 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
       diagnostics,
     ),
     ...(fencesFailedStop(entries, diagnostics) && { fencesFailedStop: true }),
-    realtime: readLast(entries, 'realtime', truth) ?? true,
+    realtime: readLast(entries, 'realtime') ?? true,
     ...(statusGroup === undefined ? {} : { statusGroup }),
     ...(metricsFile === undefined ? {} : { metricsFile }),
     ...(watchdog === undefined ? {} : { watchdog }),
@@ -91,7 +90,7 @@ function readFailback(entries: readonly Entry[], diagnostics: Diagnostics): bool
       fix,
     })
   }
-  const written = readLast(entries, 'auto_failback', failback)
+  const written = readLast(entries, 'auto_failback')
   const at = lastOf(entries, 'auto_failback')
   if (at && written === 'legacy') {
     diagnostics.warning('HA151', at, {
@@ -109,7 +108,7 @@ function readFailback(entries: readonly Entry[], diagnostics: Diagnostics): bool
 }
 
 function readFacility(entries: readonly Entry[]): string | undefined {
-  const facility = readLast(entries, 'logfacility', word)?.toLowerCase()
+  const facility = readLast(entries, 'logfacility')?.toLowerCase()
   return facility === 'none' ? undefined : facility
 }
 
@@ -125,179 +124,4 @@ function asWritten(entries: readonly Entry[]): Map<string, string> {
       return [directive, directives[directive].takes === 'line' ? words.join(' ') : words.at(-1)!]
     })
   return new Map(written)
-}
-
-/** What one of two nodes does when it no longer hears the other one. Default: `ask` with ping nodes, otherwise `take`. */
-function readSplitPolicy(
-  entries: readonly Entry[],
-  nodes: readonly NodeId[],
-  pinged: boolean,
-  diagnostics: Diagnostics,
-): SplitPolicy {
-  const at = lastOf(entries, 'split_policy')
-  const written = readLast(entries, 'split_policy', oneOf(splitPolicies))
-  if (nodes.length > 2 && at) reportNoEffect(at, nodes.length, diagnostics)
-  if (nodes.length <= 2 && at && written === 'ask' && !pinged) {
-    const fix = 'write "ping ADDRESS" with the address of a router, or write "split_policy wait" or "split_policy take"'
-    diagnostics.error('HA161', at, { text: 'split_policy ask without ping', why: 'there is no ping node to ask', fix })
-  }
-  const isChosen = entries.some(({ directive, values }) => directive === 'split_policy' && values.length > 0)
-  const isFenced = entries.some(({ directive }) => directive === 'fence')
-  if (nodes.length === 2 && !isChosen && !pinged && !isFenced) reportTakeoverRisk(entries, diagnostics)
-  return written ?? (pinged ? 'ask' : 'take')
-}
-
-function reportNoEffect(at: TextRange, count: number, diagnostics: Diagnostics): void {
-  const why = `the majority of the ${count} nodes decides`
-  diagnostics.warning('HA162', at, {
-    text: 'split_policy has no effect with three or more nodes',
-    why,
-    fix: 'remove the line',
-  })
-}
-
-function reportTakeoverRisk(entries: readonly Entry[], diagnostics: Diagnostics): void {
-  const last = entries.filter(entry => entry.directive === 'node').at(-1)
-  diagnostics.warning('HA160', last?.word ?? wholeFile, {
-    text: 'a network failure between the nodes starts the groups on both of them',
-    why: 'neither node can check whether the other one is dead',
-    fix: 'write "ping ADDRESS" with the address of a router, so that only the node that reaches it continues; or use two independent links, and write "split_policy take" to accept the risk',
-  })
-}
-
-/**
- * Heartbeat's program ipfail moved groups to the node that reaches more ping nodes. This function is built into Tandem, and a
- * respawn line with ipfail switches it on.
- */
-function readIpfail(entries: readonly Entry[], pinged: boolean, diagnostics: Diagnostics): boolean {
-  const lines = entries.filter(entry => entry.directive === 'respawn' && entry.isValid && isIpfail(entry.values[1]))
-  for (const { values } of lines) {
-    const program = values[1]!
-    if (pinged) continue
-    const message = {
-      text: 'ipfail has no effect without ping',
-      why: 'it compares how many ping nodes each node reaches',
-    }
-    const fix = 'write "ping ADDRESS" with the address of a router, or remove the line'
-    diagnostics.warning('HA171', program, { ...message, fix })
-  }
-  return lines.length > 0
-}
-
-const nameOf = (program: Word): string => program.text.slice(program.text.lastIndexOf('/') + 1)
-const isIpfail = (program: Word | undefined): boolean => program !== undefined && nameOf(program) === 'ipfail'
-
-function readRespawns(entries: readonly Entry[], host: HostFacts, diagnostics: Diagnostics): Respawn[] {
-  return entries
-    .filter(entry => entry.directive === 'respawn' && entry.isValid)
-    .flatMap(entry => readRespawn(entry, host, diagnostics))
-}
-
-function readRespawn({ word, values }: Entry, host: HostFacts, diagnostics: Diagnostics): Respawn[] {
-  const [user, program, ...args] = values
-  if (!user) return []
-  if (!program) {
-    const fix = `write respawn ${user.text} /path/to/program`
-    diagnostics.error('HA109', rangeOf(word, user), {
-      text: 'respawn without a program',
-      why: 'the program is missing',
-      fix,
-    })
-    return []
-  }
-  if (isIpfail(program)) return []
-  const name = nameOf(program)
-  if (name === 'dopd') {
-    const why = 'tandemd itself marks the DRBD data of a disconnected peer as outdated'
-    const fix =
-      'remove this line. In the configuration of DRBD, replace the fence-peer line, which calls drbd-peer-outdater, by: fence-peer "/usr/bin/tandem-drbd-fence";'
-    diagnostics.warning('HA170', program, { text: 'dopd is not started', why, fix })
-    return []
-  }
-  if (/\/(lib|lib64|libexec)\/heartbeat\//.test(program.text)) {
-    const why = 'it works only with Heartbeat'
-    diagnostics.warning('HA170', program, { text: `${name} is not started`, why, fix: 'remove the line' })
-    return []
-  }
-  const isPath = program.text.startsWith('/')
-  const fault = isPath ? host.programFault?.(program.text) : undefined
-  if (fault) diagnostics.warning('HA170', program, { ...fault, why: 'the program may be unable to run' })
-  if (!isPath || host.isExecutable?.(program.text) === false) {
-    if (fault) return []
-    const why = isPath ? 'there is no such program on this host' : 'it is not a full path'
-    const fix = isPath ? 'install it, and type "tandem reload"; or remove the line' : 'write the full path'
-    diagnostics.warning('HA170', program, { text: `${program.text} is not started`, why, fix })
-    return []
-  }
-  return [{ user: user.text, program: program.text, args: args.map(arg => arg.text) }]
-}
-
-/**
- * The watchdog timeout: the device resets the host if it gets no sign of life for this long. It is half of deadtime, because some
- * devices wait twice the timeout, and the reset must come before other nodes take over. The devices accept only whole seconds.
- */
-export const watchdogSeconds = ({ deadtimeMs }: Pick<Timing, 'deadtimeMs'>): number => Math.floor(deadtimeMs / 2_000)
-
-/** The shortest watchdog timeout. With a shorter one, a busy but healthy host could be reset. */
-const leastSeconds = ({ keepaliveMs }: Timing): number => Math.ceil((2 * keepaliveMs) / 1_000) + 1
-
-/** Returns the path of the watchdog device, or undefined if ha.cf has no valid `watchdog` line. */
-function readWatchdog(
-  entries: readonly Entry[],
-  timing: Timing,
-  host: HostFacts,
-  diagnostics: Diagnostics,
-): string | undefined {
-  const at = lastOf(entries, 'watchdog')
-  if (at === undefined) return undefined
-  const device = at.text
-  const least = leastSeconds(timing)
-  if (watchdogSeconds(timing) < least) {
-    const text = `deadtime ${sayDuration(timing.deadtimeMs)} is too short for a watchdog`
-    const why = 'the watchdog could reset a healthy node that is busy'
-    const fix = `write deadtime ${writeDuration(2_000 * least)} or more, or remove the line`
-    diagnostics.error('HA193', at, { text, why, fix })
-  }
-  if (host.watchdog === undefined) return device
-  const facts = host.watchdog(device)
-  if (facts === undefined) diagnostics.warning('HA194', at, missing(device))
-  else for (const problem of limitsOf(device, facts, entries)) diagnostics.warning('HA195', at, problem)
-  return device
-}
-
-/**
- * Whether the watchdog resets this host even if its kernel hangs. With such a watchdog and a witness, no fence lines are needed.
- */
-function isReliable(device: string | undefined, host: HostFacts): boolean {
-  const facts = device === undefined ? undefined : host.watchdog?.(device)
-  return facts?.isHardware === true && !facts.isVirtual && !facts.isForSystemd && !facts.cannotStop
-}
-
-const missing = (device: string): ProblemText => ({
-  text: `there is no ${device}, so a node that hangs is not reset`,
-  why: 'no driver of a watchdog is loaded',
-  fix: 'load the driver of the hardware, such as iTCO_wdt or ipmi_watchdog, and write its name into /etc/modules-load.d/watchdog.conf. If there is none, type: modprobe softdog && echo softdog >/etc/modules-load.d/softdog.conf. softdog is weaker: it does not help if the kernel itself hangs',
-})
-
-function limitsOf(device: string, facts: WatchdogFacts, entries: readonly Entry[]): ProblemText[] {
-  const problems: ProblemText[] = []
-  if (facts.isForSystemd)
-    problems.push({
-      text: `systemd uses ${device} too`,
-      why: 'only one program can open it',
-      fix: 'remove RuntimeWatchdogSec from /etc/systemd/system.conf, type "systemctl daemon-reexec", then "systemctl restart tandem-watchdog"',
-    })
-  if (facts.cannotStop)
-    problems.push({
-      text: `${device} cannot be switched off`,
-      why: 'its driver has the option nowayout, so tandem-watchdog does not use it: it would reset a healthy host',
-      fix: 'load the driver with nowayout=0: write "options DRIVER nowayout=0" in /etc/modprobe.d/watchdog.conf, and reboot',
-    })
-  if (facts.isVirtual && !entries.some(({ directive }) => directive === 'fence'))
-    problems.push({
-      text: 'this host is a virtual machine, and a watchdog does not help if the machine is paused',
-      why: 'after a pause or a migration it would continue to run its groups, although another node has taken them over',
-      fix: 'write fence lines with the program of the hypervisor, or never pause this machine while tandemd runs',
-    })
-  return problems
 }

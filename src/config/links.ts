@@ -14,7 +14,6 @@ import { wholeNumber } from './values.ts'
 export const heartbeatPort = 694
 /** The first port that programs can open without root privileges. */
 const firstUnprivilegedPort = 1024
-const portNumber = wholeNumber(1, 65_535)
 
 /**
  * The UDP port for all links of this kind, such as `bcast`. As in Heartbeat, a `udpport` line counts only if it comes before the
@@ -22,7 +21,7 @@ const portNumber = wholeNumber(1, 65_535)
  */
 function portOf(kind: Directive, entries: readonly Entry[]): number {
   const first = entries.findIndex(({ directive }) => directive === kind)
-  return readLast(entries.slice(0, first), 'udpport', portNumber) ?? heartbeatPort
+  return readLast(entries.slice(0, first), 'udpport') ?? heartbeatPort
 }
 
 export function readLinks(

@@ -12,7 +12,7 @@ import { findNode } from './nodes.ts'
 import { type Diagnostics, rangeOf } from './problem.ts'
 import type { AddressFacts } from './serviceAddress.ts'
 import type { PingNode } from './settings.ts'
-import { time, writeDuration as write } from './values.ts'
+import { writeDuration as write } from './values.ts'
 
 /** Whether ha.cf has ping nodes. True also if their line has an error, so that no message says that ping nodes are missing. */
 export function hasPings(entries: readonly Entry[], pings: readonly PingNode[], { problems }: Diagnostics): boolean {
@@ -91,7 +91,7 @@ export function readDeadping(
   diagnostics: Diagnostics,
 ): number {
   const at = lastOf(entries, 'deadping')
-  const written = readLast(entries, 'deadping', time)
+  const written = readLast(entries, 'deadping')
   if (!at || written === undefined) return deadtimeMs
   if (!entries.some(({ directive }) => /^ping/.test(directive)))
     diagnostics.note('HA112', at, 'deadping: has no effect without ping nodes')

@@ -1,5 +1,5 @@
 /**
- * Input and output of the function `step` in `cluster.ts`, which makes all decisions of a node: the events that the node
+ * Input and output of the function `step` in `step.ts`, which makes all decisions of a node: the events that the node
  * receives, and the effects that the daemon carries out.
  */
 

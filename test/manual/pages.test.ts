@@ -8,7 +8,6 @@ import type { Command } from 'commander'
 import { afterAll, describe, expect, test } from 'vitest'
 import { leaves } from '../../scripts/manual/commandPages.ts'
 import { subcommands } from '../../scripts/manual/completion.ts'
-import { directiveTexts } from '../../scripts/manual/filePages.ts'
 import { pages } from '../../scripts/manual/pages.ts'
 import { prose, roff } from '../../scripts/manual/roff.ts'
 import { directives } from '../../src/config/directives.ts'
@@ -55,9 +54,10 @@ describe('ha.cf(5)', () => {
     ).toHaveLength(1)
   })
 
-  test('describes every supported directive, and no other', () => {
-    const obeyed = Object.entries(directives).filter(([, { support }]) => support.is === 'supported')
-    expect(Object.keys(directiveTexts).sort()).toEqual(obeyed.map(([name]) => name).sort())
+  test('has the text of every supported directive', () => {
+    const texts = Object.values(directives).flatMap(({ support }) => (support.is === 'supported' ? support.manual : []))
+    expect(texts.length).toBeGreaterThan(30)
+    for (const text of texts) expect(pageOf('ha.cf.5tandem')).toContain(roff(text.split('\n')[0]!))
   })
 })
 

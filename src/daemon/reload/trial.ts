@@ -1,7 +1,7 @@
 /**
  * The trial of new keys, links or a new cluster name before a reload. If they cut this node off from a live peer, each of the two
  * would soon take over the groups of the other. During the trial only the heartbeat process has the new settings. The core
- * (`cluster.ts`, which makes all decisions) keeps the old ones.
+ * (`step.ts`, which makes all decisions) keeps the old ones.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { leaseSeconds } from '../../common/lease.ts'

@@ -31,7 +31,7 @@ export interface Loop {
 }
 
 /**
- * Passes each event, in order, to the core (`cluster.ts`, which makes all decisions), and calls `perform` for each action that the
+ * Passes each event, in order, to the core (`step.ts`, which makes all decisions), and calls `perform` for each action that the
  * core returns. Calls `settled` when no more events wait.
  */
 export function startLoop(

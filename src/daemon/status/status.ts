@@ -1,4 +1,4 @@
-/** Builds the answer of `tandem status` from the state of the core (`cluster.ts`) and other facts of the daemon. Pure. */
+/** Builds the answer of `tandem status` from the state of the core and other facts of the daemon. Pure. */
 
 import type { DataReport } from '../../agents/base/agent.ts'
 import { exactSeconds } from '../../common/duration.ts'
@@ -34,7 +34,7 @@ import { hearingOf, noPeerHeard } from './hearing.ts'
 import { cutWarningOf, rehearsalProblems } from './outlook.ts'
 import { pingStatus, standingProblems } from './standing.ts'
 
-/** The facts for `tandem status` that are not part of the state of the core (`cluster.ts`). */
+/** The facts for `tandem status` that are not part of the state of the core. */
 export interface Surroundings extends GroupSurroundings {
   readonly version: string
   readonly shortNames?: ShortNames | undefined

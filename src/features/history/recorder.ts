@@ -1,4 +1,4 @@
-/** Writes the history: makes records from the decisions and the state changes that the core (`cluster.ts`) reports. */
+/** Writes the history: makes records from the decisions and the state changes that the core reports. */
 
 import type { AddressReport } from '../../agents/address/keeperState.ts'
 import { becauseOf, ruleOf } from '../../common/reasons.ts'
