@@ -1,9 +1,11 @@
 /** Checks that `tandem check` finds no mistake in the example files of etc-examples/. */
+
 import { chmodSync, cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
+import { agentFacts } from '../src/agents/builtins.ts'
 import { keys as mysqlKeys } from '../src/agents/mysql/settings.ts'
 import { runCheck } from '../src/cli/check/check.ts'
 import { operationKeys, operationsWith, readKeyValue, usualOperations } from '../src/config/operations.ts'
@@ -103,6 +105,9 @@ describe('etc-examples', () => {
 function read(text: string) {
   const files = { ...readFiles(examples), agentsIni: { name: 'agents.ini', text } }
   const authKeys = { ...files.authKeys, mode: 0o600, uid: 0 }
-  const reading = readSettings({ ...files, authKeys }, { nodeName: 'alpha', hasScript: () => true })
+  const reading = readSettings(
+    { ...files, authKeys },
+    { nodeName: 'alpha', hasScript: () => true, factsOf: agentFacts.factsOf },
+  )
   return { ...reading, problems: reading.problems.filter(({ file }) => file === 'agents.ini') }
 }

@@ -1,9 +1,11 @@
 /** Checks the documentation: every link has a target, the example files have no mistakes, and every command exists. */
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
+import { agentFacts } from '../src/agents/builtins.ts'
 import { readSettings } from '../src/config/readSettings.ts'
 import { commands } from '../src/programs/commands.ts'
 
@@ -40,7 +42,7 @@ describe('the example files of docs/install.md, with agents.ini of docs/configur
       authKeys: { name: 'authkeys', text: `auth 1\n1 sha256 ${'5c'.repeat(32)}\n`, mode: 0o600, uid: 0 },
       agentsIni: { name: 'agents.ini', text: block(read('docs/configure.md'), /^ {4}\[default\]/) },
     },
-    { nodeName: 'alpha', hasScript: () => true },
+    { nodeName: 'alpha', hasScript: () => true, factsOf: agentFacts.factsOf },
   )
 
   test('have no problem', () => expect(problems).toEqual([]))

@@ -1,4 +1,7 @@
 /** The list of the built-in agents. */
+
+import { type Resource, type ResourceFacts, typeOf } from '../common/types.ts'
+import type { HostFacts } from '../config/inputs.ts'
 import { ipaddr } from './address/ipaddr.ts'
 import type { Agent } from './base/agent.ts'
 import { drbd } from './drbd/drbd.ts'
@@ -14,4 +17,20 @@ export const builtins: readonly Agent[] = [ipaddr, drbd, filesystem, keep, nagio
 /** Finds a built-in agent by its name or an alias. */
 export function builtin(name: string): Agent | undefined {
   return builtins.find(({ meta }) => meta.name === name || meta.aliases?.includes(name))
+}
+
+/** What the agents say about a resource. */
+function factsOf(resource: Resource): ResourceFacts {
+  return Object.assign(
+    {},
+    builtin(typeOf(resource))?.meta.holdsData && { holdsData: true },
+    builtin(resource.agent)?.meta.noticesAtOnce && { noticesAtOnce: true },
+    ...builtins.map(agent => agent.factsAbout?.(resource)),
+  )
+}
+
+/** What the parser of the configuration must know of the built-in agents. It is the same on each host. */
+export const agentFacts: Required<Pick<HostFacts, 'factsOf' | 'agentKeys'>> = {
+  factsOf,
+  agentKeys: agent => builtin(agent)?.meta.keys ?? [],
 }

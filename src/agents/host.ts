@@ -1,6 +1,6 @@
 /** Creates the `Host` through which agents work on this machine. The manager and commands such as `tandem agent test` use it. */
 
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Clock, monotonicClock } from '../system/clock.ts'
 import { keepUnsaved, textFiles } from '../system/durableFiles.ts'
@@ -15,10 +15,7 @@ import { addressKeeper } from './address/keeper.ts'
 import type { AddressReport, Sysctl } from './address/keeperState.ts'
 import { isManaged } from './address/networkManager.ts'
 import { defaultTimeouts } from './base/agent.ts'
-import type { Host } from './base/host.ts'
-import { drbdFollower } from './drbd/events.ts'
-import { openDatabase } from './mysql/session.ts'
-import { askWeb } from './webui/webui.ts'
+import type { Host, Tool } from './base/host.ts'
 
 export interface HostOptions {
   /** The output of agents goes to the subfolder `agents` of this folder. */
@@ -64,24 +61,15 @@ export function createHost(options: HostOptions): Host & { close(): void } {
     const args = ['-q', '-U', '-c', '1', '-I', device, address]
     void run({ resource: address, action: 'announce', file: 'arping', args, timeoutMs: 5_000 })
   })
-  const drbd = drbdFollower({
-    clock,
-    spawnChild: options.spawnChild ?? realChild,
-    isLoaded: () => existsSync('/proc/drbd'),
-    async readLog() {
-      const ran = await run({ resource: 'drbd', action: 'log', file: 'dmesg', args: [], timeoutMs: 10_000 })
-      return ran.ok ? ran.output : ''
-    },
-  })
   const stopTruncating = keepLogsShort(logDir, clock)
   const note = (text: string): void => options.report({ type: 'note', text })
-  return {
+  const tools = toolBox()
+  const host: Host & { close(): void } = {
     clock,
     addresses,
-    drbd,
     run,
-    askWeb,
-    openDatabase,
+    spawnChild: options.spawnChild ?? realChild,
+    use: tool => tools.take(tool, host),
     livedUntilMs: options.livedUntilMs ?? (() => undefined),
     cutOff: options.cutOff ?? (() => new AbortController().signal),
     cluster: options.cluster,
@@ -94,7 +82,27 @@ export function createHost(options: HostOptions): Host & { close(): void } {
     close() {
       stopTruncating()
       addresses.close()
-      drbd.close()
+      tools.close()
+    },
+  }
+  return host
+}
+
+function toolBox(): { take<T extends object>(tool: Tool<T>, host: Host): T; close(): void } {
+  const made = new Map<Tool<object>, { close?(): void }>()
+  let isClosed = false
+  return {
+    take<T extends object>(tool: Tool<T>, host: Host): T {
+      if (!made.has(tool)) {
+        made.set(tool, tool(host))
+        // An operation may still run after a reload has closed its host. What it asks for must not outlive it.
+        if (isClosed) made.get(tool)!.close?.()
+      }
+      return made.get(tool) as T
+    },
+    close() {
+      isClosed = true
+      for (const tool of made.values()) tool.close?.()
     },
   }
 }

@@ -192,9 +192,8 @@ function factsOf(group: Group): GroupFacts {
 }
 
 function movingFolder({ agent, args }: Resource): string | undefined {
-  if (agent === 'Filesystem') return args[1]
-  if (agent === 'keep') return args[0]
-  const isOcfMount = agent === 'ocf' && args[0]?.endsWith(':Filesystem')
+  if (agent !== 'ocf') return builtin(agent)?.movingFolder?.(args)
+  const isOcfMount = args[0]?.endsWith(':Filesystem')
   return isOcfMount ? args.find(arg => arg.startsWith('directory='))?.replace('directory=', '') : undefined
 }
 

@@ -2,7 +2,9 @@
  * The model of a cluster: what the simulator must know to forecast its behaviour. It is plain JSON without any secret, because
  * users without privileges and the browser read it. All times are in milliseconds.
  */
+
 import type { FailureLimits, SplitPolicy, Timing } from './types.ts'
+import { type Resource, typeOf } from './types.ts'
 
 export interface Model {
   readonly schema: 'tandem/model/v1'
@@ -75,11 +77,21 @@ export interface ModelResource {
   /** Only for a service address: the name of its network. */
   readonly network?: string
   readonly drbd?: true
+  /** Set only if the name of the agent does not say so: see `resourceIn`. */
+  readonly holdsData?: true
   readonly start: Duration
   readonly stop: Duration
   /** The expected time from a failure until Tandem notices it. Missing: the resource is not checked. */
   readonly noticeMs?: number
   readonly failureLimits?: FailureLimits
+}
+
+/** A resource of the model as the core sees it. */
+export function resourceIn({ name, agent, ocfType, network, failureLimits, holdsData }: ModelResource): Resource {
+  const resource = { name, agent, args: ocfType === undefined ? [] : [ocfType], address: network !== undefined }
+  // The format tandem/model/v1 has no mark for the data of this agent.
+  const isData = holdsData || typeOf(resource) === 'mysqlrole'
+  return { ...resource, ...(failureLimits && { failureLimits }), ...(isData && { facts: { holdsData: true } }) }
 }
 
 /** The state of the running cluster, as one node sees it. Nodes and groups without an entry are well, and on their home. */

@@ -3,6 +3,9 @@
 /** `apt` stands for Debian and Ubuntu, `dnf` for the RHEL family. */
 export type Installer = 'apt' | 'dnf'
 
+/** A package by its name in Debian, or by its name for each installer. */
+export type Package = string | Readonly<Record<Installer, string>>
+
 type Table<T> = Readonly<Record<string, T>>
 
 const lookUp = <T>(table: Table<T>, name: string): T | undefined =>
@@ -11,14 +14,12 @@ const lookUp = <T>(table: Table<T>, name: string): T | undefined =>
 export const installerOf = (exists: (path: string) => boolean): Installer =>
   exists('/usr/bin/dnf') && !exists('/usr/bin/apt-get') ? 'dnf' : 'apt'
 
-/** The Debian packages that have another name in the RHEL family. DRBD is not part of RHEL; its name is that of LINBIT. */
+/** The Debian packages that have another name in the RHEL family. */
 const inRhel: Table<string> = {
-  'default-mysql-client': 'mariadb',
   'glusterfs-client': 'glusterfs-fuse',
   iproute2: 'iproute',
   'iputils-arping': 'iputils',
   'iputils-ping': 'iputils',
-  'mariadb-client': 'mariadb',
   mount: 'util-linux',
   'nfs-common': 'nfs-utils',
   'openssh-client': 'openssh-clients',
@@ -28,9 +29,9 @@ const inRhel: Table<string> = {
 const command = (installer: Installer, name: string): string =>
   `${installer === 'dnf' ? 'dnf' : 'apt-get'} install ${name}`
 
-/** The command that installs a package, which is given by its name in Debian. */
-export const installCommand = (installer: Installer, name: string): string =>
-  command(installer, (installer === 'dnf' && lookUp(inRhel, name)) || name)
+/** The command that installs a package. */
+export const installCommand = (installer: Installer, name: Package): string =>
+  command(installer, typeof name === 'string' ? (installer === 'dnf' && lookUp(inRhel, name)) || name : name[installer])
 
 /** The package of each systemd unit or resource script; true: the package has the same name as the service. */
 const inBoth: Table<string | true> = {

@@ -74,7 +74,24 @@ export interface Resource {
   readonly address: boolean
   /** From agents.ini; missing: the defaults. */
   readonly failureLimits?: FailureLimits
+  /** What the built-in agents say about it. The parser copies that here, because the pure parts cannot ask an agent. */
+  readonly facts?: ResourceFacts
 }
+
+export interface ResourceFacts {
+  /** Two nodes that run the resource at once destroy its data. Ask `isStorage`, which also knows scripts and OCF agents. */
+  readonly holdsData?: true
+  /** A failure is noticed at once, and not at the next check. */
+  readonly noticesAtOnce?: true
+  /** The resource is a device that copies its writes to the other nodes. */
+  readonly replicates?: true
+  /** The name of something under the resource that may itself keep two nodes from writing. */
+  readonly guard?: string
+}
+
+/** The name of the agent, without `ocf::PROVIDER:`. */
+export const typeOf = ({ agent, args }: Pick<Resource, 'agent' | 'args'>): string =>
+  agent === 'ocf' ? (args[0]?.split(':')[1] ?? '') : agent
 
 /** Resources that run together on one node; started from left to right, stopped from right to left. */
 export interface Group {

@@ -63,7 +63,7 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
     fences: readFences(
       entries,
       able,
-      self === witness ? { nodeName: self, hasScript: host.hasScript } : host,
+      self === witness ? { nodeName: self, hasScript: host.hasScript, factsOf: host.factsOf } : host,
       diagnostics,
     ),
     ...(fencesFailedStop(entries, diagnostics) && { fencesFailedStop: true }),

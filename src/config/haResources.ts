@@ -243,7 +243,9 @@ function readResource(
     diagnostics.warning('HA211', agent, { ...message, fix: `write ${misspelt}` })
     return readAddress({ ...read, agent: { ...agent, text: misspelt } }, diagnostics)
   }
-  const resource = { name: word.text, agent: agent.text, args: args.map(arg => arg.text), address: false }
+  const written = { name: word.text, agent: agent.text, args: args.map(arg => arg.text), address: false }
+  const facts = host.factsOf?.(written) ?? {}
+  const resource = Object.keys(facts).length > 0 ? { ...written, facts } : written
   if (autoFailback && host.movesData?.(agent.text)) reportAutoFailback(agent, diagnostics)
   return [{ ...read, resource, address: undefined, device: undefined }]
 }

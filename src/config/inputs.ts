@@ -1,6 +1,6 @@
 /** The input of `readSettings`: the files, and facts about the host. Undefined means that a fact is not known. */
 
-import type { NodeId, Resource } from '../common/types.ts'
+import type { NodeId, Resource, ResourceFacts } from '../common/types.ts'
 import type { AgentKey, Operations } from './operations.ts'
 import type { ProblemText } from './problem.ts'
 import type { AddressFacts } from './serviceAddress.ts'
@@ -123,12 +123,17 @@ export interface HostFacts {
   addressFacts?(address: string, nodes: readonly NodeId[]): AddressFacts
   /** Whether the address is the gateway of a default route of this host. @param address normalized by `comparable`. */
   isGateway?(address: string): boolean
+  /**
+   * What the built-in agents say about a resource. Without it, their data would count as none. So a caller cannot leave it out, and
+   * passes undefined only for files that name no such agent.
+   */
+  readonly factsOf: ((resource: Resource) => ResourceFacts) | undefined
   /** The keys in agents.ini that only this agent has. */
   agentKeys?(agent: string): readonly AgentKey[]
   /** If the agent cannot work with these settings on `node`, returns a message of the form "PROBLEM; WHAT TO DO". */
   settingsProblem?(resource: Resource, operations: Operations, node: NodeId): string | undefined
   /** The doubtful lines in the option file that these settings name. */
-  doubtsAbout?(operations: Operations): readonly ProblemText[]
+  doubtsAbout?(resource: Resource, operations: Operations): readonly ProblemText[]
   /** Whether the agent runs a database, which is interrupted each time its group moves. Then auto_failback must be off. */
   movesData?(agent: string): boolean
 }

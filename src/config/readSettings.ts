@@ -3,7 +3,7 @@
 import { comparable } from '../common/addresses.ts'
 import { fnv1a } from '../common/digest.ts'
 import { shellWord } from '../common/shellWord.ts'
-import type { Group, Resource } from '../common/types.ts'
+import type { Group } from '../common/types.ts'
 import { isStorage } from '../resources/safetyClass.ts'
 import { type AgentsIniContext, readAgentsIni } from './agentsIni.ts'
 import { readAuthKeys } from './authKeys.ts'
@@ -95,7 +95,7 @@ function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
     complete: files.haResources.text !== undefined && diagnostics.haResources.problems.every(isWarning),
     agentKeys: agent => host.agentKeys?.(agent) ?? [],
     doubtsAbout: (resource, own) =>
-      haCf && homesOf.get(resource)!.includes(haCf.self) ? host.doubtsAbout?.(own) : undefined,
+      haCf && homesOf.get(resource)!.includes(haCf.self) ? host.doubtsAbout?.(resource, own) : undefined,
     settingsProblem(resource, own) {
       const homes = homesOf.get(resource)!
       if (!haCf || !homes.includes(haCf.self)) return undefined
@@ -124,13 +124,13 @@ function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
 }
 
 /**
- * Warns about groups with data that two nodes may write to at the same time. Groups with DRBD are skipped, because DRBD may have
- * its own protection; `tandem check --live` checks that.
+ * Warns about groups with data that two nodes may write to at the same time. Data with a `guard` of their own are skipped;
+ * `tandem check --live` checks those.
  */
 function checkProtection(haCf: HaCf, groups: readonly Group[], diagnostics: Diagnostics): void {
   if (!isUnfenced(haCf) || diagnostics.problems.some(({ code }) => code === 'HA160')) return
   const open = groups.filter(
-    ({ homes, resources }) => homes.length > 1 && resources.some(one => isStorage(one) && !isOnDrbd(one)),
+    ({ homes, resources }) => homes.length > 1 && resources.some(one => isStorage(one) && !one.facts?.guard),
   )
   if (open.length === 0) return
   const one = open.length === 1
@@ -140,9 +140,6 @@ function checkProtection(haCf: HaCf, groups: readonly Group[], diagnostics: Diag
     fix: 'write fence lines (see man ha.cf); or write "unfenced_takeover no", so that only an operator moves groups with data from a silent node; or write "unfenced_takeover yes" to accept the risk',
   })
 }
-
-export const isOnDrbd = ({ agent, args }: Resource): boolean =>
-  /^drbd/.test(agent) || args.some(arg => /^(device=)?\/dev\/drbd|^linbit:drbd$/.test(arg))
 
 const readKeys = (file: SourceFile, haCf: HaCf | undefined, diagnostics: Diagnostics): Keys | undefined =>
   isThere(file, newKeys(file.name), diagnostics)

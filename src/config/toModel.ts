@@ -1,7 +1,10 @@
 /** Describes the settings as a model for the simulator (`src/common/model.ts`). Each field is copied by name, so that no secret gets in. */
+
 import type { Duration, Model, ModelFence, ModelNetwork, ModelResource } from '../common/model.ts'
+import { resourceIn } from '../common/model.ts'
 import type { Resource } from '../common/types.ts'
 import { withoutPasswords } from '../common/untrustedText.ts'
+import { isStorage } from '../resources/safetyClass.ts'
 import { isForBoard } from './fencePrograms.ts'
 import { usualOperations } from './operations.ts'
 import type { Settings } from './settings.ts'
@@ -31,7 +34,7 @@ export function toModel(settings: Settings, measured: Measurements = {}): Model 
   const groups = settings.groups.map(({ name, homes, resources }) => ({
     name: groupName(name),
     homes,
-    resources: resources.map(one => ({ name: resourceName(one.name), ...resourceOf(settings, one, measured) })),
+    resources: resources.map(one => resourceOf(settings, one, resourceName(one.name), measured)),
   }))
   const served = groups.flatMap(({ resources }) => resources.flatMap(({ network }) => network ?? []))
   return {
@@ -73,23 +76,23 @@ function uniqueNames(): (name: string) => string {
   }
 }
 
-function resourceOf(settings: Settings, resource: Resource, measured: Measurements): Omit<ModelResource, 'name'> {
-  const { name, agent, args, address, failureLimits } = resource
+function resourceOf(settings: Settings, resource: Resource, shownName: string, measured: Measurements): ModelResource {
+  const { name, agent, args, address, failureLimits, facts = {} } = resource
   const { monitorIntervalMs } = settings.operations.get(name) ?? usualOperations
   const time = (op: 'start' | 'stop'): Duration =>
     duration(measured.jobMs?.(name, op), address ? assumedMs.address : assumedMs.resource)
-  const drbd = /^drbd/.test(agent) || (agent === 'ocf' && args[0] === 'linbit:drbd')
-  // The agent for DRBD learns of a failure from the kernel, and does not wait for the next check.
-  const noticeMs = monitorIntervalMs === 'off' ? undefined : /^drbd/.test(agent) ? 0 : monitorIntervalMs / 2
-  return {
+  const noticeMs = monitorIntervalMs === 'off' ? undefined : facts.noticesAtOnce ? 0 : monitorIntervalMs / 2
+  const described: ModelResource = {
+    name: shownName,
     agent,
     ...(agent === 'ocf' && { ocfType: args[0] ?? '' }),
     ...(address ? { network: deviceOf(settings, resource, measured) } : noticeMs !== undefined && { noticeMs }),
-    ...(drbd && { drbd }),
+    ...(facts.replicates && { drbd: true }),
     start: time('start'),
     stop: time('stop'),
     ...(failureLimits && { failureLimits }),
   }
+  return isStorage(resource) && !isStorage(resourceIn(described)) ? { ...described, holdsData: true } : described
 }
 
 /** The interface of a service address. If neither haresources nor the host names one, it is that of the first heartbeat link. */

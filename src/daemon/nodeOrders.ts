@@ -1,5 +1,4 @@
 /** The way of an operator's order to the core: first come the checks that the core cannot make itself. */
-import type { GroupName, NodeId } from '../common/types.ts'
 import type { Order } from '../core/events.ts'
 import type { Tell } from '../protocol/requests.ts'
 import { nowMs } from '../system/clock.ts'
@@ -19,9 +18,7 @@ export interface NodeOrders {
 export function nodeOrders({ core, resources, questions, orders }: NodeParts, checks: PeriodicChecks): NodeOrders {
   const { state, post, noted } = core
   /** Why the state of its data forbids a move of the group; undefined: it allows the move, or it is unknown. */
-  const lackingNow = (group: GroupName, to: NodeId): string | undefined =>
-    resources.copies.of(group).length > 0 ? resources.copies.lacking(group, to) : undefined
-  const refusal = (order: Order): string | undefined => whyNoData(state(), order, lackingNow, nowMs())
+  const refusal = (order: Order): string | undefined => whyNoData(state(), order, resources.copies.whyNoMove, nowMs())
   const whyInUse = (order: Order, tell: Tell): Promise<string | undefined> =>
     whyNoStop(state(), order, groups => questions.whyHeld(groups, note => tell({ note })), nowMs())
 

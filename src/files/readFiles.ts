@@ -4,8 +4,7 @@ import { lstatSync, readFileSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { isProblem } from '../agents/base/results.ts'
-import { builtin } from '../agents/builtins.ts'
-import { optionFileDoubts } from '../agents/mysql/credentials.ts'
+import { agentFacts, builtin } from '../agents/builtins.ts'
 import { earlyContext, resolve, scriptFault } from '../agents/resolve.ts'
 import { unitExists, unitName } from '../agents/systemd/systemd.ts'
 import { comparable } from '../common/addresses.ts'
@@ -59,9 +58,9 @@ export function hostFacts(configDir: string, hasScript: HostFacts['hasScript'], 
     hostAddress: host => addressInHosts(hosts(), host),
     addressFacts: addressFacts(),
     isGateway: address => gateways().includes(address),
-    agentKeys: agent => builtin(agent)?.meta.keys ?? [],
+    ...agentFacts,
     settingsProblem: (resource, operations, node) => settingsProblem(configDir, resource, operations, node),
-    doubtsAbout: optionFileDoubts,
+    doubtsAbout: ({ agent }, operations) => builtin(agent)?.doubtsAbout?.(operations) ?? [],
     movesData: agent => builtin(agent)?.meta.movesData === true,
   }
 }

@@ -1,6 +1,7 @@
 /** Builds a model from the text of configuration files, without any host. It loads all of `src/config/`, so it is a file of its own. */
 
 import type { Model } from '../common/model.ts'
+import type { HostFacts } from '../config/inputs.ts'
 import { readSettings } from '../config/readSettings.ts'
 import { keysAsBefore } from '../config/settings.ts'
 import { type Measurements, toModel } from '../config/toModel.ts'
@@ -14,8 +15,15 @@ export interface ConfigTexts {
 /** The name of any node, to read the files as that node would. The model is the same for all nodes but a witness. */
 export const firstNodeOf = (haCf: string): string => /^[^\S\r\n]*node[\s,]+([^\s,#]+)/im.exec(haCf)?.[1] ?? ''
 
-/** @throws if the files have errors. The message names the first one. */
-export function modelFromText({ haCf, haResources, agentsIni }: ConfigTexts, measured: Measurements = {}): Model {
+/**
+ * @param factsOf needed if the files name a built-in agent that holds data.
+ * @throws if the files have errors. The message names the first one.
+ */
+export function modelFromText(
+  { haCf, haResources, agentsIni }: ConfigTexts,
+  measured: Measurements = {},
+  factsOf?: HostFacts['factsOf'],
+): Model {
   const files = {
     haCf: { name: 'ha.cf', text: haCf },
     haResources: { name: 'haresources', text: haResources },
@@ -23,7 +31,7 @@ export function modelFromText({ haCf, haResources, agentsIni }: ConfigTexts, mea
     ...(agentsIni !== undefined && { agentsIni: { name: 'agents.ini', text: agentsIni } }),
   }
   const nodeName = firstNodeOf(haCf)
-  const { settings, problems } = readSettings(files, { nodeName, hasScript: () => undefined }, keysAsBefore)
+  const { settings, problems } = readSettings(files, { nodeName, hasScript: () => undefined, factsOf }, keysAsBefore)
   if (settings !== undefined) return toModel(settings, measured)
   const { file, line, text } = problems.find(({ level }) => level === 'error')!
   throw new Error(`${file}:${line}: ${text}`)

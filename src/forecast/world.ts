@@ -3,8 +3,9 @@
  * in place of random ones, and it checks no rules.
  */
 
-import type { Model, ModelResource, Present } from '../common/model.ts'
-import type { Group, GroupName, Job, LinkName, NodeId, Resource } from '../common/types.ts'
+import type { Model, Present } from '../common/model.ts'
+import { resourceIn } from '../common/model.ts'
+import type { Group, GroupName, Job, LinkName, NodeId } from '../common/types.ts'
 import type { AskOutcome } from '../core/events.ts'
 import type { Note } from '../core/note.ts'
 import type { Cluster } from '../core/step.ts'
@@ -168,14 +169,6 @@ export class ForecastWorld extends VirtualTime implements World {
   }
 }
 
-const resourceOf = ({ name, agent, ocfType, network, failureLimits }: ModelResource): Resource => ({
-  name,
-  agent,
-  args: ocfType === undefined ? [] : [ocfType],
-  address: network !== undefined,
-  ...(failureLimits && { failureLimits }),
-})
-
 const settingOf = (model: Model): Setting => ({
   seed: 1,
   nodes: model.nodes as readonly NodeId[],
@@ -184,7 +177,7 @@ const settingOf = (model: Model): Setting => ({
   groups: model.groups.map(({ name, homes, resources }) => ({
     name: name as GroupName,
     homes: homes as readonly NodeId[],
-    resources: resources.map(resourceOf),
+    resources: resources.map(resourceIn),
   })),
   links: model.networks.filter(({ heartbeats }) => heartbeats).map(({ name }) => name),
   splitPolicy: model.splitPolicy,

@@ -2,7 +2,9 @@
  * Classifies groups by what is worse for them: to run on two nodes, or on none. That decides what a node may start after a network
  * split.
  */
+
 import type { Group, Resource } from '../common/types.ts'
+import { typeOf } from '../common/types.ts'
 
 /**
  * at-least-one: running on two nodes destroys nothing, as with an address. at-most-one: running on two nodes can destroy data, as
@@ -17,19 +19,19 @@ export type SafetyClass = 'at-least-one' | 'at-most-one'
 const harmless: readonly string[] = ['IPaddr', 'IPaddr2', 'IPv6addr', 'SendArp', 'MailTo']
 
 /**
- * Agents of disks, file systems, DRBD and replicated databases: two nodes that write to them at the same time destroy the data.
- * `keep` is not among them: each node writes its own folder, and the copy that loses is saved.
+ * The resource scripts and OCF agents of disks and file systems: two nodes that write to them at the same time destroy the data. A
+ * built-in agent says that itself, with `holdsData`.
  */
 const storage: readonly string[] = [
-  ...['Filesystem', 'drbddisk', 'drbd', 'mysqlrole'],
+  ...['Filesystem', 'drbddisk', 'drbd'],
   ...['LVM', 'LVM-activate', 'ZFS', 'Raid1', 'LinuxSCSI', 'ICP', 'ServeRAID'],
 ]
 
 /** Does the group contain a disk, a file system, DRBD or a replicated database? Scripts do not count, whatever they write. */
 export const hasData = ({ resources }: Pick<Group, 'resources'>): boolean => resources.some(isStorage)
 
-export const isStorage = ({ agent, args }: Resource): boolean =>
-  storage.includes(agent === 'ocf' ? (args[0]?.split(':')[1] ?? '') : agent)
+export const isStorage = (resource: Resource): boolean =>
+  resource.facts?.holdsData === true || storage.includes(typeOf(resource))
 
 /**
  * A group may run on two nodes at once (`at-least-one`) only if all its resources are known to damage no data then. An unknown

@@ -1,33 +1,27 @@
 /** What to install on this host for a missing program, service or OCF agent. */
+
 import { existsSync } from 'node:fs'
+import type { Package } from '../common/packages.ts'
 import { type Installer, installCommand, installerOf, serviceAdvice } from '../common/packages.ts'
 
 export const ownInstaller = (): Installer => installerOf(existsSync)
 
-/** The command that installs a package on this host. The package is given by its name in Debian. */
-export const toInstall = (name: string): string => installCommand(ownInstaller(), name)
+/** The command that installs a package on this host. */
+export const toInstall = (name: Package): string => installCommand(ownInstaller(), name)
 
-/** The package of a program, by its name without the folder. */
+/** The packages of common programs, by their names without the folder. An agent names the packages of its own programs. */
 const programs: Readonly<Record<string, string>> = {
   arping: 'iputils-arping',
-  drbdadm: 'drbd-utils',
-  drbdsetup: 'drbd-utils',
   'fsck.ext2': 'e2fsprogs',
   'fsck.ext3': 'e2fsprogs',
   'fsck.ext4': 'e2fsprogs',
   ip: 'iproute2',
-  mariadb: 'mariadb-client',
-  'mariadb-binlog': 'mariadb-client',
-  'mariadb-dump': 'mariadb-client',
   modprobe: 'kmod',
   mount: 'mount',
   'mount.ceph': 'ceph-common',
   'mount.cifs': 'cifs-utils',
   'mount.glusterfs': 'glusterfs-client',
   'mount.nfs': 'nfs-common',
-  mysql: 'default-mysql-client',
-  mysqlbinlog: 'default-mysql-client',
-  mysqldump: 'default-mysql-client',
   perl: 'perl',
   rsync: 'rsync',
   ss: 'iproute2',
@@ -50,9 +44,10 @@ const lookUp = <T>(table: Readonly<Record<string, T>>, name: string): T | undefi
 /**
  * Returns, for example, `arping is not installed; apt-get install iputils-arping`.
  * @param program its name or path.
+ * @param given its package, if it is not a common program.
  */
-export function notInstalled(program: string): string {
-  const from = lookUp(programs, program.slice(program.lastIndexOf('/') + 1))
+export function notInstalled(program: string, given?: Package): string {
+  const from = given ?? lookUp(programs, program.slice(program.lastIndexOf('/') + 1))
   return `${program} is not installed${from === undefined ? '' : `; ${toInstall(from)}`}`
 }
 

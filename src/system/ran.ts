@@ -1,5 +1,6 @@
 /** How a program has ended, and that as a sentence. */
 import { exactSeconds } from '../common/duration.ts'
+import type { Package } from '../common/packages.ts'
 import { notInstalled } from './installAdvice.ts'
 
 /** A program that has ended. */
@@ -17,7 +18,7 @@ export type End =
   | { readonly by: 'exit'; readonly code: number }
   | { readonly by: 'signal'; readonly signal: string }
   | { readonly by: 'timeout'; readonly afterMs: number }
-  | { readonly by: 'missing'; readonly file: string }
+  | { readonly by: 'missing'; readonly file: string; readonly from?: Package }
   /** The program was not started: the kernel refused it, or Tandem did, for example because other users can change its file. */
   | { readonly by: 'refused'; readonly why: string }
 
@@ -32,7 +33,7 @@ export function explain({ command, end, output, fault }: Ran): string {
     case 'timeout':
       return `${command}: still running after ${exactSeconds(end.afterMs)}, killed${saying}`
     case 'missing':
-      return `${command}: ${notInstalled(end.file)}`
+      return `${command}: ${notInstalled(end.file, end.from)}`
     case 'refused':
       return `${command}: could not be started, ${end.why}`
   }

@@ -1,9 +1,11 @@
 /** Runs a program to its end, within a time limit and with limited output. */
+
 import { randomUUID } from 'node:crypto'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { execa } from 'execa'
+import type { Package } from '../common/packages.ts'
 import { writableByOthers } from '../config/permissions.ts'
 import { type Clock, ownTurn } from './clock.ts'
 import { fileName, logName, type OutputLog, openLog } from './logs.ts'
@@ -46,7 +48,8 @@ export function runner(logDir: string, clock: Clock, isCommand = false): RunProg
     if (!file) {
       const fault = request.file.startsWith('/') ? faultOf() : undefined
       if (fault) return refused(sayFault(fault))
-      return { command, ok: false, end: { by: 'missing', file: request.file }, output: '' }
+      const { from } = request
+      return { command, ok: false, end: { by: 'missing', file: request.file, ...(from && { from }) }, output: '' }
     }
     const [open] = request.mustBelongToRoot && process.getuid?.() === 0 ? writableByOthers(ownedOf(file)) : []
     if (open) return refused(`${open.text}; ${open.fix}`)
@@ -258,6 +261,8 @@ export interface RunRequest {
   readonly action: string
   /** An absolute path, or the name of a program in `fixedPath`. */
   readonly file: string
+  /** The package that has the program, for the message that it is missing. Common programs need none. */
+  readonly from?: Package | undefined
   readonly args: readonly string[]
   /** Environment variables besides PATH and LC_ALL=C. The program inherits no others. */
   readonly env?: Readonly<Record<string, string>>

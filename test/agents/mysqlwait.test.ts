@@ -55,7 +55,7 @@ beforeEach(() => {
   }
   host = {
     clock,
-    openDatabase,
+    use: () => openDatabase,
     note: (text: string) => void notes.push(text),
     alone: (_name: string, work: () => Promise<unknown>) => work(),
     sinceBoot: keepUnsaved(files, () => undefined),

@@ -1,7 +1,9 @@
 /** What takes too long, or is too rare, for the tests with real systemd in test/systemd/units.test.ts. */
+
 import { describe, expect, test } from 'vitest'
 import type { BindContext } from '../../src/agents/base/agent.ts'
 import type { Host } from '../../src/agents/base/host.ts'
+import { agentFacts } from '../../src/agents/builtins.ts'
 import { usefulLine } from '../../src/agents/systemd/journal.ts'
 import { systemd } from '../../src/agents/systemd/systemd.ts'
 import type { Outcome } from '../../src/common/types.ts'
@@ -145,7 +147,9 @@ test('haresources takes the escapes of systemd in a name, and no other backslash
       haResources: { name: 'haresources', text: `alpha ${name}\n` },
       authKeys: { name: 'authkeys', text: undefined },
     }
-    return readSettings(files, { nodeName: 'alpha', hasScript: () => true }).problems.map(({ code }) => code)
+    return readSettings(files, { nodeName: 'alpha', hasScript: () => true, factsOf: agentFacts.factsOf }).problems.map(
+      ({ code }) => code,
+    )
   }
   expect(codesOf('srv-my\\x2ddata.mount')).not.toContain('HA211')
   expect(codesOf('srv-my\\data.mount')).toContain('HA211')

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { perform, tookMs } from '../../bench/peers/agents.ts'
 import { type Peer, startPeer } from '../../bench/peers/peer.ts'
 import { clusterOf } from '../../bench/scale.ts'
+import { agentFacts } from '../../src/agents/builtins.ts'
 import type { Group, GroupName, Job } from '../../src/common/types.ts'
 import { readSettings } from '../../src/config/readSettings.ts'
 import type { Settings } from '../../src/config/settings.ts'
@@ -81,7 +82,12 @@ function settingsFor(nodes: number, groups: number, self: string): Settings {
     haResources: file('haresources', haresources),
     authKeys: file('authkeys', key),
   }
-  const { settings, problems } = readSettings(files, { nodeName: self, hasScript: () => true, interfaces: ['eth0'] })
+  const { settings, problems } = readSettings(files, {
+    nodeName: self,
+    hasScript: () => true,
+    factsOf: agentFacts.factsOf,
+    interfaces: ['eth0'],
+  })
   if (settings === undefined) throw new Error(JSON.stringify(problems))
   return settings
 }

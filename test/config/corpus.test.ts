@@ -1,8 +1,10 @@
 /** Configurations from practice with the expected output of `tandem check`. RETELL=1 writes the output to the files again. */
+
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
+import { agentFacts } from '../../src/agents/builtins.ts'
 import { describeSettings } from '../../src/cli/check/check.ts'
 import type { ConfigFiles, HostFacts, SourceFile } from '../../src/config/inputs.ts'
 import { readSettings } from '../../src/config/readSettings.ts'
@@ -46,6 +48,7 @@ function tell(folder: string): string {
   const host: HostFacts = {
     nodeName: about.nodeName ?? firstNode ?? 'localhost',
     hasScript: name => about.scripts?.includes(name),
+    factsOf: agentFacts.factsOf,
     interfaces: about.interfaces,
     ...(about.programs && {
       programAt: path => (about.programs!.includes(path) ? ownedByRoot(path, '0755') : []),

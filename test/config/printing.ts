@@ -229,7 +229,7 @@ export function printed(cluster: Cluster): { files: ConfigFiles; host: HostFacts
       haResources: { name: 'haresources', text: cluster.groups.map(printGroup).join('') },
       authKeys: { name: 'authkeys', text: printKeys(cluster.keys), mode: 0o600, uid: 0 },
     },
-    host: { nodeName: cluster.self.toUpperCase(), hasScript: () => undefined },
+    host: { nodeName: cluster.self.toUpperCase(), hasScript: () => undefined, factsOf: undefined },
     expected: { ...cluster, directives: undefined, operations: undefined, configDigest: 0, groupsDigest: 0 },
   }
 }

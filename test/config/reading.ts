@@ -33,7 +33,7 @@ export function filesOf(
   }
 }
 
-export const anyHost: HostFacts = { nodeName: 'alpha', hasScript: () => undefined }
+export const anyHost: HostFacts = { nodeName: 'alpha', hasScript: () => undefined, factsOf: undefined }
 
 export function read(
   texts: Texts,

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { agentFacts } from '../../src/agents/builtins.ts'
 import { goodHaCf, read } from './reading.ts'
 
 const without = goodHaCf.replace('split_policy take\n', '')
@@ -51,7 +52,7 @@ test.each([
 describe('a group with data on a disk that both nodes can write to', () => {
   const haResources = 'alpha Filesystem::/dev/sdb1::/data::ext4 nginx\n'
   const codes = (lines: string, line = haResources) =>
-    read({ haCf: `${without}${lines}`, haResources: line }).problems.map(({ code }) => code)
+    read({ haCf: `${without}${lines}`, haResources: line }, agentFacts).problems.map(({ code }) => code)
 
   test.each([
     ['is reported if nothing protects it', ping, ['HA163']],

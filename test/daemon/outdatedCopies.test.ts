@@ -1,11 +1,13 @@
 import { describe, expect, test } from 'vitest'
-import { drbdCopies, watchCopies } from '../../src/agents/drbd/copies.ts'
+import { watchCopies } from '../../src/agents/drbd/care.ts'
+import { drbdCopies } from '../../src/agents/drbd/copies.ts'
 import { drbdFollower } from '../../src/agents/drbd/events.ts'
 import { absorbLine, type DrbdStates } from '../../src/agents/drbd/state.ts'
 import type { NodeId, Outcome } from '../../src/common/types.ts'
 import type { ClusterConfig } from '../../src/core/events.ts'
 import type { Cluster } from '../../src/core/step.ts'
-import { bindDrbd, type FakeDrbd, fakeHost, snapshot } from '../agents/drbd/fakeDrbd.ts'
+import { copiesInCluster } from '../../src/daemon/resources/clusterView.ts'
+import { bindDrbd, type FakeDrbd, fakeHost, snapshot, withEvents } from '../agents/drbd/fakeDrbd.ts'
 import { away, events, nineHost, none, type Sample } from '../agents/drbd/nine.ts'
 import { fakeChildren, fakeClock } from '../agents/fakes.ts'
 import { beta, groups, newCore, web } from './cores.ts'
@@ -26,7 +28,11 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
   const end = watchCopies({
     groups,
     clock: { nowMs: () => clock.nowMs(), after: (ms, call) => clock.after(ms, call) },
-    state: () => view(core.cluster()),
+    cluster: copiesInCluster(
+      core.cluster().config.self,
+      () => view(core.cluster()),
+      event => core.post(event),
+    ),
     copies(group) {
       let states: DrbdStates = new Map()
       for (const line of (sample ? events(sample) : snapshot(drbd)).split('\n')) states = absorbLine(states, line)[0]
@@ -44,7 +50,6 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
     },
     quorumOf: () => quorum,
     say: text => said.push(text),
-    post: event => core.post(event),
     unreplicated: is => unreplicated.push(is),
   })
   return {
@@ -214,11 +219,11 @@ test('a resource of `drbddisk` without names still counts after it was taken dow
   const children = fakeChildren(() => {})
   const clock = fakeClock()
   const drbd = drbdFollower({ clock, spawnChild: children.spawn, isLoaded: () => true, readLog: async () => '' })
-  const copies = drbdCopies(new Map([[web, [bindDrbd([])]]]), { ...fakeHost().host, drbd })
+  const copies = drbdCopies(new Map([[web, [bindDrbd([])]]]), withEvents(fakeHost().host, drbd))
   for (const line of [...snapshot(fakeHost().drbd).trim().split('\n'), 'exists -']) children.events!.line(line)
-  expect(copies.of(web)).toEqual([['r0', expect.objectContaining({ role: 'Secondary' })]])
+  expect(copies.copies(web)).toEqual([['r0', expect.objectContaining({ role: 'Secondary' })]])
   children.events!.line('destroy resource name:r0')
-  expect(copies.of(web)).toEqual([['r0', undefined]])
+  expect(copies.copies(web)).toEqual([['r0', undefined]])
 })
 
 describe('the nodes do not hear each other, and a witness hears both', () => {
@@ -347,14 +352,14 @@ describe('DRBD 9', () => {
       await clock.advance(60_000)
       copies.lacking(web)
       await clock.advance(100)
-      expect([copies.lacking(web), copies.lacking(web, beta)]).toEqual([why, undefined])
+      expect([copies.lacking(web), copies.whyNoMove(web, beta)]).toEqual([why, undefined])
     }
   })
 
   test('a move to the one of three disks that is behind is refused', () => {
     const { host } = nineHost({ peers: { beta: { disks: ['Inconsistent'] }, gamma: {} } })
     const copies = drbdCopies(new Map([[web, [bindDrbd()]]]), host)
-    expect(copies.lacking(web, beta)).toContain('Inconsistent')
-    expect(copies.lacking(web, 'gamma' as NodeId)).toBeUndefined()
+    expect(copies.whyNoMove(web, beta)).toContain('Inconsistent')
+    expect(copies.whyNoMove(web, 'gamma' as NodeId)).toBeUndefined()
   })
 })

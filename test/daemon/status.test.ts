@@ -88,8 +88,8 @@ describe('DRBD under a group', () => {
     const drbd = [{ resource: 'r0', role: 'Primary', disk: 'UpToDate', splitBrain: true, peers: [], group: web }]
     const problem = { level: 'error', code: 'SPLIT-BRAIN', text: 'r0 has a split brain', fix: 'type this' } as const
     const status = statusFrom(wellCore(), {
-      drbd,
-      drbdProblems: [problem],
+      copies: { drbd },
+      agentProblems: [problem],
       noteOf: name => (name === 'disk' ? 'Primary, UpToDate' : undefined),
     })
     expect(status).toMatchObject({ state: 'degraded', problems: [problem], drbd })

@@ -14,7 +14,15 @@ export const ipaddr: Agent = {
       'An IP address that moves between the nodes; if Tandem dies, the kernel removes the address after a short time',
     usage: 'IPaddr2::ADDRESS[/MASK[/INTERFACE[:LABEL]][/BROADCAST]]',
     timeouts: defaultTimeouts,
+    holdsData: false,
     aliases: ['IPaddr', 'IPv6addr'],
+  },
+  inPacemaker({ args }) {
+    const found = parseServiceAddress(args.join('::'))
+    if (isProblem(found)) return found
+    const { address: ip, prefix, device, label, broadcast } = found
+    const parameters = { ip, cidr_netmask: prefix, nic: device, iflabel: label?.split(':')[1], broadcast }
+    return { parts: [{ name: `ip-${ip}`, provider: 'heartbeat', type: 'IPaddr2', parameters }] }
   },
   bind(args, { resource, hasSource }) {
     // `::` separates arguments, so an IPv6 address without brackets arrives in parts.

@@ -3,11 +3,14 @@
  * arguments of one resource and returns the operations for it. Each operation is safe to repeat.
  */
 
-import type { GroupName, NodeId, Outcome, Resource } from '../../common/types.ts'
+import type { Installer } from '../../common/packages.ts'
+import type { Group, GroupName, NodeId, Outcome, Resource, ResourceFacts } from '../../common/types.ts'
 import type { AgentKey, Operations } from '../../config/operations.ts'
-import type { DrbdNames } from '../drbd/state.ts'
+import type { ProblemText } from '../../config/problem.ts'
 import type { ServiceAddress } from './addresses.ts'
+import type { Copies } from './copies.ts'
 import type { Host } from './host.ts'
+import type { PacemakerContext, PacemakerForm } from './pacemaker.ts'
 import type { Advice, Hindrance, NeededProgram, ResourceProblem, Seen } from './results.ts'
 
 /** Time limits of the operations. A program that runs longer is killed, together with its child processes. */
@@ -89,8 +92,6 @@ export interface Bound {
   noAgent?(): NoAgent | undefined
   /** Set for a service address: consecutive addresses are added and removed in one batch. */
   readonly address?: ServiceAddress
-  /** Set for the DRBD agent: the names of its DRBD resources. */
-  readonly drbd?: DrbdNames
   /**
    * Prepares this node for the resource, even while the resource runs on another node. For example, a DRBD copy must be up to
    * receive data. Called after the manager has started, and repeated until it succeeds.
@@ -98,8 +99,6 @@ export interface Bound {
   prepare?(host: Host): Promise<Outcome>
   /** Starts work that goes on while the manager runs, on each node that may run the group. Returns a function that ends it. */
   serve?(host: Host): () => void
-  /** For DRBD: marks this node's copy of the DRBD resource `name` as outdated, so that DRBD does not make it primary. */
-  outdate?(host: Host, name: string): Promise<Outcome>
   /** Starts the resource. Also succeeds if the resource already runs. */
   start(host: Host, options: StartOptions): Promise<Outcome>
   /** Stops the resource. Also succeeds if the resource is already stopped. */
@@ -175,14 +174,23 @@ export interface DataReport {
   readonly lacking?: string
 }
 
-export type Kind = 'address' | 'database' | 'filesystem' | 'drbd' | 'resource.d' | 'lsb' | 'systemd' | 'ocf' | 'missing'
+/** A built-in agent chooses a word of its own. It is shown in JSON, and stored in the record of a start. */
+export type Kind = 'address' | 'resource.d' | 'lsb' | 'systemd' | 'ocf' | 'missing' | (string & {})
 
+/** A built-in agent. It states here all that the rest of Tandem knows about it. */
 export interface Agent {
   readonly meta: {
     readonly name: string
     readonly summary: string
     readonly usage: string
     readonly timeouts: Timeouts
+    /**
+     * Whether two nodes that run the resource at once destroy its data, as with a disk or a replicated database. Its group then obeys
+     * `unfenced_takeover`, and is retried in place after a failure. In doubt write true.
+     */
+    readonly holdsData: boolean
+    /** The agent learns of a failure at once, and not at the next check. Forecasts use that. */
+    readonly noticesAtOnce?: true
     /** Other names of the agent in haresources. */
     readonly aliases?: readonly string[]
     /** A script of this name in resource.d replaces the built-in agent. */
@@ -197,4 +205,28 @@ export interface Agent {
   }
   /** Checks the arguments, and changes nothing on the host. */
   bind(args: readonly string[], context: BindContext): Bound | ResourceProblem
+  /** What does the same work in Pacemaker, or why nothing does. */
+  inPacemaker(resource: Resource, context: PacemakerContext): PacemakerForm | ResourceProblem
+  /** What the agent knows about a resource of any agent, such as a file system on one of its devices. */
+  factsAbout?(resource: Resource): ResourceFacts
+  /** The folder that moves with the group of this resource. */
+  movingFolder?(args: readonly string[]): string | undefined
+  /** The doubtful lines in a file that these settings of agents.ini name. */
+  doubtsAbout?(operations: Operations): readonly ProblemText[]
+  /** Called once for a configuration, with the resources of all groups, whatever their agent. */
+  copies?(bounds: ReadonlyMap<GroupName, readonly Bound[]>, host: Host, groups: readonly Group[]): Copies
+  /** What `tandem check --live` compares between the nodes: the IDs of accounts, and the versions of packages. */
+  readonly compared?: {
+    readonly accounts?: readonly string[]
+    readonly packages?: readonly string[]
+    /** Further names that packages have only in the RHEL family. */
+    readonly rpmPackages?: readonly string[]
+  }
+  /** For `tandem setup`, if the agent runs a systemd unit that setup installs and takes over. */
+  readonly service?: {
+    /** The units that setup proposes if they are enabled, each with its word in haresources. */
+    readonly usual: Readonly<Record<string, string>>
+    /** The unit of a resource, without `.service`. `has`: whether the machine has a unit. */
+    unitOf(agent: string, args: readonly string[], installer: Installer, has: (unit: string) => boolean): string
+  }
 }

@@ -1,40 +1,26 @@
 /** What agents may do on this host. Tests give them a host of their own. */
+
 import type { Clock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
+import type { SpawnChild } from '../../system/longLived.ts'
 import type { Ran } from '../../system/ran.ts'
 import type { RunRequest } from '../../system/runner.ts'
-import type { DrbdFollower } from '../drbd/events.ts'
-import type { OpenDatabase } from '../mysql/session.ts'
 import type { AddressKeeper } from './addresses.ts'
 import type { ClusterView } from './clusterView.ts'
-
-interface WebRequest {
-  readonly url: URL
-  readonly timeoutMs: number
-  /** Whether the https certificate of the server must be valid. */
-  readonly certificate: boolean
-}
-
-export type WebAnswer =
-  | { readonly status: number; readonly text: string }
-  /** Why the web server gave no complete answer. */
-  | { readonly failure: string }
-
-/** Sends one HTTP request. Never throws. Does not follow redirections. */
-export type AskWeb = (request: WebRequest) => Promise<WebAnswer>
 
 /** The functions through which agents use this host: they run programs, read files, change addresses, and so on. */
 export interface Host {
   readonly clock: Clock
   readonly addresses: AddressKeeper
-  /** The state of DRBD resources, kept up to date. */
-  readonly drbd: DrbdFollower
   /** Runs a program to its exit. Never throws. */
   run(request: RunRequest): Promise<Ran>
-  /** Sends one request to a web server. Never throws. */
-  askWeb: AskWeb
-  /** Opens a connection to a MariaDB or MySQL database. */
-  openDatabase: OpenDatabase
+  /** Starts a program that goes on running. */
+  readonly spawnChild: SpawnChild
+  /**
+   * Returns a tool that an agent brings along, such as the client of a database. It is made at its first use, and shared by all
+   * resources. A test returns a fake instead.
+   */
+  use<T extends object>(tool: Tool<T>): T
   /**
    * The latest time (monotonic clock) at which the given node might still have been alive: its last heartbeat plus one heartbeat
    * interval. Undefined if unknown, for example in a command that runs without the manager.
@@ -57,3 +43,6 @@ export interface Host {
   /** Runs `work` when no other operation on this resource is running any more. */
   alone<T>(resource: string, work: () => Promise<T>): Promise<T>
 }
+
+/** Makes a tool for `Host.use`. If the tool has a method `close`, that is called when the host is closed. */
+export type Tool<T> = (host: Host) => T

@@ -2,6 +2,7 @@
 
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
+import { drbdEvents } from './events.ts'
 import { absorbLine, type DrbdNames, type DrbdState, type DrbdStates, isSnapshotEnd, isUp } from './state.ts'
 
 /** One start, stop or monitor of a `drbddisk` resource. */
@@ -14,6 +15,9 @@ export interface DrbdOperation {
   readonly untilMs: number
 }
 
+/** Has drbdadm and drbdsetup. DRBD is not part of RHEL, but LINBIT's package has the same name. */
+export const drbdPackage = 'drbd-utils'
+
 /** The default time limit. It is enough for every command that does not wait for the other node. */
 const usualLimitMs = 10_000
 
@@ -24,7 +28,8 @@ export function runCommand(
   atMostMs: number = usualLimitMs,
 ): Promise<Ran> {
   const timeoutMs = Math.max(500, Math.min(atMostMs, untilMs - host.clock.nowMs()))
-  return host.run({ resource, action, file, args, timeoutMs, graceMs: 500 })
+  const from = file.startsWith('drbd') ? drbdPackage : undefined
+  return host.run({ resource, action, file, from, args, timeoutMs, graceMs: 500 })
 }
 
 export const exitCodeOf = ({ end }: Ran): number | undefined => (end.by === 'exit' ? end.code : undefined)
@@ -149,7 +154,7 @@ export function waitForChange({ host }: DrbdOperation, name: string, ms: number)
       cancel()
       resolve()
     }
-    const unfollow = host.drbd.follow(name, end)
+    const unfollow = host.use(drbdEvents).follow(name, end)
     const cancel = host.clock.after(ms, end)
   })
 }

@@ -1,11 +1,21 @@
 import type { Outcome } from '../../common/types.ts'
 import { parseDuration } from '../../config/values.ts'
-import { type Agent, type Bound, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import { type Agent, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { cannot, done, failed, isProblem, type ResourceProblem, type Seen } from '../base/results.ts'
-import { type DrbdOperation, explainFailure, namesHere, readState, resourceNames, runCommand } from './commands.ts'
+import {
+  type DrbdOperation,
+  drbdPackage,
+  explainFailure,
+  namesHere,
+  readState,
+  resourceNames,
+  runCommand,
+} from './commands.ts'
 import { readResources } from './config.ts'
-import { everything } from './events.ts'
+import { type DrbdBound, drbdCopies } from './copies.ts'
+import { drbdFacts } from './devices.ts'
+import { drbdEvents, everything } from './events.ts'
 import { adviceFor, drbdReadiness } from './readiness.ts'
 import type { DrbdProblem } from './report.ts'
 import { bringAllUp, outdate, startOne } from './start.ts'
@@ -28,6 +38,8 @@ export const drbd: Agent = {
       'A DRBD resource (version 8.4 or 9): Tandem brings it up on all nodes, and makes it primary on one of them',
     usage,
     timeouts,
+    holdsData: true,
+    noticesAtOnce: true,
     aliases: ['drbd'],
     keys: [
       {
@@ -46,7 +58,21 @@ export const drbd: Agent = {
       },
     ],
   },
-  bind(args, context): Bound | { problem: string } {
+  factsAbout: drbdFacts,
+  copies: drbdCopies,
+  compared: { packages: [drbdPackage] },
+  inPacemaker({ args }) {
+    if (args.length === 0 || args[0] === 'all')
+      return {
+        problem: 'Pacemaker needs the name of each DRBD resource; write them in haresources, as in drbddisk::r0',
+      }
+    const agent = { provider: 'linbit', type: 'drbd', isPromotable: true } as const
+    return {
+      parts: args.map(name => ({ ...agent, name: `drbd-${name}`, parameters: { drbd_resource: name } })),
+      note: 'Pacemaker starts DRBD itself, so disable drbd.service. In the files of DRBD, replace the handler tandem-drbd-fence by crm-fence-peer.9.sh.',
+    }
+  },
+  bind(args, context): DrbdBound | ResourceProblem {
     const wanted = parseNames(args)
     if (isProblem(wanted)) return wanted
     const { resource } = context
@@ -128,11 +154,12 @@ export const drbd: Agent = {
       },
       ready: host => drbdReadiness(begin(host, 'monitor', limits.monitorMs), wanted),
       follow(host, mayHaveFailed) {
+        const events = host.use(drbdEvents)
         const ends = (wanted === 'all' ? [everything] : wanted).map(name =>
-          host.drbd.follow(name, changed => {
-            const state = host.drbd.states().get(changed)
+          events.follow(name, changed => {
+            const state = events.states().get(changed)
             const seen = judgeState(changed, isUp(state) ? state : undefined)
-            if (!host.drbd.following || seen.status !== 'running') mayHaveFailed()
+            if (!events.following || seen.status !== 'running') mayHaveFailed()
           }),
         )
         return () => {
@@ -245,8 +272,9 @@ export function newMonitor(): DrbdMonitor {
  * Returns the status of a resource according to the last events from `drbdsetup events2`. Undefined if that program is not running,
  * or if the resource is not primary on this node.
  */
-function lastHeard({ host: { drbd } }: DrbdOperation, name: string): Seen | undefined {
-  const state = drbd.following ? drbd.states().get(name) : undefined
+function lastHeard({ host }: DrbdOperation, name: string): Seen | undefined {
+  const events = host.use(drbdEvents)
+  const state = events.following ? events.states().get(name) : undefined
   const seen = judgeState(name, isUp(state) ? state : undefined)
   return seen.status === 'stopped' ? undefined : seen
 }

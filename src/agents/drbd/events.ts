@@ -1,6 +1,8 @@
 /** Follows the state of all DRBD resources: one child, `drbdsetup events2`, prints each change. */
+
 import type { Clock } from '../../system/clock.ts'
 import { longLived, type SpawnChild } from '../../system/longLived.ts'
+import type { Tool } from '../base/host.ts'
 import { absorbLine, type DrbdState, type DrbdStates, isSnapshotEnd, reachesAllCopies, withSplits } from './state.ts'
 
 export interface DrbdFollower {
@@ -27,6 +29,18 @@ export interface FollowerOptions {
 
 /** Delay before `drbdsetup` is started again, or before the next check whether the kernel module is loaded. */
 const retryMs = 2_000
+
+/** For `Host.use`: the one follower of a host. */
+export const drbdEvents: Tool<DrbdFollower> = ({ clock, spawnChild, exists, run }) =>
+  drbdFollower({
+    clock,
+    spawnChild,
+    isLoaded: () => exists('/proc/drbd'),
+    async readLog() {
+      const ran = await run({ resource: 'drbd', action: 'log', file: 'dmesg', args: [], timeoutMs: 10_000 })
+      return ran.ok ? ran.output : ''
+    },
+  })
 
 export function drbdFollower({ clock, spawnChild, isLoaded, readLog }: FollowerOptions): DrbdFollower {
   let states: DrbdStates = new Map()

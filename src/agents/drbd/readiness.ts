@@ -3,9 +3,11 @@
  * can hang, or compete with Tandem.
  */
 import { exactSeconds } from '../../common/duration.ts'
+
 import { type Advice, cannot, type Hindrance, might } from '../base/results.ts'
 import { type DrbdOperation, explainFailure, readState, resourceNames, runCommand } from './commands.ts'
 import { type DrbdHost, isSameHost, type Link, type Options, type ResourceConfig, readResources } from './config.ts'
+import { drbdEvents } from './events.ts'
 import { keepsQuorum, votersOf, votesNeeded } from './quorum.ts'
 import { progressOf, quorumFix, sayProgress } from './report.ts'
 import {
@@ -106,7 +108,7 @@ async function moduleReadiness(operation: DrbdOperation): Promise<readonly Hindr
 }
 
 async function readinessOf(operation: DrbdOperation, name: string): Promise<readonly Hindrance[]> {
-  const { drbd } = operation.host
+  const drbd = operation.host.use(drbdEvents)
   const heard = drbd.following ? drbd.states().get(name) : undefined
   if (isUp(heard)) return readinessIn(operation, name, heard)
   const seen = drbd.following ? { state: undefined } : await readState(operation, name)

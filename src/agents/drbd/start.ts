@@ -13,7 +13,7 @@ import {
   setRole,
   waitForChange,
 } from './commands.ts'
-import { isApart, splitsInLog } from './events.ts'
+import { drbdEvents, isApart, splitsInLog } from './events.ts'
 import { mayPromote, peerTimeoutMs } from './readiness.ts'
 import { progressOf, quorumFix, sayProgress } from './report.ts'
 import { type DrbdState, diskOf, isClient, lacksQuorum, primaryPeer, reachesAllCopies } from './state.ts'
@@ -74,7 +74,8 @@ async function waitUntilPromotable(
 async function isSplit(operation: DrbdOperation, name: string, state: DrbdState): Promise<boolean> {
   if (reachesAllCopies(state)) return false
   if (
-    operation.host.drbd
+    operation.host
+      .use(drbdEvents)
       .states()
       .get(name)
       ?.splitFrom.some(id => isApart(state, id))

@@ -1,9 +1,9 @@
 /** Makes a DRBD resource secondary. It stays up, so that the copy on this node still receives what the next primary writes. */
 
 import type { Outcome } from '../../common/types.ts'
+import { unescapeOctal } from '../base/mountPaths.ts'
 import { runPerl } from '../base/perl.ts'
 import { done, failed } from '../base/results.ts'
-import { unescapeOctal } from '../filesystem/mountinfo.ts'
 import { type DrbdOperation, exitCodeOf, explainFailure, readState, runCommand, setRole } from './commands.ts'
 
 /** How long to retry `drbdadm secondary`. It fails while the device is open, and udev can open it briefly after an unmount. */

@@ -3,6 +3,7 @@ import type { Resource } from '../../common/types.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { type Agent, type BindContext, type Bound, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
+import { unescapeOctal } from '../base/mountPaths.ts'
 import {
   cannot,
   type Hindrance,
@@ -12,9 +13,10 @@ import {
   type Seen,
   startsAtBoot,
 } from '../base/results.ts'
+import { isOtherDrbd } from '../drbd/devices.ts'
 import { mountStatus, newAccessCheck, newErrorCheck, newSubvolumeCheck } from './health.ts'
 import { appearsWith, mountOf, providersOf, resourcesBefore } from './line.ts'
-import { type Mount, unescapeOctal } from './mountinfo.ts'
+import type { Mount } from './mountinfo.ts'
 import { hasBlockDevice, type MountSpec, nameOf, parseMountSpec, usage } from './mountSpec.ts'
 import { type MountState, readMountState } from './mountState.ts'
 import { checkerFor, planStart, startFilesystem } from './start.ts'
@@ -42,6 +44,7 @@ export const filesystem: Agent = {
     summary: 'A file system, mounted on one node at a time',
     usage,
     timeouts,
+    holdsData: true,
     yieldsToScript: true,
     keys: [
       {
@@ -52,6 +55,17 @@ export const filesystem: Agent = {
           'makes each check read from the file system and fail if that takes longer than this time, which reveals a hanging disk or file server; off: checks do not read',
       },
     ],
+  },
+  movingFolder: args => args[1],
+  inPacemaker({ args }) {
+    const found = parseMountSpec(args)
+    if (isProblem(found)) return found
+    const { source, directory, fstype, options } = found
+    const tags = { LABEL: '-L', UUID: '-U', PARTLABEL: '/dev/disk/by-partlabel/', PARTUUID: '/dev/disk/by-partuuid/' }
+    const device = 'tag' in source ? tags[source.tag] + source.value : 'path' in source ? source.path : source.name
+    const usual = source.type === 'directory' ? 'none' : 'auto'
+    const parameters = { device, directory, fstype: fstype ?? usual, options: options.join() || undefined }
+    return { parts: [{ name: `fs${directory}`, provider: 'heartbeat', type: 'Filesystem', parameters }] }
   },
   bind(args, context) {
     const within = context.operations?.own.get('read_within')
@@ -156,26 +170,6 @@ async function afterStartOf(
       source = { ...source, kind: 'block' }
   }
   return { ...state, paths: { ...state.paths, source, directory } }
-}
-
-/** True if the device is one of DRBD, but by the configuration of DRBD not of these resources. */
-async function isOtherDrbd(
-  host: Host,
-  resource: string,
-  device: string,
-  providers: readonly Resource[],
-): Promise<boolean> {
-  if (!/^\/dev\/drbd\d+$/.test(device) || !providers.every(({ agent }) => /^drbd(disk)?$/.test(agent))) return false
-  const names = providers.flatMap(({ args }) => (args.some(Boolean) ? args.filter(Boolean) : 'all'))
-  const ran = await host.run({
-    resource,
-    action: 'ready',
-    file: 'drbdadm',
-    args: ['sh-dev', ...names],
-    timeoutMs: 5_000,
-  })
-  const devices: readonly string[] = ran.output.match(/^\/dev\/drbd\d+$/gm) ?? []
-  return ran.ok && devices.length > 0 && !devices.includes(device)
 }
 
 /** Only btrfs has parts that are mounted one by one. */

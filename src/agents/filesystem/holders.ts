@@ -2,12 +2,15 @@
  * Finds the holders of a mounted file system: what would still use it when the services of its group have stopped and `stop.ts` has
  * done what it may. Changes nothing. If a search fails, it finds nothing: the stop itself still proves that the device is free.
  */
+
 import { shellWord } from '../../common/shellWord.ts'
 import { ownTurn } from '../../system/clock.ts'
 import type { Host } from '../base/host.ts'
+import { unescapeOctal } from '../base/mountPaths.ts'
 import type { PerlRequest } from '../base/perl.ts'
+import { isDrbdDevice } from '../drbd/devices.ts'
 import { isWithin, mountOf } from './line.ts'
-import { deepestFirst, type Mount, parseMountinfo, unescapeOctal } from './mountinfo.ts'
+import { deepestFirst, type Mount, parseMountinfo } from './mountinfo.ts'
 import { hasBlockDevice, type MountSpec } from './mountSpec.ts'
 import { type MountState, readMountState } from './mountState.ts'
 import { describeProcess, endCommand, type FoundProcess, findProcesses } from './processes.ts'
@@ -78,7 +81,7 @@ async function findSuspects(
     processes.map(({ pid }) => ({ pid, how: `uses it through the mount on ${binds[at]!.point}` })),
   )
   // DRBD cannot become Secondary while a program has its device open.
-  const device = /^\/dev\/drbd\d+$/.test(ours[0]!.source) ? ours[0]!.source : ''
+  const device = isDrbdDevice(ours[0]!.source) ? ours[0]!.source : ''
   const pids = [...spared, ...busy].map(({ pid }) => pid)
   const processes = await findProcesses(host, request, device, pids)
   const withPid = (pid: number): readonly FoundProcess[] => processes.filter(one => one.pid === pid)

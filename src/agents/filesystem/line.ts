@@ -1,7 +1,10 @@
 /** What the resources before a file system in its line of haresources mean for it. They have started when it starts. */
+
 import type { Resource } from '../../common/types.ts'
+import { typeOf } from '../../common/types.ts'
 import type { BindContext } from '../base/agent.ts'
 import { isProblem } from '../base/results.ts'
+import { comesWithDrbd, isDrbd } from '../drbd/devices.ts'
 import { isBelow } from './mountinfo.ts'
 import { type MountSpec, nameOf, parseMountSpec } from './mountSpec.ts'
 
@@ -10,9 +13,6 @@ export function resourcesBefore({ line, resource }: BindContext): readonly Resou
   const at = line?.findIndex(({ name }) => name === resource) ?? -1
   return at < 0 ? undefined : line!.slice(0, at).filter(({ address }) => !address)
 }
-
-/** The name of the agent, without `ocf::PROVIDER:`. */
-export const typeOf = ({ agent, args }: Resource): string => (agent === 'ocf' ? (args[0]?.split(':')[1] ?? '') : agent)
 
 /** What a resource mounts, with Tandem's agent or with that of ClusterLabs; undefined: it is no file system. */
 export function mountOf(resource: Resource): MountSpec | undefined {
@@ -29,13 +29,8 @@ export const appearsWith = (resources: readonly Resource[], path: string): boole
 
 export const isWithin = (path: string, directory: string): boolean => path === directory || isBelow(path, directory)
 
-const isDrbd = (resource: Resource): boolean => /^drbd(disk)?$/.test(typeOf(resource))
-
-/** DRBD makes its own devices, and udev then makes links and activates the logical volumes on them. */
-const comesWithDrbd = /^(\w+=|\/dev\/drbd|\/dev\/[^/]+\/)/
-
 /** The resources that might make the device appear. Any script, unit or OCF agent might. */
 export const providersOf = ({ source }: MountSpec, resources: readonly Resource[]): readonly Resource[] =>
   resources.filter(resource =>
-    isDrbd(resource) ? comesWithDrbd.test(nameOf(source)) : !['Filesystem', 'keep'].includes(typeOf(resource)),
+    isDrbd(typeOf(resource)) ? comesWithDrbd(nameOf(source)) : !['Filesystem', 'keep'].includes(typeOf(resource)),
   )

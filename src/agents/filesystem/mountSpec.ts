@@ -1,6 +1,8 @@
 /** The arguments of Filesystem in haresources: what to mount, and where. */
+
+import { unescapeOctal } from '../base/mountPaths.ts'
 import type { ResourceProblem } from '../base/results.ts'
-import { type Mount, unescapeOctal } from './mountinfo.ts'
+import type { Mount } from './mountinfo.ts'
 
 /** What to mount, as written in haresources. */
 type Source =

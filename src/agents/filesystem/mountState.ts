@@ -2,8 +2,9 @@
 
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
+import { unescapeOctal } from '../base/mountPaths.ts'
 import { type PerlRequest, runPerl } from '../base/perl.ts'
-import { isBelow, type Mount, parseMountinfo, topAt, unescapeOctal } from './mountinfo.ts'
+import { isBelow, type Mount, parseMountinfo, topAt } from './mountinfo.ts'
 import { hasBlockDevice, isSubvolume, type MountSpec, nameOf } from './mountSpec.ts'
 
 export interface MountState {

@@ -1,4 +1,5 @@
 /** Reads the kernel's list of mounts, proc_pid_mountinfo(5). Only this list decides what counts as mounted. */
+import { unescapeOctal } from '../base/mountPaths.ts'
 
 export interface Mount {
   readonly id: number
@@ -55,11 +56,6 @@ function parseLine(line: string): Mount | undefined {
     master: group('master'),
     propagateFrom: group('propagate_from'),
   }
-}
-
-/** Decodes escapes such as \040 (a blank). In mountinfo and fstab, a special character is a backslash and three octal digits. */
-export function unescapeOctal(text: string): string {
-  return text.replace(/\\([0-3][0-7]{2})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8)))
 }
 
 /** The mount that is visible at the directory `point`. If several are mounted there, this is the topmost one. */

@@ -1,8 +1,8 @@
 /** Which mount namespace and which systemd unit a process belongs to. */
 import { shellWord } from '../../common/shellWord.ts'
 import type { Host } from '../base/host.ts'
+import { unescapeOctal } from '../base/mountPaths.ts'
 import { type PerlRequest, runPerl } from '../base/perl.ts'
-import { unescapeOctal } from './mountinfo.ts'
 
 export interface Process {
   readonly pid: number

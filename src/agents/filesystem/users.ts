@@ -3,8 +3,9 @@
  * entry of a hanging process can block.
  */
 import type { Host } from '../base/host.ts'
+import { unescapeOctal } from '../base/mountPaths.ts'
 import { type PerlRequest, runPerl } from '../base/perl.ts'
-import { type Mount, unescapeOctal } from './mountinfo.ts'
+import type { Mount } from './mountinfo.ts'
 
 export interface MountUser {
   readonly pid: number

@@ -27,8 +27,13 @@ export const keep: Agent = {
       'A small folder that is copied to the other nodes whenever it changes. If its node dies, the changes of the last seconds may be lost. Not for databases',
     usage,
     timeouts,
+    holdsData: false, // each node writes its own folder, and the copy that loses is saved
     yieldsToScript: true,
   },
+  movingFolder: args => args[0],
+  inPacemaker: ({ args: [folder] }) => ({
+    problem: `Pacemaker copies no folders, so the group would find old data in ${folder} after a move; put the folder on DRBD`,
+  }),
   bind(args, context) {
     const folder = readFolder(args, context)
     return isProblem(folder) ? folder : bound(folder, timeoutsFor(timeouts, context))

@@ -1,4 +1,5 @@
 /** How Tandem calls the client and the dump program of a database server. */
+import { notInstalled } from '../../system/installAdvice.ts'
 import type { DatabaseState } from './databaseState.ts'
 import type { HostPort, MysqlSettings } from './settings.ts'
 import { statementsFor } from './statements.ts'
@@ -26,3 +27,10 @@ export function accountOptions(
 /** Other users can read the arguments of a process, but not its environment. */
 export const passwordEnvironment = ({ password }: MysqlSettings): Record<string, string> =>
   password === undefined ? {} : { MYSQL_PWD: password }
+
+/** Says that a client program is not installed, and which package has it. */
+export const clientMissing = (program: string): string =>
+  notInstalled(program, {
+    apt: program.startsWith('mariadb') ? 'mariadb-client' : 'default-mysql-client',
+    dnf: 'mariadb',
+  })

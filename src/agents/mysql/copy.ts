@@ -1,9 +1,8 @@
 /** Copies all databases of the primary into the server of this node, with the dump program and the client. */
 
 import type { ChildProcess } from 'node:child_process'
-import { notInstalled } from '../../system/installAdvice.ts'
 import { findProgram, fixedEnvironment, startProcess } from '../../system/program.ts'
-import { accountOptions, passwordEnvironment } from './clientPrograms.ts'
+import { accountOptions, clientMissing, passwordEnvironment } from './clientPrograms.ts'
 import type { DatabaseState } from './databaseState.ts'
 import { type Pair, pause, withDatabaseOf, withOwn } from './pair.ts'
 import type { Session } from './session.ts'
@@ -31,7 +30,7 @@ export function prepareCopy(
   const { programs, dumpOptions } = statementsFor(source.version)
   const [dump, client] = [programs.dump, programs.client].map(names => names.map(findProgram).find(Boolean))
   if (dump === undefined || client === undefined)
-    return { why: notInstalled((dump ? programs.client : programs.dump)[0]!) }
+    return { why: clientMissing((dump ? programs.client : programs.dump)[0]!) }
   return {
     primary,
     dump: { file: dump, args: [...accountOptions(settings, source, settings.addresses.get(from)!), ...dumpOptions] },

@@ -1,10 +1,11 @@
 /** The agent mysqlrole. A database server runs on every node; the agent makes one the primary, and the others replicate from it. */
 
-import { notInstalled } from '../../system/installAdvice.ts'
 import { findProgram } from '../../system/program.ts'
 import { type Agent, type BindContext, type Bound, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { cannot, failed, type Hindrance, isProblem, might, type Seen } from '../base/results.ts'
+import { clientMissing } from './clientPrograms.ts'
+import { optionFileDoubts } from './credentials.ts'
 import { adviceFor, readState } from './databaseState.ts'
 import { demote } from './demote.ts'
 import { memoryFiles } from './memory.ts'
@@ -13,7 +14,7 @@ import { promote } from './promote.ts'
 import { explainDamage, findPrimary, type Situation } from './promotionRule.ts'
 import { accessDenied, tryReplicationLogin, whyPasswordIsTooLong } from './replicationAccount.ts'
 import { DatabaseError } from './session.ts'
-import { keys, type MysqlSettings, readMysqlSettings, usage } from './settings.ts'
+import { keys, type MysqlSettings, readAddresses, readMysqlSettings, usage } from './settings.ts'
 import { statementsFor, unsupported } from './statements.ts'
 import { findSuccessors } from './status.ts'
 import { tend } from './upkeep.ts'
@@ -31,8 +32,30 @@ export const mysqlrole: Agent = {
       'MariaDB or MySQL servers that run on all nodes and replicate; Tandem makes one of them the primary, which accepts writes',
     usage,
     timeouts,
+    holdsData: true,
     keys,
     movesData: true,
+  },
+  doubtsAbout: optionFileDoubts,
+  compared: { accounts: ['mysql'], packages: ['mariadb-server', 'mysql-server'] },
+  inPacemaker({ args: [name = 'database'] }, { group, operations: { own } }) {
+    const addresses = readAddresses(String(own.get('databases') ?? ''))
+    if (isProblem(addresses)) return addresses
+    const parameters = {
+      node_list: group.homes.join(' '),
+      binary: '/usr/bin/mariadbd-safe',
+      config: '/etc/mysql/my.cnf',
+      pid: '/run/mysqld/mysqld.pid',
+      socket: String(own.get('socket')),
+      replication_user: String(own.get('replication_user')),
+      replication_passwd: '',
+      replication_port: [...addresses.found.values()][0]?.port,
+    }
+    const account = own.has('credentials') ? `the account in ${own.get('credentials')}` : 'the replication account'
+    return {
+      parts: [{ name: `mariadb-${name}`, provider: 'heartbeat', type: 'mariadb', parameters, isPromotable: true }],
+      note: `This agent starts MariaDB itself, so disable mariadb.service; for MySQL take ocf:heartbeat:mysql. Write the name and the password of ${account} below. The agent reaches the databases by the names of the nodes, and has nothing like max_lag and semi_sync_timeout.`,
+    }
   },
   bind(args, context) {
     const { operations } = context
@@ -149,6 +172,6 @@ function checkPrograms(version: string): Hindrance[] {
   const { client, binlog, dump } = statementsFor(version).programs
   const missing = [client, binlog, dump].filter(names => !names.some(name => findProgram(name) !== undefined))
   return missing.map(([name = '']) =>
-    might(`Tandem may need ${name} to promote or rebuild a replica: ${notInstalled(name)}`),
+    might(`Tandem may need ${name} to promote or rebuild a replica: ${clientMissing(name)}`),
   )
 }

@@ -1,12 +1,13 @@
 /** The agent that delays the start of a group until a database on other servers accepts writes. */
 import { exactSeconds } from '../../common/duration.ts'
+
 import { type AgentKey, usualOperations } from '../../config/operations.ts'
 import { type Agent, type BindContext, type Bound, type DataReport, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { cannot, done, failed, type Hindrance, isProblem, might, type ResourceProblem } from '../base/results.ts'
-import { type Credentials, credentialsKey, readCredentials } from './credentials.ts'
+import { type Credentials, credentialsKey, optionFileDoubts, readCredentials } from './credentials.ts'
 import { meansReadOnly } from './databaseState.ts'
-import { DatabaseError } from './session.ts'
+import { DatabaseError, databaseClient } from './session.ts'
 
 const usage = 'mysqlwait::ADDRESS[:PORT]'
 
@@ -49,8 +50,14 @@ export const mysqlwait: Agent = {
       'The resources after this one start only when the MariaDB or MySQL server at the given address accepts writes',
     usage,
     timeouts,
+    holdsData: false,
     keys,
   },
+  doubtsAbout: optionFileDoubts,
+  inPacemaker: () => ({
+    problem:
+      'Pacemaker does not wait for a database of another cluster; let the application retry, or join both clusters and add an order constraint',
+  }),
   bind(args, context) {
     const database = readDatabase(args, context)
     return isProblem(database) ? database : bound(database, context)
@@ -137,10 +144,10 @@ function fixOf({ user, accountPlace }: Database, errno: number): string | undefi
 }
 
 /** Asks the database whether it accepts writes. A failed connection or query is returned as `notReady`, not thrown. */
-async function ask({ openDatabase }: Pick<Host, 'openDatabase'>, database: Database): Promise<Answer> {
+async function ask({ use }: Pick<Host, 'use'>, database: Database): Promise<Answer> {
   const { place, host, port, user, password, tls, answerWithinMs } = database
   try {
-    const session = await openDatabase({ host, port, user, password, tls }, answerWithinMs)
+    const session = await use(databaseClient)({ host, port, user, password, tls }, answerWithinMs)
     try {
       const rows = await session.query("SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only', 'super_read_only')")
       if (rows.length === 0) return { notReady: `the database at ${place} does not tell whether it is read-only` }

@@ -1,13 +1,16 @@
 /** Access to the databases of one mysqlrole resource: this node's own one and those of the other nodes. */
+
 import type { Host } from '../base/host.ts'
 import { type DatabaseState, readState } from './databaseState.ts'
 import type { MemoryFiles } from './memory.ts'
 import type { OthersSeen, Situation } from './promotionRule.ts'
-import { type DatabaseAddress, DatabaseError, type Session } from './session.ts'
+import { type DatabaseAddress, DatabaseError, databaseClient, type OpenDatabase, type Session } from './session.ts'
 import type { MysqlSettings } from './settings.ts'
 import type { Statement } from './statements.ts'
 
-export type PairHost = Pick<Host, 'clock' | 'run' | 'openDatabase' | 'livedUntilMs' | 'lasting' | 'sinceBoot' | 'note'>
+export type PairHost = Pick<Host, 'clock' | 'run' | 'livedUntilMs' | 'lasting' | 'sinceBoot' | 'note'> & {
+  use(tool: typeof databaseClient): OpenDatabase
+}
 
 export interface Pair {
   readonly host: PairHost
@@ -35,7 +38,7 @@ async function withSession<T>(
   work: (session: Session) => Promise<T>,
 ): Promise<T> {
   const { user, password, tls, answerWithinMs } = settings
-  const session = await host.openDatabase({ ...address, user, password, tls }, answerWithinMs)
+  const session = await host.use(databaseClient)({ ...address, user, password, tls }, answerWithinMs)
   try {
     return await work(session)
   } finally {

@@ -1,7 +1,8 @@
 /** How a replica logs in to its source, and whether that can work. */
+
 import type { DatabaseState } from './databaseState.ts'
 import type { Pair } from './pair.ts'
-import { DatabaseError } from './session.ts'
+import { DatabaseError, databaseClient } from './session.ts'
 import type { MysqlSettings } from './settings.ts'
 import { isAtLeast, type SourceAddress, statementsFor } from './statements.ts'
 
@@ -35,7 +36,7 @@ export async function tryReplicationLogin(
 ): Promise<string | undefined> {
   const { replicationUser: user, replicationPassword: password, tls, addresses, answerWithinMs } = settings
   try {
-    const session = await host.openDatabase({ user, password, tls, ...addresses.get(primary)! }, answerWithinMs)
+    const session = await host.use(databaseClient)({ user, password, tls, ...addresses.get(primary)! }, answerWithinMs)
     session.close()
     return undefined
   } catch (error) {

@@ -196,3 +196,6 @@ function toDatabaseError(
     return new DatabaseError('error', `the database at ${place} answers, but the login fails: ${message}`)
   return new DatabaseError('silent', `no connection to the database at ${place}: ${message}`, errno)
 }
+
+/** For `Host.use`. */
+export const databaseClient = (): OpenDatabase => openDatabase

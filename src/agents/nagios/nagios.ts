@@ -42,9 +42,34 @@ export const nagios: Agent = {
       'Nagios 4, Naemon or Icinga 1: Tandem checks the configuration before a start and whether the daemon answers, and waits for its notifications before a stop',
     usage,
     timeouts: usualTimeouts,
+    holdsData: false,
     aliases: ['naemon', 'icinga'],
     yieldsToScript: true,
   },
+  compared: {
+    accounts: ['nagios', 'naemon', 'icinga', 'shinken', 'opsview', 'mon', 'nagcmd'],
+    packages: [
+      'nagios4-core',
+      'naemon-core',
+      'icinga-core',
+      'mon',
+      'opsview',
+      'monitoring-plugins',
+      'monitoring-plugins-basic',
+    ],
+    rpmPackages: ['nagios', 'nagios-plugins'],
+  },
+  service: {
+    usual: { nagios4: 'nagios', nagios: 'nagios', naemon: 'naemon' },
+    unitOf(agent, [unit], installer, has) {
+      if (unit !== undefined) return unit.replace(/\.service$/, '')
+      return agent === 'nagios' && !has('nagios') && installer !== 'dnf' ? 'nagios4' : agent
+    },
+  },
+  inPacemaker: ({ agent, args: [unit, config] }, { files }) => ({
+    parts: [{ unit: unitOf({ name: agent, unit, config }, files) }],
+    note: 'Pacemaker checks only the unit. It does not notice a hanging core, and does not wait for notifications before a stop.',
+  }),
   bind(args, context) {
     const [word, config, ...more] = args
     if (more.length > 0) return { problem: `${context.resource} has ${args.length} arguments; write ${usage}` }

@@ -4,7 +4,7 @@ import { request as requestHttp } from 'node:http'
 import { request as requestHttps } from 'node:https'
 import { exactSeconds } from '../../common/duration.ts'
 import type { Agent, BindContext } from '../base/agent.ts'
-import type { AskWeb, Host, WebAnswer } from '../base/host.ts'
+import type { Host, Tool } from '../base/host.ts'
 import { cannot, type Hindrance, isProblem, type ResourceProblem, type Seen } from '../base/results.ts'
 import { systemd, unitName, unitTimeouts } from '../systemd/systemd.ts'
 
@@ -17,6 +17,7 @@ export const webui: Agent = {
     summary: 'A web server: its systemd unit must run, and it must answer a request for the given URL',
     usage,
     timeouts: unitTimeouts,
+    holdsData: false,
     yieldsToScript: true,
     keys: [
       {
@@ -36,6 +37,11 @@ export const webui: Agent = {
       },
     ],
   },
+  compared: { accounts: ['www-data', 'apache', 'nginx'], packages: ['apache2', 'nginx'], rpmPackages: ['httpd'] },
+  inPacemaker: ({ args: [unit = '', ...url] }) => ({
+    parts: [{ unit }],
+    note: `Pacemaker checks only the unit, not whether ${url.join('::')} answers.`,
+  }),
   bind(args, context) {
     const settings = readSettings(args, context)
     if (isProblem(settings)) return settings
@@ -46,7 +52,7 @@ export const webui: Agent = {
       async monitor(host) {
         const seen = await bound.monitor(host)
         if (seen.status !== 'running') return seen
-        return judgeAnswer(await host.askWeb({ url, timeoutMs, certificate }), expected)
+        return judgeAnswer(await host.use(webClient)({ url, timeoutMs, certificate }), expected)
       },
       ready: async host => [...((await bound.ready?.(host)) ?? []), ...(await checkPort(host, context.resource, url))],
     }
@@ -127,6 +133,23 @@ function findListener(output: string): string | undefined {
   const user = /\("([^"]+)",pid=(\d+)/.exec(line[2]!)
   return user === null ? `an unknown program at ${line[1]}` : `${user[1]} (process ${user[2]})`
 }
+
+interface WebRequest {
+  readonly url: URL
+  readonly timeoutMs: number
+  /** Whether the https certificate of the server must be valid. */
+  readonly certificate: boolean
+}
+
+export type WebAnswer =
+  | { readonly status: number; readonly text: string }
+  /** Why the web server gave no complete answer. */
+  | { readonly failure: string }
+
+/** Sends one HTTP request. Never throws. Does not follow redirections. */
+export type AskWeb = (request: WebRequest) => Promise<WebAnswer>
+
+const webClient: Tool<AskWeb> = () => askWeb
 
 /** Only this many bytes of a page are read. */
 const mostBytes = 512 * 1024

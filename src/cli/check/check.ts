@@ -10,7 +10,7 @@ import type { Group, NodeId, Resource, SplitPolicy } from '../../common/types.ts
 import { sayAlert } from '../../config/alerts.ts'
 import type { HostFacts } from '../../config/inputs.ts'
 import { sayOperations, usualOperations } from '../../config/operations.ts'
-import { checkSettings, isOnDrbd, readSettings } from '../../config/readSettings.ts'
+import { checkSettings, readSettings } from '../../config/readSettings.ts'
 import { exitCodeOf, renderProblems } from '../../config/render.ts'
 import { type FenceDevice, isUnfenced, type Settings } from '../../config/settings.ts'
 import { hostFacts, readFiles } from '../../files/readFiles.ts'
@@ -157,8 +157,9 @@ function describeUnfenced(settings: Settings): [string, string][] {
     homes.length > 1 ? resources.filter(isStorage) : [],
   )
   if (storage.length === 0 || !isUnfenced(settings)) return []
-  const drbd = storage.some(isOnDrbd) ? '; to see whether DRBD prevents that, type: tandem check --live' : ''
-  return [['data', `no fencing: if a silent node still runs, two nodes might write to the same data${drbd}`]]
+  const guard = storage.find(({ facts }) => facts?.guard)?.facts?.guard
+  const more = guard ? `; to see whether ${guard} prevents that, type: tandem check --live` : ''
+  return [['data', `no fencing: if a silent node still runs, two nodes might write to the same data${more}`]]
 }
 
 function describeKeys({ send, secrets }: Settings['keys']): string {

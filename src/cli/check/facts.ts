@@ -1,10 +1,13 @@
 /** Collects the facts that `tandem check --live` compares between nodes, such as user IDs and package versions. */
+
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as v from 'valibot'
 import about from '../../../package.json' with { type: 'json' }
+import type { Agent } from '../../agents/base/agent.ts'
 import type { Host } from '../../agents/base/host.ts'
+import { builtins } from '../../agents/builtins.ts'
 import { parseMountSpec } from '../../agents/filesystem/mountSpec.ts'
 import type { NodeId } from '../../common/types.ts'
 import { isPrintable, printable } from '../../common/untrustedText.ts'
@@ -121,41 +124,13 @@ export async function factsBySsh(host: Host, node: NodeId): Promise<PeerFacts | 
   return { facts, by: 'by ssh', skew: { apartMs: facts.atMs - (beforeMs + afterMs) / 2, uncertainMs } }
 }
 
+const compared = (what: keyof NonNullable<Agent['compared']>): readonly string[] =>
+  builtins.flatMap(agent => agent.compared?.[what] ?? [])
+
 /** The users and Unix groups whose IDs are compared between nodes: those of services that often keep files on a shared disk. */
-const accounts = [
-  'nagios',
-  'naemon',
-  'icinga',
-  'shinken',
-  'opsview',
-  'mon',
-  'nagcmd',
-  'www-data',
-  'apache',
-  'nginx',
-  'mysql',
-  'postgres',
-  'redis',
-  'haclient',
-]
-
-const packages = [
-  'tandem',
-  'drbd-utils',
-  'nagios4-core',
-  'naemon-core',
-  'icinga-core',
-  'mon',
-  'opsview',
-  'apache2',
-  'nginx',
-  'mariadb-server',
-  'mysql-server',
-  'monitoring-plugins',
-  'monitoring-plugins-basic',
-]
-
-const rpmPackages = ['httpd', 'nagios', 'nagios-plugins']
+const accounts = [...compared('accounts'), 'postgres', 'redis', 'haclient']
+const packages = ['tandem', ...compared('packages')]
+const rpmPackages = compared('rpmPackages')
 
 /** Makes dpkg-query(1) print the state, name and version of each package. */
 const packageFormat = `${['db:Status-Abbrev', 'Package', 'Version'].map(field => `\${${field}}`).join(' ')}\\n`

@@ -1,5 +1,9 @@
 /** What agents may know about the cluster. */
+
 import type { ClusterView } from '../../agents/base/clusterView.ts'
+import type { CopiesInCluster } from '../../agents/base/copies.ts'
+import type { GroupName, NodeId } from '../../common/types.ts'
+import type { Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/step.ts'
 
 export const clusterView = (state: () => Cluster): ClusterView => ({
@@ -13,3 +17,33 @@ export const clusterView = (state: () => Cluster): ClusterView => ({
     return peer !== undefined && !peer.left && (peer.health === 'up' || peer.health === 'late')
   },
 })
+
+export const copiesInCluster = (self: NodeId, state: () => Cluster, post: (event: Event) => void): CopiesInCluster => ({
+  self,
+  holderAfter: (group, afterMs) => holderAfter(state(), group, afterMs),
+  writesAlone: node => state().members.peers.get(node)?.report?.unreplicated === true,
+  isFenced: node => state().members.peers.get(node)?.fenced !== undefined,
+  setOutdated(group, is) {
+    if (state().outdated.has(group) !== is) post({ type: 'outdated', group, is })
+  },
+})
+
+/**
+ * Finds another node that might have written data of the group after `afterMs`. That is a node that has reported since then that it
+ * runs the group. It can also be the group's owner that seems dead from here, if the witness allows it to continue alone.
+ */
+function holderAfter({ config, members, groups }: Cluster, group: GroupName, afterMs: number): NodeId | undefined {
+  const { run, assignment } = groups.get(group)!
+  if (run.live > 0) return undefined
+  const witness = config.witness && members.peers.get(config.witness)
+  const owner = members.peers.get(assignment.owner)
+  // Skip an owner that this node has never heard (`gen` is 0): it might have replicated all its data before it died.
+  if (witness && owner?.health === 'dead' && owner.gen > 0 && witness.report?.exempt?.includes(owner.node))
+    return owner.node
+  for (const { node, health, sick, report } of members.peers.values()) {
+    const trace = members.traces.get(node)!
+    if (health !== 'up' || sick || trace.saidAtMs <= afterMs) continue
+    if (report?.claims.get(group)?.state === 'running') return node
+  }
+  return undefined
+}

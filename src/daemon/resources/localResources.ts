@@ -1,9 +1,11 @@
 /** Starts, stops and checks the resources of this node, each through its agent (the code that handles that kind of resource). */
+
 import type { AddressReport } from '../../agents/address/keeperState.ts'
 import type { Bound, DataReport, GroupPresence, LastStop, NoAgent, ResourceTrouble } from '../../agents/base/agent.ts'
+import { type Copies, joinCopies } from '../../agents/base/copies.ts'
 import type { Host } from '../../agents/base/host.ts'
 import { failed, type Hindrance, might, type Seen } from '../../agents/base/results.ts'
-import { type DrbdCopies, drbdCopies } from '../../agents/drbd/copies.ts'
+import { builtins } from '../../agents/builtins.ts'
 import { createHost, type HostOptions } from '../../agents/host.ts'
 import { performJob } from '../../agents/perform.ts'
 import { bindContext } from '../../agents/resolve.ts'
@@ -45,8 +47,8 @@ export interface LocalResources {
   /** Seconds until the kernel removes this service address unless it is renewed; undefined: it is not here, or does not expire. */
   leaseS(resource: string): number | undefined
   lowestLeaseS(): number | undefined
-  /** This node's copies of the DRBD devices that the resources use. */
-  readonly copies: DrbdCopies
+  /** This node's copies of the replicated devices that the resources use. */
+  readonly copies: Copies
   /** How to stop the resources of a group without tandemd, the last one first. Resources without an agent are left out. */
   lastStops(group: GroupName): readonly LastStop[]
   /** Whether this host has too little disk space or memory to take over more groups. */
@@ -147,7 +149,7 @@ export function openLocalResources(
     return outcome
   }
 
-  const copies = drbdCopies(bounds, host, settings.groups)
+  const copies = joinCopies(builtins.flatMap(agent => agent.copies?.(bounds, host, settings.groups) ?? []))
   const mayRunHere = settings.groups.filter(isHome).flatMap(({ name }) => bounds.get(name)!)
   const ends = [prepareAll(mayRunHere, host), ...mayRunHere.flatMap(bound => bound.serve?.(host) ?? [])]
 

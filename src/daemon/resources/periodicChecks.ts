@@ -4,7 +4,6 @@
  */
 
 import type { DataReport, GroupPresence } from '../../agents/base/agent.ts'
-import { watchCopies } from '../../agents/drbd/copies.ts'
 import type { GroupName, NodeFlag } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
@@ -14,6 +13,7 @@ import type { StatusProblem } from '../../protocol/status.ts'
 import { type Clock, monotonicClock, nowMs } from '../../system/clock.ts'
 import type { HeartbeatClient } from '../heartbeat/heartbeatClient.ts'
 import { noPeerHeard } from '../status/hearing.ts'
+import { copiesInCluster } from './clusterView.ts'
 import type { LocalResources, ReportingResource } from './localResources.ts'
 import { startMonitors } from './monitors.ts'
 import { type ReadinessChecks, startReadinessChecks, startShortageChecks } from './readiness.ts'
@@ -40,7 +40,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
   const { copies, monitor, follow, ready, isUnit } = resources
   const shared = { clock: monotonicClock, state, say }
   /**
-   * The latest warnings (flags) of the disk and memory check, and of the DRBD check. Both are kept here, because each `flags` event
+   * The latest warnings (flags) of the disk and memory check, and of the check of the copies. Both are kept here, because each `flags` event
    * must contain all warnings: it replaces the earlier ones.
    */
   let short: readonly NodeFlag[] = []
@@ -58,14 +58,10 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
   const ends = [
     startMonitors({ ...shared, groups, operations, monitor, follow, isUnit, onCopy, post }),
     readiness.end,
-    watchCopies({
-      ...shared,
-      groups: groups.filter(copies.isReplicated),
-      copies: copies.of,
-      outdate: copies.outdate,
-      resume: copies.resume,
-      quorumOf: copies.quorumOf,
-      post,
+    copies.watch({
+      clock: monotonicClock,
+      cluster: copiesInCluster(settings.self, state, post),
+      say,
       unreplicated(is) {
         if (is === isUnreplicated) return
         isUnreplicated = is

@@ -53,8 +53,9 @@ export interface Surroundings extends GroupSurroundings {
   /** What the last rehearsal of a take-over has found on this node. */
   readonly rehearsed?: Verdict | undefined
   readonly lowestLeaseS: number | undefined
-  readonly drbd?: Status['drbd']
-  readonly drbdProblems?: readonly StatusProblem[]
+  /** The fields that describe this node's copies of replicated devices. */
+  readonly copies?: Partial<Status>
+  readonly agentProblems?: readonly StatusProblem[]
   /** Other problems, for example in the configuration files, or reasons why a group could not start here. Listed last. */
   readonly standing: readonly StatusProblem[]
   /** Why the last write to the state folder failed. */
@@ -82,7 +83,7 @@ export function statusOf(c: Cluster, around: Surroundings): Status {
     ...liveProblems(c, around),
     ...cutProblems(hearing),
     ...rehearsalProblems(c, around.rehearsed),
-    ...(around.drbdProblems ?? []),
+    ...(around.agentProblems ?? []),
     ...dataProblems(around),
     ...around.standing,
   ].map(one => (around.shortNames ? { ...one, text: withShortNames(one.text, around.shortNames) } : one))
@@ -115,7 +116,7 @@ export function statusOf(c: Cluster, around: Surroundings): Status {
     ...(suspended && { suspended }),
     pings: pingStatus(c, around.nowMs),
     ...(hearing && { hearing }),
-    ...(around.drbd && around.drbd.length > 0 && { drbd: around.drbd }),
+    ...around.copies,
     beat: around.beat,
     lease: {
       seconds: leaseSeconds(c.config.timing),

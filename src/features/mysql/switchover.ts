@@ -8,7 +8,7 @@ import { hasReached, subtract } from '../../agents/mysql/gtids.ts'
 import { memoryFiles } from '../../agents/mysql/memory.ts'
 import { type Pair, type PairHost, withDatabaseOf } from '../../agents/mysql/pair.ts'
 import { decidePromotion, errantIn } from '../../agents/mysql/promotionRule.ts'
-import { DatabaseError, openDatabase } from '../../agents/mysql/session.ts'
+import { DatabaseError } from '../../agents/mysql/session.ts'
 import { readMysqlSettings } from '../../agents/mysql/settings.ts'
 import { orderCommand } from '../../cli/frame/client.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
@@ -234,7 +234,7 @@ function hostOf({ runDir, stateDir }: Folders, terminal: Terminal): PairHost {
   return {
     clock: monotonicClock,
     run: runner(logs, monotonicClock),
-    openDatabase,
+    use: tool => tool(),
     livedUntilMs: () => undefined,
     lasting: textFiles(join(stateDir, 'agents')),
     sinceBoot: textFiles(logs),

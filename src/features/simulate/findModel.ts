@@ -1,5 +1,5 @@
 /** Finds the model that `tandem simulate` uses: the settings of the files, with the state and the times of the daemon if it runs. */
-import { builtin } from '../../agents/builtins.ts'
+import { agentFacts } from '../../agents/builtins.ts'
 import { ask } from '../../cli/frame/client.ts'
 import { exit } from '../../common/exitCodes.ts'
 import type { Duration, Model } from '../../common/model.ts'
@@ -58,7 +58,7 @@ export async function findModel(options: ModelOptions, color: boolean): Promise<
   const host = {
     nodeName: node ?? firstNodeOf(all.haCf.text ?? ''),
     hasScript: () => undefined,
-    agentKeys: (agent: string) => builtin(agent)?.meta.keys ?? [],
+    ...agentFacts,
   }
   const { settings, problems } = readSettings(files, host, keysAsBefore)
   const errors = problems.filter(({ level }) => level === 'error')

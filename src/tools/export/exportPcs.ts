@@ -1,6 +1,7 @@
 /** Reads the configuration files for `tandem export pcs`, and prints the script. */
+
 import { resolve } from 'node:path'
-import { builtin } from '../../agents/builtins.ts'
+import { agentFacts } from '../../agents/builtins.ts'
 import { exit } from '../../common/exitCodes.ts'
 import type { ConfigFiles, SourceFile } from '../../config/inputs.ts'
 import { wordsByLine } from '../../config/lines.ts'
@@ -51,7 +52,7 @@ function readAnywhere({ haCf, haResources, authKeys, agentsIni }: ConfigFiles): 
   const host = {
     nodeName: node?.text ?? '',
     hasScript: () => undefined,
-    agentKeys: (agent: string) => builtin(agent)?.meta.keys ?? [],
+    ...agentFacts,
   }
   return readSettings(files, host, keysAsBefore)
 }

@@ -1,5 +1,6 @@
 /** The configuration files that `tandem setup` writes. Does no I/O. */
 
+import { agentFacts } from '../../agents/builtins.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { usualKeyFile } from '../../config/fencePrograms.ts'
 import { readSettings } from '../../config/readSettings.ts'
@@ -51,7 +52,7 @@ export function mistakesIn(files: readonly NewFile[], nodeName: string): Problem
     authKeys: source(2),
     agentsIni: { name: `${configDir}/agents.ini`, text: undefined },
   }
-  const errors = readSettings(sources, { nodeName, hasScript: () => true }).problems.filter(
+  const errors = readSettings(sources, { nodeName, hasScript: () => true, ...agentFacts }).problems.filter(
     one => one.level === 'error',
   )
   if (errors.length === 0) return undefined

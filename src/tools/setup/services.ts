@@ -1,5 +1,5 @@
 /** The services of the new group: whether each machine has them, and whether it starts them at boot. */
-import { builtin } from '../../agents/builtins.ts'
+import { builtin, builtins } from '../../agents/builtins.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { ownNameOf, packageOfService } from '../../common/packages.ts'
 import { listed } from '../../common/words.ts'
@@ -26,25 +26,17 @@ export async function findInstalled({ remote }: Machine): Promise<Installed> {
   }
 }
 
+/** The usual units that a built-in agent runs, each with its word in haresources. */
+const ofAgents = new Map(builtins.flatMap(({ service }) => Object.entries(service?.usual ?? {})))
+
 /** Services that a pair is often built for, in the order of their start. Databases are missing: their data need more than this. */
-const usualServices = [
-  'named',
-  'squid',
-  'haproxy',
-  'nginx',
-  'apache2',
-  'httpd',
-  'nagios4',
-  'nagios',
-  'naemon',
-  'icinga2',
-]
+const usualServices = ['named', 'squid', 'haproxy', 'nginx', 'apache2', 'httpd', ...ofAgents.keys(), 'icinga2']
 
 /** The default answer: the usual services that this host starts at boot. */
 export const suggestServices = ({ units }: Installed): string =>
   usualServices
     .filter(unit => units.get(unit) === 'enabled')
-    .map(unit => (unit === 'nagios4' ? 'nagios' : unit))
+    .map(unit => ofAgents.get(unit) ?? unit)
     .join(' ') || 'none'
 
 export interface Services {
@@ -57,12 +49,12 @@ export interface Services {
 
 /** The unit that a word of haresources starts; undefined for other resources, which `tandem check` judges. */
 function unitOf(word: string, { units, scripts }: Installed, { installer }: Machine): string | undefined {
-  const [agent = '', first] = word.split('::')
+  const [agent = '', ...args] = word.split('::')
   if (scripts.includes(agent)) return undefined
-  const isNagios = builtin(agent)?.meta.name === 'nagios'
-  if (first !== undefined) return agent === 'systemd' || isNagios ? first.replace(/\.service$/, '') : undefined
-  if (agent === 'nagios' && !units.has('nagios') && installer !== 'dnf') return 'nagios4'
-  return isNagios || builtin(agent) === undefined ? agent.replace(/\.service$/, '') : undefined
+  const ours = builtin(agent)
+  if (ours) return ours.service?.unitOf(agent, args, installer, unit => units.has(unit))
+  const unit = args.length === 0 ? agent : agent === 'systemd' ? args[0] : undefined
+  return unit?.replace(/\.service$/, '')
 }
 
 /** Reads the names of services, or `none`. Returns the problem if a machine lacks one and its package is unknown. */

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { drbd as agent } from '../../../src/agents/drbd/drbd.ts'
-import { bindDrbd, context, type FakeDrbd, fakeHost, whyOf } from './fakeDrbd.ts'
+import { drbdEvents } from '../../../src/agents/drbd/events.ts'
+import { bindDrbd, context, type FakeDrbd, fakeHost, whyOf, withEvents } from './fakeDrbd.ts'
 
 const held = { code: 11, output: '0: State change failed: (-12) Device is held open by someone\n' }
 
@@ -233,10 +234,10 @@ describe('ready, on a node where the group does not run', () => {
   })
   test('reports a split brain', async () => {
     const { host, runs, finish } = fakeHost({ followed: { connection: 'StandAlone' } })
-    const states = host.drbd.states()
+    const states = host.use(drbdEvents).states()
     const split = new Map([...states].map(([name, state]) => [name, { ...state, splitBrain: true }]))
-    const drbd = { ...host.drbd, following: true, states: () => split }
-    const [first] = await finish(bindDrbd().ready!({ ...host, drbd }))
+    const drbd = { ...host.use(drbdEvents), following: true, states: () => split }
+    const [first] = await finish(bindDrbd().ready!(withEvents(host, drbd)))
     expect(first).toMatchObject({ level: 'error', text: expect.stringContaining('r0 has a split brain') })
     expect(runs).toEqual([])
   })
@@ -265,7 +266,7 @@ describe('ready, on a node where the group does not run', () => {
   })
   test('runs drbdsetup once where events are not followed', async () => {
     const { host, drbd, runs, finish } = fakeHost({ disk: 'Outdated', connection: 'Connecting' })
-    const blind = { ...host, drbd: { ...host.drbd, following: false } }
+    const blind = withEvents(host, { ...host.use(drbdEvents), following: false })
     expect(await finish(bindDrbd().ready!(blind))).toMatchObject([{ level: 'error' }])
     expect(runs).toEqual(['drbdsetup events2 --now r0'])
     drbd.answers.set('drbdsetup events2', () => 'hangs')
@@ -292,7 +293,7 @@ describe('outdate', () => {
   const outdated = async (more: Partial<FakeDrbd>, does: (drbd: FakeDrbd) => number) => {
     const { host, drbd, finish } = fakeHost({ connection: 'Connecting', ...more })
     drbd.answers.set('drbdadm outdate', () => ({ code: does(drbd), output: '' }))
-    return whyOf(await finish(bindDrbd().outdate!(host, 'r0')))
+    return whyOf(await finish(bindDrbd().outdate(host, 'r0')))
   }
   test('succeeds by the state of the disk, not by the exit code', async () => {
     expect(
@@ -310,7 +311,7 @@ describe('outdate', () => {
       const { host, drbd, finish } = fakeHost({ isUp: false })
       drbd.answers.set('drbdadm outdate', () => ({ code: 0, output: '' }))
       drbd.answers.set('drbdadm dstate', () => ({ code, output }))
-      return whyOf(await finish(bindDrbd().outdate!(host, 'r0')))
+      return whyOf(await finish(bindDrbd().outdate(host, 'r0')))
     }
     expect(await outdateDown(0, 'Outdated/DUnknown\n')).toBe('it succeeded')
     expect(await outdateDown(0, 'Consistent\n')).toBe('drbdadm outdate r0 reported no error, but r0 is Consistent')

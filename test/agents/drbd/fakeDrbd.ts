@@ -1,9 +1,11 @@
 /** A host with a simulated DRBD resource r0, with the exit codes and messages of the real tools. */
 
-import type { BindContext, Bound } from '../../../src/agents/base/agent.ts'
+import type { BindContext } from '../../../src/agents/base/agent.ts'
 import type { Host } from '../../../src/agents/base/host.ts'
 import { isProblem } from '../../../src/agents/base/results.ts'
+import type { DrbdBound } from '../../../src/agents/drbd/copies.ts'
 import { drbd as agent } from '../../../src/agents/drbd/drbd.ts'
+import type { DrbdFollower } from '../../../src/agents/drbd/events.ts'
 import { absorbLine, type DrbdStates } from '../../../src/agents/drbd/state.ts'
 import type { Outcome } from '../../../src/common/types.ts'
 import type { End, Ran } from '../../../src/system/ran.ts'
@@ -66,22 +68,23 @@ export function fakeHost(more: Partial<FakeDrbd> = {}): FakeHost {
     answers: new Map(),
     ...more,
   }
+  const events = {
+    states() {
+      let states: DrbdStates = new Map()
+      const text = drbd.followed === undefined ? '' : snapshot({ ...drbd, ...drbd.followed })
+      for (const line of text.split('\n')) states = absorbLine(states, line)[0]
+      return states
+    },
+    following: true,
+    follow(_name: string, call: (name: string) => void) {
+      followers.add(call)
+      return () => followers.delete(call)
+    },
+    close: () => {},
+  }
   const host = {
     clock,
-    drbd: {
-      states() {
-        let states: DrbdStates = new Map()
-        const text = drbd.followed === undefined ? '' : snapshot({ ...drbd, ...drbd.followed })
-        for (const line of text.split('\n')) states = absorbLine(states, line)[0]
-        return states
-      },
-      following: true,
-      follow(_name: string, call: (name: string) => void) {
-        followers.add(call)
-        return () => followers.delete(call)
-      },
-      close: () => {},
-    },
+    use: () => events,
     exists: (path: string) => path !== '/proc/drbd' || drbd.loaded,
     read: (path: string) => (path === '/proc/drbd' ? `version: ${drbd.version}.0\n` : undefined),
     note: (text: string) => notes.push(text),
@@ -189,10 +192,12 @@ export const context: BindContext = {
   directives: new Map(),
 }
 
-export function bindDrbd(args: readonly string[] = ['r0'], more: Partial<BindContext> = {}): Bound {
+export function bindDrbd(args: readonly string[] = ['r0'], more: Partial<BindContext> = {}): DrbdBound {
   const bound = agent.bind(args, { ...context, ...more })
   if (isProblem(bound)) throw new Error(bound.problem)
-  return bound
+  return bound as DrbdBound
 }
 
 export const whyOf = (outcome: Outcome): string => (outcome.ok ? 'it succeeded' : outcome.why)
+
+export const withEvents = (host: Host, events: DrbdFollower): Host => ({ ...host, use: () => events as never })

@@ -2,11 +2,13 @@
  * Samples for DRBD 9, whose module does not run in the tests. The events follow `user/v9/drbdsetup_events2.c` of drbd-utils, the
  * refusals `drbdsetup.c`. Configurations go through the real drbdadm.
  */
+
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
+import { drbdEvents } from '../../../src/agents/drbd/events.ts'
 import { absorbLine, type DrbdState, type DrbdStates } from '../../../src/agents/drbd/state.ts'
 import { findProgram } from '../../../src/system/program.ts'
 import { type FakeHost, fakeHost } from './fakeDrbd.ts'
@@ -73,7 +75,7 @@ export function nineHost(sample: Sample): FakeHost & { readonly shown: { now: Sa
   const fake = fakeHost({ version: 9 })
   const shown = { now: sample }
   fake.drbd.answers.set('drbdsetup events2', () => ({ code: 0, output: events(shown.now) }))
-  fake.host.drbd.states = () => statesAfter(events(shown.now))
+  fake.host.use(drbdEvents).states = () => statesAfter(events(shown.now))
   return { ...fake, shown }
 }
 

@@ -1,12 +1,7 @@
 import { fc, test as property } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
-import {
-  deepestFirst,
-  hiderOf,
-  parseMountinfo,
-  topAt,
-  unescapeOctal,
-} from '../../../src/agents/filesystem/mountinfo.ts'
+import { unescapeOctal } from '../../../src/agents/base/mountPaths.ts'
+import { deepestFirst, hiderOf, parseMountinfo, topAt } from '../../../src/agents/filesystem/mountinfo.ts'
 
 /** `id parent device point`, root / and tmpfs. */
 const tree = (...lines: readonly string[]) =>

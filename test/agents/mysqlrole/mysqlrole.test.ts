@@ -100,7 +100,7 @@ const notes: string[] = []
 const newHost = (): Host =>
   ({
     clock: monotonicClock,
-    openDatabase,
+    use: () => openDatabase,
     livedUntilMs: () => undefined,
     cutOff: () => new AbortController().signal,
     lasting: memoryOnly(),

@@ -26,6 +26,7 @@ const host = {
   agentKeys: agentKeys!,
   settingsProblem: settingsProblem!,
   doubtsAbout: doubtsAbout!,
+  factsOf: undefined,
 }
 
 function outcome(content?: string | Buffer) {

@@ -1,0 +1,71 @@
+/**
+ * Local copies of data that something else than Tandem replicates between the nodes. An agent that works with such copies tells the
+ * manager about them through this interface.
+ */
+import type { GroupName, NodeId } from '../../common/types.ts'
+import type { Status, StatusProblem } from '../../protocol/status.ts'
+import type { Clock } from '../../system/clock.ts'
+
+export interface Copies {
+  /** The fields of the status that describe the copies. */
+  status(): Partial<Status>
+  problems(): readonly StatusProblem[]
+  /** Whether `problems` contains a problem of this resource. */
+  isTold(resource: string): boolean
+  /** The state of the copy under a running resource, in a few words. */
+  noteOf(resource: string): string | undefined
+  /** Why no other node could start this group if its node died, by the last known state. */
+  lacking(group: GroupName): string | undefined
+  /** Why the group must not move to that node; undefined: it may, or the state is unknown. */
+  whyNoMove(group: GroupName, to: NodeId): string | undefined
+  /** Looks after the copies until the returned function is called. */
+  watch(watcher: CopyWatcher): () => void
+}
+
+export interface CopyWatcher {
+  readonly clock: Clock
+  readonly cluster: CopiesInCluster
+  say(text: string): void
+  /** Called at each check. `is`: this node writes data that reach no other node of their group. */
+  unreplicated(is: boolean): void
+}
+
+/** What the manager knows about the nodes that have the other copies. */
+export interface CopiesInCluster {
+  readonly self: NodeId
+  /** Another node that might have written data of the group after this time. */
+  holderAfter(group: GroupName, afterMs: number): NodeId | undefined
+  /** Whether the node reports that its writes reach no other node. */
+  writesAlone(node: NodeId): boolean
+  isFenced(node: NodeId): boolean
+  /** Tells the manager whether this node's copy of the data of the group is outdated. */
+  setOutdated(group: GroupName, is: boolean): void
+}
+
+/** The copies of several agents as one. */
+export function joinCopies(all: readonly Copies[]): Copies {
+  const first = (ask: (one: Copies) => string | undefined): string | undefined => all.map(ask).find(Boolean)
+  return {
+    status: () => Object.assign({}, ...all.map(one => one.status())),
+    problems: () => all.flatMap(one => one.problems()),
+    isTold: resource => all.some(one => one.isTold(resource)),
+    noteOf: resource => first(one => one.noteOf(resource)),
+    lacking: group => first(one => one.lacking(group)),
+    whyNoMove: (group, to) => first(one => one.whyNoMove(group, to)),
+    watch(watcher) {
+      const isAlone = all.map(() => false)
+      const ends = all.map((one, at) =>
+        one.watch({
+          ...watcher,
+          unreplicated(is) {
+            isAlone[at] = is
+            watcher.unreplicated(isAlone.includes(true))
+          },
+        }),
+      )
+      return () => {
+        for (const end of ends) end()
+      }
+    },
+  }
+}

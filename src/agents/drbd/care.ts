@@ -1,0 +1,180 @@
+/** What Tandem does about this node's DRBD copies: it outdates those that miss writes, and unfreezes those whose peer is off. */
+
+import type { Group, GroupName, NodeId, Outcome } from '../../common/types.ts'
+import type { CopiesInCluster, CopyWatcher } from '../base/copies.ts'
+import { isSameHost } from './config.ts'
+import { votesNeeded } from './quorum.ts'
+import { copiesOn } from './report.ts'
+import {
+  type Connection,
+  connectionsOf,
+  type DrbdState,
+  diskOf,
+  isDisklessPeer,
+  isLinked,
+  isNine,
+  lacksQuorum,
+  lostOf,
+  primaryPeer,
+  reachesAllCopies,
+} from './state.ts'
+
+export interface CopyCareOptions extends CopyWatcher {
+  /** Groups that use DRBD. */
+  readonly groups: readonly Group[]
+  /**
+   * The DRBD resources of a group with their last known state; undefined: the resource is not up here. The list is empty while
+   * the state of DRBD is unknown.
+   */
+  copies(group: GroupName): readonly (readonly [string, DrbdState | undefined])[]
+  /** Marks this node's copy of the DRBD resource `name` as outdated, so that DRBD refuses to make it primary. Never rejects. */
+  outdate(group: GroupName, name: string): Promise<Outcome>
+  /** Lets programs write again to a copy that DRBD has frozen. */
+  resume(name: string): Promise<Outcome>
+  /** The option `quorum` of a resource of DRBD 9; undefined: not known. */
+  quorumOf?(name: string): string | undefined
+}
+
+const lookEveryMs = 500
+/**
+ * If the other node still sends heartbeats this long after DRBD lost the connection, it is alive, and only replication is broken.
+ */
+const afterMs = 1_000
+/** If a copy could not be marked as outdated, this node tries again after this time. */
+const retryMs = 10_000
+/**
+ * DRBD freezes writes until its lost peer is fenced. After the fencing, tandemd gives DRBD's fence-peer handler this long to
+ * unfreeze them, and then does it itself.
+ */
+const handlerMs = 5_000
+
+/**
+ * Checks the DRBD copies on this node regularly, and handles two cases. Returns a function that ends the checks.
+ *
+ * 1. Another live node writes data without replicating them to this node. This node marks its own copy as outdated. Otherwise a
+ * later take-over by this node would silently lose those data.
+ *
+ * 2. DRBD has frozen writes until its peer is fenced, but DRBD's fence-peer handler gave up before the fencing succeeded. This node
+ * then unfreezes the writes.
+ */
+export function watchCopies(options: CopyCareOptions): () => void {
+  const { clock, cluster } = options
+  /** Since when each copy has received no new data from the other node. */
+  const since = new Map<string, number>()
+  /** The last attempt to mark each copy as outdated. */
+  const tried = new Map<string, { readonly ok: boolean; readonly atMs: number }>()
+  /** DRBD resources that are down on this node, and that tandemd has marked as outdated in their metadata on disk. */
+  const down = new Set<string>()
+  /** For frozen copies with a fenced peer: when to resume them, and why the last attempt failed. */
+  const frozen = new Map<string, { readonly atMs: number; readonly why: string }>()
+  let ended = false
+
+  async function look(): Promise<void> {
+    const writesAlone = ({ name, homes }: Group): boolean =>
+      options
+        .copies(name)
+        .some(([, state]) => state?.role === 'Primary' && !lacksQuorum(state) && !copiesOn(state, homes).some(isLinked))
+    options.unreplicated(options.groups.some(writesAlone))
+    for (const one of options.groups) {
+      const { name: group } = one
+      const copies = options.copies(group)
+      for (const [name, state] of copies) {
+        await judge(group, name, state)
+        await resume(one, name, state)
+      }
+      const is = copies.some(([name, state]) => (state === undefined ? down.has(name) : diskOf(state) === 'Outdated'))
+      cluster.setOutdated(group, is)
+    }
+    if (!ended) cancel = clock.after(lookEveryMs, look)
+  }
+
+  async function judge(group: GroupName, name: string, state: DrbdState | undefined): Promise<void> {
+    if (state !== undefined && !getsNoUpdates(state)) {
+      for (const forgotten of [since, tried, down]) forgotten.delete(name)
+      return
+    }
+    const sinceMs = since.get(name) ?? clock.nowMs()
+    since.set(name, sinceMs)
+    const holder = cluster.holderAfter(group, sinceMs + afterMs)
+    const last = tried.get(name)
+    if (holder === undefined || last?.ok || (last && clock.nowMs() < last.atMs + retryMs)) return
+    if (state !== undefined && (reaches(state, holder) || mayBeHeir(name, state, holder))) return
+    const outcome = await options.outdate(group, name)
+    tried.set(name, { ok: outcome.ok, atMs: clock.nowMs() })
+    if (outcome.ok && state === undefined) down.add(name)
+    if (last !== undefined && !outcome.ok) return // the failure is in the log already
+    options.say(
+      outcome.ok
+        ? `the DRBD copy of ${name} on this node is marked as outdated, because ${holder} writes new data without replication to this node: this node cannot take over ${group} until the copies are connected; to see what to do, type: tandem status`
+        : `${holder} writes new data of ${name} without replication to this node, but DRBD cannot mark the copy on this node as outdated: ${outcome.why}; connect the two copies, because a take-over by this node would lose the new data`,
+    )
+  }
+
+  /**
+   * If this node has the quorum, the holder has probably lost it and writes nothing, and this copy is needed for the take-over. It
+   * stays usable unless the holder reports that it writes alone. If the holder writes to a third disk, DRBD itself outdates it.
+   */
+  function mayBeHeir(name: string, state: DrbdState, holder: NodeId): boolean {
+    if (!isNine(state) || lacksQuorum(state) || !connectionsOf(state).some(isLinked)) return false
+    const disks = 1 + connectionsOf(state).filter(one => !isDisklessPeer(one)).length
+    const isExclusive = votesNeeded(options.quorumOf?.(name) ?? 'off', disks) > disks / 2
+    return isExclusive && !cluster.writesAlone(holder)
+  }
+
+  async function resume(group: Group, name: string, state: DrbdState | undefined): Promise<void> {
+    // Only if fencing is the sole reason: `resume-io` also ends a freeze for lack of quorum.
+    if (state?.suspended !== 'fencing' || !isPeerFenced(cluster, group, state)) {
+      frozen.delete(name)
+      return
+    }
+    const before = frozen.get(name) ?? { atMs: clock.nowMs() + handlerMs, why: '' }
+    frozen.set(name, before)
+    if (clock.nowMs() < before.atMs) return
+    const outcome = await options.resume(name)
+    const why = outcome.ok ? '' : outcome.why
+    frozen.set(name, { atMs: clock.nowMs() + retryMs, why })
+    const hasNoDisk = lostOf(state).every(isDisklessPeer)
+    if (outcome.ok)
+      options.say(
+        `DRBD had frozen ${name} until its peer was fenced; the peer ${hasNoDisk ? 'has no disk' : 'is off now'}, so programs can write again`,
+      )
+    else if (why !== before.why)
+      options.say(`DRBD keeps ${name} frozen, although its peer ${hasNoDisk ? 'has no disk' : 'is off'}: ${why}`)
+  }
+
+  if (options.groups.length === 0) return () => {}
+  let cancel = clock.after(lookEveryMs, look)
+  return () => {
+    ended = true
+    cancel()
+  }
+}
+
+/**
+ * True if this node's DRBD copy is intact, but may miss the writes of a node that it does not reach. False after a split-brain,
+ * because then only an operator can decide which copy is outdated.
+ */
+const getsNoUpdates = (state: DrbdState): boolean =>
+  !reachesAllCopies(state) &&
+  !primaryPeer(state) &&
+  !state.splitBrain &&
+  state.role !== 'Primary' &&
+  /^(UpToDate|Consistent)$/.test(diskOf(state))
+
+const reaches = (state: DrbdState, node: string): boolean =>
+  connectionsOf(state).some(one => isLinked(one) && isSameHost(one.peer, node))
+
+/**
+ * True if no peer that DRBD has lost can write: it is fenced, has no disk by configuration, or DRBD knows that its copy is of no
+ * use. DRBD 8.4 gives no host name for its only peer, which appears as `peer`.
+ */
+function isPeerFenced(cluster: CopiesInCluster, { homes }: Group, state: DrbdState): boolean {
+  const isFenced = ({ peer }: Connection): boolean => {
+    const nodes = homes.filter(node => node !== cluster.self && (peer === 'peer' || isSameHost(node, peer)))
+    return nodes.length > 0 && nodes.every(cluster.isFenced)
+  }
+  const isStale = ({ volumes }: Connection): boolean =>
+    volumes.size > 0 && [...volumes.values()].every(({ disk }) => disk === 'Outdated' || disk === 'Inconsistent')
+  const isHarmless = (one: Connection): boolean => isDisklessPeer(one) || isFenced(one)
+  return lostOf(state).some(isHarmless) && lostOf(state).every(one => isHarmless(one) || isStale(one))
+}
