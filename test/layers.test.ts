@@ -38,10 +38,6 @@ const layers: readonly Layer[] = [
   { name: 'programs' },
 ]
 
-/** Imports that are being turned round. */
-const pending =
-  /^src\/daemon\/node(Options)?\.ts imports src\/features\/|^src\/agents\/drbd\/copies.ts imports src\/core|^src\/agents\/base\/\w+\.ts imports src\/agents\//
-
 /** Globals that pure parts must not use, because a result would then depend on more than the arguments. */
 const impure = [
   'Date',
@@ -70,7 +66,7 @@ const sources = new Map(
 
 describe('imports point one way', () => {
   for (const [path, source] of sources) {
-    test(path, () => expect(violations(path, source).filter(text => !pending.test(text))).toEqual([]))
+    test(path, () => expect(violations(path, source)).toEqual([]))
   }
 })
 
@@ -199,7 +195,6 @@ function foldersInCircles(files: Sources): readonly string[] {
   const imports = new Map<string, string[]>()
   for (const [path, source] of files) {
     for (const target of importsOf(path, source).filter(to => to.startsWith('src/') && dirname(to) !== dirname(path))) {
-      if (pending.test(`${path} imports ${target}`)) continue
       const [from, to] = [path, target].map(one => `${dirname(one)}/*`.split('/')) as [string[], string[]]
       const depth = from.findIndex((name, at) => name !== to[at]) + 1
       const folderOf = (names: string[]) => names.slice(0, depth).join('/') + (names[depth - 1] === '*' ? '' : '/')
