@@ -63,8 +63,8 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
   }
 
   /**
-   * Returns the path of the init script if an older version of Tandem has started the resource with it; otherwise ''. Those
-   * versions did not record which agent they used, and preferred an init script to a systemd unit of the same name.
+   * Returns the path of the init script if the resource has a start without a record; otherwise ''. Such a start is from before an
+   * upgrade, and is that of the init script, even if a systemd unit has the same name.
    */
   function earlierStarter([counts, ...others]: readonly Bound[]): string {
     const script = counts?.kind === 'systemd' ? others.find(({ kind }) => kind === 'lsb') : undefined
@@ -169,7 +169,7 @@ function recordOf(resource: string, host: Host) {
      */
     write: (agent: string, unsure?: 'unsure'): Promise<void> =>
       host.sinceBoot.write(recordFile, [agent, ...(unsure ? [unsure] : []), ''].join('\n')),
-    /** Whether a log file shows a start since the last boot. Older versions of Tandem left only that file, and no record. */
+    /** Whether a log file shows a start since the last boot. A start from before an upgrade may have only that file, and no record. */
     startedEarlier: (): boolean => host.exists(host.sinceBoot.path(logName(resource, 'start'))),
   }
 }

@@ -78,6 +78,12 @@ describe.each(Object.entries(known))('%s', (word, expected) => {
   })
 })
 
+test('an agent that no list knows holds data if it says so, also in a forecast', () => {
+  const { settings } = read({ haResources: 'alpha own-disk\n' }, { factsOf: () => ({ holdsData: true }) })
+  const model = JSON.parse(JSON.stringify(toModel(settings!)))
+  expect([settings!.groups[0]!, setUp(model).setting.groups[0]!].map(hasData)).toEqual([true, true])
+})
+
 const lines = (describeOne: (settings: Settings) => unknown) =>
   Object.keys(known)
     .map(word => `${word}\n  ${JSON.stringify(describeOne(settingsOf(word)))}\n`)

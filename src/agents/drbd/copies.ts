@@ -10,8 +10,7 @@ import { drbdPackage, explainFailure } from './commands.ts'
 import { drbdEvents, everything } from './events.ts'
 import { readConfig } from './readiness.ts'
 import { type DrbdProblem, problemOf, reportOf, whyNoMove, whyNoTakeOver } from './report.ts'
-import type { DrbdNames } from './state.ts'
-import { type DrbdState, describe, isNine, isUp } from './state.ts'
+import { type DrbdNames, type DrbdState, describe, isNine, isUp } from './state.ts'
 
 /** A resource of the agent `drbddisk`. */
 export interface DrbdBound extends Bound {

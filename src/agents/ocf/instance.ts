@@ -2,9 +2,9 @@
  * The name by which an OCF agent knows a resource: OCF_RESOURCE_INSTANCE. Agents put it into pid files and log tags, so under
  * another name they do not find a resource that runs.
  *
- * The name is the type of the agent and a hash. Earlier releases passed the whole resource, with its parameters: the *long* name.
- * What they have started keeps that name until it is stopped. The long name may show a password, so it is used only if the run
- * folder has traces of such a release. The run folder belongs to one node and one boot, as do the processes of a resource.
+ * The name is the type of the agent and a hash. A resource that runs since before an upgrade may have the *long* name, which is the
+ * whole resource with its parameters, and keeps it until it is stopped. The long name may show a password, so it is used only if the
+ * run folder has traces of such a start. The run folder belongs to one node and one boot, as do the processes of a resource.
  */
 import { createHash } from 'node:crypto'
 import { fileName, logName } from '../../system/logs.ts'
@@ -72,7 +72,7 @@ export function instanceRecord(
 
   const mayBeLong = (isStart = false): boolean => {
     if (has(short)) return false
-    // A start that is on record (startedBy.ts), but not in `short`, is that of an earlier release, even if this one ran before it.
+    // A start that is on record (startedBy.ts), but not in `short`, has the long name, even if this release ran before it.
     const [agent, unsure] = files.read(startedBy)?.split('\n') ?? []
     if (!isStart && agent && (!unsure || hasRun('start'))) return true
     return !has(cleared) && (hasRun('start') || hasRun('monitor'))

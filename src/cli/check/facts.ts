@@ -49,7 +49,7 @@ export const Facts = v.object({
   links: Texts,
   /** Versions of packages. */
   packages: Texts,
-  /** The SHA256 sum of each program that a resource needs, or `missing`, by path. Older versions of tandem do not print it. */
+  /** The SHA256 sum of each program that a resource needs, or `missing`, by path. A node with another release may leave it out. */
   programs: v.optional(Texts),
   /** What needs each program, by path. Only for the resources that run on the node. */
   programUses: v.optional(Texts),
