@@ -1,7 +1,8 @@
 /** Selects the program by the name it was started under: tandem, tandem-drbd-fence, or one of Heartbeat's commands. */
 import { basename } from 'node:path'
 import { clStatus } from '../cli/clStatus.ts'
-import { ask, defaultRunDir, orderCommand } from '../cli/frame/client.ts'
+import { ask, defaultRunDir } from '../cli/frame/client.ts'
+import { orderCommand } from '../cli/orders/sendOrder.ts'
 import { exit } from '../common/exitCodes.ts'
 import { type Order, type Scope, scopes } from '../core/events.ts'
 import { drbdFence } from '../features/drbd/fencePeer.ts'

@@ -1,5 +1,6 @@
-/** The request and the result of `tandem drill`. A result is the schema of `tandem drill --json`; later releases may only add fields. */
+/** The result of `tandem drill`. It is the schema of `tandem drill --json`; later releases may only add fields. */
 import * as v from 'valibot'
+import { list, number, object, type TypeOf, text, time } from './fields.ts'
 
 /**
  * network: this node stops its groups and goes silent, so that another node finds it dead. node: the power switch of another node
@@ -13,24 +14,12 @@ export const longestDrillMs = 600_000
 /** How long the command waits at most for the end of a drill: groups move three times, and a server may boot. */
 export const drillMs = 2 * 3_600_000
 
-export const drillFields = {
-  /** `plan` describes the drill and changes nothing. `abort` ends a running drill early. */
-  step: v.picklist(['plan', 'run', 'abort', 'list']),
-  /** Missing: `network` if this cluster allows it, otherwise `move`. */
-  kind: v.optional(v.picklist(drillKinds)),
-  /** How long the other nodes have to begin the take-over. */
-  maxMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(longestDrillMs))),
-  /** The probe connects to this TCP port of the service addresses. Missing: it pings them. */
-  port: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535))),
-}
-export type DrillRequest = { readonly verb: 'drill' } & v.InferOutput<v.ObjectSchema<typeof drillFields, undefined>>
-
 const Phase = v.object({
   name: v.picklist(['stop', 'fence', 'detect', 'decide', 'start', 'answer']),
   what: v.string(),
   tookS: v.number(),
 })
-export type DrillPhase = v.InferOutput<typeof Phase>
+export type DrillPhase = TypeOf<typeof Phase>
 
 const DrilledGroup = v.object({
   group: v.string(),
@@ -47,26 +36,25 @@ const DrilledGroup = v.object({
   outageS: v.optional(v.number()),
   outageBackS: v.optional(v.number()),
 })
-export type DrilledGroup = v.InferOutput<typeof DrilledGroup>
+export type DrilledGroup = TypeOf<typeof DrilledGroup>
 
 export const DrillRecordSchema = v.object({
-  /** When the drill began, ISO 8601. */
-  time: v.string(),
+  /** When the drill began. */
+  time: time(),
   kind: v.picklist(drillKinds),
   /** The node that ran the drill. */
   node: v.string(),
   /** `interrupted`: an operator or a restart of tandemd ended it, so it proves nothing. */
   result: v.picklist(['passed', 'failed', 'interrupted']),
-  /** Why the drill did not pass. */
-  why: v.optional(v.string()),
-  /** What the drill could not undo, with the commands to type. Missing: the cluster is as before. */
-  left: v.optional(v.string()),
+  why: v.optional(text('Why it did not pass.')),
+  /** Has the commands to type. Missing: the cluster is as before. */
+  left: v.optional(text('What it could not undo.')),
   deadtimeS: v.number(),
   groups: v.array(DrilledGroup),
 })
-export type DrillRecord = v.InferOutput<typeof DrillRecordSchema>
+export type DrillRecord = TypeOf<typeof DrillRecordSchema>
 
-/** The answer to a `DrillRequest`. `text` is the plan, or the reason for a refusal. */
+/** The answer to the request `drill`. `text` is the plan, or the reason for a refusal. */
 export interface DrillAnswer {
   readonly code: number
   readonly text: string
@@ -75,17 +63,15 @@ export interface DrillAnswer {
   readonly drills?: readonly DrillRecord[]
 }
 
-/** The drills that this node has run, for `tandem status`. */
-export interface DrillStatus {
-  readonly last: DrillRecord
-  /** For each group: its newest fail-over in a drill that passed with the present deadtime. */
-  readonly measured: readonly {
-    readonly group: string
-    readonly from: string
-    readonly time: string
-    readonly tookS: number
-  }[]
-}
+export const DrillStatusSchema = object(
+  {
+    last: DrillRecordSchema,
+    /** For each group: its newest fail-over in a drill that passed with the present deadtime. */
+    measured: list(object({ group: text(), from: text(), time: time(), tookS: number() })),
+  },
+  'The last "tandem drill" of this node, and the measured fail-over of each group.',
+)
+type DrillStatus = TypeOf<typeof DrillStatusSchema>
 
 export function drillStatus(drills: readonly DrillRecord[], deadtimeS: number): DrillStatus | undefined {
   const last = drills.at(-1)

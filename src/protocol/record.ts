@@ -7,7 +7,7 @@ import type { Reason } from '../common/reasons.ts'
 import type { Epoch, Job } from '../common/types.ts'
 import type { DecisionSettings, NodeView, Rejected } from '../core/note.ts'
 import type { Level, Line } from '../core/noteText.ts'
-import type { TypeOf } from './typeOf.ts'
+import type { TypeOf } from './fields.ts'
 
 /** A group moves: from now on, another node should run it. */
 export interface MoveRecord {

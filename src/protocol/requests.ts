@@ -6,13 +6,13 @@ import * as v from 'valibot'
 import type { Model } from '../common/model.ts'
 import type { GroupName, NodeId } from '../common/types.ts'
 import { damages, type Order, scopes } from '../core/events.ts'
-import { type DrillAnswer, drillFields, drillMs } from './drill.ts'
+import { type DrillAnswer, drillKinds, drillMs, longestDrillMs } from './drill.ts'
+import { optional, type TypeOf } from './fields.ts'
 import { keptDays } from './gaps.ts'
 import type { Overview } from './overview.ts'
 import { type HistoryRecord, RecordQuerySchema } from './record.ts'
 import type { Status } from './status.ts'
 import type { TimingReport } from './timing.ts'
-import type { TypeOf } from './typeOf.ts'
 import { answerLimitMs } from './update.ts'
 
 /** How long an order waits for the search for holders of file systems. It starts several programs, on a host that may be busy. */
@@ -41,7 +41,6 @@ export interface FileProblem {
   readonly column?: number
 }
 
-const optional = v.exactOptional
 const whole = (most: number) => v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(most))
 const named = <const Verb extends string, Fields extends v.ObjectEntries>(verb: Verb, fields: Fields) =>
   v.object({ verb: v.literal(verb), ...fields })
@@ -145,12 +144,25 @@ const table = [
   ),
   // Switches another node off and on again, as a test. Groups move twice, and a server boots.
   row('fence-prove', { node: v.string() }, { from: 'root', limitMs: () => 3_600_000, answer: shape<Outcome>() }),
-  row('drill', drillFields, {
-    from: 'root',
-    // For a plan, tandemd runs nft and searches for holders.
-    limitMs: ({ step }) => (step === 'run' ? drillMs : 35_000 + holderSearchMs),
-    answer: shape<DrillAnswer>(),
-  }),
+  row(
+    'drill',
+    {
+      // `plan` describes the drill and changes nothing. `abort` ends a running drill early.
+      step: v.picklist(['plan', 'run', 'abort', 'list']),
+      // Missing: `network` if this cluster allows it, otherwise `move`.
+      kind: v.optional(v.picklist(drillKinds)),
+      // How long the other nodes have to begin the take-over.
+      maxMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(longestDrillMs))),
+      // The probe connects to this TCP port of the service addresses. Missing: it pings them.
+      port: v.optional(whole(65_535)),
+    },
+    {
+      from: 'root',
+      // For a plan, tandemd runs nft and searches for holders.
+      limitMs: ({ step }) => (step === 'run' ? drillMs : 35_000 + holderSearchMs),
+      answer: shape<DrillAnswer>(),
+    },
+  ),
   // Uses only the measurements of the last `days`, today included.
   row(
     'timing',
@@ -172,6 +184,7 @@ export type ControlRequest<V extends Verb = Verb> = {
   [One in V]: { readonly verb: One } & TypeOf<Rows[One]['schema']>
 }[V]
 export type AnswerTo<V extends Verb> = Readonly<NonNullable<Rows[V]['answer']>>
+export type DrillRequest = ControlRequest<'drill'>
 export type FenceRequest = ControlRequest<'fence-test' | 'fence-off' | 'fence-prove'>
 
 /** Sends a line about the progress. */

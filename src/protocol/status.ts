@@ -1,247 +1,267 @@
-/** The status of a node, as `tandem status --json` prints it. */
-import type { DrillStatus } from './drill.ts'
-import type { HearingStatus } from './hearingStatus.ts'
-
-export type * from './hearingStatus.ts'
-
-export type NodeState = 'up' | 'late' | 'dead' | 'unseen' | 'sick'
-export type LinkState = 'up' | 'dead' | 'unseen'
 /**
- * `halted`: stopped by an operator; no node starts it until `tandem start`.
- * `stuck`: a resource of the group fails repeatedly, and no other node can run the group. The resources before it keep running.
+ * `tandem status --json`. This schema gives the status its types and its check, and docs/status.schema.json is made from it (see
+ * test/protocol/status.test.ts). Later releases may only add fields.
  */
-export type GroupState =
-  | 'running'
-  | 'starting'
-  | 'stopping'
-  | 'stopped'
-  | 'failed'
-  | 'halted'
-  | 'blocked'
-  | 'stuck'
-  | 'unknown'
-  | 'alone'
-export type ResourceState = 'running' | 'stopped' | 'starting' | 'stopping' | 'unknown' | 'failed'
+import * as v from 'valibot'
+import { DrillStatusSchema } from './drill.ts'
+import { flag, list, number, object, oneOf, onlyTrue, optional, record, type TypeOf, text, time } from './fields.ts'
 
-export interface LinkStatus {
-  readonly name: string
-  readonly state: LinkState
-  readonly received: number
-  readonly lost: number
-  readonly lastS?: number
-  /** The longest time between two heartbeats: in the last hour, and in the last ten seconds or so. */
-  readonly longestGapS: number
-  readonly recentGapS?: number
-}
+const names = (about?: string) => list(text(), about)
 
-export interface NodeStatus {
-  readonly name: string
-  readonly state: NodeState
-  readonly here: boolean
-  /** The node only votes, and runs no groups. */
-  readonly witness?: true
-  /** Why the node is in this state, as text; absent if the node is fine. */
-  readonly why?: string
-  /**
-   * How sure it is that a dead node is down. left: it was shut down. fenced: it was switched off. believed: its groups may be taken
-   * over. doubted: it might be alive. barred: it might be alive, but cannot take over the groups of this node.
-   */
-  readonly death?: 'left' | 'fenced' | 'believed' | 'doubted' | 'barred'
-  readonly standby: boolean
-  readonly leaving: boolean
-  readonly generation?: number
-  readonly silentS?: number
-  readonly managerAgeS?: number
-  readonly realtime?: boolean
-  /** Seconds since this node last tested all power switches (`fence` lines) of the node with success. */
-  readonly fenceTestedS?: number
-  /** The power switches of the node; missing if ha.cf has no `fence` lines. */
-  readonly fence?: FenceStatus
-  readonly links: readonly LinkStatus[]
-}
+const problem = object({
+  level: oneOf(['error', 'warning'], 'An error makes the cluster degraded; a warning does not.'),
+  code: text('The kind of the problem, such as LINK. Programs should use this, because the texts can change.'),
+  text: text(),
+  fix: optional(text('What to do, often with a command.')),
+})
 
-/** What this node knows about the power switches of a node. */
-export interface FenceStatus {
-  /** The `fence` lines of the node, without passwords, and the power state that each switch reported in the last test. */
-  readonly switches: readonly { readonly line: string; readonly says?: 'on' | 'off' | 'unknown' }[]
-  /** How long ago this node last asked these power switches. */
-  readonly askedS?: number
-  /** When this node last switched that node off, and how long it took. Absent if it never did with the present `fence` lines. */
-  readonly proven?: { readonly time: string; readonly tookS: number }
-  readonly problems: readonly StatusProblem[]
-}
+const node = object({
+  name: text(),
+  state: oneOf(
+    ['up', 'late', 'dead', 'unseen', 'sick'],
+    'late, dead: silent for warntime, for deadtime. unseen: not heard yet. sick: heard, but it cannot take over groups.',
+  ),
+  here: flag('This node has written the status.'),
+  witness: optional(onlyTrue('The node only votes, and runs no groups.')),
+  why: optional(text('Why the node is in this state. Absent if it is fine.')),
+  death: optional(
+    oneOf(
+      ['left', 'fenced', 'believed', 'doubted', 'barred'],
+      'left: shut down. fenced: switched off. believed: its groups can be taken over. doubted: it might be alive. barred: it might be alive, but cannot take over the groups of this node.',
+    ),
+  ),
+  standby: flag('The node starts no groups.'),
+  leaving: flag('The node hands over its groups and shuts down.'),
+  generation: optional(number('How often its heartbeat process has been started.')),
+  silentS: optional(number('The age of its last heartbeat.')),
+  managerAgeS: optional(number('The age of the last sign of life of its tandemd.')),
+  realtime: optional(flag('Its heartbeat process has real-time priority.')),
+  fenceTestedS: optional(number('The time since its power switches last passed a test.')),
+  fence: optional(
+    object(
+      {
+        switches: list(object({ line: text('Without passwords.'), says: optional(oneOf(['on', 'off', 'unknown'])) })),
+        askedS: optional(number('The time since the power switches were last asked.')),
+        // Only with the present `fence` lines.
+        proven: optional(object({ time: time(), tookS: number() }, 'When this node last switched that node off.')),
+        problems: list(problem),
+      },
+      'Absent if ha.cf has no fence line for the node.',
+    ),
+  ),
+  links: list(
+    object({
+      name: text(),
+      state: oneOf(['up', 'dead', 'unseen']),
+      received: number(),
+      lost: number(),
+      lastS: optional(number('The age of the last heartbeat over this link.')),
+      longestGapS: number('The longest time between two heartbeats in the last hour.'),
+      recentGapS: optional(number('The same for the last ten seconds or so.')),
+    }),
+    'The links over which its heartbeats arrive at this node.',
+  ),
+})
 
-export interface ResourceStatus {
-  readonly name: string
-  readonly state: ResourceState
-  readonly leaseS?: number
-  readonly note?: string
-}
+const group = object({
+  name: text(),
+  home: text('The first node of its line in haresources.'),
+  owner: text('The node that should run it.'),
+  state: oneOf(
+    ['running', 'starting', 'stopping', 'stopped', 'failed', 'halted', 'blocked', 'stuck', 'unknown', 'alone'],
+    'alone: it runs, but no other node could take it. halted: an operator has stopped it. failed: a start failed. blocked: a stop failed. stuck: a resource keeps failing, and it cannot move.',
+  ),
+  on: names('The nodes where it runs or might run.'),
+  epoch: object({ counter: number(), minter: text() }, 'The number of its last move, and the node that decided it.'),
+  by: oneOf(['policy', 'operator'], 'Who chose the owner.'),
+  because: text('Why the owner has it.'),
+  why: optional(text('Why it is in this state.')),
+  fix: optional(text('What to do, often with a command.')),
+  sinceS: optional(number('The time in this state. Absent: since before the start of this tandemd.')),
+  failedOn: names(),
+  outdatedOn: names('The nodes with an outdated copy of its data.'),
+  couldStartOn: names('The other nodes that could start it.'),
+  line: names('Its resources, in the order of haresources.'),
+  shortLine: optional(names('The same, with the short names from agents.ini. Absent if it has none.')),
+  resources: list(
+    object({
+      name: text(),
+      state: oneOf(['running', 'stopped', 'starting', 'stopping', 'unknown', 'failed']),
+      leaseS: optional(number('The time until the kernel removes this address, unless tandemd renews it.')),
+      note: optional(text()),
+    }),
+    'Empty unless the group runs on this node.',
+  ),
+  nextAttempt: optional(
+    object(
+      { node: text(), action: oneOf(['start', 'stop']), inS: number() },
+      'What this node will try by itself for a group that is down, and in how many seconds.',
+    ),
+  ),
+  takeovers: optional(
+    object({ count: number(), totalS: number() }, 'The take-overs by this tandemd after faults, and their downtime.'),
+  ),
+  ifDies: text('What happens if its node dies now.'),
+  takeover: optional(
+    object(
+      {
+        promised: flag(),
+        node: optional(text('The node that would start it.')),
+        afterS: optional(number('The time from the death until that start begins, fencing included.')),
+        why: optional(text('Why the take-over is not promised.')),
+      },
+      'Whether another node starts it when its node dies. Absent: it runs nowhere.',
+    ),
+  ),
+  cutWarning: optional(text('Present if it could run on two nodes when only the heartbeats fail.')),
+  data: optional(names('Sentences about its replicated databases.')),
+})
 
-/** Whether another node starts a group when the node that runs it dies. */
-export interface TakeoverStatus {
-  readonly promised: boolean
-  /** If promised: the node, and the time from the death until it begins to start the group, fencing included. */
-  readonly node?: string
-  readonly afterS?: number
-  /** If not promised: why not. */
-  readonly why?: string
-}
+// Only the node `by`, where the order was typed, knows `reason`.
+const suspension = { until: time(), remainingS: number(), by: text('The node.'), reason: optional(text()) }
 
-export interface GroupStatus {
-  readonly name: string
-  readonly home: string
-  readonly owner: string
-  readonly state: GroupState
-  /** The nodes where the group runs or may be running. */
-  readonly on: readonly string[]
-  readonly epoch: { readonly counter: number; readonly minter: string }
-  readonly by: 'policy' | 'operator'
-  /** Why `owner` has the group, as a clause such as "alpha died". */
-  readonly because: string
-  readonly why?: string
-  readonly fix?: string
-  readonly sinceS?: number
-  readonly failedOn: readonly string[]
-  /** What this node will try by itself for a group that is down, and when. Absent: it plans nothing. */
-  readonly nextAttempt?: { readonly node: string; readonly action: 'start' | 'stop'; readonly inS: number }
-  /** Nodes with an outdated copy of the data of the group. DRBD does not let these nodes write to the copy. */
-  readonly outdatedOn: readonly string[]
-  /** Nodes other than this one that could start the group, according to their most recent reports. */
-  readonly couldStartOn: readonly string[]
-  /** The resources of the group, in the order of haresources. */
-  readonly line: readonly string[]
-  /** `line` with the short names from agents.ini. Absent if no resource of the group has one. */
-  readonly shortLine?: readonly string[]
-  /** The states of the resources, if the group runs on this node. */
-  readonly resources: readonly ResourceStatus[]
-  /** How often this tandemd took over the group after a fault, and the total downtime of those take-overs. Absent: never. */
-  readonly takeovers?: { readonly count: number; readonly totalS: number }
-  /** What happens if the node that runs the group dies: "if alpha dies now: web starts on beta about 10 s later". */
-  readonly ifDies: string
-  /** The promise of `ifDies` as data. Absent if the group runs nowhere. */
-  readonly takeover?: TakeoverStatus
-  /** Present if the group could run on two nodes when only the heartbeats between them fail: why, and what to write. */
-  readonly cutWarning?: string
-  /** Sentences about the replicated databases (mysqlrole) of the group on all nodes: roles, lag, semi-sync. */
-  readonly data?: readonly string[]
-}
+const drbd = list(
+  object({
+    group: text(),
+    resource: text(),
+    role: text(),
+    disk: text(),
+    splitBrain: flag(),
+    quorum: optional(flag('Whether this node has the quorum. Only with DRBD 9.')),
+    suspended: optional(text('Why I/O is frozen.')),
+    resync: optional(object({ percent: number(), left: optional(text()) })), // `left` is a time such as 0:00:26
+    peers: list(
+      object({
+        name: text(),
+        connection: text(),
+        role: text(),
+        disk: text(),
+        diskless: optional(flag('The peer has "disk none".')),
+      }),
+    ),
+  }),
+  'The DRBD resources, in the words of DRBD.',
+)
 
-/** When a `tandem disarm` or `tandem maintenance` expires, and the node where it was typed (`by`). Only `by` knows `reason`. */
-export interface SuspensionStatus {
-  readonly until: string
-  readonly remainingS: number
-  readonly by: string
-  readonly reason?: string
-}
+const hearing = object(
+  {
+    rows: list(
+      object({
+        listener: text(),
+        known: flag('False: the listener is not heard here, so this node cannot tell what it hears.'),
+        // late, deaf: no heartbeat for warntime, for deadtime, although `node` is alive. silent: no node receives any.
+        hears: list(
+          object({ node: text(), state: oneOf(['hears', 'late', 'deaf', 'silent']), lastS: optional(number()) }),
+        ),
+      }),
+    ),
+    cuts: list(
+      object({
+        // The `deaf` nodes do not hear the `unheard` ones. one-way: the reverse works. untold: this node cannot tell.
+        kind: oneOf(['one-way', 'both-ways', 'untold']),
+        deaf: names(),
+        unheard: names(),
+        text: text(),
+        fix: text(),
+      }),
+      'Live nodes that do not hear each other.',
+    ),
+  },
+  'Which node receives the heartbeats of which.',
+)
 
-/** The orders `tandem disarm` and `tandem maintenance` that are in effect in the cluster. */
-export interface SuspendedStatus {
-  readonly disarmed?: SuspensionStatus
-  readonly maintenance?: SuspensionStatus & { readonly groups: readonly string[] }
-  /** Nodes that have not confirmed that they saved the last of these orders to disk. They might still take over groups. */
-  readonly unconfirmed: readonly string[]
-}
+export const StatusSchema = v.object({
+  schema: oneOf(['tandem/status/v1']),
+  version: text('The version of Tandem.'),
+  cluster: text(),
+  node: text('The node that has written this status.'),
+  time: time(),
+  state: oneOf(
+    ['ok', 'degraded', 'down'],
+    'down: clients of a group have no service. degraded: something else is wrong.',
+  ),
+  headline: text('The first line of "tandem status".'),
+  problems: list(problem),
+  timing: object({ keepaliveS: number(), warntimeS: number(), deadtimeS: number(), initdeadS: number() }),
+  autoFailback: flag(),
+  nodes: list(node),
+  groups: list(group),
+  suspended: optional(
+    object(
+      {
+        disarmed: optional(object(suspension)),
+        maintenance: optional(object({ ...suspension, groups: names() })),
+        unconfirmed: names('The nodes that have not confirmed the last of these orders.'),
+      },
+      'Present during "tandem disarm" and "tandem maintenance".',
+    ),
+  ),
+  pings: optional(list(object({ name: text(), state: oneOf(['up', 'dead', 'unseen']), lastS: optional(number()) }))),
+  drbd: optional(drbd),
+  hearing: optional(hearing), // absent if the heartbeat process gave no answer
+  drills: optional(DrillStatusSchema),
+  lastFailover: optional(
+    object(
+      {
+        time: time('When the move was decided.'),
+        earlier: optional(onlyTrue('This node was away then. The time is when it learnt of the move.')),
+        from: text(),
+        because: text(),
+        groups: names(),
+        tookS: optional(
+          number('From the last heartbeat of a dead node, or else from the decision, until all groups ran.'),
+        ),
+      },
+      'The last time that groups moved because of a failure.',
+    ),
+  ),
+  beat: object(
+    {
+      pid: optional(number()),
+      state: oneOf(['up', 'down']),
+      realtime: flag(),
+      lateMaxMs: number('Its longest delay in the last hour.'),
+      pauses: number(),
+      refused: record(number(), 'The number of refused datagrams, by reason.'),
+      watchdog: optional(flag('Whether the watchdog device is open. Absent without a watchdog line in ha.cf.')),
+    },
+    'The heartbeat process of this node.',
+  ),
+  lease: object(
+    { seconds: number('0: addresses do not expire.'), remainingS: optional(number()) },
+    'The kernel removes a service address unless tandemd renews it within this time.',
+  ),
+})
 
-export interface PingStatus {
-  readonly name: string
-  readonly state: 'up' | 'dead' | 'unseen'
-  /** Seconds since this node sent the last ping that was answered. */
-  readonly lastS?: number
-}
+export type Status = TypeOf<typeof StatusSchema>
+export type StatusProblem = TypeOf<typeof problem>
+export type NodeStatus = TypeOf<typeof node>
+export type NodeState = NodeStatus['state']
+export type LinkStatus = NodeStatus['links'][number]
+export type FenceStatus = NonNullable<NodeStatus['fence']>
+export type GroupStatus = TypeOf<typeof group>
+export type GroupState = GroupStatus['state']
+export type ResourceStatus = GroupStatus['resources'][number]
+export type ResourceState = ResourceStatus['state']
+export type SuspendedStatus = NonNullable<Status['suspended']>
+export type SuspensionStatus = NonNullable<SuspendedStatus['disarmed']>
+export type PingStatus = NonNullable<Status['pings']>[number]
+export type FailoverStatus = NonNullable<Status['lastFailover']>
+export type DrbdReport = Omit<TypeOf<typeof drbd>[number], 'group'>
+export type ResyncProgress = NonNullable<DrbdReport['resync']>
+export type HearingStatus = TypeOf<typeof hearing>
+export type HearingRow = HearingStatus['rows'][number]
+export type HearState = HearingRow['hears'][number]['state']
+export type CutStatus = HearingStatus['cuts'][number]
 
-/** The last time that groups moved because of a failure, by the history of this node. */
-export interface FailoverStatus {
-  /** When the move was decided. With `earlier`, this node was away then, and this is when it learnt of the move. */
-  readonly time: string
-  readonly earlier?: true
-  readonly from: string
-  readonly because: string
-  readonly groups: readonly string[]
-  /** From the last heartbeat of a dead node, or else from the decision, until all groups ran. Absent: this node has not seen that. */
-  readonly tookS?: number
-}
+const Outline = v.object({
+  schema: StatusSchema.entries.schema,
+  nodes: list(v.unknown()),
+  groups: list(v.unknown()),
+})
 
-export interface StatusProblem {
-  readonly level: 'error' | 'warning'
-  readonly code: string
-  readonly text: string
-  readonly fix?: string
-}
-
-/** `tandem status --json`. Times are ISO 8601 with zone, durations are seconds. Later releases may only add fields. */
-export interface Status {
-  readonly schema: 'tandem/status/v1'
-  readonly version: string
-  readonly cluster: string
-  readonly node: string
-  readonly time: string
-  readonly state: 'ok' | 'degraded' | 'down'
-  /** One line for people: "all well", "DEGRADED: beta is dead". */
-  readonly headline: string
-  readonly problems: readonly StatusProblem[]
-  readonly timing: {
-    readonly keepaliveS: number
-    readonly warntimeS: number
-    readonly deadtimeS: number
-    readonly initdeadS: number
-  }
-  readonly autoFailback: boolean
-  readonly nodes: readonly NodeStatus[]
-  readonly groups: readonly GroupStatus[]
-  /** Present while `tandem disarm` or `tandem maintenance` is in effect. */
-  readonly suspended?: SuspendedStatus
-  /** Ping nodes and ping groups, as seen by this node. */
-  readonly pings?: readonly PingStatus[]
-  /** The DRBD resources of the groups, as seen by this node; absent: there are none, or DRBD is not up. */
-  readonly drbd?: readonly (DrbdReport & { readonly group: string })[]
-  /** Which node hears which; absent if the heartbeat process gave no answer. */
-  readonly hearing?: HearingStatus
-  readonly drills?: DrillStatus
-  readonly lastFailover?: FailoverStatus
-  readonly beat: {
-    readonly pid?: number
-    readonly state: 'up' | 'down'
-    readonly realtime: boolean
-    readonly lateMaxMs: number
-    readonly pauses: number
-    readonly refused: Readonly<Record<string, number>>
-    /** Only with a `watchdog` line in ha.cf: whether the device is open. */
-    readonly watchdog?: boolean
-  }
-  /**
-   * `seconds`: the kernel removes a service address unless tandemd renews it within this time; 0: addresses do not expire, because
-   * deadtime is too short. `remainingS`: the time until the first service address on this node would expire.
-   */
-  readonly lease: { readonly seconds: number; readonly remainingS?: number }
-}
-
-/** One resource, as this node sees it. */
-export interface DrbdReport {
-  readonly resource: string
-  readonly role: string
-  readonly disk: string
-  readonly splitBrain: boolean
-  /** Whether this node has the quorum; missing with DRBD 8.4. */
-  readonly quorum?: boolean
-  /** Why I/O is frozen; missing if it is not frozen. */
-  readonly suspended?: string
-  /** The progress of the running resync, if there is one. */
-  readonly resync?: ResyncProgress
-  readonly peers: readonly {
-    readonly name: string
-    readonly connection: string
-    readonly role: string
-    readonly disk: string
-    /** Set if the peer has `disk none` by configuration. */
-    readonly diskless?: boolean
-  }[]
-}
-
-/** How far a resync is. */
-export interface ResyncProgress {
-  /** How much of the whole device is in sync. */
-  readonly percent: number
-  /** The remaining time as DRBD writes it, such as `0:00:26`; undefined: not known. */
-  readonly left?: string
-}
+/**
+ * Whether a command can use the answer of a daemon. It checks only the outline: during an upgrade the daemon has another version,
+ * whose status may lack fields or have new words.
+ */
+export const isStatus = (value: unknown): value is Status => v.is(Outline, value)

@@ -1,10 +1,11 @@
+import * as v from 'valibot'
 import { describe, expect, test } from 'vitest'
 import { pluginOutput } from '../../src/cli/status/plugin.ts'
 import { contentsOf } from '../../src/common/digest.ts'
 import type { LinkName } from '../../src/common/types.ts'
 import { newGroupHistory } from '../../src/daemon/status/groupHistory.ts'
 import { type Surroundings, statusOf } from '../../src/daemon/status/status.ts'
-import type { GroupStatus, LinkStatus, Status } from '../../src/protocol/status.ts'
+import { type GroupStatus, type LinkStatus, type Status, StatusSchema } from '../../src/protocol/status.ts'
 import { metricsText } from '../../src/views/metrics.ts'
 import { alpha, beta, type Core, db, groups, newCore, web, wellCore } from './cores.ts'
 
@@ -13,7 +14,7 @@ const up: LinkStatus = { name: 'bcast eth0', state: 'up', received: 9, lost: 0, 
 function statusFrom(core: Core, changes: Partial<Surroundings> = {}): Status {
   const history = newGroupHistory()
   history.look(core.cluster(), core.nowMs())
-  return statusOf(core.cluster(), {
+  const status = statusOf(core.cluster(), {
     version: '1',
     clusterName: 'lab',
     time: new Date(0),
@@ -33,6 +34,9 @@ function statusFrom(core: Core, changes: Partial<Surroundings> = {}): Status {
     diskWhy: undefined,
     ...changes,
   })
+  // The check drops fields that the schema lacks.
+  expect(v.parse(StatusSchema, status)).toEqual(status)
+  return status
 }
 const group = (status: Status, name: string): GroupStatus => status.groups.find(one => one.name === name)!
 

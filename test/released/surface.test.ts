@@ -21,12 +21,12 @@ test(
 )
 
 const planted: readonly (readonly [file: string, before: string, after: string, missed: string])[] = [
-  ['programs/commands.ts', ".command('reload')", ".command('reread')", 'command tandem reload'],
-  ['programs/commands.ts', "'-w, --watch'", "'--watch'", 'option tandem status -w'],
+  ['cli/reload/command.ts', ".command('reload')", ".command('reread')", 'command tandem reload'],
+  ['cli/status/command.ts', "'-w, --watch'", "'--watch'", 'option tandem status -w'],
   ['daemon/host/options.ts', "'beat-dir': {", "'pulse-dir': {", 'option tandemd --beat-dir VALUE'],
   ['common/exitCodes.ts', 'refused: 4', 'refused: 7', 'exit 4 refused'],
   ['programs/run.ts', '  return 1\n', '  return 2\n', 'call hb_takeover nothing: 1'],
-  ['protocol/status.ts', 'readonly outdatedOn', 'readonly staleOn', 'field status .groups[].outdatedOn'],
+  ['protocol/status.ts', 'outdatedOn: names', 'staleOn: names', 'field status .groups[].outdatedOn'],
   ['protocol/record.ts', 'readonly unkept', 'readonly dropped', 'field history .records[].unkept'],
   ['config/render.ts', 'notes: notes.map', 'remarks: notes.map', 'field check .notes'],
   ['views/metrics.ts', "'tandem_link_up'", "'tandem_link_works'", 'metric tandem_link_up gauge'],

@@ -8,7 +8,12 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { build } from 'esbuild'
-import { isInterfaceDeclaration, isObjectLiteralExpression, type Node } from 'typescript/unstable/ast'
+import {
+  isInterfaceDeclaration,
+  isObjectLiteralExpression,
+  isTypeAliasDeclaration,
+  type Node,
+} from 'typescript/unstable/ast'
 import { API, type Checker, type Type } from 'typescript/unstable/sync'
 
 export const listOf = (release: string): string => resolve('test/released/corpus', release, 'surface.txt')
@@ -17,7 +22,7 @@ export const listOf = (release: string): string => resolve('test/released/corpus
 export async function surfaceOf(tree: string, change?: (copy: string) => void): Promise<string[]> {
   const copy = mkdtempSync(join(tmpdir(), 'tandem-surface-'))
   try {
-    for (const name of ['src', 'bin', 'package.json', 'tsconfig.json'])
+    for (const name of ['src', 'bin', 'docs', 'package.json', 'tsconfig.json'])
       cpSync(join(tree, name), join(copy, name), { recursive: true, verbatimSymlinks: true })
     symlinkSync(resolve('node_modules'), join(copy, 'node_modules'))
     change?.(copy)
@@ -102,6 +107,11 @@ function fromTypes(copy: string, sources: Sources): string[] {
     for (const [path, text] of sources) {
       if (!/'tandem\/[a-z-]+\/v1'|factsSchema/.test(text)) continue
       const visit = (node: Node): void => {
+        // The type of the status is derived from its valibot schema.
+        if (isTypeAliasDeclaration(node) && node.name.text === 'Status')
+          lines.push(
+            ...fieldsOf(checker, checker.getTypeAtLocation(node.name)!, known).map(one => `field status ${one}`),
+          )
         const members = isObjectLiteralExpression(node)
           ? node.properties
           : isInterfaceDeclaration(node)

@@ -1,26 +1,15 @@
 /**
  * Sends requests to the daemon over its unix socket and reads the answers. Each request has a time limit, so a hanging daemon
- * cannot block the command. For an order, such as a move, this file also prints the progress and the result.
+ * cannot block the command.
  */
 
 import { connect } from 'node:net'
 import { join } from 'node:path'
-import { exactSeconds, span } from '../../common/duration.ts'
+import { exactSeconds } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'
-import { shellWord } from '../../common/shellWord.ts'
-import { clean } from '../../common/untrustedText.ts'
-import type { Order } from '../../core/events.ts'
-import {
-  type AnswerTo,
-  type ControlRequest,
-  type FileProblem,
-  type Outcome,
-  termsOf,
-  type Verb,
-} from '../../protocol/requests.ts'
+import { type AnswerTo, type ControlRequest, type Outcome, termsOf, type Verb } from '../../protocol/requests.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
-import { clockOf, dayOf } from '../../views/localTime.ts'
 
 export const defaultRunDir = usualFolders.runDir
 
@@ -165,102 +154,4 @@ export async function fileErrorText(configDir: string): Promise<string | undefin
   if (first === undefined) return undefined
   const rest = more.length === 0 ? '' : ` (and ${more.length} more)`
   return `the daemon is not running on this node, and its configuration files have errors: ${problemPlace(first)}: ${first.text}${rest}; type "tandem check", correct what it shows, then type "systemctl start tandemd"`
-}
-
-export interface OrderOptions {
-  readonly runDir: string
-  /** False: return as soon as the daemon has accepted or refused the order. */
-  readonly wait: boolean
-  readonly timeoutS: number
-  /** Print only failures. */
-  readonly quiet: boolean
-  /** Print what would happen, and change nothing. */
-  readonly dryRun?: boolean
-}
-
-/** Sends an order to the daemon, prints its progress and result, and returns the exit code: done, failed, refused or timed out. */
-export function orderCommand(order: Order, options: OrderOptions, terminal: Terminal): Promise<number> {
-  const timeoutMs = Math.round(options.timeoutS * 1000)
-  const say = (line: string): void => {
-    if (!options.quiet) terminal.out(`${/^ */.exec(line)![0]}${clean(line)}\n`)
-  }
-  function show(answer: Answer<'order'>): number {
-    const code = answer.code ?? exit.done
-    const { moved, text } = resultOf(order, answer)
-    moved.forEach(say)
-    if (code === exit.done) text.forEach(say)
-    else terminal.err(`tandem: ${text.map(clean).join('; ') || failures[code] || `failed with code ${code}`}\n`)
-    const hint = undoHint(order)
-    if (code === exit.done && hint !== undefined && !options.dryRun) say(hint)
-    return code
-  }
-  const how = { wait: options.wait, timeoutMs, ...(options.dryRun && { dryRun: true }) }
-  return askAndShow(options.runDir, { verb: 'order', order, ...how }, terminal, show, { onNote: say })
-}
-
-/** How the operator can undo the order. */
-function undoHint(order: Order): string | undefined {
-  switch (order.verb) {
-    case 'standby':
-      return 'to undo: tandem unstandby'
-    case 'disarm':
-      return `disarm ends by itself at about ${clockAfter(order.forMs)}; to end it now, type: tandem arm`
-    case 'maintenance-on':
-      return `maintenance ends by itself at about ${clockAfter(order.forMs)}; to end it now, type: tandem maintenance off${order.group === undefined ? '' : ` ${shellWord(order.group)}`}`
-    default:
-      return undefined
-  }
-}
-
-/** The time of day after this delay, such as `14:05:10`; with the date if it is not today. */
-function clockAfter(ms: number): string {
-  const [now, then] = [new Date(), new Date(Date.now() + ms)]
-  const day = now.toDateString() === then.toDateString() ? '' : `${dayOf(then.toISOString())} `
-  return `${day}${clockOf(then.toISOString()).slice(0, 8)}`
-}
-
-/** The message for each exit code of an unsuccessful order. Used only if the daemon sends no text. */
-const failures: Readonly<Record<number, string>> = {
-  [exit.failed]: 'the order failed; to see the reason, type: tandem status',
-  [exit.refused]: 'the daemon refused the order and gave no reason; see "journalctl -u tandemd"',
-  [exit.timedOut]: 'the order is not done yet, but still in progress; to follow it, type: tandem status --watch',
-}
-
-/**
- * The lines to print after an order. `moved`: one line for each group that has moved. `text`: the daemon's own message, which is
- * left out after a successful move because it would say the same.
- */
-function resultOf(
-  order: Order,
-  { moved = [], text = '', code = exit.done }: Answer<'order'>,
-): { moved: string[]; text: string[] } {
-  const moving = order.verb !== 'clear' && order.verb !== 'unstandby'
-  const lines = moving
-    ? moved.map(({ group, owner, ms }) => `group ${group} active on ${owner} after ${after(ms)}`)
-    : []
-  const told = code === exit.done && lines.length > 0
-  return { moved: lines, text: told ? [] : text.split('\n').filter(line => line !== '') }
-}
-
-function after(ms: number): string {
-  return ms < 100 ? `${Math.round(ms)} ms` : span(ms / 1000)
-}
-
-/** `tandem reload`: prints the problems of the files. With an error in a file the old settings stay in force. */
-export function reloadCommand(runDir: string, quiet: boolean, terminal: Terminal): Promise<number> {
-  const onNote = (note: string): void => {
-    if (!quiet) terminal.out(`${clean(note)}\n`)
-  }
-  function show({ code = exit.done, text = '', problems = [] }: Answer<'reload'>): number {
-    for (const problem of problems) terminal.err(`${problemLine(problem)}\n`)
-    if (code !== exit.done) terminal.err(`tandem: ${clean(text) || 'reload failed; the old settings stay in force'}\n`)
-    else if (!quiet) terminal.out(`${clean(text) || 'reloaded'}\n`)
-    return code
-  }
-  return askAndShow(runDir, { verb: 'reload' }, terminal, show, { onNote })
-}
-
-function problemLine({ file, line, column, level, code, text, fix }: FileProblem): string {
-  const place = [file, line, column].filter(part => part !== undefined).join(':')
-  return `${place === '' ? '' : `${place}: `}${level}[${code}]: ${clean(text)}${fix ? `\n    fix: ${clean(fix)}` : ''}`
 }

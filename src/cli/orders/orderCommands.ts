@@ -5,7 +5,7 @@ import type { GroupName, NodeId } from '../../common/types.ts'
 import { damages, type Order, type Risk, type Scope, scopes } from '../../core/events.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
-import { orderCommand } from '../frame/client.ts'
+import { orderCommand } from './sendOrder.ts'
 
 const aboutTakeover = `
 SCOPE selects the groups that move to this node:

@@ -3,22 +3,17 @@
  * data; below it is the page of `tandem status`. Format: https://www.monitoring-plugins.org/doc/guidelines.html
  */
 
-import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { groupCalled } from '../../config/groupNames.ts'
 import type { Status } from '../../protocol/status.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { isDown, isHeard, isWell, verdictOf } from '../../views/verdicts.ts'
+import { pluginCodes } from '../frame/pluginCodes.ts'
 import { readStatus, renderStatus } from './statusCommand.ts'
 import { groupRows } from './statusSentences.ts'
 
-/** The exit codes that Nagios expects from a plugin. Other `tandem` commands use these numbers with other meanings. */
-const pluginCodes = { OK: 0, WARNING: 1, CRITICAL: 2, UNKNOWN: 3 } as const
 type State = keyof typeof pluginCodes
-
-/** The exit code for a command that could not run. Normally this is `code`; with `--plugin` it is Nagios's code for UNKNOWN. */
-export const failureCode = (args: readonly string[], code: ExitCode): number =>
-  args.includes('--plugin') ? pluginCodes.UNKNOWN : code
 
 const stateOf: Readonly<Record<Status['state'], State>> = { ok: 'OK', degraded: 'WARNING', down: 'CRITICAL' }
 

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { briefName, groupCalled } from '../../config/groupNames.ts'
-import type { GroupStatus, Status } from '../../protocol/status.ts'
+import { type GroupStatus, isStatus, type Status } from '../../protocol/status.ts'
 import { type Layout, layoutOf, painter, type Terminal, type Tone, type Toned, wrap } from '../../system/terminal.ts'
 import { answersOf, answerText } from '../../views/answers.ts'
 import { isWell } from '../../views/verdicts.ts'
@@ -75,8 +75,7 @@ export async function readStatus(runDir: string): Promise<Read> {
   const reply = await ask(runDir, { verb: 'status' })
   if (!reply.ok) return { ...reply, code: reply.code === exit.timedOut ? exit.failed : reply.code }
   const { status, text } = reply.answer
-  if (status?.schema === 'tandem/status/v1' && Array.isArray(status.nodes) && Array.isArray(status.groups))
-    return { ok: true, status }
+  if (isStatus(status)) return { ok: true, status }
   return {
     ok: false,
     code: exit.failed,

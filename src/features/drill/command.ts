@@ -4,15 +4,8 @@ import { ask } from '../../cli/frame/client.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { parseDuration } from '../../config/values.ts'
-import {
-  type DrillAnswer,
-  type DrillKind,
-  type DrillRequest,
-  drillKinds,
-  drillMs,
-  longestDrillMs,
-} from '../../protocol/drill.ts'
-import { holderSearchMs } from '../../protocol/requests.ts'
+import { type DrillAnswer, type DrillKind, drillKinds, longestDrillMs } from '../../protocol/drill.ts'
+import type { DrillRequest } from '../../protocol/requests.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { renderDrill, renderDrills } from './render.ts'
 
@@ -46,9 +39,6 @@ interface Flags {
   readonly port?: number
 }
 
-/** The time limit for the steps that change nothing. The daemon runs nft for the plan. */
-const briefMs = 35_000 + holderSearchMs
-
 export function addDrill(program: Command, terminal: Terminal, finish: (code: number) => void): void {
   program
     .command('drill')
@@ -81,8 +71,8 @@ async function drillCommand(
   async function send(step: DrillRequest['step'], kind?: DrillKind): Promise<DrillAnswer> {
     const onNote = (note: string): void => say(`${clean(note)}\n`)
     const request = { verb: 'drill', step, kind, maxMs: max, port } as const
-    const reply = await ask(runDir, request, { timeoutMs: step === 'run' ? drillMs : briefMs, onNote })
-    return reply.ok ? (reply.answer as DrillAnswer) : { code: reply.code, text: reply.why }
+    const reply = await ask(runDir, request, { onNote })
+    return reply.ok ? { code: exit.failed, text: '', ...reply.answer } : { code: reply.code, text: reply.why }
   }
   const failWith = ({ code, text }: DrillAnswer): number => fail(code as ExitCode, clean(text))
 

@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import * as v from 'valibot'
 import { type DrillRecord, DrillRecordSchema, drillKinds } from '../../protocol/drill.ts'
+import type { TypeOf } from '../../protocol/fields.ts'
 import { withTimeLimit } from '../../system/clock.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
 import { readStored } from '../../system/storedFile.ts'
@@ -23,7 +24,7 @@ const writeLimitMs = 10_000
 
 export function openDrillFile(stateDir: string, say: (text: string) => void) {
   const path = join(stateDir, 'drills.json')
-  let content: v.InferOutput<typeof Content> = { drills: [] }
+  let content: TypeOf<typeof Content> = { drills: [] }
 
   /** Returns the error if the text is not on disk. */
   function save(next: typeof content): Promise<string | undefined> {

@@ -37,11 +37,9 @@ export type Found = FoundRecords | { readonly ok: false; readonly code: ExitCode
 
 type Folders = Pick<ReadOptions, 'runDir' | 'stateDir'>
 
-const readTimeoutMs = 10_000
-
 /** Gets the matching history records from the daemon or, if it is not running, from the files that it has written. */
 export async function findRecords({ runDir, stateDir }: Folders, query: RecordQuery): Promise<Found> {
-  const reply = await ask(runDir, { verb: 'records', query }, { timeoutMs: readTimeoutMs })
+  const reply = await ask(runDir, { verb: 'records', query })
   if (reply.ok) {
     const { records, skipped = 0, text } = reply.answer
     if (Array.isArray(records)) return { ok: true, records, skipped, source: 'daemon' }

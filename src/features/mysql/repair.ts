@@ -2,7 +2,7 @@
 
 import { type Progress, type Rebuilt, reseed } from '../../agents/mysql/reseed.ts'
 import { DatabaseError } from '../../agents/mysql/session.ts'
-import { orderCommand } from '../../cli/frame/client.ts'
+import { orderCommand } from '../../cli/orders/sendOrder.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
 import { tenths } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'

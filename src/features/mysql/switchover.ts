@@ -10,7 +10,7 @@ import { type Pair, type PairHost, withDatabaseOf } from '../../agents/mysql/pai
 import { decidePromotion, errantIn } from '../../agents/mysql/promotionRule.ts'
 import { DatabaseError } from '../../agents/mysql/session.ts'
 import { readMysqlSettings } from '../../agents/mysql/settings.ts'
-import { orderCommand } from '../../cli/frame/client.ts'
+import { orderCommand } from '../../cli/orders/sendOrder.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
 import { exit } from '../../common/exitCodes.ts'
 import { shellWord } from '../../common/shellWord.ts'

@@ -1,7 +1,7 @@
 /** `tandem timing`: which deadtime is safe on this node, from what tandemd has measured. */
 
 import { type Command, InvalidArgumentError } from 'commander'
-import { ask } from '../../cli/frame/client.ts'
+import { askAndShow } from '../../cli/frame/client.ts'
 import { span, tenths } from '../../common/duration.ts'
 import { exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'
@@ -30,15 +30,15 @@ export function addTiming(program: Command, terminal: Terminal, finish: (code: n
     .option('--json', 'print JSON (schema tandem/timing/v1)', false)
     .addHelpText('after', about)
     .action(async ({ days, json }: { days: number; json: boolean }) => {
-      const fail = failOn(terminal)
-      const reply = await ask(program.opts<{ runDir: string }>().runDir, { verb: 'timing', days }, { timeoutMs: 5_000 })
-      if (!reply.ok) return finish(fail(reply.code, reply.why))
-      const { timing, text = '' } = reply.answer as { timing?: TimingReport; text?: string }
-      if (timing === undefined) return finish(fail(exit.failed, clean(text)))
-      terminal.out(
-        json ? `${JSON.stringify(timing, null, 2)}\n` : renderTiming(timing, layoutOf(terminal, false).width),
-      )
-      finish(timing.verdict === 'too-short' ? exit.degraded : exit.done)
+      const { runDir } = program.opts<{ runDir: string }>()
+      const code = await askAndShow(runDir, { verb: 'timing', days }, terminal, ({ timing, text = '' }) => {
+        if (timing === undefined) return failOn(terminal)(exit.failed, clean(text))
+        terminal.out(
+          json ? `${JSON.stringify(timing, null, 2)}\n` : renderTiming(timing, layoutOf(terminal, false).width),
+        )
+        return timing.verdict === 'too-short' ? exit.degraded : exit.done
+      })
+      finish(code)
     })
 }
 

@@ -1,6 +1,7 @@
 /** The paths of the server, and their answers. */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
+import statusSchema from '../../../docs/status.schema.json' with { type: 'json' }
 import type { NoAnswer, Update } from '../../protocol/update.ts'
 import { metricsText } from '../../views/metrics.ts'
 import type { AskDaemon } from './askDaemon.ts'
@@ -8,7 +9,6 @@ import { type Handler, type KeepOpen, limits } from './connections.ts'
 import { newFollower } from './follower.ts'
 import type { PageFile } from './pageFile.ts'
 import { refusalOf } from './refusal.ts'
-import { statusSchema } from './statusSchema.ts'
 
 interface Answer {
   readonly code?: number

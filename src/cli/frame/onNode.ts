@@ -1,12 +1,12 @@
 /** `--on NODE`: runs the same command on another node, with the ssh settings and keys of the operator. */
 
 import { hostname } from 'node:os'
-import { exit } from '../common/exitCodes.ts'
-import { shellWord } from '../common/shellWord.ts'
-import { showBySsh } from '../remote/plainSsh.ts'
-import { notFinished } from '../remote/remote.ts'
-import type { Terminal } from '../system/terminal.ts'
-import { failureCode } from './status/plugin.ts'
+import { exit } from '../../common/exitCodes.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import { showBySsh } from '../../remote/plainSsh.ts'
+import { notFinished } from '../../remote/remote.ts'
+import type { Terminal } from '../../system/terminal.ts'
+import { failureCode } from './pluginCodes.ts'
 
 /**
  * Takes `--on NODE` out of the arguments: returns the node and the other words. Without `--on`, returns undefined: the command
