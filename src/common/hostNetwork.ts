@@ -191,12 +191,6 @@ export const addressesOn = (one: Interface, address: string): readonly ShownAddr
 
 const withSubnet = (one: Interface): readonly ShownAddress[] => indexOf(one).withSubnet
 
-/** The arguments of the calls of `ip` that show the whole network. `readHostNetwork` reads their output. */
-export const showNetwork: readonly (readonly string[])[] = [
-  ['-j', 'addr', 'show'],
-  ['-j', 'route', 'show', 'table', 'all'],
-]
-
 /** Reads the output of `ip -j` for addresses and routes, in any order. Other lines are ignored. No interfaces: `ip` has failed. */
 export function readHostNetwork(output: string): HostNetwork {
   const entries = output.split('\n').flatMap(readJson)

@@ -8,7 +8,6 @@ import {
   interfaceOf,
   isMine,
   readHostNetwork,
-  showNetwork,
 } from '../../src/common/hostNetwork.ts'
 
 const cards = ['eth0', 'eth1'].flatMap(name => [
@@ -99,3 +98,9 @@ describe.skipIf(process.getuid?.() !== 0)('the network of a host', () => {
     )
   })
 })
+
+/** The arguments of the calls of `ip` that show the whole network. `readHostNetwork` reads their output. */
+const showNetwork: readonly (readonly string[])[] = [
+  ['-j', 'addr', 'show'],
+  ['-j', 'route', 'show', 'table', 'all'],
+]

@@ -2,12 +2,11 @@
 
 import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { damages, type Order, type Scope, type SuspensionOrder } from '../../src/core/events.ts'
-import { failResource, losePidFiles, repairPidFiles } from '../../src/forecast/hosts/agents.ts'
-import { changeDisk } from '../../src/forecast/hosts/disk.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { feed } from '../../src/forecast/hosts/manager.ts'
 import { normalConditions } from '../../src/forecast/hosts/network.ts'
 import { type AgentBehaviour, agentBehaviours } from '../../src/forecast/hosts/types.ts'
+import { changeDisk, failResource, losePidFiles, repairPidFiles } from './hostFaults.ts'
 import type { SimulatedWorld } from './world.ts'
 
 /** A fault or an operator command. It happens at a fixed time, or `afterMs` after the nth log event with the code `note`. */

@@ -4,10 +4,11 @@
  */
 import { damages } from '../../src/core/events.ts'
 import { between, chance, pick, type Random, randomFor, whole } from '../../src/forecast/hosts/random.ts'
-import { randomSetting, type Setting } from '../../src/forecast/hosts/setting.ts'
+import type { Setting } from '../../src/forecast/hosts/setting.ts'
 import { absencesOf, adaptedSetting, changesOf, familyOf, hasOutage } from './changes.ts'
 import type { Fault } from './faults.ts'
 import { anyNode, copyOfNode, type IncidentKind, kinds, mishaps, round, span, suspensions } from './incidents.ts'
+import { randomSetting } from './randomSetting.ts'
 
 export interface Schedule {
   readonly setting: Setting

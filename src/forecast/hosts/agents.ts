@@ -3,7 +3,7 @@
  * they are killed, or report a wrong result.
  */
 import { leaseSeconds } from '../../common/lease.ts'
-import { type Group, type GroupName, type Job, killedText, type Outcome, type Status } from '../../common/types.ts'
+import { type Group, type Job, killedText, type Outcome, type Status } from '../../common/types.ts'
 import { begin, end, type Instance, instancesOf, isHeld, isLive, lease } from './machine.ts'
 import { between, chance } from './random.ts'
 import type { AgentBehaviour, Host, Manager } from './types.ts'
@@ -131,53 +131,4 @@ export function allowAddresses(host: Host, untilMs: number | undefined): void {
   if (atMs <= machine.allowedMs) return
   machine.allowedMs = atMs
   machine.unheardPeers = world.rules.silentPeers(host)
-}
-
-/** Removes the pid files of the services of that group. Returns false if none of them runs. */
-export function losePidFiles({ machine, world }: Host, group: Group): boolean {
-  const running = instancesOf(machine, group).filter(
-    (one, at) => !group.resources[at]!.address && isHeld(one, world.nowMs),
-  )
-  for (const instance of running) instance.lostPid = true
-  return running.length > 0
-}
-
-export function repairPidFiles({ machine }: Host): void {
-  for (const instance of machine.instances.values()) instance.lostPid = false
-}
-
-/** The longest time between two checks of the same resource. */
-const longestCheckMs = 10_000
-
-/** Makes a running resource fail. With `forGood` also after each restart on this host. Returns false if it had no effect. */
-export function failResource(host: Host, name: GroupName, at: number, forGood: boolean): boolean {
-  if (forGood) host.agents.failing.add(`${name}/${at}`)
-  const was = endIfHeld(host, name, at)
-  if (was || forGood) checkLater(host, name, at)
-  return was || forGood
-}
-
-function endIfHeld(host: Host, name: GroupName, at: number): boolean {
-  const instance = instancesOf(host.machine, host.groupOf(name))[at]
-  if (instance === undefined || !isHeld(instance, host.world.nowMs)) return false
-  end(instance)
-  return true
-}
-
-/** Simulates the status checks of a failed resource. Repeats until the manager has noticed and the resource stops failing. */
-function checkLater(host: Host, group: GroupName, at: number): void {
-  const { agents, machine, random, world } = host
-  world.after(between(random, 50, longestCheckMs), () => {
-    if (!host.powered) return
-    const isFailing = agents.failing.has(`${group}/${at}`)
-    if (isFailing && chance(random, 0.7)) endIfHeld(host, group, at)
-    const { manager } = host
-    const run = manager?.cluster.groups.get(group)?.run
-    const instance = instancesOf(machine, host.groupOf(group))[at]
-    const isDown = instance === undefined || !isLive(instance, world.nowMs)
-    const isUnnoticed = run !== undefined && run.up > at && host.groupOf(group).resources.length > at && isDown
-    if (isUnnoticed && run.job === undefined && manager?.paused === false)
-      host.feed({ type: 'resource-failed', group, at, why: 'it does not run' })
-    if (isFailing || isUnnoticed) checkLater(host, group, at)
-  })
 }

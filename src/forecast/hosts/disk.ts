@@ -38,40 +38,11 @@ export function setCondition({ disk, world }: Host, condition: 'ok' | 'full' | '
   disk.unwritableSinceMs = world.nowMs
 }
 
-/**
- * Performs `state NODE HOW`. Returns false if it has no effect.
- *
- * - `ok`, `full`, `hangs`: the condition of the disk.
- * - `backup` makes a backup. `restored` puts it back, and `copied OTHER` takes the folder of another node; the node must be off.
- * - `lost` deletes the folder. So does `gone`, even if the folder holds promises.
- */
-export function changeDisk(host: Host, how: string, other: Host | undefined): boolean {
-  const { disk } = host
-  if (how === 'ok' || how === 'full' || how === 'hangs') setCondition(host, how)
-  else if (how === 'backup') disk.backup = afterBoot(disk)
-  else {
-    const contents = how === 'restored' ? disk.backup : other?.disk
-    if ((how !== 'gone' && hasPromises(host)) || (contents !== undefined && host.powered)) return false
-    Object.assign(disk, afterBoot(contents ?? { saved: undefined, gen: 0 }))
-    host.world.rules.diskLost(host)
-  }
-  return true
-}
-
 /** What a node reads from its disk after a reboot. The real manager discards saved failures and moves of groups then. */
 export const afterBoot = ({ saved, gen }: DiskContents): DiskContents => ({
   saved: saved && { ...saved, failures: new Map(), moves: new Map() },
   gen,
 })
-
-/**
- * True if the node has saved a promise to its peers not to take over their groups. If it forgot that promise, a group could run on
- * two nodes.
- */
-function hasPromises({ disk: { saved }, world }: Host): boolean {
-  const { disarmedEndMs = 0, maintainedEndMs = 0, boundEndMs = 0 } = saved?.suspension ?? {}
-  return Boolean(saved?.exempt?.length) || Math.max(disarmedEndMs, maintainedEndMs, boundEndMs) > world.nowMs
-}
 
 /** The saved state that a new manager reads from disk. */
 export const savedState = ({ disk, clockZeroMs }: Host): Saved => shifted(disk.saved ?? nothingSaved, -clockZeroMs)

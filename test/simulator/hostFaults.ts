@@ -1,0 +1,85 @@
+/** Faults that a schedule does to the resources and the disk of one simulated host. */
+
+import type { Group, GroupName } from '../../src/common/types.ts'
+import { afterBoot, setCondition } from '../../src/forecast/hosts/disk.ts'
+import { end, instancesOf, isHeld, isLive } from '../../src/forecast/hosts/machine.ts'
+import { between, chance } from '../../src/forecast/hosts/random.ts'
+import type { Host } from '../../src/forecast/hosts/types.ts'
+
+/** Removes the pid files of the services of that group. Returns false if none of them runs. */
+export function losePidFiles({ machine, world }: Host, group: Group): boolean {
+  const running = instancesOf(machine, group).filter(
+    (one, at) => !group.resources[at]!.address && isHeld(one, world.nowMs),
+  )
+  for (const instance of running) instance.lostPid = true
+  return running.length > 0
+}
+
+export function repairPidFiles({ machine }: Host): void {
+  for (const instance of machine.instances.values()) instance.lostPid = false
+}
+
+/** The longest time between two checks of the same resource. */
+const longestCheckMs = 10_000
+
+/** Makes a running resource fail. With `forGood` also after each restart on this host. Returns false if it had no effect. */
+export function failResource(host: Host, name: GroupName, at: number, forGood: boolean): boolean {
+  if (forGood) host.agents.failing.add(`${name}/${at}`)
+  const was = endIfHeld(host, name, at)
+  if (was || forGood) checkLater(host, name, at)
+  return was || forGood
+}
+
+function endIfHeld(host: Host, name: GroupName, at: number): boolean {
+  const instance = instancesOf(host.machine, host.groupOf(name))[at]
+  if (instance === undefined || !isHeld(instance, host.world.nowMs)) return false
+  end(instance)
+  return true
+}
+
+/** Simulates the status checks of a failed resource. Repeats until the manager has noticed and the resource stops failing. */
+function checkLater(host: Host, group: GroupName, at: number): void {
+  const { agents, machine, random, world } = host
+  world.after(between(random, 50, longestCheckMs), () => {
+    if (!host.powered) return
+    const isFailing = agents.failing.has(`${group}/${at}`)
+    if (isFailing && chance(random, 0.7)) endIfHeld(host, group, at)
+    const { manager } = host
+    const run = manager?.cluster.groups.get(group)?.run
+    const instance = instancesOf(machine, host.groupOf(group))[at]
+    const isDown = instance === undefined || !isLive(instance, world.nowMs)
+    const isUnnoticed = run !== undefined && run.up > at && host.groupOf(group).resources.length > at && isDown
+    if (isUnnoticed && run.job === undefined && manager?.paused === false)
+      host.feed({ type: 'resource-failed', group, at, why: 'it does not run' })
+    if (isFailing || isUnnoticed) checkLater(host, group, at)
+  })
+}
+
+/**
+ * Performs `state NODE HOW`. Returns false if it has no effect.
+ *
+ * - `ok`, `full`, `hangs`: the condition of the disk.
+ * - `backup` makes a backup. `restored` puts it back, and `copied OTHER` takes the folder of another node; the node must be off.
+ * - `lost` deletes the folder. So does `gone`, even if the folder holds promises.
+ */
+export function changeDisk(host: Host, how: string, other: Host | undefined): boolean {
+  const { disk } = host
+  if (how === 'ok' || how === 'full' || how === 'hangs') setCondition(host, how)
+  else if (how === 'backup') disk.backup = afterBoot(disk)
+  else {
+    const contents = how === 'restored' ? disk.backup : other?.disk
+    if ((how !== 'gone' && hasPromises(host)) || (contents !== undefined && host.powered)) return false
+    Object.assign(disk, afterBoot(contents ?? { saved: undefined, gen: 0 }))
+    host.world.rules.diskLost(host)
+  }
+  return true
+}
+
+/**
+ * True if the node has saved a promise to its peers not to take over their groups. If it forgot that promise, a group could run on
+ * two nodes.
+ */
+function hasPromises({ disk: { saved }, world }: Host): boolean {
+  const { disarmedEndMs = 0, maintainedEndMs = 0, boundEndMs = 0 } = saved?.suspension ?? {}
+  return Boolean(saved?.exempt?.length) || Math.max(disarmedEndMs, maintainedEndMs, boundEndMs) > world.nowMs
+}
