@@ -4,6 +4,7 @@ import type { Interfaces } from '../../src/beat/endpoints.ts'
 import { type Links, newLinks } from '../../src/beat/links.ts'
 import type { LinkName } from '../../src/common/types.ts'
 import type { Link } from '../../src/config/settings.ts'
+import { eventually } from '../eventually.ts'
 
 const lo = { netmask: '255.0.0.0', family: 'IPv4' as const, mac: '00:00:00:00:00:00', internal: true }
 const interfaces: Interfaces = { lo: [{ ...lo, address: '127.0.0.1', cidr: '127.0.0.1/8' }] }
@@ -48,7 +49,7 @@ function open(readInterfaces = () => interfaces): {
   return {
     links,
     troubles,
-    settled: open => vi.waitFor(() => expect(links.stats().map(link => link.open)).toEqual(open)),
+    settled: open => eventually(() => expect(links.stats().map(link => link.open)).toEqual(open)),
   }
 }
 
@@ -80,7 +81,7 @@ describe('the port of the heartbeats', () => {
     const other = await intrude(port)
     const { links, troubles, settled } = open()
     links.configure([ucast('127.0.0.2', port)], [])
-    await vi.waitFor(() => expect(troubles).toHaveLength(1))
+    await eventually(() => expect(troubles).toHaveLength(1))
     expect(troubles[0]).toBe(
       `link-lost ucast lo 127.0.0.2 carries no heartbeats: another program uses UDP port ${port}; "ss -ulpn" shows which`,
     )
@@ -96,10 +97,10 @@ test('a link to a peer without a route is closed, and heartbeats go on over the 
   const { links, troubles, settled } = open()
   links.configure([ucast('192.0.2.1', await freePort()), ucast('127.0.0.2', await freePort())], [])
   await settled([false, true])
-  await vi.waitFor(() => expect(troubles).toHaveLength(1))
+  await eventually(() => expect(troubles).toHaveLength(1))
   expect(troubles[0]).toMatch(/^link-lost ucast lo 192.0.2.1 carries no heartbeats: E[A-Z]+: connect E/)
   links.send(Buffer.from('heartbeat'))
-  await vi.waitFor(() => expect(links.stats().map(link => link.sent)).toEqual([0, 1]))
+  await eventually(() => expect(links.stats().map(link => link.sent)).toEqual([0, 1]))
 })
 
 test('a closed link keeps its reason until it is open again', async () => {
@@ -107,11 +108,11 @@ test('a closed link keeps its reason until it is open again', async () => {
   const other = await intrude(port)
   const { links, troubles } = open()
   links.configure([ucast('127.0.0.2', port)], [])
-  await vi.waitFor(() => expect(troubles).toHaveLength(1))
+  await eventually(() => expect(troubles).toHaveLength(1))
   links.check()
   expect(links.stats()[0]).toMatchObject({ open: false, where: expect.stringContaining('another program uses') })
   other.close()
-  await vi.waitFor(() => {
+  await eventually(() => {
     links.check()
     expect(links.stats()[0]).toMatchObject({ open: true, where: `from 127.0.0.1 to 127.0.0.2 port ${port}` })
   })

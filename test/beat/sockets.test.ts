@@ -4,6 +4,7 @@ import type { Endpoint } from '../../src/beat/endpoints.ts'
 import { type OpenLink, openLink } from '../../src/beat/sockets.ts'
 import type { LinkName } from '../../src/common/types.ts'
 import type { Link } from '../../src/config/settings.ts'
+import { eventually } from '../eventually.ts'
 
 const closers: (() => void)[] = []
 afterEach(() => {
@@ -34,7 +35,7 @@ async function open(port: number, locals = ['127.0.0.1'], onDatagram = () => {})
   }
   const opened = openLink(link, place, { onDatagram, onBroken: () => {} })
   closers.push(opened.close)
-  await vi.waitFor(() => expect(opened.ready()).toBe(true))
+  await eventually(() => expect(opened.ready()).toBe(true))
   return opened
 }
 
@@ -56,10 +57,10 @@ describe('ucast', () => {
     const heard = vi.fn()
     const link = await open(port, ['127.0.0.1', '127.0.0.3'], heard)
     peer.send('heartbeat', port, '127.0.0.1')
-    await vi.waitFor(() => expect(heard).toHaveBeenCalledTimes(1))
+    await eventually(() => expect(heard).toHaveBeenCalledTimes(1))
     peer.send('forged', port, '127.0.0.3')
-    await vi.waitFor(() => expect(heard).toHaveBeenCalledTimes(2))
+    await eventually(() => expect(heard).toHaveBeenCalledTimes(2))
     link.send(Buffer.from('heartbeat'), () => {})
-    await vi.waitFor(() => expect(senders).toContain('127.0.0.1'))
+    await eventually(() => expect(senders).toContain('127.0.0.1'))
   })
 })

@@ -11,6 +11,7 @@ import type { StateFile, StoredState } from '../../src/daemon/state/stateFile.ts
 import { withTimeLimit } from '../../src/system/clock.ts'
 import { readJsonLines } from '../../src/system/jsonLines.ts'
 import { settingsOf } from '../config/reading.ts'
+import { eventually } from '../eventually.ts'
 
 const closers: (() => void)[] = []
 afterEach(() => {
@@ -73,7 +74,7 @@ async function play(disk: Partial<StateFile> = {}): Promise<Played> {
     post: event => events.push(event),
   })
   closers.push(link.close)
-  await vi.waitFor(() => expect(manager).toBeDefined())
+  await eventually(() => expect(manager).toBeDefined())
   const connection = (): Socket => manager!
   return { link, told, events, log, saved, connection, say: line => manager?.write(`${JSON.stringify(line)}\n`) }
 }
@@ -85,7 +86,7 @@ test('invalid lines change nothing, and are logged once', async () => {
   say({ type: 'gen', gen: 2 ** 53 })
   say({ type: 'heard' })
   say({ type: 'turn', atMs: 1, lateMs: 0 })
-  await vi.waitFor(() => expect(events).toEqual([{ type: 'turn', atMs: 1, lateMs: 0 }]))
+  await eventually(() => expect(events).toEqual([{ type: 'turn', atMs: 1, lateMs: 0 }]))
   expect(saved).toEqual([])
   expect(log).toEqual([
     expect.stringMatching(/^ignored an invalid message of the heartbeat process: gen: gen is 9007199254740992/),
@@ -100,7 +101,7 @@ test('what the heartbeat process finds out about other nodes reaches the core', 
     { type: 'twin', atMs: 8 }, // another machine has the name of this node
   ]
   for (const line of found) say(line)
-  await vi.waitFor(() => expect(events).toEqual(found))
+  await eventually(() => expect(events).toEqual(found))
 })
 
 test('the core learns when heartbeats with a wrong signature begin to arrive', async () => {
@@ -108,7 +109,7 @@ test('the core learns when heartbeats with a wrong signature begin to arrive', a
   const trouble = { type: 'trouble', code: 'wrong-key', text: 'not signed with a key of this node' }
   for (const line of [{ ...trouble, code: 'version' }, trouble, trouble]) say(line)
   say({ type: 'twin', atMs: 8 })
-  await vi.waitFor(() =>
+  await eventually(() =>
     expect(events).toEqual([
       { type: 'wrong-key', is: true },
       { type: 'twin', atMs: 8 },
@@ -119,12 +120,12 @@ test('the core learns when heartbeats with a wrong signature begin to arrive', a
 test('the end of the connection is an error only if this manager did not end it', async () => {
   const { link, log, connection } = await play()
   link.close()
-  await vi.waitFor(() => expect(connection().destroyed).toBe(true))
+  await eventually(() => expect(connection().destroyed).toBe(true))
   await new Promise(setImmediate)
   expect(log).toEqual([])
   const other = await play()
   other.connection().destroy()
-  await vi.waitFor(() =>
+  await eventually(() =>
     expect(other.log).toEqual([expect.stringContaining('the connection to the heartbeat process')]),
   )
 })
@@ -133,17 +134,17 @@ test('the first generation follows the highest one', async () => {
   const kept = { generation: 2 ** 48 - 1, epochCeiling: 0, standby: false, newestData: [], halts: [] }
   const { saved, say } = await play({ kept })
   say(hello)
-  await vi.waitFor(() => expect(saved).toEqual([{ generation: 1 }]))
+  await eventually(() => expect(saved).toEqual([{ generation: 1 }]))
 })
 
 test('the generation of a running heartbeat process is saved if the former manager could not do that', async () => {
   const { saved, told, say } = await play()
   const running = { ...hello, hasSettings: true, boot: 'b'.repeat(32) }
   say({ ...running, gen: 4 })
-  await vi.waitFor(() => expect(told).toHaveLength(1))
+  await eventually(() => expect(told).toHaveLength(1))
   expect(saved).toEqual([])
   say({ ...running, gen: 9 }) // with a lower one the next start would be refused by the peers
-  await vi.waitFor(() => expect(saved).toEqual([{ generation: 9 }]))
+  await eventually(() => expect(saved).toEqual([{ generation: 9 }]))
 })
 
 test('a new heartbeat process waits at most a second for a disk that hangs', async () => {
@@ -167,13 +168,13 @@ test('a heartbeat process that is lost while its generation is saved does not co
     })
   const { link, told, say, connection } = await play({ save })
   say(hello)
-  await vi.waitFor(() => expect(finish).toBeDefined())
+  await eventually(() => expect(finish).toBeDefined())
   const lost = connection()
   lost.destroy()
-  await vi.waitFor(() => expect(connection()).not.toBe(lost))
+  await eventually(() => expect(connection()).not.toBe(lost))
   finish!()
   await new Promise(setImmediate)
   expect(link.status().state).toBe('down')
   say({ type: 'turn', atMs: 1, lateMs: 0 })
-  await vi.waitFor(() => expect(told).toMatchObject([{ type: 'alive' }])) // and no settings before its hello
+  await eventually(() => expect(told).toMatchObject([{ type: 'alive' }])) // and no settings before its hello
 })

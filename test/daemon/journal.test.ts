@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { type Journal, openJournal } from '../../src/daemon/host/journal.ts'
+import { eventually } from '../eventually.ts'
 
 let dir: string
 let out: string
@@ -59,7 +60,7 @@ test('lines are written in the background, and a disk that hangs delays neither 
   const logging = { logfile: join(dir, 'log'), debugfile: undefined, facility: undefined }
   journal.use(logging)
   journal.say('info', 'one')
-  await vi.waitFor(() => expect(readFileSync(join(dir, 'log'), 'utf8')).toContain('one'))
+  await eventually(() => expect(readFileSync(join(dir, 'log'), 'utf8')).toContain('one'))
   // Opening a pipe without a reader blocks, like a disk that hangs.
   const hanging = join(dir, 'hanging')
   execFileSync('mkfifo', [hanging])

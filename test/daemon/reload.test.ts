@@ -1,4 +1,4 @@
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type { Group, Job, LinkName, Outcome } from '../../src/common/types.ts'
 import type { Link, Settings } from '../../src/config/settings.ts'
 import type { Saved } from '../../src/core/events.ts'
@@ -7,6 +7,7 @@ import { nothingSaved } from '../../src/core/state.ts'
 import { connectionChanges, type ReloadableNode, stopRemoved, whyNotNow } from '../../src/daemon/reload/reload.ts'
 import { mustPause, peersLostBy, trialMs } from '../../src/daemon/reload/trial.ts'
 import type { StoredState } from '../../src/daemon/state/stateFile.ts'
+import { eventually } from '../eventually.ts'
 import { alpha, beta, type Core, db, groups, newCore, web, wellCore } from './cores.ts'
 
 const next = (core: Core, changes: Partial<Settings>): string | undefined =>
@@ -131,7 +132,7 @@ describe('while a removed resource is being stopped', () => {
     expect(await reload(core, () => {})).toBeUndefined()
     const leaving = wellCore()
     expect(await reload(leaving, () => leaving.post({ type: 'leave' }))).toBe('this node is shutting down')
-    await vi.waitFor(() => expect(jobs(leaving).at(-1)).toMatchObject({ group: web, op: 'stop', first: 0, last: 0 }))
+    await eventually(() => expect(jobs(leaving).at(-1)).toMatchObject({ group: web, op: 'stop', first: 0, last: 0 }))
   })
 
   test('the reload waits for the start of another group that begins then', async () => {

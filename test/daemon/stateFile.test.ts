@@ -8,6 +8,7 @@ import { readFromBeat } from '../../src/beat/readLine.ts'
 import { storedOf } from '../../src/daemon/state/savedState.ts'
 import { openStateFile } from '../../src/daemon/state/stateFile.ts'
 import { clocks } from '../../src/system/clock.ts'
+import { eventually } from '../eventually.ts'
 import { quiet, unmarked } from '../membership/beat-world.ts'
 import { beta, newCore, web } from './cores.ts'
 
@@ -155,7 +156,7 @@ describe('the state file', () => {
     expect(await disk.test()).toBe('the disk does not answer')
     await vi.waitFor(() => expect(told).toEqual(['the disk does not answer']), 10_000)
     closeSync(openSync(hanging, constants.O_RDONLY | constants.O_NONBLOCK))
-    await vi.waitFor(async () => expect(await disk.test()).toBeUndefined())
+    await eventually(async () => expect(await disk.test()).toBeUndefined())
     expect((await openStateFile(path)).kept).toMatchObject({ generation: 1, epochCeiling: 16 })
   })
 })

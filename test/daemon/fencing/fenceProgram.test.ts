@@ -9,6 +9,7 @@ import { type CallDevice, openFencePrograms, sayDevice } from '../../../src/daem
 import { openPowerSwitch, openProvenFile } from '../../../src/daemon/fencing/powerSwitch.ts'
 import { monotonicClock as clock } from '../../../src/system/clock.ts'
 import { findProgram } from '../../../src/system/program.ts'
+import { eventually } from '../../eventually.ts'
 import { beta } from '../cores.ts'
 
 let dir: string
@@ -19,7 +20,7 @@ beforeEach(() => {
   writeFileSync(join(dir, 'plug'), 'on')
   writeFileSync(join(dir, 'key'), 's3cret "word"\nsecond line\n', { mode: 0o600 })
 })
-afterEach(() => vi.waitFor(() => rmSync(dir, { recursive: true, force: true })))
+afterEach(() => eventually(() => rmSync(dir, { recursive: true, force: true })))
 
 const usual = { timeoutMs: 10_000 }
 const plug = (): string => readFileSync(join(dir, 'plug'), 'utf8').trim()
@@ -91,7 +92,7 @@ test('a silent program is killed after its time limit, with its children', async
   const { code, text } = await call(fencePlug({ fault: 'silent' }), 'status', { timeoutMs: 500 })
   expect({ code, text }).toEqual({ code: undefined, text: expect.stringContaining('still running after 0.5 s') })
   const child = Number(readFileSync(join(dir, 'children'), 'utf8'))
-  await vi.waitFor(() => expect(() => process.kill(child, 0)).toThrow())
+  await eventually(() => expect(() => process.kill(child, 0)).toThrow())
 })
 
 test('an order ends when it is cancelled, and a cancelled one does not begin', async () => {

@@ -10,6 +10,7 @@ import type { CallDevice } from '../../../src/daemon/fencing/fenceProgram.ts'
 import { type Fencer, openFencer } from '../../../src/daemon/fencing/fencer.ts'
 import { openProvenFile } from '../../../src/daemon/fencing/powerSwitch.ts'
 import { type FakeClock, fakeClock } from '../../agents/fakes.ts'
+import { eventually } from '../../eventually.ts'
 import { alpha, beta, type Core, db, groups, newCore } from '../cores.ts'
 
 let stateDir: string
@@ -17,7 +18,7 @@ beforeEach(() => {
   stateDir = mkdtempSync(join(tmpdir(), 'tandem-fencer-'))
 })
 // The fencer may still be writing its file. Then this fails, and is tried again.
-afterEach(() => vi.waitFor(() => rmSync(stateDir, { recursive: true, force: true })))
+afterEach(() => eventually(() => rmSync(stateDir, { recursive: true, force: true })))
 
 const device = (plug: string): FenceDevice => ({
   program: plug === 'management board' ? 'fence_redfish' : 'fence_x',
@@ -250,7 +251,7 @@ test('beta was never heard since this manager started: "off" counts if the power
   const before = await newWorld()
   await before.hear(5)
   before.fencer.close()
-  await vi.waitFor(() =>
+  await eventually(() =>
     expect(JSON.parse(readFileSync(join(stateDir, 'fencing.json'), 'utf8')).on).toEqual({ 'beta fence_x plug=b': 'b' }),
   )
   const after = await newWorld()
@@ -413,7 +414,7 @@ async function restartedWorld(isGroupWaiting: boolean): Promise<World> {
   await before.silence(deadS + 5)
   expect(before.events.at(-1)).toMatch(/beta is fenced/)
   before.core.obey()
-  await vi.waitFor(() => expect(readFileSync(join(stateDir, 'fencing.json'), 'utf8')).toContain('"off":{"beta"'))
+  await eventually(() => expect(readFileSync(join(stateDir, 'fencing.json'), 'utf8')).toContain('"off":{"beta"'))
   const world = await newWorld()
   world.core.hear()
   world.view = c => {

@@ -13,12 +13,13 @@ import type { OrderTarget } from '../../../src/daemon/fencing/proofs.ts'
 import type { FenceRequest } from '../../../src/protocol/requests.ts'
 import type { Status } from '../../../src/protocol/status.ts'
 import { fakeClock } from '../../agents/fakes.ts'
+import { eventually } from '../../eventually.ts'
 
 let stateDir: string
 beforeEach(() => {
   stateDir = mkdtempSync(join(tmpdir(), 'tandem-operator-'))
 })
-afterEach(() => vi.waitFor(() => rmSync(stateDir, { recursive: true, force: true })))
+afterEach(() => eventually(() => rmSync(stateDir, { recursive: true, force: true })))
 
 const bootMs = 90_000
 const deadMs = 10_000
