@@ -16,6 +16,9 @@ const npm = 'test/integration/npm-install.test.ts'
 /** It builds a Debian system, so it runs after the tests that count lost probes. */
 const login = 'test/changes/login.test.ts'
 
+/** The programs of Pacemaker keep a processor busy. */
+const pacemaker = 'test/changes/export.test.ts'
+
 /** These measure the reactions of mon and told to within a second, so they run after the files that keep the processors busy. */
 const timed = ['two-mons', 'told'].map(name => `test/monitoring/${name}.test.ts`)
 
@@ -23,7 +26,7 @@ const timed = ['two-mons', 'told'].map(name => `test/monitoring/${name}.test.ts`
 const slow = `exhaustive sim stories reloads surface
   node-link-places node-healing node-addresses node-fencing node-probes released-upgrade released-pair node-files node-input node-reload released-surface
   node-arbitration node-trial launchers last-resort agents-address-upkeep ocf-instances node-suspended node-failures node-other-version
-  beat node-life node-operator-stop node-recovery export oneCommand migrate spare`.split(/\s+/)
+  beat node-life node-operator-stop node-recovery oneCommand migrate spare`.split(/\s+/)
 
 class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -87,8 +90,9 @@ const projects = [
   { name: 'long-npm', include: [npm], ...realTime, env: {}, ...after(4) },
   { name: 'monitoring', include: ['test/monitoring/*.test.ts'], exclude: timed, ...counting },
   { name: 'monitoring-timed', include: timed, ...counting, ...after(6) },
-  { name: 'changes', include: ['test/changes/*.test.ts'], exclude: [login], ...counting },
+  { name: 'changes', include: ['test/changes/*.test.ts'], exclude: [login, pacemaker], ...counting },
   { name: 'changes-login', include: [login], ...realTime, ...after(5) },
+  { name: 'changes-export', include: [pacemaker], ...realTime, ...after(5) },
   { name: 'systemd', include: ['test/systemd/*.test.ts'], ...realTime },
   // One file at a time, because each has two or three virtual machines.
   {

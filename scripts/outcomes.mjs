@@ -1,5 +1,6 @@
 /** Counts the tests of finished steps, and prints the end of a run. */
 import { existsSync, readFileSync } from 'node:fs'
+import { line } from './steps.mjs'
 
 /**
  * @typedef {import('./steps.mjs').Done & { passed: number, failed: number, failures: string[], retried: string[] }} Outcome
@@ -13,7 +14,8 @@ import { existsSync, readFileSync } from 'node:fs'
 export function outcomeOf(done) {
   const counted = done.report === undefined ? { passed: Number(done.ok) } : readReport(done.report)
   const { passed, failures = [], retried = [], failed = failures.length } = { ...counted, ...done.count?.(done) }
-  return { ...done, passed, failed: Math.max(failed, done.ok ? 0 : 1), failures, retried }
+  const why = done.why || (failed > 0 ? 'a test failed' : done.mustPassOne && passed === 0 ? 'no test has run' : '')
+  return { ...done, ok: why === '', why, passed, failed: Math.max(failed, why === '' ? 0 : 1), failures, retried }
 }
 
 /** Reads the JSON report of vitest. A test that passed keeps the errors of its first attempt there. */
@@ -35,6 +37,20 @@ export function readReport(path) {
 
 const textOf = (file, title, error) =>
   `${file.slice(file.lastIndexOf('/test/') + 1)}: ${title}\n    ${error.split('\n')[0].slice(0, 300)}`
+
+/** The end of `.ci/run`: a line for each step, the tests that failed, those that needed a second attempt, and the count. */
+export function printSummary(outcomes) {
+  console.log('\n=== all steps')
+  for (const outcome of outcomes) console.log(`${line(outcome)}   ${outcome.passed} passed, ${outcome.failed} failed`)
+  for (const { name, failures, output } of outcomes.filter(({ ok }) => !ok)) {
+    const lines = failures.length > 0 ? failures.slice(0, 20) : output.trimEnd().split('\n').slice(-30)
+    console.log(`\nFAILED in "${name}":\n${lines.join('\n')}`)
+  }
+  const retried = outcomes.flatMap(outcome => outcome.retried)
+  if (retried.length === 0) console.log('\nNo test passed only at a second attempt.')
+  else console.log(`\nPassed only at a second attempt:\n${retried.join('\n')}`)
+  printTotal(outcomes)
+}
 
 /** Prints the last line of a run, and sets the exit code. */
 export function printTotal(outcomes) {

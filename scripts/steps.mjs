@@ -40,8 +40,9 @@ const maxOutput = 500_000
  * @property {string[]} command
  * @property {number} [limitSeconds]
  * @property {Record<string, string>} [env]
- * @property {string} [cwd]
  * @property {string} [report] the file into which the command writes its results
+ * @property {(done: Done) => object} [count] reads its results, if it has no such file
+ * @property {boolean} [mustPassOne] it fails if all its tests are skipped
  */
 
 /**
@@ -59,7 +60,7 @@ export function runStep(step, output = 'keep') {
   const [file = '', ...args] = step.command
   if (step.report !== undefined) rmSync(step.report, { force: true }) // or a step that fails would count with old results
   const child = spawn(file, args, {
-    cwd: step.cwd ?? root,
+    cwd: root,
     env: { ...process.env, ...step.env },
     detached: true, // in its own process group, so that the time limit also ends its children
     stdio: ['ignore', ...(output === 'terminal' ? ['inherit', 'inherit'] : ['pipe', 'pipe'])],
