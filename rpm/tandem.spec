@@ -10,7 +10,7 @@
 Name:           tandem
 Version:        %{tandem_version}
 Release:        1
-Summary:        Small cluster manager, successor of Heartbeat with haresources
+Summary:        Cluster manager, successor of Heartbeat with haresources
 License:        %{tandem_license}
 Group:          System Environment/Daemons
 Packager:       %{tandem_packager}
