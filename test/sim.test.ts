@@ -39,7 +39,7 @@ describe('a violated rule', () => {
     words.map(([seconds, text]) => ({ when: { atMs: seconds * 1000 }, words: text }))
 
   /**
-   * The fence device reports success but does not switch the node off. With fencing, nothing else can violate rule S1 (a resource
+   * The power switch reports success but does not switch the node off. With fencing, nothing else can violate rule S1 (a resource
    * runs on one node only).
    */
   const lying = (): Schedule => ({

@@ -50,7 +50,7 @@ export interface ModelNetwork {
   readonly clients: boolean
 }
 
-/** The fence device that switches `node` off. */
+/** The power switch that switches `node` off. */
 export interface ModelFence {
   readonly node: string
   /** How long the device needs to say whether the node is off. */
@@ -110,7 +110,7 @@ export interface Present {
   /** Networks over which the heartbeats of a living node do not arrive. */
   readonly silentLinks: readonly { readonly node: string; readonly network: string }[]
   readonly deadPings: readonly string[]
-  /** Nodes with a fence device that failed its last test. */
+  /** Nodes with a power switch that failed its last test. */
   readonly brokenFences: readonly string[]
   /** The remaining time of `tandem disarm`. */
   readonly disarmedMs?: number

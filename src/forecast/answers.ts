@@ -86,7 +86,7 @@ function wordsOf(facts: Facts, mayHaveStandby: boolean): Pick<Answer, 'sentence'
   if (outcome === 'stopped') return { short: 'stays stopped', sentence: `${group} stays stopped.` }
   if (outcome === 'out')
     return { short: 'is out until this is repaired', sentence: `${group} is out until this is repaired.` }
-  const alone = outcome !== 'both' && mayHaveStandby && standby === undefined ? ', without a standby' : ''
+  const alone = outcome !== 'both' && mayHaveStandby && standby === undefined ? ', with no node to take over' : ''
   const twice = twiceMs > 0 ? `; for ${outageText(twiceMs)} it runs on two nodes` : ''
   const stays = outageMs ? `runs again on ${nodes[0]}` : `stays on ${nodes[0]}`
   const both = `runs on ${nodes.length === 2 ? 'both ' : ''}${listed(nodes)}`
@@ -126,7 +126,7 @@ function adviceOf(
   const fix = statuses.find(one => one.fix !== undefined)?.fix
   if (active !== undefined && (standby !== undefined || group.homes.length === 1)) return fix && sentence(fix)
   const found = active === undefined ? {} : standbyOf(world, group, active)
-  if ('why' in found) return `No standby: ${found.why}.${fix === undefined ? '' : ` ${sentence(fix)}`}`
+  if ('why' in found) return `No node to take over: ${found.why}.${fix === undefined ? '' : ` ${sentence(fix)}`}`
   // The node that holds a part of the group knows most about it, and after it the node that should run it.
   const rank = ({ node, on, owner }: (typeof statuses)[number]): number =>
     on.includes(node) ? 0 : owner === node ? 1 : 2

@@ -22,9 +22,9 @@ export function assumptionsOf(model: Model, actions: readonly Action[], first: F
     does('break', 'hang', 'stop-fails') && 'A start or stop that fails takes as long as one that succeeds.',
     untimed.length > 0 &&
       `No switch-off of ${listed(untimed.map(({ node }) => node))} is on record here, so each counts as ${seconds(untimed[0]!.off.ms)}.`,
-    unasked && `A fence device answers in ${seconds(unasked.ask.ms)}.`,
+    unasked && `A power switch answers in ${seconds(unasked.ask.ms)}.`,
     fences.length > 0 &&
-      `The fence devices are reached over ${networks[0]!.name}, and still answer when their node has no power.`,
+      `The power switches are reached over ${networks[0]!.name}, and still answer when their node has no power.`,
     resources.some(({ drbd }) => drbd) &&
       'DRBD is in step whenever the nodes reach each other. Its own refusals are not simulated.',
     watchdog && 'The reset of a host by its watchdog is not simulated.',

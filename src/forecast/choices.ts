@@ -43,7 +43,7 @@ function targetOf(model: Model, action: Action): readonly [id: string, name: str
     return [partId.network(action.network, action.node), networkLabel(model, action.network, action.node)]
   if (!('node' in action)) return [partId.heartbeats, '']
   const { verb, node } = action
-  return verb.endsWith('-fence') ? [partId.fence(node), `the fence device of ${node}`] : [partId.node(node), node]
+  return verb.endsWith('-fence') ? [partId.fence(node), `the power switch of ${node}`] : [partId.node(node), node]
 }
 
 /** Gives an action its identifier and its names. */

@@ -1,5 +1,5 @@
 /**
- * The fence devices of a forecast. They take the times of the model, and are used in the same steps as in
+ * The power switches of a forecast. They take the times of the model, and are used in the same steps as in
  * `src/daemon/fencing/attempt.ts`: ask whether the node is off, wait for the turn of this node, send "off".
  */
 

@@ -27,7 +27,7 @@ export function networkLabel({ networks }: Model, network: string, node?: string
   return isDirect ? `the ${network} cable` : `the switch of ${network}`
 }
 
-/** Every part of the cluster: nodes, networks, ping nodes, fence devices, and groups with their resources. */
+/** Every part of the cluster: nodes, networks, ping nodes, power switches, and groups with their resources. */
 export function partsOf(model: Model): readonly Part[] {
   const { nodes, networks, pings, fences, groups } = model
   const ofNetwork = (one: ModelNetwork): readonly Part[] => {
@@ -57,7 +57,7 @@ export function partsOf(model: Model): readonly Part[] {
     ...(nodes.length > 1 ? [{ id: partId.heartbeats, label: 'all heartbeat links', kind: 'heartbeats' } as const] : []),
     ...pings.map((ping): Part => ({ id: partId.ping(ping), label: `the ping node ${ping}`, kind: 'ping', ping })),
     ...fences.map(
-      ({ node }): Part => ({ id: partId.fence(node), label: `the fence device of ${node}`, kind: 'fence', node }),
+      ({ node }): Part => ({ id: partId.fence(node), label: `the power switch of ${node}`, kind: 'fence', node }),
     ),
     ...groups.flatMap(ofGroup),
   ]

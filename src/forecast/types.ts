@@ -15,7 +15,7 @@ export type Action =
    */
   | { readonly verb: 'off' | 'on' | 'freeze' | 'thaw' | 'kill-daemon' | 'shutdown'; readonly node: string }
   | { readonly verb: 'isolate' | 'reconnect' | 'standby' | 'unstandby'; readonly node: string }
-  /** The fence device of the node fails, or works again. fence-confirm: an operator declares that the node is off. */
+  /** The power switch of the node fails, or works again. fence-confirm: an operator declares that the node is off. */
   | { readonly verb: 'break-fence' | 'repair-fence' | 'fence-confirm'; readonly node: string }
   /** With `node`: the cable of that node. Without: the whole network, which is a switch or a direct cable. */
   | { readonly verb: 'cut' | 'heal'; readonly network: string; readonly node?: string }
@@ -90,7 +90,7 @@ export interface GroupFrame {
   readonly servedBy: readonly string[]
   /** The node that should run it, by the newest decision of any node that is up. */
   readonly owner: string
-  /** The node that would take it over now. Missing: it has no standby. */
+  /** The node that would take it over now. Missing: there is none. */
   readonly standby?: string
   readonly maintenance: boolean
   /** One entry for each node that may run the group. */
@@ -110,7 +110,7 @@ export interface GroupOnNode {
 export interface FencingFrame {
   readonly by: string
   readonly node: string
-  /** waiting: for the turn of `by`, or for an operator. failing: the fence device does not answer. */
+  /** waiting: for the turn of `by`, or for an operator. failing: the power switch does not answer. */
   readonly state: 'asking' | 'waiting' | 'switching' | 'failing'
   /** When this state is expected to end. */
   readonly untilMs?: number
@@ -147,16 +147,16 @@ export interface Answer {
   readonly outageMs?: number
   /** How long more than the addresses ran on several nodes, if that has ended. */
   readonly twiceMs: number
-  /** The node that would take over next. Missing: there is no standby. */
+  /** The node that would take over next. Missing: there is none. */
   readonly standby?: string
   /** Only if it was moved: the reason for its last move, as a code and as a clause ("alpha died"). */
   readonly because?: Reason
   readonly becauseText?: string
-  /** "web is out for 10.6 s, then runs on beta, without a standby." */
+  /** "web is out for 10.6 s, then runs on beta, with no node to take over." */
   readonly sentence: string
-  /** For a table, without the name of the group and the outage: "runs on beta, without a standby". */
+  /** For a table, without the name of the group and the outage: "runs on beta, with no node to take over". */
   readonly short: string
-  /** Why it is out, runs twice or has no standby, and what to type. In the words of `tandem status`. */
+  /** Why it is out, runs twice or has no node to take over, and what to type. In the words of `tandem status`. */
   readonly advice?: string
 }
 

@@ -58,7 +58,7 @@ export class Wiring {
     return (used.length > 0 ? used : [networks[0]!]).every(network => this.isOn(network, node))
   }
 
-  /** True if `by` can use the fence device of `node`. The devices are on the first network. */
+  /** True if `by` can use the power switch of `node`. The devices are on the first network. */
   reachesFence(by: string, node: string): boolean {
     return !this.broken.has(partId.fence(node)) && this.isOn(this.world.model.networks[0]!, by)
   }

@@ -22,9 +22,12 @@ async function type(node: string, command: string, code = 0): Promise<string> {
   return typed.output
 }
 
-/** The same, and the page must show the command with exactly this output. */
+/** The same, and the page must show the command with exactly this output. Only push.md has a line for each finished step. */
 async function typeAsIn(page: string, node: string, command: string, code = 0): Promise<void> {
-  const block = `${node}# ${command}\n${await type(node, command, code)}`.replace(/^(?=.)/gm, '    ')
+  const output = await type(node, command, code)
+  const allSteps = /^Step 1 of (\d+) is done\.\n(?:Step .*\n)*Step \1 of \1 is done\.$/m
+  const shown = page === 'push.md' ? output : output.replace(allSteps, '...')
+  const block = `${node}# ${command}\n${shown}`.replace(/^(?=.)/gm, '    ')
   const text = readFileSync(`docs/${page}`, 'utf8')
   expect.soft(text.includes(`\n${block}\n`), `docs/${page} must show:\n${block}`).toBe(true)
 }

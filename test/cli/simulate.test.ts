@@ -109,7 +109,7 @@ describe('with a running daemon', () => {
       state: 'present',
       text: expect.not.stringContaining('other settings'),
     })
-    expect(answers[0].sentence).toBe('web is out for 13.5 s, then runs on alpha, without a standby.')
+    expect(answers[0].sentence).toBe('web is out for 13.5 s, then runs on alpha, with no node to take over.')
   })
 
   test('--no-state begins with the group on its home', async () => {

@@ -1,4 +1,4 @@
-/** Simulated fence devices and their programs, and the rules for orders. */
+/** Simulated power switches and their programs, and the rules for orders. */
 
 import type { NodeId } from '../../src/common/types.ts'
 import type { FenceWay } from '../../src/config/settings.ts'

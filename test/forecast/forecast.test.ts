@@ -17,7 +17,7 @@ function play(model: Model, steps: string) {
   return forecast(model, actions)
 }
 
-const alone = ', without a standby.'
+const alone = ', with no node to take over.'
 
 test.each<[keyof typeof models, string, string]>([
   // deadtime, less the half keepalive that has passed already, plus the start
@@ -142,7 +142,7 @@ describe('the forecast begins in the present state', () => {
     ['outdated on beta', 'pair', presentOf({}, { outdatedOn: ['beta'] }), '', `No outage: web stays on alpha${alone}`],
     ['outdated on beta', 'pair', presentOf({}, { outdatedOn: ['beta'] }), 'off-alpha', out],
     ['the ping node is dead', 'ping', presentOf({ deadPings: ['10.0.0.1'] }), 'off-alpha', out],
-    ['the fence device is broken', 'sockets', presentOf({ brokenFences: ['alpha'] }), 'off-alpha', out],
+    ['the power switch is broken', 'sockets', presentOf({ brokenFences: ['alpha'] }), 'off-alpha', out],
     ['no heartbeats pass', 'ping', presentOf({ heartbeatsBlocked: true }), '', `No outage: web stays on alpha${alone}`],
     [
       'eth1 is silent',

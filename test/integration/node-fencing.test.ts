@@ -211,7 +211,7 @@ test('the power switch is silent: nothing is taken over until an operator confir
   expect(out).toContain('beta was declared off by an operator (pulled both plugs)')
 })
 
-test('a node that does not know the address of its peer is a standby, because the power switch decides', async () => {
+test('a node that does not know the address of its peer can take over, because the power switch decides', async () => {
   await clean(lab)
   await startNodes(lab, [alpha, beta], { ...files, haCf: `${files.haCf}ping ${await lab.gateway()}\n` })
   await sleep(1_500) // until the search for the address has failed

@@ -25,7 +25,7 @@ test.each<[band: string, mail: Partial<GroupStatus>, beta: Partial<NodeStatus>, 
   ['now: mail runs twice', { on: ['alpha', 'beta'] }, {}],
   ['pause: mail is stopped', { ...nowhere, state: 'halted' }, {}],
   ['soon: beta is late', {}, { state: 'late' }],
-  ['soon: No standby', { state: 'alone' }, {}],
+  ['soon: No node to take over', { state: 'alone' }, {}],
   ['soon: Needs attention', {}, { state: 'sick' }],
 ])('%s (%#)', (wanted, mail, beta, checking = []) => {
   const groups = well.groups.map(one => (one.name === 'mail' ? { ...one, ...mail } : one))

@@ -194,12 +194,12 @@ describe.skipIf(!hasChromium)('the page of beta', () => {
     await untilTitle(tab.page, 'All well')
   })
 
-  test('alpha loses its power: beta takes over, and then has no standby', async () => {
+  test('alpha loses its power: beta takes over, and then has no node to take over', async () => {
     await powerLoss(lab, alpha)
     await expectState('taking-over', 'Taking over')
     expect(await textOf(tab.page, '.band')).toMatch(/beta switches it off.*detect.*fence.*so far/s)
     setPlug('alpha', 'off')
-    await expectState('no-standby', 'No standby')
+    await expectState('no-takeover', 'No node to take over')
     expect(await textOf(tab.page, '.answers')).toMatch(/web runs on\s+beta.*alpha died; web ran again after \d+\.\d s/s)
     expect(await textOf(tab.page, '.last-move')).toMatch(/web from alpha to beta.*detect.*fence.*start.*total/s)
     expect(await textOf(tab.page, '.link')).toMatch(/dead.*dead/s)

@@ -20,7 +20,7 @@ test.runIf(isLong).each(examples)('the matrix of %s fits into 80 columns', async
 
 // A standby is found by a few rules (standby.ts). The degraded rows show what the core really does, so both must agree.
 test.each(isLong ? (['ping', 'sockets', 'three', 'witness'] as const) : (['ping'] as const))(
-  '%s: in each degraded state, the standby takes over when the active node loses power',
+  '%s: in each degraded state, the waiting node takes over when the active node loses power',
   name => {
     const rows = matrix(models[name], true)
     const states = rows.filter(({ id }) => rows.some(({ after }) => after?.id === id))

@@ -82,7 +82,7 @@ describe.skipIf(!hasChromium)('in Chromium', () => {
     test.runIf(isLong || redraws)('after a fail-over', async () => {
       await powerLoss(lab, alpha)
       await untilStatus(beta, 'the fail-over', runs('web', 'beta'), 30_000)
-      await untilTitle(page, 'No standby')
+      await untilTitle(page, 'No node to take over')
       await page.locator('.last-move').waitFor()
       await setLook(page, phone)
       await expectPagePicture(page, {

@@ -6,7 +6,7 @@ import { isLong } from '../size.ts'
 import { audit, expectAccessible, hasChromium, looks, pageFile, useChromium } from './chromium.ts'
 import { answered, seek, seekEnd, tableDone, textOf, visit } from './whatIf.ts'
 
-/** The lesson with ping node, direct cable and fence devices, without any action. */
+/** The lesson with ping node, direct cable and power switches, without any action. */
 const blank = '#what-if/lesson/failed-stop-fenced/'
 
 /** Each kind of action: the parts and the menu entry to choose, the question, and its answer. Each row continues `after`. */
@@ -26,7 +26,7 @@ const actions: readonly { after?: string; parts: string[]; entry?: string; quest
   { parts: ['group:web'], entry: 'maintenance-on-web', question: 'maintenance of web', answer: /^No outage/ },
   { parts: ['network:eth0'], question: 'the switch of eth0 fails', answer: /out until/ },
   { parts: ['ping:10.0.0.254'], question: 'the ping node 10.0.0.254 fails', answer: /^No outage/ },
-  { parts: ['fence:alpha'], question: 'the fence device of alpha fails', answer: /^No outage/ },
+  { parts: ['fence:alpha'], question: 'the power switch of alpha fails', answer: /^No outage/ },
   { parts: ['heartbeats'], question: 'no heartbeats pass', answer: /web/ },
   {
     after: 'off-alpha',

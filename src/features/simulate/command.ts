@@ -41,7 +41,7 @@ export function addSimulate(program: Command, terminal: Terminal, finish: (code:
     .addOption(
       new Option('--how <how>', 'with --fail: show only this way to fail').choices(['once', 'for-good', 'hangs']),
     )
-    .option('--break-fence <node>', 'the fence device of the node does not answer', each)
+    .option('--break-fence <node>', 'the power switch of the node does not answer', each)
     .addOption(
       new Option('--matrix', 'list every single failure with its result').conflicts([
         'kill',

@@ -76,12 +76,12 @@ function resultsOf({ groups }: Model, answers: readonly Answer[]): readonly Resu
     const { outageMs, outcome } = answer
     const outage =
       outageMs === undefined ? (outcome === 'stopped' ? '-' : 'no end') : outageMs === 0 ? 'none' : outageText(outageMs)
-    const short = answer.short.replace('without a standby', 'no standby')
+    const short = answer.short.replace('with no node to take over', 'no node to take over')
     const text = groups.length === 1 ? short.replace(/^is /, '') : `${nameOf(answer)} ${short}`
     return { outage, text, tone: isAffected(answer) ? toneOf(answer) : 'plain' }
   })
   const without = alone.length > 3 ? `${alone.length} groups` : listed(alone.map(nameOf))
-  if (alone.length > 0) return [...results, { outage: 'none', text: `no standby for ${without}`, tone: 'plain' }]
+  if (alone.length > 0) return [...results, { outage: 'none', text: `no node to take over ${without}`, tone: 'plain' }]
   return results.length > 0 ? results : [{ outage: 'none', text: 'nothing moves', tone: 'plain' }]
 }
 

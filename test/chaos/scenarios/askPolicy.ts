@@ -98,7 +98,7 @@ export const askPolicy: readonly Scenario[] = [
     },
   },
   {
-    // Like a wrong firewall rule on one node. That node may be the active or the standby node.
+    // Like a wrong firewall rule on one node. That node may be the active or the waiting node.
     name: 'HeartbeatsDropped',
     policies,
     async run(cluster) {

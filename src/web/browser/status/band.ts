@@ -29,7 +29,7 @@ type Rule = (overview: Overview) => Omit<Band, 'headline'> | undefined
 export function bandOf({ overview, lost }: Connection): Band | undefined {
   if (lost !== undefined) return lostBand(lost, overview?.status)
   if (overview === undefined) return undefined
-  const found = [twice, down, moving, suspended, late, noStandby, degraded].map(rule => rule(overview)).find(Boolean)
+  const found = [twice, down, moving, suspended, late, noTakeover, degraded].map(rule => rule(overview)).find(Boolean)
   return { headline: overview.status.headline, ...(found ?? { sign: 'ok', title: 'All well', reasons: [], fixes: [] }) }
 }
 
@@ -178,7 +178,7 @@ const late: Rule = ({ status }) => {
   return withErrors(status, { sign: 'soon', title, reasons: nodeReasons(status), fixes })
 }
 
-const noStandby: Rule = ({ status }) => {
+const noTakeover: Rule = ({ status }) => {
   const groups = status.groups.filter(({ state }) => state === 'alone')
   if (groups.length === 0) return undefined
   const hosts = [...new Set(groups.flatMap(({ on }) => on))]
@@ -186,7 +186,7 @@ const noStandby: Rule = ({ status }) => {
   const risk = `If ${hosts.join(' or ')} dies now, no other node takes over ${names}.`
   const causes = status.nodes.some(isTroubled) ? nodeReasons(status) : unique(groups.map(({ why }) => why))
   const fixes = unique([...status.nodes.map(nodeFix), ...groups.map(one => !isMaintained(status, one) && one.fix)])
-  return withErrors(status, { sign: 'soon', title: 'No standby', reasons: [...causes, risk], fixes })
+  return withErrors(status, { sign: 'soon', title: 'No node to take over', reasons: [...causes, risk], fixes })
 }
 
 const degraded: Rule = ({ status }) => {

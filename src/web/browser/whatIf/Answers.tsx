@@ -13,7 +13,7 @@ export const needsRepair = ({ outcome, outageMs }: Answer): boolean =>
 
 export const isAffected = (answer: Answer): boolean => needsRepair(answer) || Boolean(answer.outageMs || answer.twiceMs)
 
-/** The worst first: no repair, then two nodes at once, then the longest outage, then advice such as "no standby". */
+/** The worst first: no repair, then two nodes at once, then the longest outage, then advice such as "no node to take over". */
 export const worstFirst = (answers: readonly Answer[]): readonly Answer[] =>
   answers.toSorted(
     (a, b) =>

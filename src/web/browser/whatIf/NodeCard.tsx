@@ -1,4 +1,4 @@
-/** One node: its state, its groups, how long it has not heard its peers, and its fence device. */
+/** One node: its state, its groups, how long it has not heard its peers, and its power switch. */
 import type { FencingFrame, GroupFrame, GroupOnNode, NodeFrame } from '../../../forecast/types.ts'
 import { classes, isBroken, type Moment, partOf, percent } from './moment.ts'
 import { PartButton } from './PartButton.tsx'

@@ -113,10 +113,10 @@ export const lessons: readonly Lesson[] = [
     haResources,
     marked: ['fence', 'failed_stop'],
     steps: 'hang-nginx',
-    watch: 'Watch the fence device of alpha: beta starts web only after alpha is off.',
+    watch: 'Watch the power switch of alpha: beta starts web only after alpha is off.',
     learn: [
       'With `fence` lines and `failed_stop fence`, beta switches alpha off. A node without power runs nothing, so beta can start web, and no operator is needed.',
-      'This also ends everything else that runs on alpha. And it depends on the fence device: test yours with `tandem fence prove`.',
+      'This also ends everything else that runs on alpha. And it depends on the power switch: test yours with `tandem fence prove`.',
     ],
   },
   {
