@@ -36,7 +36,7 @@ test('there is one timer, and it is moved only to an earlier time', () => {
   loop.post({ type: 'tick' })
   expect(wakes.map(({ cancelled }) => cancelled)).toEqual([false])
   expect(first!.atMs).toBeGreaterThan(100_000)
-  loop.replace(c => ({ ...c, disk: { ...c.disk, asked: undefined, writable: false } })) // tried again soon
+  loop.post({ type: 'not-saved', why: 'the disk is full' }) // tried again soon
   expect(wakes.map(({ cancelled }) => cancelled)).toEqual([true, false])
   expect(wakes[1]!.atMs).toBeLessThan(first!.atMs)
 })

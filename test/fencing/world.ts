@@ -44,7 +44,7 @@ interface Process {
   readonly overdue: (() => void)[]
 }
 
-/** Connects fencers and cores as `src/daemon/node.ts` does. */
+/** Connects fencers and cores as `src/daemon/nodeParts.ts` does. */
 class Fencers extends PowerSwitches {
   private readonly fenced: FencedWorld
   private readonly processes = new Map<Host, Process>()

@@ -2,47 +2,51 @@
 import { parseArgs } from 'node:util'
 import packageJson from '../../../package.json' with { type: 'json' }
 import { usualFolders } from '../../common/folders.ts'
+import { wrap } from '../../system/terminal.ts'
 
-export interface DaemonOption {
+interface DaemonOption {
   readonly name: string
   readonly value?: string
   readonly default?: string
   readonly text: string
 }
 
-export const daemonOptions: readonly DaemonOption[] = [
-  {
-    name: 'config-dir',
+/** In the form of `parseArgs`, which ignores `value` and `text`. */
+const options = {
+  'config-dir': {
+    type: 'string',
     value: 'DIR',
     default: usualFolders.configDir,
     text: 'the folder with ha.cf, haresources, authkeys, agents.ini and resource.d',
   },
-  {
-    name: 'state-dir',
+  'state-dir': {
+    type: 'string',
     value: 'DIR',
     default: usualFolders.stateDir,
     text: 'the folder for the saved state of this node and its history; the files in it must survive a reboot',
   },
-  {
-    name: 'run-dir',
+  'run-dir': {
+    type: 'string',
     value: 'DIR',
     default: usualFolders.runDir,
     text: 'the folder for sockets, PID files and the output of resource scripts',
   },
-  {
-    name: 'beat-dir',
+  'beat-dir': {
+    type: 'string',
     value: 'DIR',
     text: 'connect to a heartbeat process (tandem-beat) that systemd has started and that has its socket in DIR; without this option, tandemd starts tandem-beat itself',
   },
-  {
-    name: 'node',
+  node: {
+    type: 'string',
     value: 'NAME',
     text: 'the name of this node (default: the first line of the file nodeinfo in the configuration folder; if that file does not exist, the output of "uname -n")',
   },
-  { name: 'foreground', text: 'has no effect: tandemd always stays in the foreground' },
-  { name: 'help', text: 'print this help and exit' },
-  { name: 'version', text: 'print the version and exit' },
-]
+  foreground: { type: 'boolean', text: 'has no effect: tandemd always stays in the foreground' },
+  help: { type: 'boolean', short: 'h', text: 'print this help and exit' },
+  version: { type: 'boolean', short: 'V', text: 'print the version and exit' },
+} as const
+
+export const daemonOptions: readonly DaemonOption[] = Object.entries(options).map(([name, one]) => ({ name, ...one }))
 
 /** The description of an option, for `--help` and the manual page. */
 export const optionText = ({ text, default: usual }: DaemonOption): string =>
@@ -53,15 +57,7 @@ const written = ({ name, value }: DaemonOption): string => `--${name}${value ===
 const width = Math.max(...daemonOptions.map(option => written(option).length)) + 3
 
 /** Wraps the description of an option, so that the lines of `--help` have at most 80 characters. */
-function wrapped(text: string): string {
-  const lines: string[] = ['']
-  for (const word of text.split(' ')) {
-    const last = lines.at(-1)!
-    if (last !== '' && last.length + 1 + word.length > 78 - width) lines.push(word)
-    else lines[lines.length - 1] = last === '' ? word : `${last} ${word}`
-  }
-  return lines.join(`\n${' '.repeat(2 + width)}`)
-}
+const wrapped = (text: string): string => wrap(text, 78 - width).join(`\n${' '.repeat(2 + width)}`)
 
 const daemonUsage = `Usage: tandemd [option ...]
 
@@ -73,18 +69,7 @@ ${daemonOptions.map(option => `  ${written(option).padEnd(width)}${wrapped(optio
 /** Reads the command line. Ends the process for --help, --version and wrong options. */
 export function readOptions() {
   try {
-    const { values } = parseArgs({
-      options: {
-        foreground: { type: 'boolean', default: true },
-        'config-dir': { type: 'string', default: usualFolders.configDir },
-        'state-dir': { type: 'string', default: usualFolders.stateDir },
-        'run-dir': { type: 'string', default: usualFolders.runDir },
-        'beat-dir': { type: 'string' },
-        node: { type: 'string' },
-        help: { type: 'boolean', short: 'h', default: false },
-        version: { type: 'boolean', short: 'V', default: false },
-      },
-    })
+    const { values } = parseArgs({ options })
     if (values.help) {
       process.stdout.write(daemonUsage)
       process.exit(0)

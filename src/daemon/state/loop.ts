@@ -25,8 +25,6 @@ export const loopClock: LoopClock = {
 export interface Loop {
   post(event: Event): void
   state(): Cluster
-  /** For tests: replaces the state between two events. */
-  replace(change: (state: Cluster) => Cluster): void
   stop(): void
 }
 
@@ -83,10 +81,6 @@ export function startLoop(
   return {
     post,
     state: () => state,
-    replace(change) {
-      state = change(state)
-      post({ type: 'tick' })
-    },
     stop() {
       stopped = true
       cancel()

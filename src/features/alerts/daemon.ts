@@ -1,15 +1,132 @@
-/** Reports incidents as the `alert` lines of ha.cf say, and answers `tandem alert test`. */
+/** Reports incidents to the recipients in the `alert` lines of ha.cf, and answers `tandem alert test`. */
+import { join } from 'node:path'
+import type { NodeId } from '../../common/types.ts'
+import { sayAlert } from '../../config/alerts.ts'
+import type { Cluster } from '../../core/step.ts'
 import type { Daemon, Feature } from '../../daemon/feature.ts'
+import type { Outcome } from '../../protocol/requests.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
+import { monotonicClock as clock } from '../../system/clock.ts'
 import type { HistoryFeature } from '../history/daemon.ts'
-import { openAlerts } from './alerts.ts'
+import { firstSender, newWatch } from './incidents.ts'
+import type { Message } from './message.ts'
+import { openAlertFile, openOutbox } from './outbox.ts'
+import { firstAccepted, openSend } from './send.ts'
 
-export function alertsFeature({ dirs, say, settings, node }: Daemon, history: HistoryFeature): Feature {
-  const alerts = openAlerts({ ...dirs, say: text => say('WARN', text) })
-  history.giveNew(alerts)
-  return {
-    answers: { 'alert-test': alerts.test },
-    started: () => alerts.use(settings(), node()),
-    problems: alerts.problems,
-    close: alerts.close,
+const lookEveryMs = 2_000
+
+export function alertsFeature(daemon: Daemon, history: HistoryFeature): Feature {
+  const { dirs, settings, node } = daemon
+  const say = (text: string): void => daemon.say('WARN', text)
+  const file = openAlertFile(join(dirs.stateDir, 'alerts.json'), say)
+  const send = openSend(join(dirs.runDir, 'alerts'), clock)
+  const watch = newWatch()
+  let hasBegun = false
+  let cancel = (): void => undefined
+  let closed = false
+  let messages = 0
+  let fault: string | undefined
+
+  const save = (): void => file.save({ queued: outbox.all(), told: watch.told() })
+  const sendNow = (message: Message): readonly Promise<string | undefined>[] => {
+    const { self, clusterName, nodes, alerts } = settings()
+    return send(message, { ways: alerts, sender: { node: self, clusterName, nodes } })
   }
+  const outbox = openOutbox({
+    clock,
+    // If all `alert` lines were removed meanwhile, the message counts as sent.
+    send: async message => (settings().alerts.length === 0 ? undefined : firstAccepted(sendNow(message))),
+    onChange: save,
+    say,
+  })
+
+  function newMessage(news: Omit<Message, 'id' | 'atMs'>): Message {
+    const { type, subject, body, about } = news
+    const atMs = Date.now()
+    messages += 1
+    return { id: `${atMs}.${process.pid}.${messages}`, type, subject, body, about, atMs }
+  }
+
+  /** Checks regularly for incidents to report. An exception is only logged, because a bug in the alerts must not end tandemd. */
+  function lookAgain(): void {
+    cancel = clock.after(lookEveryMs, lookAgain)
+    try {
+      look()
+      fault = undefined
+    } catch (error) {
+      const { stack, message } = error as Error
+      if (message !== fault) say(`no alerts are sent, because of an error in tandemd: ${stack}`)
+      fault = message
+    }
+  }
+
+  function look(): void {
+    if (settings().alerts.length === 0) return
+    const c = node().state()
+    if (c.leaving !== undefined) return
+    const { self } = settings()
+    for (const { by, ...news } of watch.look(c, node().quickStatus(), clock.nowMs(), localTime()))
+      outbox.add({ message: newMessage(news), ...(by !== self && { by }) })
+    const successor = firstSender(c)
+    if (successor === self) outbox.takeOver(other => isDead(c, other))
+  }
+
+  async function begin(): Promise<void> {
+    hasBegun = true
+    const { queued, told } = await file.load()
+    if (closed) return
+    watch.restore(told, clock.nowMs())
+    queued.forEach(outbox.add)
+    lookAgain()
+  }
+
+  function problems(): readonly StatusProblem[] {
+    const waiting = outbox.waiting()
+    if (waiting === undefined) return []
+    const text = `${waiting.count} alert ${waiting.count === 1 ? 'message' : 'messages'} could not be sent, because all alert lines in ha.cf failed: ${waiting.why}`
+    const fix = 'correct the alert lines in ha.cf, then type: tandem reload, and after that: tandem alert test'
+    return [{ level: 'error', code: 'ALERT', text, fix }]
+  }
+
+  /** Sends a test message by each `alert` line. The code is 1 if none has succeeded. */
+  async function test(): Promise<Outcome> {
+    const { alerts: ways, self } = settings()
+    if (ways.length === 0)
+      return {
+        code: 1,
+        text: 'ha.cf has no alert line; write one, such as "alert mail ops@example.com", then type: tandem reload',
+      }
+    const body = 'This is a test, ordered with "tandem alert test". Nothing has happened.\n'
+    const message = newMessage({ type: 'test', subject: `test message from ${self}`, body, about: [] })
+    const reasons = await Promise.all(sendNow(message))
+    const lines = ways.map((way, at) => reasons[at] ?? `alert ${sayAlert(way)}: accepted`)
+    return { code: reasons.includes(undefined) ? 0 : 1, text: lines.join('\n') }
+  }
+
+  history.giveNew({
+    add(record) {
+      // Ignore records while ha.cf has no `alert` line. Otherwise adding a line later would send messages about old incidents.
+      if (hasBegun && settings().alerts.length > 0) watch.add(record)
+    },
+  })
+  return {
+    answers: { 'alert-test': test },
+    problems,
+    started() {
+      if (!hasBegun) void begin()
+    },
+    close() {
+      closed = true
+      cancel()
+      outbox.close()
+    },
+  }
+}
+
+/** The local time for an alert message. It includes the time zone, because the recipient might be in another one. */
+const localTime = (): string => new Date().toString().replace(/ \(.*\)$/, '')
+
+function isDead({ members }: Cluster, node: string): boolean {
+  const peer = members.peers.get(node as NodeId)
+  return peer?.health === 'dead' && !peer.left
 }

@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { AlertWay } from '../../../src/config/settings.ts'
-import { firstAccepted, openSend } from '../../../src/features/alerts/alerts.ts'
 import type { Message } from '../../../src/features/alerts/message.ts'
 import { type Outbox, openOutbox } from '../../../src/features/alerts/outbox.ts'
+import { firstAccepted, openSend } from '../../../src/features/alerts/send.ts'
 import { monotonicClock as clock } from '../../../src/system/clock.ts'
 
 const lacksCurl = spawnSync('curl', ['-V']).error !== undefined // of Debian's curl
