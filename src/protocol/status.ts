@@ -242,7 +242,6 @@ export type FenceStatus = NonNullable<NodeStatus['fence']>
 export type GroupStatus = TypeOf<typeof group>
 export type GroupState = GroupStatus['state']
 export type ResourceStatus = GroupStatus['resources'][number]
-export type ResourceState = ResourceStatus['state']
 export type SuspendedStatus = NonNullable<Status['suspended']>
 export type SuspensionStatus = NonNullable<SuspendedStatus['disarmed']>
 export type PingStatus = NonNullable<Status['pings']>[number]

@@ -88,6 +88,22 @@ describe('control sockets', () => {
     expect(await say('{"verb":"status"}\n', 'monitor.sock')).toHaveLength(2)
   })
 
+  test.each([
+    [0, { verb: 'model' }],
+    [0, { verb: 'parameter', name: 'deadtime' }],
+    [0, { verb: 'timing', days: 1 }],
+    [0, { verb: 'records', query: { limit: 1 } }],
+    [4, { verb: 'reload' }],
+    [4, { verb: 'alert-test' }],
+    [4, { verb: 'fence-test' }],
+    [4, { verb: 'fence-off', node: 'beta', reason: 'hangs' }],
+    [4, { verb: 'fence-prove', node: 'beta' }],
+    [4, { verb: 'drill', step: 'list' }],
+  ])('monitor.sock answers with code %i to %j', async (code, request) => {
+    expect((await say(`${JSON.stringify(request)}\n`, 'monitor.sock')).at(-1)).toMatchObject({ code })
+    expect(asked).toEqual(code === 0 ? [request] : [])
+  })
+
   test.runIf(process.getuid?.() === 0)('a group can be let in to read, and shut out again', async () => {
     const group = () => statSync(join(runDir, 'monitor.sock')).gid
     await sockets.letRead('daemon')

@@ -7,6 +7,7 @@ import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import type { FenceRequest } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
+import { confirm } from '../../remote/questions.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { dayOf } from '../../views/localTime.ts'
 import { type Answer, askAndShow } from '../frame/client.ts'
@@ -74,6 +75,7 @@ export function addFence(program: Command, terminal: Terminal, finish: (code: nu
     .description('Test the power switches of the nodes, switch a node off, or confirm that a node is off')
   const flags = () => program.opts<{ runDir: string; color: boolean }>()
   const fail = failOn(terminal)
+  const send = senderOf(program, terminal, finish)
   const print = (text: string): void => terminal.out(`${clean(text)}\n`)
   function show({ code = exit.failed, text = '' }: Answer<FenceRequest['verb']>): number {
     if (text !== '' && code === exit.done) print(text)
@@ -121,7 +123,7 @@ export function addFence(program: Command, terminal: Terminal, finish: (code: nu
         node === undefined
           ? nodes.filter(one => !one.here && !one.witness).map(({ name }) => name)
           : [node.toLowerCase()]
-      if (!yes && !(await isConfirmed(names, terminal)))
+      if (!(await confirm(terminal, `This switches off ${listed(names)}, and then on again. Go on?`, yes)))
         return finish(
           fail(
             exit.refused,
@@ -158,25 +160,16 @@ export function addFence(program: Command, terminal: Terminal, finish: (code: nu
       const accept = acceptOutage && ({ accept: 'outage' } as const)
       finish(await carryOut({ verb: 'fence-off', node, reason: reason.trim(), ...accept }))
     })
-  const confirm = fence
+  const confirmOff = fence
     .command('confirm')
     .description('Confirm that a dead node is off, so that this node can take over its groups')
     .argument('<node>', 'the dead node')
     .requiredOption('--reason <text>', 'how you know that the node is off; "tandem history" shows this text')
     .addHelpText('after', aboutConfirm)
-  withOrderOptions(confirm).action((node: string, { reason, ...flags }: OrderFlags & { reason: string }) => {
-    if (reason.trim() === '') confirm.error('error: --reason must say how you know that the node is off')
-    return senderOf(
-      program,
-      terminal,
-      finish,
-    )({ verb: 'fence-confirm', node: node.toLowerCase() as NodeId, reason: reason.trim() }, flags)
+  withOrderOptions(confirmOff).action((node: string, { reason, ...flags }: OrderFlags & { reason: string }) => {
+    if (reason.trim() === '') confirmOff.error('error: --reason must say how you know that the node is off')
+    return send({ verb: 'fence-confirm', node: node.toLowerCase() as NodeId, reason: reason.trim() }, flags)
   })
-}
-
-async function isConfirmed(names: readonly string[], terminal: Terminal): Promise<boolean> {
-  const question = `This switches off ${listed(names)}, and then on again. Go on? [y/N] `
-  return /^y(es)?$/i.test((await terminal.question?.(question))?.trim() ?? '')
 }
 
 function fencesAsJson({ node, time, nodes }: Status): string {

@@ -10,7 +10,8 @@ import type { Status } from '../../protocol/status.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { isDown, isHeard, isWell, verdictOf } from '../../views/verdicts.ts'
 import { pluginCodes } from '../frame/pluginCodes.ts'
-import { readStatus, renderStatus } from './statusCommand.ts'
+import { renderStatus } from './renderStatus.ts'
+import { readStatus } from './statusCommand.ts'
 import { groupRows } from './statusSentences.ts'
 
 type State = keyof typeof pluginCodes

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { fc, test as prop } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
-import { renderStatus } from '../../../src/cli/status/statusCommand.ts'
+import { renderStatus } from '../../../src/cli/status/renderStatus.ts'
 import { clean } from '../../../src/common/untrustedText.ts'
 import type { GroupState, NodeState, Status } from '../../../src/protocol/status.ts'
 

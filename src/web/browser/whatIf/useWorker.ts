@@ -1,7 +1,20 @@
 /** Gives a component a worker of its own, so that a long table never delays the answer to an action. */
 import { useEffect, useRef } from 'preact/hooks'
-import { startWorker } from './startWorker.ts'
 import type { Question, Reply } from './worker.ts'
+
+let url: Promise<string> | undefined
+
+/** The build puts the code of whatIf/worker.ts into the page as compressed text, so it costs no time until it is needed. */
+async function unpack(): Promise<string> {
+  const bytes = Uint8Array.from(atob(document.getElementById('worker')!.textContent), letter => letter.charCodeAt(0))
+  const source = await new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream('gzip'))).text()
+  return URL.createObjectURL(new Blob([source], { type: 'text/javascript' }))
+}
+
+async function startWorker(): Promise<Worker> {
+  url ??= unpack()
+  return new Worker(await url)
+}
 
 /** Asks each time that `question` is another object. A worker that is still busy with the question before is ended. */
 export function useWorker(question: Question | undefined, onReply: (reply: Reply) => void): void {
