@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { patienceMs } from '../hosts/shell.ts'
 
 const namespace = `tcontract${process.pid}`
 const dir = mkdtempSync(join(tmpdir(), 'tandem-agent-test-'))
@@ -58,7 +59,7 @@ test('an address passes the agent test, has a lease during the test, and is remo
     expect(err).toBe('')
     expect(out.match(/ {2}ok( |$)/gm)).toHaveLength(7)
     expect(status).toBe(0)
-    await expect.poll(output, { timeout: 5_000 }).toMatch(/^Deleted .*10\.9\.0\.9/m)
+    await expect.poll(output, { timeout: patienceMs }).toMatch(/^Deleted .*10\.9\.0\.9/m)
     expect(output()).toMatch(/inet 10\.9\.0\.9\/32 .*valid_lft [1-8]sec/)
     expect(ip('-4', '-o', 'addr', 'show', 'dev', 'eth0')).not.toContain('10.9.0.9')
     expect(ip('-4', '-o', 'addr', 'show', 'dev', 'eth0')).toContain('10.9.0.1/24')

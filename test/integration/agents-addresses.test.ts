@@ -15,6 +15,7 @@ import { performJob } from '../../src/agents/perform.ts'
 import { resolve } from '../../src/agents/resolve.ts'
 import type { GroupName, Job, NodeId } from '../../src/common/types.ts'
 import { realChild } from '../../src/system/longLived.ts'
+import { patienceMs } from '../hosts/shell.ts'
 
 const here = `tagent${process.pid}`
 const there = `tpeer${process.pid}`
@@ -225,8 +226,8 @@ describe('a service address in the subnet of an address of the host', () => {
       await sleep(500)
     }
     ip('link', 'set', 'eth0', 'up')
-    await expect.poll(addresses, { timeout: 5_000 }).toContain('10.9.0.9')
-    await expect.poll(() => host.addresses.troubles(), { timeout: 5_000 }).toEqual([])
+    await expect.poll(addresses, { timeout: patienceMs }).toContain('10.9.0.9')
+    await expect.poll(() => host.addresses.troubles(), { timeout: patienceMs }).toEqual([])
   })
 
   test('is independent of the same address on the loopback interface', async () => {
@@ -250,11 +251,10 @@ describe('a service address in the subnet of an address of the host', () => {
   })
 
   test('is announced by ARP request and ARP reply, several times', async () => {
-    const captured = capture(there, 'arp')
+    const captured = await capture(there, 'arp')
     try {
-      await sleep(500)
       await job('start', [vip('10.9.0.9/24/eth0'), vip('10.9.0.10')], 60_000)
-      await expect.poll(() => captured.count(/10\.9\.0\.9\b/), { timeout: 4_000 }).toBeGreaterThanOrEqual(4)
+      await expect.poll(() => captured.count(/10\.9\.0\.9\b/), { timeout: patienceMs }).toBeGreaterThanOrEqual(4)
       expect(captured.count(/Request who-has 10\.9\.0\.9\b/)).toBeGreaterThanOrEqual(1)
       expect(captured.count(/Reply 10\.9\.0\.9 is-at/)).toBeGreaterThanOrEqual(1)
       expect(captured.count(/10\.9\.0\.10\b/)).toBeGreaterThanOrEqual(2)
@@ -299,7 +299,7 @@ describe.skipIf(!existsSync(ocfPath({ provider: 'heartbeat', type: 'IPsrcaddr' }
     ip('link', 'set', 'eth0', 'down')
     await sleep(500)
     ifup()
-    await expect.poll(addresses, { timeout: 10_000 }).toContain('10.9.0.9/')
+    await expect.poll(addresses, { timeout: patienceMs }).toContain('10.9.0.9/')
     expect(await source.start({ ...host, run }, { holdUntilMs: undefined })).toEqual({ ok: true })
     expect(await source.stop({ ...host, run })).toEqual({ ok: true })
     expect(ip('route', 'get', '192.0.2.1')).toContain('src 10.9.0.1 ')
@@ -416,12 +416,11 @@ describe('an IPv6 service address', () => {
 
   test('is announced by unsolicited neighbour advertisements', async () => {
     ip('addr', 'add', '2001:db8::1/64', 'dev', 'eth0', 'nodad')
-    const captured = capture(there, 'icmp6 and ip6[40] == 136')
+    const captured = await capture(there, 'icmp6 and ip6[40] == 136')
     try {
-      await sleep(500)
       await job('start', [vip('[2001:db8::10]/64/eth0')], 60_000)
       await expect
-        .poll(() => captured.count(/sum ok.*neighbor advertisement.*tgt is 2001:db8::10/), { timeout: 4_000 })
+        .poll(() => captured.count(/sum ok.*neighbor advertisement.*tgt is 2001:db8::10/), { timeout: patienceMs })
         .toBeGreaterThanOrEqual(2)
     } finally {
       captured.stop()
@@ -430,12 +429,18 @@ describe('an IPv6 service address', () => {
 })
 
 /** Captures packets at the other end of the cable with tcpdump. `count` returns how many lines of its output match. */
-function capture(namespace: string, filter: string) {
+/** Returns when tcpdump listens. */
+async function capture(namespace: string, filter: string) {
   const child = spawn('ip', ['netns', 'exec', namespace, 'tcpdump', '-l', '-n', '-vv', '-i', 'eth0', filter])
   let text = ''
   child.stdout.on('data', chunk => {
     text += String(chunk)
   })
+  let said = ''
+  child.stderr.on('data', chunk => {
+    said += String(chunk)
+  })
+  await expect.poll(() => said, { timeout: patienceMs }).toContain('listening on')
   return {
     count: (pattern: RegExp) => text.split('\n').filter(line => pattern.test(line)).length,
     stop: () => void child.kill(),

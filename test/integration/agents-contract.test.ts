@@ -16,6 +16,7 @@ import { systemd as systemdAgent } from '../../src/agents/systemd/systemd.ts'
 import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { logName } from '../../src/system/logs.ts'
 import { explain } from '../../src/system/ran.ts'
+import { patienceMs } from '../hosts/shell.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'tandem-agents-'))
 const provider = `tandemtest${process.pid}`
@@ -237,7 +238,7 @@ exit 0
     )
     const outcome = await bound.start(withTimeLimit(host, 1_000), noLease)
     expect(outcome).toMatchObject({ ok: false, why: expect.stringContaining('still running after 1 s, killed') })
-    await expect.poll(() => alive(Number(readFileSync(pidFile, 'utf8'))), { timeout: 3_000 }).toBe(false)
+    await expect.poll(() => alive(Number(readFileSync(pidFile, 'utf8'))), { timeout: patienceMs }).toBe(false)
   })
 
   test('a monitor that hangs reports the status unknown, not stopped', async () => {

@@ -20,6 +20,7 @@ import { isProblem } from '../../src/agents/base/results.ts'
 import { bindFilesystem, type FilesystemOptions } from '../../src/agents/filesystem/filesystem.ts'
 import { createHost } from '../../src/agents/host.ts'
 import type { GroupName, NodeId, Resource } from '../../src/common/types.ts'
+import { patienceMs } from '../hosts/shell.ts'
 import { type HangingDisk, hangingDisk, hangingServer } from './hangingDisk.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'tandem-filesystem-'))
@@ -74,7 +75,7 @@ beforeEach(async () => {
   mkdirSync(point)
   mkdirSync(other)
   ns = spawn('unshare', ['-m', '--propagation', 'private', 'sleep', '600'], { stdio: 'ignore' })
-  await expect.poll(() => namespaceOf(ns.pid!), { timeout: 5_000 }).not.toBe(namespaceOf(process.pid))
+  await expect.poll(() => namespaceOf(ns.pid!), { timeout: patienceMs }).not.toBe(namespaceOf(process.pid))
   host = {
     ...real,
     // Short waits: the real time limits are tested with a simulated clock.
@@ -95,7 +96,7 @@ afterEach(async () => {
   ns.kill('SIGKILL')
   await gone
   // The mount may be released a moment later.
-  await expect.poll(() => removed(point) && removed(other), { timeout: 10_000 }).toBe(true)
+  await expect.poll(() => removed(point) && removed(other), { timeout: patienceMs }).toBe(true)
 })
 
 function namespaceOf(pid: number): string {
@@ -493,7 +494,7 @@ withDisk('a file system on a disk', () => {
     )
     expect([alive(system), mounted()]).toEqual([true, true])
     kill(system)
-    await expect.poll(() => ext4().stop(host), { timeout: 5_000 }).toEqual({ ok: true })
+    await expect.poll(() => ext4().stop(host), { timeout: patienceMs }).toEqual({ ok: true })
   })
 
   test('stop finds processes in a mount namespace that receives the mounts of the host, as many services have', async () => {

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { Link } from '../../src/config/settings.ts'
+import { patienceMs } from '../hosts/shell.ts'
 import { quiet } from '../membership/beat-world.ts'
 import {
   addressOf,
@@ -91,11 +92,12 @@ describe('two heartbeat processes hear each other', () => {
 
   test('over all links at once; a heartbeat that arrives several times is reported once', async () => {
     const { alice } = await startPair(name => Object.values(linksOf).map(link => link(name)))
-    await sleep(500)
+    const pathsUp = async () => (await alice.manager.stats()).peers[0]!.paths.map(path => path.up)
+    await expect.poll(pathsUp, { timeout: patienceMs }).toEqual(Object.keys(linksOf).map(() => true))
+    await untilHeard(alice, alice.manager.lines.length)
+    await untilHeard(alice, alice.manager.lines.length) // all copies of the heartbeat before this one have arrived
     const seqs = alice.manager.lines.filter(ofType('heard')).map(line => line.heard.seq)
     expect(new Set(seqs).size).toBe(seqs.length)
-    const { peers } = await alice.manager.stats()
-    expect(peers[0]!.paths.map(path => path.up)).toEqual(Object.keys(linksOf).map(() => true))
   })
 
   test('two links with the same multicast group on different interfaces have separate states', async () => {
@@ -128,7 +130,11 @@ describe('the turn messages to the manager', () => {
     await sleep(300)
     bob.beat.process.kill('SIGKILL')
     await bob.beat.ended
-    await sleep(timing.deadtimeMs + 500)
+    const endedMs = nowMs()
+    await alice.manager.until(
+      'a turn after deadtime',
+      ofType('turn', line => line.atMs >= endedMs + timing.deadtimeMs + 500),
+    )
     const lastMs = alice.manager.lines.filter(ofType('heard')).at(-1)!.heard.atMs
     const turns = alice.manager.lines.filter(ofType('turn')).map(line => line.atMs)
     for (const limitMs of [timing.warntimeMs, timing.deadtimeMs]) {
@@ -187,9 +193,10 @@ describe('invalid input and keys', () => {
       ofType('trouble', line => line.code === 'wrong-key'),
     )
     expect(trouble).toMatchObject({ source: addressOf('bob'), link: 'bcast eth0' })
-    await sleep(100)
-    const { refused, peers } = await alice.manager.stats()
-    expect(refused).toMatchObject({ short: 40, 'not-tandem': 20, long: 20, 'wrong-key': 20 })
+    await expect
+      .poll(async () => (await alice.manager.stats()).refused, { timeout: patienceMs })
+      .toMatchObject({ short: 40, 'not-tandem': 20, long: 20, 'wrong-key': 20 })
+    const { peers } = await alice.manager.stats()
     expect(peers[0]!.paths).toMatchObject([{ up: true, copies: 0 }])
     expect(alice.manager.lines.filter(ofType('trouble')).length).toBe(1)
     await untilHeard(alice, alice.manager.lines.length)
@@ -253,7 +260,7 @@ describe('invalid input and keys', () => {
     alice.manager.send('nonsense' as never)
     await untilHeard(alice, alice.manager.lines.length)
     const dropped = () => alice.beat.errors().match(/ignored a line from tandemd/g)?.length
-    await vi.waitFor(() => expect(dropped()).toBe(2), 5000)
+    await vi.waitFor(() => expect(dropped()).toBe(2), patienceMs)
   })
 })
 
@@ -326,7 +333,7 @@ describe('interfaces', () => {
         async () => {
           for (const node of nodes) expect(Math.min(...(await received(node)))).toBeGreaterThan(least)
         },
-        { timeout: 8000, interval: 100 },
+        { timeout: patienceMs, interval: 100 },
       )
     await untilAllHave(3)
     for (const { beat } of nodes) beat.process.kill('SIGSTOP')

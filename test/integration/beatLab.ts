@@ -10,6 +10,7 @@ import type { BeatSettings, BeatStats, FromBeat, ToBeat } from '../../src/beat/l
 import { readFromBeat } from '../../src/beat/readLine.ts'
 import type { LinkName, NodeId } from '../../src/common/types.ts'
 import type { Link } from '../../src/config/settings.ts'
+import { patienceMs } from '../hosts/shell.ts'
 import { quiet } from '../membership/beat-world.ts'
 
 export const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
@@ -145,11 +146,9 @@ export const ofType =
   (line: FromBeat): line is LineOf<Type> =>
     line.type === type && condition(line as LineOf<Type>)
 
-const timeLimitMs = 8_000
-
 /** Connects to the heartbeat process as its manager. Waits until it listens. */
 export async function connectManager(beat: Beat): Promise<Manager> {
-  const socket = await connected(join(beat.runDir, 'beat.sock'), nowMs() + timeLimitMs)
+  const socket = await connected(join(beat.runDir, 'beat.sock'), nowMs() + patienceMs)
   const lines: FromBeat[] = []
   const waiting = new Set<() => void>()
   let rest = ''
@@ -168,8 +167,8 @@ export async function connectManager(beat: Beat): Promise<Manager> {
         const limit = setTimeout(() => {
           waiting.delete(check)
           const last = lines.slice(-5).map(line => JSON.stringify(line))
-          reject(new Error(`no ${what} within ${timeLimitMs} ms; last: ${last.join(' ')}; stderr: ${beat.errors()}`))
-        }, timeLimitMs)
+          reject(new Error(`no ${what} within ${patienceMs} ms; last: ${last.join(' ')}; stderr: ${beat.errors()}`))
+        }, patienceMs)
         function check(): void {
           const found = lines.slice(fromIndex).find(condition)
           if (found === undefined) return

@@ -21,6 +21,7 @@ import type { LastStop } from '../../src/agents/base/agent.ts'
 import { type HeldGroups, keepHeldFile } from '../../src/daemon/host/held.ts'
 import { startTimeOf } from '../../src/system/processes.ts'
 import { holding, name, stopOf, timing } from '../daemon/holding.ts'
+import { patienceMs } from '../hosts/shell.ts'
 
 describe('the last-resort stop', () => {
   let folder = ''
@@ -74,7 +75,9 @@ describe('the last-resort stop', () => {
     word.tell(holding({ a: [] }))
     await sleep(100)
     mkdirSync(runDir)
-    await vi.waitFor(() => expect(readFileSync(join(runDir, 'held'), 'utf8')).toContain('group a'), { timeout: 5_000 })
+    await vi.waitFor(() => expect(readFileSync(join(runDir, 'held'), 'utf8')).toContain('group a'), {
+      timeout: patienceMs,
+    })
     word.close()
   })
 

@@ -2,7 +2,7 @@
 import { readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { peek } from '../hosts/shell.ts'
+import { patienceMs, peek } from '../hosts/shell.ts'
 import { configure, log, powerLoss, quickPair, runs, startDaemon, type, until, untilStatus } from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
@@ -79,5 +79,5 @@ test('passwords are in no argument list, environment, log, record, message or st
   expect(found.get('messages')).not.toBe('')
   expect([...found].filter(([, text]) => text.includes(canary)).map(([place]) => place)).toEqual([])
   // The copy of ha.cf has the password that is written in its line.
-  await expect.poll(filesWithCanary, { timeout: 5_000 }).toEqual([expect.stringMatching(/^\/state\/.* 600$/)])
+  await expect.poll(filesWithCanary, { timeout: patienceMs }).toEqual([expect.stringMatching(/^\/state\/.* 600$/)])
 })

@@ -147,7 +147,8 @@ test('if the active node crashes, exactly one of the other nodes takes over all 
       ),
     ),
   ).then(seen => group(seen, name).on[0]!)
-  await sleep(1_000)
+  await until('all addresses', patienceMs, async () => !(await held(lab.node(successor))).includes(false))
+  await sleep(1_000) // the other node must not take them too
   expect(await Promise.all([beta, gamma].map(held))).toEqual(successor === 'beta' ? [all, none] : [none, all])
   for (const node of [beta, gamma]) {
     const seen = (await status(node))!

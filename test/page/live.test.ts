@@ -73,7 +73,7 @@ describe.skipIf(!hasChromium)('the page of beta', () => {
           const shown = words(await textOf(page, '.answers'))
           return (isSame && shown === words(answers)) || { headline, band, answers, shown }
         },
-        { timeout: 5_000 },
+        { timeout: patienceMs },
       )
       .toBe(true)
     expect(await page.title()).toBe(`${title} – shop`)

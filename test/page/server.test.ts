@@ -138,7 +138,7 @@ test('connections that send nothing do not lock out a client', async () => {
   if (isLong) await until('the end of all', 3 * limits.requestMs, () => idle.every(({ destroyed }) => destroyed))
 })
 
-test.runIf(isLong)('a stream that is not read takes no memory, and is closed', async () => {
+test.runIf(isLong)('a stream that is not read leaves the server below 45 MiB, and is closed', async () => {
   daemon.overview = overviewOf({ ...story('all-well'), headline: 'x'.repeat(300_000) })
   const socket = connect(server.port, '127.0.0.1').on('error', () => undefined)
   socket.write('GET /events HTTP/1.1\r\nHost: localhost\r\n\r\n')
