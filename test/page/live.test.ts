@@ -113,14 +113,10 @@ describe.skipIf(!hasChromium)('the page of beta', () => {
     return ms
   }
 
-  test('the page shows the state before any further request is answered', async () => {
-    const { page } = await open('about:blank')
-    await page.route(
-      url => url.href !== server.url,
-      () => {},
-    )
-    await page.goto(server.url)
+  test('the state needs two requests: the page, and its stream of events', async () => {
+    const { page, requests } = await open(server.url)
     await untilTitle(page, 'All well')
+    expect(requests).toEqual([server.url, `${server.url}events`])
     await page.context().close()
     if (!isLong) return
 
