@@ -1,7 +1,7 @@
 /** The entry point of bin/tandem, also under its other names (hb_takeover, cl_status, ...). */
-import { outputNow } from '../system/program.ts'
 import '../system/noDebugger.ts'
 import { writeFileSync } from 'node:fs'
+import { outputNow } from '../system/program.ts'
 import { safeForTerminal, type Terminal } from '../system/terminal.ts'
 import { keepOutputWhole } from '../system/wholeOutput.ts'
 import { run } from './run.ts'

@@ -40,3 +40,5 @@ export interface TimingReport {
   /** The shortest safe times. Missing while the verdict is `unknown`. */
   readonly advice?: { readonly warntimeS: number; readonly deadtimeS: number }
 }
+
+export const keptDays = 30

@@ -9,8 +9,8 @@ import {
   deletionMs,
   mustStopWhenIsolated,
 } from '../../config/timing.ts'
-import type { Day } from '../../protocol/gaps.ts'
 import type { Need, PeerTiming, TimingReport } from '../../protocol/timing.ts'
+import type { Day } from './gaps.ts'
 
 /** Advice needs measurements of at least this time. */
 export const enoughS = 3_600

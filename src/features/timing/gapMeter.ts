@@ -5,12 +5,13 @@ import * as v from 'valibot'
 import type { NodeId, Timing } from '../../common/types.ts'
 import type { Event } from '../../core/events.ts'
 import type { Heard } from '../../membership/membership.ts'
-import { type Day, DaySchema, dayAt, dayMs, keptDays, lastDays, type PeerGaps, rounded } from '../../protocol/gaps.ts'
 import type { GapCurves } from '../../protocol/overview.ts'
 import type { LinkStatus } from '../../protocol/status.ts'
+import { keptDays } from '../../protocol/timing.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
 import { reportUnread } from '../../system/storedFile.ts'
 import { newGapSamples } from './gapCurves.ts'
+import { type Day, DaySchema, dayAt, dayMs, lastDays, type PeerGaps, rounded } from './gaps.ts'
 
 export interface GapMeter {
   /** Takes each event from the heartbeat process. `linksOf` returns its latest figures about the links to a peer. */

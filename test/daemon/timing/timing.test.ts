@@ -10,8 +10,8 @@ import { lateStop, readTiming } from '../../../src/config/timing.ts'
 import { timingReport } from '../../../src/features/timing/advice.ts'
 import { renderTiming } from '../../../src/features/timing/command.ts'
 import { type GapMeter, openGapMeter } from '../../../src/features/timing/gapMeter.ts'
+import { dayMs } from '../../../src/features/timing/gaps.ts'
 import type { Heard } from '../../../src/membership/membership.ts'
-import { dayMs } from '../../../src/protocol/gaps.ts'
 
 const [alpha, beta] = ['alpha', 'beta'] as [NodeId, NodeId]
 const timing = { keepaliveMs: 1_000, warntimeMs: 5_000, deadtimeMs: 30_000, initdeadMs: 60_000 }

@@ -27,7 +27,6 @@ export const DaySchema = v.object({
 export type Day = v.InferOutput<typeof DaySchema>
 export type PeerGaps = v.InferOutput<typeof PeerGaps>
 
-export const keptDays = 30
 export const dayMs = 86_400_000
 
 /** Rounds a gap up: to 10 ms below 2 s, and to 100 ms above. That keeps the number of different lengths small. */
