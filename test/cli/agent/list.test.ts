@@ -52,7 +52,10 @@ describe('catalog', () => {
         'built in',
         undefined,
         'NAME::ARGUMENTS',
-        'IPaddr2 IPaddr IPv6addr drbddisk drbd keep nagios naemon icinga webui mysqlrole mysqlwait',
+        // Without Filesystem, which gives way to its script. Further agents may follow.
+        expect.stringMatching(
+          /^IPaddr2 IPaddr IPv6addr drbddisk drbd keep nagios naemon icinga webui mysqlrole mysqlwait\b/,
+        ),
       ],
       ['resource.d', '/conf/resource.d', 'NAME[::ARGUMENT...]', 'Filesystem mine'],
       ['resource.d', '/etc/ha.d/resource.d', 'NAME[::ARGUMENT...]', 'old'],
