@@ -1,8 +1,7 @@
 /** Answers the requests on the control sockets: some itself, the others through the features. */
 
 import { withGroupName } from '../config/groupNames.ts'
-import type { FenceRequest } from '../protocol/requests.ts'
-import { type Answers, answerWith, type Tell } from '../protocol/requests.ts'
+import { type Answers, answerWith, type FenceRequest, type Tell } from '../protocol/requests.ts'
 import { ownTurn } from '../system/clock.ts'
 import type { Responder } from './control/sockets.ts'
 import type { Daemon, Feature } from './feature.ts'

@@ -23,10 +23,10 @@ import type { Journal } from '../host/journal.ts'
 import { heartbeatKeys, heartbeatSettings } from '../state/settingsFor.ts'
 import type { StateFile } from '../state/stateFile.ts'
 import { generationAfter, type HeartbeatProcess, keepHeartbeatProcess } from './heartbeatProcess.ts'
-import type { Listening } from './linkStatus.ts'
 import {
   type ClosedLink,
   closedLinks,
+  type Listening,
   linkStatus,
   listeningOn,
   newHeartbeatTroubles,

@@ -1,6 +1,6 @@
 /**
- * The first release stored some values of state.json under other names. They are read, for an upgrade. They are also written,
- * because that release would start without a word on a file that lacks them, and then run a group on the older data.
+ * Some values of state.json have a second name, which the first release uses. It is read, for an upgrade. It is also written,
+ * because that release would start without a word on a file that lacks it, and then run a group on the older data.
  */
 type Json = Readonly<Record<string, unknown>>
 

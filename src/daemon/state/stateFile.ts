@@ -16,7 +16,7 @@ const format = { version: 2, readableBy: 1 }
 
 /**
  * The version fields of state.json. Every version of Tandem reads them first, so their meaning must never change. They are
- * optional, because early versions of Tandem did not write them.
+ * optional: a file without them has version 1.
  */
 const Format = v.object({
   version: v.optional(v.pipe(v.number(), v.safeInteger()), 1),

@@ -1,6 +1,6 @@
 /**
- * The first release recorded a move in other words: with flags in place of remarks, and with other codes for two rules. The history
- * shows each record as it was written. Only what explains or sums up a move needs the present form.
+ * After an upgrade, the history has moves in the form of the first release: flags in place of remarks, and other codes for two
+ * rules. It shows each record as it was written. Only what explains or sums up a move needs the present form.
  */
 
 import type { Reason } from '../../common/reasons.ts'

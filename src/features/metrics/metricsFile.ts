@@ -15,11 +15,7 @@ export interface MetricsFile {
   problems(): readonly StatusProblem[]
 }
 
-/** Writes the metrics file regularly. @param status returns undefined while the daemon has no status. */
-export function keepMetricsFile(
-  status: () => Promise<Status> | undefined,
-  say: (level: Level, text: string) => void,
-): MetricsFile {
+export function keepMetricsFile(status: () => Promise<Status>, say: (level: Level, text: string) => void): MetricsFile {
   let path: string | undefined
   let why: string | undefined
   /** True during a write. No second write begins meanwhile, so that writes do not pile up while the disk hangs. */
@@ -27,10 +23,9 @@ export function keepMetricsFile(
 
   async function write(): Promise<void> {
     const to = path
-    const asked = to === undefined || writing ? undefined : status()
-    if (to === undefined || asked === undefined) return
+    if (to === undefined || writing) return
     writing = true
-    const work = asked
+    const work = status()
       .then(found => replaceShared(to, metricsText(found)))
       .finally(() => {
         writing = false
