@@ -1,12 +1,13 @@
 /** Creates the `Host` through which agents work on this machine. The manager and commands such as `tandem agent test` use it. */
 
-import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Clock, monotonicClock } from '../system/clock.ts'
 import { keepUnsaved, textFiles } from '../system/durableFiles.ts'
 import { keepLogsShort } from '../system/logs.ts'
 import { longLived, realChild, type SpawnChild } from '../system/longLived.ts'
 import { oneAtATime } from '../system/oneAtATime.ts'
+import { readIfThere } from '../system/optionalFiles.ts'
 import { filesHere } from '../system/program.ts'
 import { runner } from '../system/runner.ts'
 import { announcer, frameSender } from './address/announcer.ts'
@@ -41,16 +42,8 @@ export interface HostOptions {
 }
 
 const hostSysctl: Sysctl = {
-  read: path => readText(`/proc/sys/net/${path}`),
+  read: path => readIfThere(`/proc/sys/net/${path}`),
   write: (path, value) => writeFileSync(`/proc/sys/net/${path}`, value),
-}
-
-function readText(path: string): string | undefined {
-  try {
-    return readFileSync(path, 'utf8')
-  } catch {
-    return undefined
-  }
 }
 
 export function createHost(options: HostOptions): Host & { close(): void } {
@@ -76,7 +69,7 @@ export function createHost(options: HostOptions): Host & { close(): void } {
     lasting: textFiles(join(options.stateDir ?? options.runDir, 'agents')),
     sinceBoot: keepUnsaved(textFiles(logDir), note),
     ...filesHere,
-    read: readText,
+    read: readIfThere,
     note,
     alone: oneAtATime(),
     close() {
@@ -123,7 +116,7 @@ function createKeeper(
     report,
     sysctl,
     timeouts: defaultTimeouts,
-    isManaged: link => isManaged(readText, link),
+    isManaged: link => isManaged(readIfThere, link),
     onHandicap,
     ip,
     monitor: longLived({

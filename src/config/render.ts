@@ -3,6 +3,7 @@
  * hidden.
  */
 
+import { jsonText } from '../common/jsonText.ts'
 import { isPasswordName, printable, withoutKeys } from '../common/untrustedText.ts'
 import { methods } from './authKeys.ts'
 import type { ConfigFiles, SourceFile } from './inputs.ts'
@@ -30,7 +31,7 @@ export function exitCodeOf(problems: readonly ConfigProblem[]): 0 | 1 | 6 {
  */
 export function renderProblems(problems: readonly ConfigProblem[], files: ConfigFiles, look: Look): string {
   const notes = look.notes ?? []
-  if (look.format === 'json') return `${JSON.stringify(asJson(problems, notes), null, 2)}\n`
+  if (look.format === 'json') return jsonText(asJson(problems, notes))
   if (look.format === 'gcc') return [...problems, ...notes].map(gccLine).join('')
   const paint = look.color ? paintWith : plain
   const quoted = Object.values(files).filter((file: SourceFile) => problems.some(one => one.file === file.name))

@@ -2,6 +2,7 @@
 
 import { constants } from 'node:os'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { signalGroup } from '../system/processes.ts'
 import { startProcess } from '../system/program.ts'
 import { fieldsOf, type Job, mostOutputLength, type Result } from './querySocket.ts'
 
@@ -43,7 +44,7 @@ const run = (job: Job, cancel: AbortSignal): Promise<Result> =>
     const finish = (isTimedOut: boolean): void => {
       const { exitCode, signalCode } = child
       clearTimeout(timer)
-      if (exitCode === null && signalCode === null) killGroup(child.pid!)
+      if (exitCode === null && signalCode === null) signalGroup(child.pid!, 'SIGKILL')
       child.stdout?.destroy()
       child.stderr?.destroy()
       const waitStatus = exitCode === null ? constants.signals[signalCode ?? 'SIGKILL'] : exitCode << 8
@@ -57,11 +58,3 @@ const run = (job: Job, cancel: AbortSignal): Promise<Result> =>
       timer = setTimeout(finish, afterExitMs, false)
     })
   })
-
-function killGroup(pid: number): void {
-  try {
-    process.kill(-pid, 'SIGKILL')
-  } catch {
-    // The group has ended, or it belongs to root, as after sudo.
-  }
-}

@@ -1,7 +1,7 @@
 /** What the two ways to log in share: node-ssh (login.ts) and the ssh program (programLogin.ts). */
-import { readFileSync } from 'node:fs'
 import { closestWord } from '../config/problem.ts'
 import { ownInstaller, toInstall } from '../system/installAdvice.ts'
+import { readText } from '../system/optionalFiles.ts'
 import type { Terminal } from '../system/terminal.ts'
 import type { KnownKey, ShownKey } from './hostKeys.ts'
 import type { SshSettings } from './sshSettings.ts'
@@ -55,14 +55,6 @@ export const passwordTries = 3
 export const loginLimitMs = ({ settings, terminal, silenceMs }: Attempt): number =>
   (settings.proxy !== undefined && terminal.question !== undefined ? 20 : 2) * silenceMs
 
-export function readIfPresent(file: string): string {
-  try {
-    return readFileSync(file, 'utf8')
-  } catch {
-    return ''
-  }
-}
-
 /** Explains an error of Node.js or of the ssh program. */
 export function unreachable({ node, settings: { host, port, proxy } }: Attempt, error: string): Login {
   const failed = (why: string): Login => ({ is: 'failed', why })
@@ -72,7 +64,7 @@ export function unreachable({ node, settings: { host, port, proxy } }: Attempt, 
       why: `the ssh connection to ${node} through its jump host has failed (${error}); to see why, type: ssh -v ${node}`,
     }
   if (/ENOTFOUND|EAI_AGAIN|Could not resolve/.test(error)) {
-    const meant = closestWord(host, readIfPresent('/etc/hosts').replace(/#.*/g, '').match(/\S+/g) ?? [])
+    const meant = closestWord(host, readText('/etc/hosts').replace(/#.*/g, '').match(/\S+/g) ?? [])
     return failed(
       `this host does not know the name ${host}; ${meant ? `did you mean ${meant}?` : 'correct it, or add it to /etc/hosts'}`,
     )

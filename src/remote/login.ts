@@ -6,9 +6,10 @@ import { dirname, join } from 'node:path'
 import { Duplex, PassThrough } from 'node:stream'
 import type { NodeSSH } from 'node-ssh'
 import type { AnyAuthMethod, AuthHandlerMiddleware, ServerHostKeyAlgorithm } from 'ssh2'
+import { readText } from '../system/optionalFiles.ts'
 import { startProcess } from '../system/program.ts'
 import { fingerprintOf, knownKeys } from './hostKeys.ts'
-import { type Attempt, type Link, type Login, loginLimitMs, passwordTries, readIfPresent, unreachable } from './link.ts'
+import { type Attempt, type Link, type Login, loginLimitMs, passwordTries, unreachable } from './link.ts'
 import { askPassword, askText } from './questions.ts'
 import { notFinished, runProgram } from './remote.ts'
 
@@ -50,7 +51,7 @@ export async function suitsLibrary(attempt: Attempt): Promise<boolean> {
   return settings.keyFiles.every(file => {
     if (existsSync(`${file}-cert.pub`)) return false
     if (!existsSync(file)) return true
-    const text = readIfPresent(file)
+    const text = readText(file)
     const key = parseKey(text)
     // The type of a key can be read without its passphrase.
     const isFido = /sk-[\w-]+@openssh/.test(Buffer.from(text.replace(/-----.*/g, ''), 'base64').toString('latin1'))
@@ -190,7 +191,7 @@ async function* keys(attempt: Attempt, { parseKey }: Library): AsyncGenerator<An
   // A socket that an ended agent has left behind would make ssh2 give up the whole login.
   if (agent !== undefined && (await agentKeys(attempt)).length > 0) yield { type: 'agent', username, agent }
   for (const file of settings.keyFiles) {
-    const text = readIfPresent(file) // `ssh -G` also lists the default files that do not exist
+    const text = readText(file) // `ssh -G` also lists the default files that do not exist
     let key = parseKey(text)
     if (key instanceof Error && /passphrase/i.test(key.message) && mayAsk)
       key = parseKey(text, await askPassword(terminal, `Passphrase of ${file} (Enter skips this key)`))

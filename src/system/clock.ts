@@ -67,6 +67,9 @@ export interface Clock {
   after(delayMs: number, call: () => void): () => void
 }
 
+export const pause = (clock: Pick<Clock, 'after'>, ms: number): Promise<void> =>
+  new Promise(resolve => void clock.after(ms, resolve))
+
 export const monotonicClock: Clock = {
   nowMs,
   after(delayMs, call) {

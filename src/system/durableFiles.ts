@@ -1,7 +1,8 @@
 /** Replaces small files, so that no reader and no crash finds half of one. */
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import * as promises from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { readIfThere } from './optionalFiles.ts'
 
 type Files = Pick<typeof promises, 'open' | 'rename' | 'rm'>
 
@@ -76,13 +77,7 @@ export function textFiles(folder: string): TextFiles {
   let writes = 0
   return {
     path,
-    read(name) {
-      try {
-        return readFileSync(path(name), 'utf8')
-      } catch {
-        return undefined
-      }
-    },
+    read: name => readIfThere(path(name)),
     remove: name => rmSync(path(name), { force: true }),
     async write(name, text) {
       await promises.mkdir(folder, { recursive: true, mode: 0o700 })

@@ -2,6 +2,7 @@
 
 import type { Clock } from './clock.ts'
 import { notInstalled } from './installAdvice.ts'
+import { signalGroup } from './processes.ts'
 import { fixedEnvironment, startProcess } from './program.ts'
 
 export interface Child {
@@ -245,11 +246,7 @@ export const realChild: SpawnChild = (file, args, events) => {
   }
   const kill = (): void => {
     // The program may be a script, whose children would carry out the commands later.
-    try {
-      if (!over && child.pid !== undefined) process.kill(-child.pid, 'SIGKILL')
-    } catch {
-      child.kill('SIGKILL')
-    }
+    if (!over && child.pid !== undefined && !signalGroup(child.pid, 'SIGKILL')) child.kill('SIGKILL')
   }
   if (child.stdout) splitLines(child.stdout, events.line, kill)
   if (child.stderr) splitLines(child.stderr, events.complaint, kill)

@@ -1,5 +1,5 @@
-/** Whether a process still runs, from /proc. */
-import { readFileSync } from 'node:fs'
+/** Whether a process still runs, and signals to its group. */
+import { readIfThere } from './optionalFiles.ts'
 
 /** Fields of /proc/PID/stat, see proc(5). */
 export interface ProcessStat {
@@ -19,12 +19,18 @@ export function processStat(text: string): ProcessStat {
 
 /** Reads /proc/PID/stat; undefined if there is no such process. */
 export function readProcessStat(pid: number): ProcessStat | undefined {
-  try {
-    return processStat(readFileSync(`/proc/${pid}/stat`, 'utf8'))
-  } catch {
-    return undefined
-  }
+  const text = readIfThere(`/proc/${pid}/stat`)
+  return text === undefined ? undefined : processStat(text)
 }
 
 /** The start time of a process; empty if there is no such process. */
 export const startTimeOf = (pid: number): string => readProcessStat(pid)?.startTime ?? ''
+
+/** Sends the signal to the process group `pid`. Returns false if no process is left in that process group. */
+export function signalGroup(pid: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(-pid, signal)
+  } catch {
+    return false
+  }
+}

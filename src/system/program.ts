@@ -1,10 +1,11 @@
 /** Finds and starts programs. No file outside this folder starts one itself. `runner.ts` runs those of agents. */
 
 import { ChildProcess, execFile, type SpawnOptions, type SpawnSyncOptions, spawn, spawnSync } from 'node:child_process'
-import { accessSync, closeSync, constants, existsSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
+import { accessSync, closeSync, constants, existsSync, openSync, readSync, statSync } from 'node:fs'
 import { getPriority, setPriority } from 'node:os'
 import { join } from 'node:path'
 import { exactSeconds } from '../common/duration.ts'
+import { readIfThere } from './optionalFiles.ts'
 import { processStat } from './processes.ts'
 
 export const fixedPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
@@ -143,10 +144,4 @@ function* resets(keepsNice: boolean): Generator<string> {
   if (!keepsNice && getPriority() !== 0) yield 'renice -n 0 -p $$ >/dev/null 2>&1'
 }
 
-function readSelf(name: string): string {
-  try {
-    return readFileSync(`/proc/self/${name}`, 'utf8').trim()
-  } catch {
-    return '0'
-  }
-}
+const readSelf = (name: string): string => readIfThere(`/proc/self/${name}`)?.trim() ?? '0'

@@ -1,16 +1,17 @@
 /** Runs a program to its end, within a time limit and with limited output. */
 
 import { randomUUID } from 'node:crypto'
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { execa } from 'execa'
 import type { Package } from '../common/packages.ts'
 import { writableByOthers } from '../config/permissions.ts'
-import { type Clock, ownTurn } from './clock.ts'
+import { type Clock, ownTurn, pause } from './clock.ts'
 import { fileName, logName, type OutputLog, openLog } from './logs.ts'
+import { readText } from './optionalFiles.ts'
 import { ownedOf } from './owners.ts'
-import { readProcessStat } from './processes.ts'
+import { readProcessStat, signalGroup } from './processes.ts'
 import { findProgram, fixedEnvironment, resetNice, withDefaultLimits } from './program.ts'
 import { programFault, sayFault } from './programFault.ts'
 import type { End, Ran } from './ran.ts'
@@ -174,16 +175,7 @@ function late(delayMs: number, clock: Clock, unless: Promise<unknown>): Promise<
 async function groupGone(pid: number, withinMs: number, clock: Clock): Promise<void> {
   const untilMs = clock.nowMs() + withinMs
   while (clock.nowMs() < untilMs && signalGroup(pid, 0)) {
-    await new Promise<void>(resolve => void clock.after(pollMs, resolve))
-  }
-}
-
-/** Sends the signal to the process group `pid`. Returns false if no process is left in that process group. */
-function signalGroup(pid: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(-pid, signal)
-  } catch {
-    return false
+    await pause(clock, pollMs)
   }
 }
 
@@ -232,7 +224,7 @@ async function waitForEarlier(
       await end(earlier.pid)
       break
     }
-    await new Promise<void>(resolve => void clock.after(earlierPollMs, resolve))
+    await pause(clock, earlierPollMs)
   }
   // Do not delete the `.running` file: a newer start or stop might have rewritten it while we waited.
   return undefined
@@ -241,12 +233,8 @@ async function waitForEarlier(
 function readRunning(
   path: string,
 ): { readonly pid: number; readonly startTime: string; readonly action: string } | undefined {
-  try {
-    const [pid = '', time = '', action = ''] = readFileSync(path, 'utf8').trim().split(' ')
-    return Number(pid) > 1 && time !== '' ? { pid: Number(pid), startTime: time, action } : undefined
-  } catch {
-    return undefined
-  }
+  const [pid = '', time = '', action = ''] = readText(path).trim().split(' ')
+  return Number(pid) > 1 && time !== '' ? { pid: Number(pid), startTime: time, action } : undefined
 }
 
 /** The start time of a process; empty if it has ended. */

@@ -6,7 +6,7 @@ import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { feed } from '../../src/forecast/hosts/manager.ts'
 import { normalConditions } from '../../src/forecast/hosts/network.ts'
 import { type AgentBehaviour, agentBehaviours } from '../../src/forecast/hosts/types.ts'
-import { changeDisk, failResource, losePidFiles, repairPidFiles } from './hostFaults.ts'
+import { blockIncoming, changeDisk, failResource, losePidFiles, repairPidFiles, unplug } from './hostFaults.ts'
 import type { SimulatedWorld } from './world.ts'
 
 /** A fault or an operator command. It happens at a fixed time, or `afterMs` after the nth log event with the code `note`. */
@@ -90,7 +90,7 @@ const actions: Readonly<Record<string, Action>> = {
   mend: (world, words) => setCut(world, words, false),
   unplug(world, [name]) {
     const node = name as NodeId
-    world.serviceNetwork.unplug(node, true)
+    unplug(world, node, true)
     world.rules.unplugged(world.host(node))
     return world.host(node).powered
   },
@@ -102,16 +102,16 @@ const actions: Readonly<Record<string, Action>> = {
     return true
   },
   deaf(world, [name]) {
-    world.serviceNetwork.blockIncoming(name as NodeId, true)
+    blockIncoming(world, name as NodeId, true)
     return true
   },
   hears(world, [name]) {
-    world.serviceNetwork.blockIncoming(name as NodeId, false)
+    blockIncoming(world, name as NodeId, false)
     world.rules.connectionRestored()
     return true
   },
   plug(world, [name]) {
-    world.serviceNetwork.unplug(name as NodeId, false)
+    unplug(world, name as NodeId, false)
     world.rules.connectionRestored()
     return true
   },

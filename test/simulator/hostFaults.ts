@@ -1,10 +1,11 @@
-/** Faults that a schedule does to the resources and the disk of one simulated host. */
+/** Faults that a schedule does to the resources, the disk and the cables of one simulated host. */
 
-import type { Group, GroupName } from '../../src/common/types.ts'
+import type { Group, GroupName, NodeId } from '../../src/common/types.ts'
 import { afterBoot, setCondition } from '../../src/forecast/hosts/disk.ts'
 import { end, instancesOf, isHeld, isLive } from '../../src/forecast/hosts/machine.ts'
 import { between, chance } from '../../src/forecast/hosts/random.ts'
-import type { Host } from '../../src/forecast/hosts/types.ts'
+import type { ServiceNetwork } from '../../src/forecast/hosts/serviceNetwork.ts'
+import type { Host, World } from '../../src/forecast/hosts/types.ts'
 
 /** Removes the pid files of the services of that group. Returns false if none of them runs. */
 export function losePidFiles({ machine, world }: Host, group: Group): boolean {
@@ -82,4 +83,21 @@ export function changeDisk(host: Host, how: string, other: Host | undefined): bo
 function hasPromises({ disk: { saved }, world }: Host): boolean {
   const { disarmedEndMs = 0, maintainedEndMs = 0, boundEndMs = 0 } = saved?.suspension ?? {}
   return Boolean(saved?.exempt?.length) || Math.max(disarmedEndMs, maintainedEndMs, boundEndMs) > world.nowMs
+}
+
+interface Networks extends Pick<World, 'network'> {
+  readonly serviceNetwork: ServiceNetwork
+}
+
+/** Cuts a node from heartbeat links, service network and ping nodes, or restores all of them. */
+export function unplug(world: Networks, node: NodeId, on: boolean): void {
+  for (const other of world.serviceNetwork.othersOf(node)) world.network.cut(node, other, undefined, on)
+  blockIncoming(world, node, on)
+}
+
+/** Blocks or unblocks all traffic to a node. The other nodes still receive its heartbeats. */
+export function blockIncoming({ network, serviceNetwork }: Networks, node: NodeId, on: boolean): void {
+  const others = serviceNetwork.othersOf(node)
+  for (const other of others) network.cut(other, node, undefined, on)
+  for (const name of [...others, ...serviceNetwork.pingNodes]) serviceNetwork.cut(node, name, on)
 }

@@ -4,7 +4,7 @@
  */
 
 import { ipv4Number, ipv6Words } from '../../common/addresses.ts'
-import type { Clock } from '../../system/clock.ts'
+import { type Clock, pause } from '../../system/clock.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { type LongLived, longerAnswerMs, usualAnswerMs } from '../../system/longLived.ts'
 
@@ -87,7 +87,7 @@ export function announcer(options: AnnouncerOptions): Announcer {
   async function sendOnce(): Promise<void> {
     isSending = true
     while (waiting.size > 0 && !closed && !options.sender.missing) {
-      await new Promise<void>(resolve => void clock.after(gatherMs, resolve))
+      await pause(clock, gatherMs)
       const places = [...waiting].map(options.locate).filter(place => place !== undefined)
       waiting.clear()
       if (places.length === 0) continue

@@ -2,7 +2,7 @@
 
 import { spanText } from '../../common/duration.ts'
 import { addressesOn, type Interface, type IsService, type ShownAddress } from '../../common/hostNetwork.ts'
-import type { Clock } from '../../system/clock.ts'
+import { type Clock, pause } from '../../system/clock.ts'
 import type { LongLived, NoAnswer } from '../../system/longLived.ts'
 import type { LongerHold, ServiceAddress } from '../base/addresses.ts'
 import type { Announcer } from './announcer.ts'
@@ -278,7 +278,7 @@ export function keepSecondaries(
 const complaintMs = 20
 
 export async function reasonOf({ clock }: KeeperState, complaints: readonly string[]): Promise<string> {
-  await new Promise<void>(resolve => void clock.after(complaintMs, resolve))
+  await pause(clock, complaintMs)
   // Leave out the line "Command failed", in which `ip` only gives the number of the command.
   return complaints.filter(line => !line.startsWith('Command failed')).join(' ') || 'no reason given'
 }

@@ -2,7 +2,7 @@
  * The `ip` process, used by one operation at a time. It usually answers within milliseconds, but a lock of the kernel or a busy host
  * can delay it for seconds. So its time limit is short at first, grows while it misses that limit, and shrinks when it is quick again.
  */
-import type { Clock } from '../../system/clock.ts'
+import { type Clock, pause } from '../../system/clock.ts'
 import { type LongLived, longerAnswerMs, type NoAnswer, usualAnswerMs } from '../../system/longLived.ts'
 import type { Ip } from './ipBatch.ts'
 
@@ -79,7 +79,7 @@ export function patientIp(ip: LongLived, clock: Clock): PatientIp {
         if (!('noAnswer' in answer) || closed || ip.missing || clock.nowMs() >= untilMs) return answer
         if (isFirst) onFirstMiss?.(answer.noAnswer)
         const pauseMs = askedMs + againMs - clock.nowMs()
-        if (pauseMs > 0) await new Promise<void>(resolve => void clock.after(pauseMs, resolve))
+        if (pauseMs > 0) await pause(clock, pauseMs)
       }
     },
     close() {

@@ -1,6 +1,7 @@
 /** Makes a DRBD resource secondary. It stays up, so that the copy on this node still receives what the next primary writes. */
 
 import type { Outcome } from '../../common/types.ts'
+import { pause } from '../../system/clock.ts'
 import { unescapeOctal } from '../base/mountPaths.ts'
 import { runPerl } from '../base/perl.ts'
 import { done, failed } from '../base/results.ts'
@@ -27,7 +28,7 @@ export async function stopOne(operation: DrbdOperation, name: string): Promise<O
     }
     if (!isHeld && (late || ran.end.by === 'timeout' || exitCodeOf(ran) === undefined))
       return failed(explainFailure(ran, name))
-    await new Promise<void>(resolve => void clock.after(retryEveryMs, resolve))
+    await pause(clock, retryEveryMs)
   }
 }
 

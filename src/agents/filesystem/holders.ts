@@ -4,7 +4,7 @@
  */
 
 import { shellWord } from '../../common/shellWord.ts'
-import { ownTurn } from '../../system/clock.ts'
+import { ownTurn, pause } from '../../system/clock.ts'
 import type { Host } from '../base/host.ts'
 import { unescapeOctal } from '../base/mountPaths.ts'
 import type { PerlRequest } from '../base/perl.ts'
@@ -15,7 +15,6 @@ import { hasBlockDevice, type MountSpec } from './mountSpec.ts'
 import { type MountState, readMountState } from './mountState.ts'
 import { describeProcess, endCommand, type FoundProcess, findProcesses } from './processes.ts'
 import { afterUmount, childrenOf } from './propagation.ts'
-import { pause } from './start.ts'
 import { whySpared } from './stop.ts'
 import { type Service, type StoppedFirst, stoppedFirst } from './stoppedFirst.ts'
 import { findUsers, type MountUsers } from './users.ts'
@@ -52,7 +51,7 @@ export async function findHolders(
   const first = await stoppedFirst(host, request, services)
   const holders = suspects.filter(({ isEnded }) => !isEnded(first))
   if (holders.length === 0) return []
-  await pause(host, confirmMs)
+  await pause(host.clock, confirmMs)
   const still = new Set((await findSuspects(host, request, spec, directories)).map(({ what }) => what))
   return holders.flatMap(({ isEnded: _, ...holder }) => (still.delete(holder.what) ? holder : []))
 }

@@ -4,6 +4,7 @@
  */
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
+import { pause } from '../../system/clock.ts'
 import { toInstall } from '../../system/installAdvice.ts'
 import { explain, lastLine, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
@@ -165,15 +166,12 @@ export async function openExclusively(host: Host, request: PerlRequest, device: 
     const ran = await runPerl(host, request, openProgram, [device])
     const access = readAccess({ ...ran, command: `opening ${device}` })
     if (access.is !== 'closed' || !access.again || host.clock.nowMs() >= untilMs) return access
-    await pause(host, againEveryMs)
+    await pause(host.clock, againEveryMs)
   }
 }
 
 /** DRBD 9 refuses to open a device while it changes its state. */
 const [againEveryMs, againWithinMs] = [250, 10_000]
-
-export const pause = ({ clock }: Host, ms: number): Promise<void> =>
-  new Promise(resolve => void clock.after(ms, resolve))
 
 /** Error numbers of Linux, see errno(3). */
 const [EAGAIN, EBUSY, ENODATA, EMEDIUMTYPE, ENOTRECOVERABLE] = [11, 16, 61, 124, 131]

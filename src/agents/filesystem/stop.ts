@@ -1,6 +1,7 @@
 /** Unmounts a file system, together with what is mounted on it, and makes sure that its device is free afterwards. */
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
+import { pause } from '../../system/clock.ts'
 import { explain } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
@@ -9,7 +10,7 @@ import { deepestFirst, hiderOf, type Mount, pointsOf, umountCommand } from './mo
 import { hasBlockDevice, nameOf } from './mountSpec.ts'
 import { findMounts, type MountState, readMountState, readMounts } from './mountState.ts'
 import { cgroupIn, describeProcess } from './processes.ts'
-import { type FilesystemOperation, openExclusively, pause } from './start.ts'
+import { type FilesystemOperation, openExclusively } from './start.ts'
 import { findUsers, type MountUser, type MountUsers, signalUsers } from './users.ts'
 
 const retryEveryMs = 500
@@ -114,7 +115,7 @@ async function unmountOne(operation: FilesystemOperation, mount: Mount): Promise
     }
     force = isNetwork && (hangs || nowMs - busySinceMs >= forceAfterMs(step))
     if (nowMs > operation.untilMs) return failed(`${mount.point} is still mounted: ${explain(ran)}`)
-    if (!hangs) await pause(host, retryEveryMs)
+    if (!hangs) await pause(host.clock, retryEveryMs)
   }
 }
 
@@ -160,7 +161,7 @@ async function waitUntilFree(
     // "drbdadm secondary" follows, and fails if any other program has the device open.
     if (access.is === 'closed' && (await isUnmounted(operation)) && (await findNamespaces()).length === 0) return done
     if (host.clock.nowMs() >= untilMs) break
-    await pause(host, retryEveryMs)
+    await pause(host.clock, retryEveryMs)
   }
   if (hangs)
     return failed(

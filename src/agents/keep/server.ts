@@ -1,6 +1,7 @@
 /** The socket on which the daemon answers requests about one kept folder. It exists only for folders in this node's haresources. */
 import { rmSync } from 'node:fs'
 import { createServer, type Socket } from 'node:net'
+import { signalGroup } from '../../system/processes.ts'
 import { type Kept, socketName } from './folder.ts'
 import type { Transfer } from './receiver.ts'
 import { type Answer, OperatorRequest, PeerRequest, parseLine } from './requests.ts'
@@ -46,11 +47,7 @@ function transferOn(socket: Socket, pid: number): Transfer {
   return {
     begin: config => void socket.write(`rsync ${config}\n`),
     end() {
-      try {
-        if (!socket.closed && pid > 1) process.kill(-pid, 'SIGKILL')
-      } catch {
-        // It has just ended.
-      }
+      if (!socket.closed && pid > 1) signalGroup(pid, 'SIGKILL')
       return closed
     },
   }

@@ -1,10 +1,11 @@
 /** Copies all databases of the primary into the server of this node, with the dump program and the client. */
 
 import type { ChildProcess } from 'node:child_process'
+import { pause } from '../../system/clock.ts'
 import { findProgram, fixedEnvironment, startProcess } from '../../system/program.ts'
 import { accountOptions, clientMissing, passwordEnvironment } from './clientPrograms.ts'
 import type { DatabaseState } from './databaseState.ts'
-import { type Pair, pause, withDatabaseOf, withOwn } from './pair.ts'
+import { type Pair, withDatabaseOf, withOwn } from './pair.ts'
 import type { Session } from './session.ts'
 import { statementsFor } from './statements.ts'
 
@@ -114,7 +115,7 @@ async function findBlocker(pair: Pair, session: Session): Promise<string | undef
   })
   const before = await look()
   if (before.statements.length === 0 && before.tables.length === 0) return undefined
-  await pause(pair, 1_000)
+  await pause(pair.host.clock, 1_000)
   const { statements, tables } = await look()
   const long = statements.find(
     ({ id, seconds }) => Number(seconds) >= 1 && before.statements.some(one => one['id'] === id),

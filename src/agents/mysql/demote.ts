@@ -1,9 +1,10 @@
 /** Makes a primary read-only for every account, so that no transaction is added after the demotion. */
 import type { Outcome } from '../../common/types.ts'
+import { pause } from '../../system/clock.ts'
 import { done, failed } from '../base/results.ts'
 import { type DatabaseState, readState } from './databaseState.ts'
 import { formatGtids, isWrittenBy } from './gtids.ts'
-import { executeSlowly, type Pair, pause, readOthers, recorded, withOwn } from './pair.ts'
+import { executeSlowly, type Pair, readOthers, recorded, withOwn } from './pair.ts'
 import { livingNodes } from './promotionRule.ts'
 import { DatabaseError, type Session } from './session.ts'
 import { type Statements, statementsFor } from './statements.ts'
@@ -44,7 +45,7 @@ async function demoteWith(pair: Pair, session: Session): Promise<Outcome> {
     if (state.readOnly && written === last) return finish(pair)
     if (last !== undefined) await killClients(pair, session)
     last = written
-    await pause(pair, checkAgainMs)
+    await pause(pair.host.clock, checkAgainMs)
   }
   return failed(
     `clients still write although the database is read-only: ${await nameClients(pair, session)}; stop them, or revoke READ_ONLY ADMIN from their accounts`,
@@ -74,7 +75,7 @@ async function setReadOnly(pair: Pair, statements: Statements): Promise<void> {
     () => true,
     () => true, // `await setting` below throws the error
   )
-  const inTime = await Promise.race([ended, pause(pair, patienceMs).then(() => false)])
+  const inTime = await Promise.race([ended, pause(pair.host.clock, patienceMs).then(() => false)])
   if (!inTime) await withOwn(pair, session => killClients(pair, session))
   await setting
 }

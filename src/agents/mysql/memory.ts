@@ -3,6 +3,7 @@
  * servers cannot supply these facts.
  */
 
+import { jsonText } from '../../common/jsonText.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import type { Host } from '../base/host.ts'
 
@@ -118,7 +119,7 @@ export function memoryFiles(
     return found === 'damaged' ? { role: 'unknown', damaged: lasting.path(file) } : { ...nothing, ...found }
   }
   const write = async (next: object): Promise<void> => {
-    const text = `${JSON.stringify(next, null, 2)}\n`
+    const text = jsonText(next)
     if (text === lasting.read(file)) return
     try {
       await lasting.write(file, text)

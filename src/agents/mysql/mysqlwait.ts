@@ -2,6 +2,7 @@
 import { exactSeconds } from '../../common/duration.ts'
 
 import { type AgentKey, usualOperations } from '../../config/operations.ts'
+import { pause } from '../../system/clock.ts'
 import { type Agent, type BindContext, type Bound, type DataReport, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { cannot, done, failed, type Hindrance, isProblem, might, type ResourceProblem } from '../base/results.ts'
@@ -176,7 +177,7 @@ async function waitFor(database: Database, resource: string, limitMs: number, ho
     last = notReady
     if (host.clock.nowMs() + askAgainMs > untilMs)
       return `the database accepted no writes within start_timeout ${exactSeconds(limitMs)}: ${notReady}`
-    await new Promise<void>(resolve => void host.clock.after(askAgainMs, resolve))
+    await pause(host.clock, askAgainMs)
   }
 }
 

@@ -128,6 +128,3 @@ export const whyNotRecorded = (writing: Promise<void>): Promise<string | undefin
     () => undefined,
     (error: Error) => `the role of the database cannot be recorded: ${error.message}`,
   )
-
-export const pause = ({ host }: Pair, ms: number): Promise<void> =>
-  new Promise(resolve => void host.clock.after(ms, resolve))

@@ -2,6 +2,7 @@
 import { exactSeconds } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
+import { pause } from '../../system/clock.ts'
 import { explain } from '../../system/ran.ts'
 import { done, failed } from '../base/results.ts'
 import { accountOptions, passwordEnvironment } from './clientPrograms.ts'
@@ -12,7 +13,6 @@ import {
   executeSlowly,
   listDatabases,
   type Pair,
-  pause,
   readOthers,
   recorded,
   situationOf,
@@ -53,7 +53,7 @@ async function decide(pair: Pair, own: DatabaseState): Promise<Promotion> {
     const why = 'refused' in decision ? decision.refused : undefined
     const waits = why === 'two-primaries' || (why === 'silent' && pair.memory.accepted() === undefined)
     if (!waits || pair.host.clock.nowMs() >= untilMs) return decision
-    await pause(pair, 500)
+    await pause(pair.host.clock, 500)
   }
 }
 
@@ -213,7 +213,7 @@ async function applyRest(pair: Pair, session: Session): Promise<'applied' | 'lat
     if (hasApplierFailed(replica)) return { failure: replicationFailure(replica)! }
     if (replica.applier === 'stopped') return needsRelayFiles(state, replica) ? 'applied' : 'late'
     if (pair.host.clock.nowMs() >= untilMs) return 'late'
-    await pause(pair, 20)
+    await pause(pair.host.clock, 20)
   }
 }
 
@@ -272,7 +272,7 @@ export async function applyRelayLog(pair: Pair, session: Session, target: Target
     if (step === 'start-applier') await execute(session, statements.startApplier)
     if (step === 'start-replica') await execute(session, statements.startReplica)
     if (pair.host.clock.nowMs() >= untilMs) return explainTimeout(pair, state, target)
-    await pause(pair, checkAgainMs)
+    await pause(pair.host.clock, checkAgainMs)
   }
 }
 

@@ -2,6 +2,7 @@
 
 import { exactSeconds } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
+import { pause } from '../../system/clock.ts'
 import { type Copy, copyAll, findMissingPrivileges, prepareCopy, tryCopy, untilUnblocked } from './copy.ts'
 import { type DatabaseState, readState } from './databaseState.ts'
 import { binlogState, formatGtids, hasReached, subtract } from './gtids.ts'
@@ -10,7 +11,6 @@ import {
   executeSlowly,
   listDatabases,
   type Pair,
-  pause,
   readOthers,
   recorded,
   withDatabaseOf,
@@ -236,6 +236,6 @@ async function catchUp(
     if (pair.host.clock.nowMs() >= untilMs)
       return `this replica has not caught up within ${exactSeconds(limitMs)}; to see how far it is behind, type: tandem status`
     tell({ doing: 'catching up' })
-    await pause(pair, 200)
+    await pause(pair.host.clock, 200)
   }
 }

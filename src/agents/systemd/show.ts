@@ -112,6 +112,3 @@ export const hasJob = ({ has }: Unit): boolean => /^[1-9]/.test(has['Job'] ?? ''
 /** Whether a `Condition` or `Assert` setting was false at the last start. Before any start, systemd also shows the result `no`. */
 export const wasUnmet = ({ has }: Unit, kind: 'Condition' | 'Assert'): boolean =>
   has[`${kind}Result`] === 'no' && has[`${kind}TimestampMonotonic`] !== '0'
-
-export const pause = (host: Host, ms: number): Promise<void> =>
-  new Promise(resolve => void host.clock.after(ms, resolve))

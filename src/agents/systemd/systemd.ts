@@ -10,7 +10,7 @@ import { broken, companions, type Family, findFamily, judgeFamily, notGone } fro
 import { ownLimitMs, unitTimeouts } from './limits.ts'
 import { runsSystemd } from './lookup.ts'
 import { adviceOn, emptyText, isEmptyShell, obstacleProperties, obstacles, refusal } from './obstacles.ts'
-import { type Asker, isChanging, isUnknown, listed, pause, systemctl, type Unknown } from './show.ts'
+import { type Asker, isChanging, isUnknown, listed, systemctl, type Unknown } from './show.ts'
 import { startUnit } from './start.ts'
 import { starterProperties, starters } from './starters.ts'
 import { stopUnit } from './stop.ts'
@@ -21,6 +21,8 @@ export { unitTimeouts } from './limits.ts'
 export { runsSystemd, unitExists, unitFolders, unitName } from './lookup.ts'
 export { readUnit } from './show.ts'
 export { stopCommands } from './stop.ts'
+
+import { pause } from '../../system/clock.ts'
 
 const lookAgainMs = 250
 const readyMs = 20_000
@@ -95,7 +97,7 @@ export function systemd(unit: string, context: BindContext): Bound {
         const why = seen.status === 'running' ? await deaths.since(asking(host), family) : undefined
         return why === undefined ? seen : { status: 'unknown', why, isBroken: true }
       }
-      await pause(host, lookAgainMs)
+      await pause(host.clock, lookAgainMs)
     }
   }
 

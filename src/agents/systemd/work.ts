@@ -1,8 +1,10 @@
 /** What the start and the stop of a unit share: running `systemctl`, and waiting until systemd has done its work. */
+
+import { pause } from '../../system/clock.ts'
 import { fileName } from '../../system/logs.ts'
 import type { Family } from './family.ts'
 import type { Limit } from './limits.ts'
-import { type Asker, isChanging, isUnknown, pause, type Unit, type Unknown } from './show.ts'
+import { type Asker, isChanging, isUnknown, type Unit, type Unknown } from './show.ts'
 
 export interface Work {
   /** The unit as it was written. */
@@ -38,7 +40,7 @@ export async function settle(work: Work, busy: (family: Family) => readonly Unit
       const hasTime = asker.host.clock.nowMs() < beganMs + limit.ms || (limit.isOwn && late.some(isChanging))
       if (late.length === 0 || !hasTime || doer.cancel?.aborted) return { family, late }
     } else if (unanswered === asksMax) return family
-    await pause(asker.host, pauseMs)
+    await pause(asker.host.clock, pauseMs)
   }
 }
 

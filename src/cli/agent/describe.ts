@@ -1,5 +1,5 @@
 /** `tandem agent describe`: what an agent does, its usage in haresources, and its keys for agents.ini. */
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createColors } from 'picocolors'
@@ -10,16 +10,18 @@ import { agentText, callsCloud, writtenMetaData } from '../../agents/ocf/text.ts
 import { unusedScript } from '../../agents/resolve.ts'
 import { unitFolders, unitTimeouts } from '../../agents/systemd/systemd.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { jsonText } from '../../common/jsonText.ts'
 import type { GroupName, Resource } from '../../common/types.ts'
 import type { Parameter } from '../../config/inputs.ts'
 import { type AgentKey, operationKeys } from '../../config/operations.ts'
 import { closestWord } from '../../config/problem.ts'
 import { type SafetyClass, safetyClass } from '../../resources/safetyClass.ts'
 import { monotonicClock } from '../../system/clock.ts'
+import { namesIn, readText } from '../../system/optionalFiles.ts'
 import { filesHere } from '../../system/program.ts'
 import { runner } from '../../system/runner.ts'
 import { failOn, type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
-import { type AgentSource, catalog, namesIn } from './list.ts'
+import { type AgentSource, catalog } from './list.ts'
 import { readMetaData } from './metaData.ts'
 import { readTyped } from './typedResource.ts'
 
@@ -68,9 +70,7 @@ export async function agentDescribe(
 ): Promise<ExitCode> {
   const found = await describe(name, options.configDir)
   if ('problem' in found) return failOn(terminal)(exit.usage, found.problem)
-  terminal.out(
-    options.json ? `${JSON.stringify(found, null, 2)}\n` : renderDescription(found, layoutOf(terminal, options.color)),
-  )
+  terminal.out(options.json ? jsonText(found) : renderDescription(found, layoutOf(terminal, options.color)))
   return exit.done
 }
 
@@ -169,12 +169,8 @@ const unitPath = (name: string): string | undefined =>
 /** The description in the header of an init script, or in a systemd unit. */
 function summaryIn(path: string | undefined): string {
   if (path === undefined) return ''
-  try {
-    const head = readFileSync(path, 'utf8').slice(0, 16_384)
-    return /^(?:#\s*Short-Description:|Description=)\s*(.*)$/m.exec(head)?.[1]?.trim() ?? ''
-  } catch {
-    return ''
-  }
+  const head = readText(path).slice(0, 16_384)
+  return /^(?:#\s*Short-Description:|Description=)\s*(.*)$/m.exec(head)?.[1]?.trim() ?? ''
 }
 
 async function metaDataOf(file: string): Promise<ReturnType<typeof readMetaData>> {

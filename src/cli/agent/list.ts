@@ -1,6 +1,5 @@
 /** `tandem agent list`: the agents that haresources can use on this host, and where they come from. */
 
-import { readdirSync } from 'node:fs'
 import { createColors } from 'picocolors'
 import type { Kind } from '../../agents/base/agent.ts'
 import type { Host } from '../../agents/base/host.ts'
@@ -8,7 +7,9 @@ import { builtins } from '../../agents/builtins.ts'
 import { ocfPath, ocfRoot, translatedNames } from '../../agents/ocf/ocf.ts'
 import { runsSystemd, unitFolders } from '../../agents/systemd/systemd.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { jsonText } from '../../common/jsonText.ts'
 import { clean } from '../../common/untrustedText.ts'
+import { namesIn } from '../../system/optionalFiles.ts'
 import { filesHere } from '../../system/program.ts'
 import { type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 
@@ -27,8 +28,7 @@ export function agentList({ configDir, filter = '', color, json }: AgentListOpti
   const sources = all
     .map(source => ({ ...source, names: source.names.filter(matches) }))
     .filter(({ names }) => names.length > 0)
-  if (json)
-    terminal.out(`${JSON.stringify({ schema: 'tandem/agents/v1', agents: sources.flatMap(asJson) }, null, 2)}\n`)
+  if (json) terminal.out(jsonText({ schema: 'tandem/agents/v1', agents: sources.flatMap(asJson) }))
   else if (sources.length > 0) terminal.out(renderSources(sources, filter !== '', layoutOf(terminal, color)))
   else
     terminal.err(
@@ -99,14 +99,6 @@ export interface AgentSource {
   /** How these agents are written in haresources, such as `systemd::NAME`. NAME stands for one of `names`. */
   readonly written: string
   readonly names: readonly string[]
-}
-
-export function namesIn(folder: string): readonly string[] {
-  try {
-    return readdirSync(folder).sort()
-  } catch {
-    return []
-  }
 }
 
 /**

@@ -12,6 +12,7 @@ import {
 import { createHost } from '../../agents/host.ts'
 import { fineSpan, span } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { jsonText } from '../../common/jsonText.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { logName } from '../../system/logs.ts'
 import { programFault, sayFault } from '../../system/programFault.ts'
@@ -139,7 +140,7 @@ function asJson({ resource, bound }: TypedResource, output: string, verdict: Con
       ...(breach === undefined ? {} : { breach }),
     })),
   }
-  return `${JSON.stringify({ ...about, ...(tried ?? planned) }, null, 2)}\n`
+  return jsonText({ ...about, ...(tried ?? planned) })
 }
 
 const lead = 11

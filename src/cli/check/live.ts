@@ -8,6 +8,7 @@ import { createHost } from '../../agents/host.ts'
 import { bindContext, resolve, scriptFault } from '../../agents/resolve.ts'
 import { isScript, statusRemedy } from '../../agents/scripts/scriptStatus.ts'
 import { usualFolders } from '../../common/folders.ts'
+import { jsonText } from '../../common/jsonText.ts'
 import type { GroupName, NodeId, Resource, Status } from '../../common/types.ts'
 import { nodesWithGroups } from '../../config/nodes.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -68,7 +69,7 @@ export async function addLiveChecks(checked: CheckResult, options: LiveOptions):
   const worst = levels.includes('error') ? 1 : levels.includes('warning') && exitCode === 0 ? 6 : exitCode
   const both =
     options.format === 'json'
-      ? `${JSON.stringify({ ...JSON.parse(output), live }, null, 2)}\n`
+      ? jsonText({ ...JSON.parse(output), live })
       : `${output}${output.endsWith('\n') ? '' : '\n'}\n${renderLive(live, options.color)}`
   return { output: both, exitCode: worst, settings }
 }

@@ -2,6 +2,7 @@
 import type { Command } from 'commander'
 import { span } from '../../common/duration.ts'
 import { exit } from '../../common/exitCodes.ts'
+import { jsonText } from '../../common/jsonText.ts'
 import type { NodeId } from '../../common/types.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
@@ -174,7 +175,7 @@ export function addFence(program: Command, terminal: Terminal, finish: (code: nu
 
 function fencesAsJson({ node, time, nodes }: Status): string {
   const fences = nodes.filter(({ witness }) => !witness).map(({ name, here, fence }) => ({ name, here, ...fence }))
-  return `${JSON.stringify({ schema: 'tandem/fence/v1', node, time, nodes: fences }, null, 2)}\n`
+  return jsonText({ schema: 'tandem/fence/v1', node, time, nodes: fences })
 }
 
 /** The output of `tandem fence status`: a table with a row for each node, followed by the problems and how to fix them. */

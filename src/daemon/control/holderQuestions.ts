@@ -13,7 +13,7 @@ import type { Group, NodeId, Report } from '../../common/types.ts'
 import { holders } from '../../core/claims.ts'
 import type { Cluster } from '../../core/step.ts'
 import { holderSearchMs as limitMs } from '../../protocol/requests.ts'
-import type { Clock } from '../../system/clock.ts'
+import { type Clock, pause } from '../../system/clock.ts'
 
 export interface HolderQuestionOptions {
   readonly clock: Clock
@@ -119,8 +119,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     question = { id, groups: groups.map(keyOf) }
     update()
     const isAwaited = (node: NodeId): boolean => !answerOf(node) && state().members.peers.get(node)?.health !== 'dead'
-    while (!isClosed && clock.nowMs() < untilMs && nodes.some(isAwaited))
-      await new Promise<void>(resolve => void clock.after(pollMs, resolve))
+    while (!isClosed && clock.nowMs() < untilMs && nodes.some(isAwaited)) await pause(clock, pollMs)
     const why = nodes.map(node => answerOf(node)?.why).find(Boolean)
     question = undefined
     update()

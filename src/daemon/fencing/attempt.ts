@@ -7,7 +7,7 @@ import type { NodeId } from '../../common/types.ts'
 import { askAfterMs } from '../../core/fencing.ts'
 import type { Cluster } from '../../core/step.ts'
 import type { Membership } from '../../membership/membership.ts'
-import type { Clock } from '../../system/clock.ts'
+import { type Clock, pause } from '../../system/clock.ts'
 import type { PowerAnswer, PowerSwitch, ProvenFile } from './powerSwitch.ts'
 
 export interface AttemptOptions {
@@ -64,7 +64,6 @@ export function startAttempt(options: AttemptOptions): Attempt {
   const earlierMs = Math.max(0, skewMs - usualSkewMs) // rule: turns-differ-by-a-keepalive
   const endMs = orderAtMs + Math.max(leastOrdersMs, ordersMs - earlierMs) // rule: orders-end-within-turn
   let orderedAtMs: number | undefined
-  const pause = (ms: number) => new Promise<void>(resolve => void clock.after(ms, resolve))
 
   /**
    * Queries all fence lines of the node at once. The first "on", or proven "off", decides, so a dead device does not delay the
@@ -85,7 +84,7 @@ export function startAttempt(options: AttemptOptions): Attempt {
       if (await isOff(Math.max(untilMs, clock.nowMs() + leastAskMs))) return true
       const leftMs = untilMs - clock.nowMs()
       if (leftMs <= 0) return false
-      await pause(Math.min(askAgainMs, leftMs))
+      await pause(clock, Math.min(askAgainMs, leftMs))
     }
     return false
   }
@@ -104,7 +103,7 @@ export function startAttempt(options: AttemptOptions): Attempt {
       if (answer.isProof) return undefined // rule: order-is-no-proof
       // A try that ends at the deadline probably failed only for lack of time. Keep the error of the try before it: the real cause.
       if (why === undefined || untilMs - clock.nowMs() >= 1_000) why = refusal ?? answer.why
-      await pause(Math.min(orderAgainMs, Math.max(0, untilMs - clock.nowMs())))
+      await pause(clock, Math.min(orderAgainMs, Math.max(0, untilMs - clock.nowMs())))
     }
     return why ?? 'there was no time left'
   }

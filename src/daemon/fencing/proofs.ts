@@ -11,7 +11,7 @@ import type { Order } from '../../core/events.ts'
 import type { Cluster } from '../../core/step.ts'
 import { deadtimeOf } from '../../membership/membership.ts'
 import type { Status } from '../../protocol/status.ts'
-import type { Clock, Clocks } from '../../system/clock.ts'
+import { type Clock, type Clocks, pause } from '../../system/clock.ts'
 import { isServing, isWell } from '../../views/verdicts.ts'
 import type { Result } from '../control/orders.ts'
 import type { Fencer } from './fencer.ts'
@@ -66,20 +66,19 @@ const resumeMs = 3_600_000
 export type Proofs = ReturnType<typeof openProofs>
 
 export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
-  const pause = (ms: number) => new Promise<void>(resolve => void clock.after(ms, resolve))
   const healthOf = (name: NodeId) => node().state().members.peers.get(name)?.health
   const groupsOn = (name: NodeId): GroupName[] =>
     [...node().state().groups].flatMap(([group, { assignment }]) => (assignment.owner === name ? [group] : []))
   /** Saves the state of the test in fencing.json. Waits at most `marginMs`, so that a hanging disk does not block the test. */
   const save = (name: NodeId, change: Proof): Promise<void> =>
-    Promise.race([fencer.saveProof(name, { ...fencer.proofOf(name), ...change }), pause(marginMs)])
+    Promise.race([fencer.saveProof(name, { ...fencer.proofOf(name), ...change }), pause(clock, marginMs)])
 
   /** Waits until the condition is true. Resolves with false if it is still false after `limitMs`. */
   async function until(limitMs: number, isInContact: () => boolean): Promise<boolean> {
     const endMs = clock.nowMs() + limitMs
     while (!isInContact()) {
       if (clock.nowMs() >= endMs) return false
-      await pause(pollMs)
+      await pause(clock, pollMs)
     }
     return true
   }
@@ -162,7 +161,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
           tell(`${wasMissing.join(' and ')}: back after ${tenths((clock.nowMs() - startMs) / 1000)}`)
         return undefined
       }
-      await pause(pollMs)
+      await pause(clock, pollMs)
     } while (clock.nowMs() < startMs + returnMs)
     const order = why === undefined ? '' : ` (${why})`
     return `${missing().join(' and ')} did not come back within 15 min${order}: switch it on, and look at its console`

@@ -3,10 +3,11 @@
  * has ended, except after exit code 100.
  */
 import type { ChildProcess } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Respawn } from '../../config/settings.ts'
-import { startTimeOf } from '../../system/processes.ts'
+import { readText } from '../../system/optionalFiles.ts'
+import { signalGroup, startTimeOf } from '../../system/processes.ts'
 import { findProgram, startProcess, withDefaultLimits } from '../../system/program.ts'
 import type { Journal } from './journal.ts'
 
@@ -70,7 +71,7 @@ export function keepRespawning(runDir: string, journal: Pick<Journal, 'say'>): R
     for (const [name, { pid }] of [...children].reverse()) {
       if (wanted.has(name)) continue
       children.delete(name)
-      if (pid !== undefined) endGroup(pid)
+      if (pid !== undefined) signalGroup(pid, 'SIGTERM')
     }
     savePids()
     for (const name of wanted.keys()) start(name)
@@ -80,20 +81,8 @@ export function keepRespawning(runDir: string, journal: Pick<Journal, 'say'>): R
 }
 
 function endLeftOver(pidFile: string): void {
-  try {
-    for (const line of readFileSync(pidFile, 'utf8').split('\n')) {
-      const [pid = '', time = ''] = line.split(' ')
-      if (Number(pid) > 1 && time !== '' && startTimeOf(Number(pid)) === time) endGroup(Number(pid))
-    }
-  } catch {
-    // There is no file with process IDs, so no program is left.
-  }
-}
-
-function endGroup(pid: number): void {
-  try {
-    process.kill(-pid, 'SIGTERM')
-  } catch {
-    // The program has just ended by itself.
+  for (const line of readText(pidFile).split('\n')) {
+    const [pid = '', time = ''] = line.split(' ')
+    if (Number(pid) > 1 && time !== '' && startTimeOf(Number(pid)) === time) signalGroup(Number(pid), 'SIGTERM')
   }
 }

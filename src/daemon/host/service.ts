@@ -1,10 +1,11 @@
 /** What the manager tells systemd: that it is ready, alive, or stopping; and which units to stop after it at a shutdown. */
 
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { notifier, type Write, watchdogLine, watchdogMs } from '../../beat/serviceManager.ts'
 import { nowMs } from '../../system/clock.ts'
 import { replaceNow } from '../../system/durableFiles.ts'
+import { readIfThere } from '../../system/optionalFiles.ts'
 import { startProcess } from '../../system/program.ts'
 import type { RunProgram } from '../../system/runner.ts'
 
@@ -137,7 +138,7 @@ export async function orderAtShutdown(units: readonly string[], { folder, run, s
   // This marker file exists until systemd has read the drop-in, so that the next start of tandemd repeats a failed attempt.
   const unread = `${path}.unread`
   const wanted = dropIn(units)
-  if (wanted === textOf(path) && !existsSync(unread)) return
+  if (wanted === readIfThere(path) && !existsSync(unread)) return
   try {
     mkdirSync(folder, { recursive: true, mode: 0o755 })
     writeFileSync(unread, '')
@@ -166,12 +167,4 @@ function dropIn(units: readonly string[]): string | undefined {
     ...[...new Set(units)].sort().map(unit => `After=${unit}`),
     '',
   ].join('\n')
-}
-
-function textOf(path: string): string | undefined {
-  try {
-    return readFileSync(path, 'utf8')
-  } catch {
-    return undefined
-  }
 }

@@ -11,7 +11,7 @@ import type { Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/step.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
-import type { Clock } from '../../system/clock.ts'
+import { type Clock, pause } from '../../system/clock.ts'
 
 export interface ReadinessOptions {
   readonly groups: readonly Group[]
@@ -146,8 +146,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
 
   async function awaitPeers(leaving: readonly Group[]): Promise<void> {
     const untilMs = clock.nowMs() + peerLimitMs
-    while (!ended && clock.nowMs() < untilMs && leaving.some(isUnreadyElsewhere))
-      await new Promise<void>(resolve => void clock.after(peerPollMs, resolve))
+    while (!ended && clock.nowMs() < untilMs && leaving.some(isUnreadyElsewhere)) await pause(clock, peerPollMs)
   }
 
   async function round(): Promise<void> {

@@ -2,6 +2,7 @@
 import { Argument, type Command, InvalidArgumentError } from 'commander'
 import { ask } from '../../cli/frame/client.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { jsonText } from '../../common/jsonText.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { parseDuration } from '../../config/values.ts'
 import { type DrillAnswer, type DrillKind, drillKinds, longestDrillMs } from '../../protocol/drill.ts'
@@ -65,8 +66,7 @@ async function drillCommand(
   const fail = failOn(terminal)
   /** With --json, stdout has only the JSON. */
   const say = json ? terminal.err : terminal.out
-  const printJson = ({ drills }: DrillAnswer): void =>
-    terminal.out(`${JSON.stringify({ schema: 'tandem/drills/v1', drills }, null, 2)}\n`)
+  const printJson = ({ drills }: DrillAnswer): void => terminal.out(jsonText({ schema: 'tandem/drills/v1', drills }))
 
   async function send(step: DrillRequest['step'], kind?: DrillKind): Promise<DrillAnswer> {
     const onNote = (note: string): void => say(`${clean(note)}\n`)

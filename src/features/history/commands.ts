@@ -3,13 +3,14 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { fineSpan } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'
+import { jsonText } from '../../common/jsonText.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { recordsMax } from '../../protocol/record.ts'
 import { type Phase, type Timeline, timelineOf } from '../../protocol/timeline.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
 import { explainCommand } from './explain.ts'
-import { asJson, type Found, findRecords, historyCommand, type ReadOptions, reportSource } from './records.ts'
+import { type Found, findRecords, historyCommand, type ReadOptions, reportSource } from './records.ts'
 
 interface Flags {
   readonly format: 'text' | 'json'
@@ -120,7 +121,7 @@ export async function timelineCommand(name: string, options: ReadOptions, termin
   const timeline = timelineOf(found.records, event)
   if (timeline === undefined) return fail(exit.usage, `no event ${event} in the records; ${eventsText}`)
   const { width } = layoutOf(terminal, options.color)
-  terminal.out(options.format === 'json' ? asJson(timeline) : renderTimeline(timeline, width))
+  terminal.out(options.format === 'json' ? jsonText(timeline) : renderTimeline(timeline, width))
   return exit.done
 }
 

@@ -4,6 +4,7 @@ import { readStatus } from '../../cli/status/statusCommand.ts'
 import { fenceWords } from '../../cli/status/statusSentences.ts'
 import { span } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { jsonText } from '../../common/jsonText.ts'
 import type { Epoch, GroupName } from '../../common/types.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
@@ -14,7 +15,7 @@ import type { GroupStatus, NodeStatus } from '../../protocol/status.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
 import { inPresentForm } from './firstRecords.ts'
-import { asJson, type Found, type FoundRecords, findRecords, type ReadOptions, reportSource } from './records.ts'
+import { type Found, type FoundRecords, findRecords, type ReadOptions, reportSource } from './records.ts'
 
 /** The output of `tandem explain --format json`. Later releases may add fields to version 1, but remove none. */
 export interface Explanation {
@@ -67,7 +68,7 @@ export async function explainCommand(name: string, options: ReadOptions, termina
     ...(fencing.length > 0 && { fencing }),
   }
   const { width } = layoutOf(terminal, options.color)
-  terminal.out(options.format === 'json' ? asJson(explanation) : renderExplain(explanation, width))
+  terminal.out(options.format === 'json' ? jsonText(explanation) : renderExplain(explanation, width))
   return exit.done
 }
 

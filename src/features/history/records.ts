@@ -1,8 +1,10 @@
 /** Reads the records of decisions and actions, from the daemon or from its files, and prints them as `tandem history`. */
+
 import { createColors } from 'picocolors'
 import { ask } from '../../cli/frame/client.ts'
 import { fineSpan } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { jsonText } from '../../common/jsonText.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { readRecords, recordPaths } from '../../files/recordFiles.ts'
 import type { HistoryRecord, RecordQuery } from '../../protocol/record.ts'
@@ -71,8 +73,6 @@ export function reportSource({ source, skipped }: FoundRecords, { stateDir }: Fo
     terminal.err(`tandem: ignored ${skipped} damaged line${skipped === 1 ? '' : 's'} in ${stateDir}/records*.jsonl\n`)
 }
 
-export const asJson = (value: object): string => `${JSON.stringify(value, null, 2)}\n`
-
 /** Prints the records that match the options. If there are none, that is not an error: the exit code is 0. */
 export async function historyCommand(options: HistoryOptions, terminal: Terminal): Promise<ExitCode> {
   const { group, since, limit, verbose } = options
@@ -82,7 +82,7 @@ export async function historyCommand(options: HistoryOptions, terminal: Terminal
   reportSource(found, options, terminal)
   const { records, source } = found
   const { width, color } = layoutOf(terminal, options.color)
-  if (options.format === 'json') terminal.out(asJson({ schema: 'tandem/history/v1', source, records }))
+  if (options.format === 'json') terminal.out(jsonText({ schema: 'tandem/history/v1', source, records }))
   else if (records.length === 0) terminal.out('no records match\n')
   else terminal.out(renderHistory(records, width, color))
   return exit.done

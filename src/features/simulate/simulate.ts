@@ -1,5 +1,6 @@
 /** `tandem simulate`: finds the model, asks the simulator, and prints its answer as text or JSON. */
 import { exit } from '../../common/exitCodes.ts'
+import { jsonText } from '../../common/jsonText.ts'
 import type { Model } from '../../common/model.ts'
 import { listed } from '../../common/words.ts'
 import { assumptionsOf } from '../../forecast/assumptions.ts'
@@ -108,4 +109,4 @@ function printMatrix(
 }
 
 const asJson = ({ cluster }: Model, basis: Basis, result: object): string =>
-  `${JSON.stringify({ schema: 'tandem/simulate/v1', cluster, basis, ...result }, null, 2)}\n`
+  jsonText({ schema: 'tandem/simulate/v1', cluster, basis, ...result })

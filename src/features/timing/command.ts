@@ -4,6 +4,7 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { askAndShow } from '../../cli/frame/client.ts'
 import { span, tenths } from '../../common/duration.ts'
 import { exit } from '../../common/exitCodes.ts'
+import { jsonText } from '../../common/jsonText.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { writeDuration } from '../../config/values.ts'
@@ -33,9 +34,7 @@ export function addTiming(program: Command, terminal: Terminal, finish: (code: n
       const { runDir } = program.opts<{ runDir: string }>()
       const code = await askAndShow(runDir, { verb: 'timing', days }, terminal, ({ timing, text = '' }) => {
         if (timing === undefined) return failOn(terminal)(exit.failed, clean(text))
-        terminal.out(
-          json ? `${JSON.stringify(timing, null, 2)}\n` : renderTiming(timing, layoutOf(terminal, false).width),
-        )
+        terminal.out(json ? jsonText(timing) : renderTiming(timing, layoutOf(terminal, false).width))
         return timing.verdict === 'too-short' ? exit.degraded : exit.done
       })
       finish(code)

@@ -14,7 +14,7 @@ export class ServiceNetwork {
   private readonly world: World
   private readonly random: Random
   /** All ping nodes. If ha.cf lists none, this still contains `gateway`, because a later edit can add that to ha.cf. */
-  private readonly pingNodes: readonly string[]
+  readonly pingNodes: readonly string[]
   /** Pairs of nodes, or of a node and a ping node, that cannot reach each other. */
   private readonly cuts = new Set<string>()
   /** Nodes without carrier on their service interface. */
@@ -56,26 +56,6 @@ export class ServiceNetwork {
     for (const host of this.world.hosts) this.setCarrier(host, true)
   }
 
-  /** Cuts a node from heartbeat links, service network and ping nodes, or restores all of them. */
-  unplug(node: NodeId, on: boolean): void {
-    const { network } = this.world
-    for (const other of this.othersOf(node)) {
-      network.cut(node, other, undefined, on)
-      network.cut(other, node, undefined, on)
-    }
-    this.cutFromAll(node, on)
-  }
-
-  /** Blocks or unblocks all traffic to a node. The other nodes still receive its heartbeats. */
-  blockIncoming(node: NodeId, on: boolean): void {
-    for (const other of this.othersOf(node)) this.world.network.cut(other, node, undefined, on)
-    this.cutFromAll(node, on)
-  }
-
-  private cutFromAll(node: NodeId, on: boolean): void {
-    for (const name of [...this.othersOf(node), ...this.pingNodes]) this.cut(node, name, on)
-  }
-
   isUnplugged(node: NodeId): boolean {
     const { network } = this.world
     const others = this.othersOf(node)
@@ -85,7 +65,7 @@ export class ServiceNetwork {
     )
   }
 
-  private othersOf(node: NodeId): readonly NodeId[] {
+  othersOf(node: NodeId): readonly NodeId[] {
     return this.world.hosts.flatMap(other => (other.node === node ? [] : other.node))
   }
 

@@ -2,6 +2,7 @@
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import statusSchema from '../../../docs/status.schema.json' with { type: 'json' }
+import { jsonText } from '../../common/jsonText.ts'
 import type { NoAnswer, Update } from '../../protocol/update.ts'
 import { metricsText } from '../../views/metrics.ts'
 import type { AskDaemon } from './askDaemon.ts'
@@ -31,7 +32,7 @@ const modelPauseMs = 1_000
 const plain = (code: number, text: string): Answer => ({ code, type: 'text/plain; charset=utf-8', body: `${text}\n` })
 const json = (value: unknown): Answer => ({
   type: 'application/json',
-  body: Buffer.from(`${JSON.stringify(value, null, 2)}\n`),
+  body: Buffer.from(jsonText(value)),
 })
 const unavailable = ({ text, fix }: NoAnswer): Answer => ({ ...json({ error: text, fix }), code: 503 })
 
