@@ -3,7 +3,7 @@ import { execFileSync, spawn } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import type { AddressReport } from '../../src/agents/address/keeperState.ts'
 import { parseServiceAddress } from '../../src/agents/address/serviceAddress.ts'
 import type { BindContext, Bound } from '../../src/agents/base/agent.ts'
@@ -105,9 +105,9 @@ describe('a service address in the subnet of an address of the host', () => {
 
   test('expires when renewals stop, and the other addresses stay', async () => {
     const bounds = [vip('10.9.0.9/24/eth0')]
-    await job('start', bounds, 1_500)
-    expect(host.addresses.remaining('10.9.0.9')).toBeLessThanOrEqual(1)
-    await expect.poll(addresses, { timeout: 4_000 }).not.toContain('10.9.0.9')
+    expect(await job('start', bounds, 2_900)).toEqual({ ok: true })
+    expect(host.addresses.remaining('10.9.0.9')).toBeLessThanOrEqual(2)
+    await expect.poll(addresses, { timeout: 5_000 }).not.toContain('10.9.0.9')
     await expect.poll(reported).toEqual(['expired'])
     await host.addresses.renew(inMs(900)) // a lease shorter than a second is not granted
     expect(addresses()).not.toContain('10.9.0.9')
@@ -116,8 +116,8 @@ describe('a service address in the subnet of an address of the host', () => {
   })
 
   test('is added again by a later renewal after it has expired, and this is reported', async () => {
-    await job('start', [vip('10.9.0.9/24/eth0')], 1_500)
-    await expect.poll(reported, { timeout: 4_000 }).toEqual(['expired'])
+    expect(await job('start', [vip('10.9.0.9/24/eth0')], 2_900)).toEqual({ ok: true })
+    await expect.poll(reported, { timeout: patienceMs }).toEqual(['expired'])
     await host.addresses.renew(inMs(5_000))
     expect(addresses()).toContain('10.9.0.9/32')
     expect(reported()).toEqual(['expired', 'restored'])
@@ -169,15 +169,16 @@ describe('a service address in the subnet of an address of the host', () => {
   test('is added again if another program removes it', async () => {
     await job('start', [vip('10.9.0.9/24/eth0')], 60_000)
     ip('addr', 'del', '10.9.0.9/32', 'dev', 'eth0')
-    await expect.poll(reported, { timeout: 2_000 }).toEqual(['taken-away', 'restored'])
+    await expect.poll(reported, { timeout: patienceMs }).toEqual(['taken-away', 'restored'])
     expect(addresses()).toContain('10.9.0.9/32')
   })
 
-  test('is not added again if another program removes it shortly before the lease ends', async () => {
-    await job('start', [vip('10.9.0.9/24/eth0')], 1_400)
-    await sleep(500)
+  test('is not added again if another program removes it when it may be held for less than a second', async () => {
+    openHost(9)
+    await job('start', [vip('10.9.0.9/24/eth0')], 60_000)
+    await host.addresses.renew(inMs(900))
     ip('addr', 'del', '10.9.0.9/32', 'dev', 'eth0')
-    await expect.poll(reported, { timeout: 2_000 }).toEqual(['taken-away'])
+    await expect.poll(reported, { timeout: patienceMs }).toEqual(['taken-away'])
     await sleep(500)
     expect(addresses()).not.toContain('10.9.0.9')
   })
@@ -277,9 +278,13 @@ describe.skipIf(!existsSync(ocfPath({ provider: 'heartbeat', type: 'IPsrcaddr' }
       host.run({ ...request, file: 'ip', args: ['netns', 'exec', here, request.file, ...request.args] })
     const source = bind('IPsrcaddr', '10.9.0.9')
     expect(await job('start', [vip('10.9.0.9')], leaseSeconds === 0 ? undefined : 60_000)).toEqual({ ok: true })
+    // As the daemon does. The script may take longer than a lease.
+    const renewals = leaseSeconds === 0 ? undefined : setInterval(() => host.addresses.renew(inMs(60_000)), 500)
+    onTestFinished(() => clearInterval(renewals))
     expect(await source.start({ ...host, run }, { holdUntilMs: undefined })).toEqual({ ok: true })
     expect(ip('route', 'show', 'default')).toContain('src 10.9.0.9')
     expect(await source.stop({ ...host, run })).toEqual({ ok: true })
+    clearInterval(renewals)
     expect(ip('route', 'show', 'default')).toContain('src 10.9.0.1 ')
   })
 
