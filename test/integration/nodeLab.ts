@@ -377,7 +377,8 @@ export async function clean(lab: NodeLab): Promise<void> {
       inNetwork(node.host.place, [
         'sh',
         '-c',
-        'ip -o addr | grep -o "10.77.0.1[0-9][0-9]/[0-9]*" | while read a; do ip addr del $a dev eth0; done',
+        // Not `del`, which fails if the lease has just ended.
+        'ip -o addr | grep -o "10.77.0.1[0-9][0-9]" | while read a; do ip addr flush dev eth0 to $a; done',
       ]),
     )
     appendFileSync(join(node.host.dir, 'tandemd.log'), '\n')

@@ -57,10 +57,6 @@ describe.skipIf(lacksRelease(release))(`as ${release}`, () => {
       symlinkSync('/nowhere/agents.ini', join(node.configDir, 'agents.ini'))
     }
 
-    async function restart(node: TestNode): Promise<void> {
-      await restartManager(lab, node)
-    }
-
     test('a mixed pair agrees; the files survive an upgrade and a restart, but no reload', async () => {
       for (const node of [alpha, beta]) configureDoubtful(node)
       startDaemon(withRelease(lab, release), alpha)
@@ -73,7 +69,7 @@ describe.skipIf(lacksRelease(release))(`as ${release}`, () => {
       const doubts = ['ha.cf:2 warning', 'haresources:3 warning', 'authkeys:2 warning', 'agents.ini warning']
       expect(doubtsIn(await untilStatus(beta, 'the start', agrees, limitMs))).toEqual(doubts)
 
-      await restart(alpha)
+      await restartManager(lab, alpha)
       expect(doubtsIn(await untilStatus(alpha, 'the upgrade', agrees, limitMs))).toEqual(doubts)
       const refused = await type(alpha, 'reload')
       expect(refused.code).toBe(1)
@@ -81,7 +77,7 @@ describe.skipIf(lacksRelease(release))(`as ${release}`, () => {
 
       // A change that a restart brings into force passes the checks of a reload, but not those for doubts.
       writeFileSync(join(alpha.configDir, 'ha.cf'), `\n${haCf}`)
-      await restart(alpha)
+      await restartManager(lab, alpha)
       await untilStatus(alpha, 'the change', now => agrees(now) && doubtsIn(now)[0] === 'ha.cf:3 warning', limitMs)
       expect(calls(alpha).filter(call => call.endsWith('web'))).toEqual(['start web'])
     }, 240_000)
