@@ -1,9 +1,6 @@
 /** The system of the virtual machines: a minimal Debian with the packages of one recipe. `TANDEM_SUITE=bookworm` selects Debian 12. */
 import { createHash } from 'node:crypto'
-import { cpSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { has, inTree, minimalDebian, run } from '../../scripts/debSystem.mjs'
+import { debianTree, has } from '../../scripts/debSystem.mjs'
 import { whyNoLab } from '../machines/folder.mjs'
 
 export const suite: string = process.env['TANDEM_SUITE'] ?? 'trixie'
@@ -36,23 +33,13 @@ export function debianWith(packages: readonly string[]): string {
     .update(all + slowUnits)
     .digest('hex')
     .slice(0, 8)
-  const tree = join(process.env['TANDEM_DEB_CACHE'] ?? tmpdir(), `tandem-recipe-${suite}-${hash}`)
-  if (existsSync(tree)) return tree
-  const part = `${tree}.new`
-  rmSync(part, { recursive: true, force: true })
-  mkdirSync(part)
-  run('tar', ['-C', part, '-xf', minimalDebian(suite)])
-  cpSync('/etc/resolv.conf', join(part, 'etc/resolv.conf'), { dereference: true })
-  writeFileSync(join(part, 'usr/sbin/policy-rc.d'), '#!/bin/sh\nexit 101\n', { mode: 0o755 })
-  inTree(
-    part,
-    `apt-get update -q
-    apt-get install -y -q --no-install-recommends -o Dpkg::Options::=--force-unsafe-io nodejs ${all}
-    rm /usr/sbin/policy-rc.d; : >/etc/resolv.conf; mkdir -p /var/log/journal
+  return debianTree(
+    `tandem-recipe-${suite}-${hash}`,
+    suite,
+    `apt-get install -y -q --no-install-recommends nodejs ${all}
+    : >/etc/resolv.conf; mkdir -p /var/log/journal
     systemctl mask ${slowUnits}
     mkdir -p -m 700 /root/.ssh
     ${trustEachOther}`,
   )
-  renameSync(part, tree)
-  return tree
 }
