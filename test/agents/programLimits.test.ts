@@ -10,8 +10,8 @@ afterAll(() => rmSync(dir, { recursive: true }))
 mkdirSync(`${dir}/bin`)
 
 const contents = `
-import { monotonicClock } from './src/agents/clock.ts'
-import { runner } from './src/agents/runner.ts'
+import { monotonicClock } from './src/system/clock.ts'
+import { runner } from './src/system/runner.ts'
 const request = { resource: 'a', action: 'start', file: 'sh', args: ['-c', 'ulimit -S -n; ulimit -H -n'], timeoutMs: 60000 }
 runner('${dir}/agents', monotonicClock)(request).then(({ output }) => process.stdout.write(output))
 `
