@@ -57,17 +57,6 @@ export class ForecastWorld extends VirtualTime implements World {
     jobBegins: (host, job) => this.services.prepare(host, job),
     resourceAppeared: () => this.watcher.changed(),
     silentPeers: () => noNodes,
-    diskLost: nothing,
-    managerResumed: nothing,
-    beatStarted: nothing,
-    beatListens: nothing,
-    beatTrouble: nothing,
-    datagramAccepted: nothing,
-    answered: nothing,
-    carrierChanged: nothing,
-    pingAnswered: nothing,
-    peerAsked: nothing,
-    duplicateFound: nothing,
   }
 
   constructor(model: Model) {

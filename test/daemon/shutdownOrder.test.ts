@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { stopCommands } from '../../src/agents/systemd/systemd.ts'
+import { stopCommands } from '../../src/agents/systemd/stop.ts'
 import { orderAtShutdown } from '../../src/daemon/host/service.ts'
 import type { Ran } from '../../src/system/ran.ts'
 import type { RunRequest } from '../../src/system/runner.ts'

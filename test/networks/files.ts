@@ -1,5 +1,6 @@
 /** The configuration files of a node in a generated network, as its administrator would write them. Pure. */
-import { randomFor, shuffled } from '../../src/forecast/hosts/random.ts'
+import { randomFor } from '../../src/forecast/hosts/random.ts'
+import { shuffled } from '../simulator/shuffled.ts'
 import { type Link, type Network, type NodeName, nodeNames, peerOf, type ServiceAddress } from './generate.ts'
 import { addressesOf, altnames, bracketed, heartbeatPort, routerAddress } from './wiring.ts'
 

@@ -1,5 +1,6 @@
 /** Makes the description of a network with two nodes from a number, the seed. Pure. */
-import { chance, pick, type Random, randomFor, shuffled } from '../../src/forecast/hosts/random.ts'
+import { chance, pick, type Random, randomFor } from '../../src/forecast/hosts/random.ts'
+import { shuffled } from '../simulator/shuffled.ts'
 
 export type NodeName = 'n1' | 'n2'
 export const nodeNames: readonly NodeName[] = ['n1', 'n2']

@@ -1,9 +1,10 @@
 /** Families of schedules (lists of faults). Each family has its own range of seeds. */
 import type { Group, NodeId, Timing } from '../../src/common/types.ts'
-import { between, chance, pick, type Random, randomFor, shuffled, whole } from '../../src/forecast/hosts/random.ts'
+import { between, chance, pick, type Random, randomFor, whole } from '../../src/forecast/hosts/random.ts'
 import type { Setting } from '../../src/forecast/hosts/setting.ts'
 import type { Fault } from './faults.ts'
 import { withTimeToStop } from './randomSetting.ts'
+import { shuffled } from './shuffled.ts'
 
 /** The first seed of each family. */
 export const families = {

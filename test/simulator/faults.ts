@@ -6,7 +6,16 @@ import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { feed } from '../../src/forecast/hosts/manager.ts'
 import { normalConditions } from '../../src/forecast/hosts/network.ts'
 import { type AgentBehaviour, agentBehaviours } from '../../src/forecast/hosts/types.ts'
-import { blockIncoming, changeDisk, failResource, losePidFiles, repairPidFiles, unplug } from './hostFaults.ts'
+import {
+  blockIncoming,
+  changeDisk,
+  failResource,
+  killBeat,
+  losePidFiles,
+  reload,
+  repairPidFiles,
+  unplug,
+} from './hostFaults.ts'
 import type { SimulatedWorld } from './world.ts'
 
 /** A fault or an operator command. It happens at a fixed time, or `afterMs` after the nth log event with the code `note`. */
@@ -71,7 +80,7 @@ const actions: Readonly<Record<string, Action>> = {
     if (how.includes('good')) host.restarts = false
     const affected = (what !== 'beat' && host.manager !== undefined) || (what !== 'manager' && host.beat !== undefined)
     if (what !== 'beat') host.killManager()
-    if (what !== 'manager') host.killBeat()
+    if (what !== 'manager') killBeat(host)
     return affected
   },
   pause(world, [what, name]) {
@@ -217,7 +226,7 @@ const actions: Readonly<Record<string, Action>> = {
     return true
   },
   reload(world, [name]) {
-    const refused = hostsOf(world, name).map(host => [host.node, host.reload()] as const)
+    const refused = hostsOf(world, name).map(host => [host.node, reload(host)] as const)
     for (const [node, why] of refused) if (why !== undefined) world.log(`${node}: not reloaded: ${why}`)
     return refused.some(([, why]) => why === undefined)
   },

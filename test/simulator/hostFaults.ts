@@ -1,7 +1,9 @@
-/** Faults that a schedule does to the resources, the disk and the cables of one simulated host. */
+/** Faults that a schedule does to the resources, the processes, the disk and the cables of one simulated host. */
 
 import type { Group, GroupName, NodeId } from '../../src/common/types.ts'
+import { whyRefused } from '../../src/core/newFiles.ts'
 import { afterBoot, setCondition } from '../../src/forecast/hosts/disk.ts'
+import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { end, instancesOf, isHeld, isLive } from '../../src/forecast/hosts/machine.ts'
 import { between, chance } from '../../src/forecast/hosts/random.ts'
 import type { ServiceNetwork } from '../../src/forecast/hosts/serviceNetwork.ts'
@@ -71,7 +73,7 @@ export function changeDisk(host: Host, how: string, other: Host | undefined): bo
     const contents = how === 'restored' ? disk.backup : other?.disk
     if ((how !== 'gone' && hasPromises(host)) || (contents !== undefined && host.powered)) return false
     Object.assign(disk, afterBoot(contents ?? { saved: undefined, gen: 0 }))
-    host.world.rules.diskLost(host)
+    host.world.rules.diskLost?.(host)
   }
   return true
 }
@@ -100,4 +102,26 @@ export function blockIncoming({ network, serviceNetwork }: Networks, node: NodeI
   const others = serviceNetwork.othersOf(node)
   for (const other of others) network.cut(other, node, undefined, on)
   for (const name of [...others, ...serviceNetwork.pingNodes]) serviceNetwork.cut(node, name, on)
+}
+
+export function killBeat(host: SimulatedHost): void {
+  if (host.beat === undefined) return
+  host.beat = undefined
+  host.world.rules.beatListens?.(host, false)
+  host.restartSoon(() => host.connect())
+}
+
+/** Simulates `tandem reload`: a new manager adopts the running resources. Returns the reason if the reload is refused. */
+export function reload(host: SimulatedHost): string | undefined {
+  const { filesOnDisk, machine, manager, node, world } = host
+  if (manager === undefined || manager.paused || manager.busy) return 'no manager answers'
+  if (!filesOnDisk.nodes.includes(node)) return 'this node is not in ha.cf'
+  const why = whyRefused(manager.cluster, { self: node, ...filesOnDisk }, host.localMs)
+  if (why !== undefined) return why
+  world.rules.managerEnded(host)
+  host.manager = undefined
+  for (const instance of machine.instances.values()) instance.renewed = false
+  machine.allowedMs = Number.NEGATIVE_INFINITY
+  host.startManager()
+  return undefined
 }

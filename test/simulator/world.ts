@@ -1,12 +1,13 @@
 /** Runs the code of real nodes on simulated hosts and networks, in virtual time, and checks the rules after every event. */
 
-import type { Group, GroupName, LinkName, NodeId } from '../../src/common/types.ts'
+import type { Group, GroupName, Job, LinkName, NodeId } from '../../src/common/types.ts'
 import type { Note } from '../../src/core/note.ts'
 import { textOf } from '../../src/core/noteText.ts'
 import { receive } from '../../src/forecast/hosts/beat.ts'
 import { afterBoot } from '../../src/forecast/hosts/disk.ts'
 import { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { Network } from '../../src/forecast/hosts/network.ts'
+import { between } from '../../src/forecast/hosts/random.ts'
 import { ServiceNetwork } from '../../src/forecast/hosts/serviceNetwork.ts'
 import { type Files, filesOf, type Setting } from '../../src/forecast/hosts/setting.ts'
 import type { Host, OutsideEffect, SentDatagram, World } from '../../src/forecast/hosts/types.ts'
@@ -71,6 +72,14 @@ export class SimulatedWorld extends VirtualTime implements World {
     Object.assign(copy.disk, afterBoot(disk))
     this.machines.push(copy)
     this.byName.set(copy.label, copy)
+  }
+
+  jobMs(job: Job, host: Host): number {
+    const { agents, random } = host
+    const factor = agents.behaviour === 'slow' ? 8 : 1
+    if (job.op === 'probe') return between(random, 2, 60) * factor
+    const { address } = host.groupOf(job.group).resources[job.first]!
+    return (address ? between(random, 3, 30) : between(random, 10, this.setting.slowestAgentMs)) * factor
   }
 
   groupOf(name: GroupName): Group {

@@ -4,7 +4,7 @@ import { explain } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { runPerl } from '../base/perl.ts'
 import { isProblem, type ResourceProblem } from '../base/results.ts'
-import { unitExists } from '../systemd/systemd.ts'
+import { unitExists } from '../systemd/lookup.ts'
 import { mainSettings } from './includes.ts'
 
 /** Default paths of the main configuration file, by unit name. The program that checks the file has the same name as the unit. */

@@ -10,7 +10,9 @@ import { type Agent, type BindContext, type Bound, type ResourceTrouble, timeout
 import type { Host } from '../base/host.ts'
 import { runPerl } from '../base/perl.ts'
 import { done, failed, type Hindrance, isProblem, might } from '../base/results.ts'
-import { systemd, unitName, unitTimeouts } from '../systemd/systemd.ts'
+import { unitTimeouts } from '../systemd/limits.ts'
+import { unitName } from '../systemd/lookup.ts'
+import { systemd } from '../systemd/systemd.ts'
 import { drain, resumeChecks } from './drain.ts'
 import { checkHealth } from './health.ts'
 import {

@@ -2,6 +2,7 @@
 
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
+import { pause } from '../../system/clock.ts'
 import { type BindContext, type Bound, type ResourceTrouble, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { cannot, done, failed, might, type Seen } from '../base/results.ts'
@@ -15,14 +16,6 @@ import { startUnit } from './start.ts'
 import { starterProperties, starters } from './starters.ts'
 import { stopUnit } from './stop.ts'
 import type { Work } from './work.ts'
-
-export { judgeUnit } from './family.ts'
-export { unitTimeouts } from './limits.ts'
-export { runsSystemd, unitExists, unitFolders, unitName } from './lookup.ts'
-export { readUnit } from './show.ts'
-export { stopCommands } from './stop.ts'
-
-import { pause } from '../../system/clock.ts'
 
 const lookAgainMs = 250
 const readyMs = 20_000

@@ -6,7 +6,9 @@ import { exactSeconds } from '../../common/duration.ts'
 import type { Agent, BindContext } from '../base/agent.ts'
 import type { Host, Tool } from '../base/host.ts'
 import { cannot, type Hindrance, isProblem, type ResourceProblem, type Seen } from '../base/results.ts'
-import { systemd, unitName, unitTimeouts } from '../systemd/systemd.ts'
+import { unitTimeouts } from '../systemd/limits.ts'
+import { unitName } from '../systemd/lookup.ts'
+import { systemd } from '../systemd/systemd.ts'
 
 const usage = 'webui::UNIT::URL'
 const defaultWithinMs = 10_000

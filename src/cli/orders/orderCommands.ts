@@ -1,10 +1,12 @@
 /** The commands that move, stop and start groups. */
+
 import { userInfo } from 'node:os'
 import { type Command, InvalidArgumentError } from 'commander'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import { damages, type Order, type Risk, type Scope, scopes } from '../../core/events.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
+import { seconds } from '../frame/optionValues.ts'
 import { orderCommand } from './sendOrder.ts'
 
 const aboutTakeover = `
@@ -205,10 +207,4 @@ function scope(word: string): Scope {
   throw new InvalidArgumentError(
     `It must be one of ${scopes.join(', ')}; to move a single group, type: tandem move GROUP --to NODE.`,
   )
-}
-
-export function seconds(word: string): number {
-  const value = Number(word)
-  if (/^[0-9.]+$/.test(word) && value > 0 && value <= 86_400) return value
-  throw new InvalidArgumentError('It must be a number of seconds, as in 60 or 2.5.')
 }

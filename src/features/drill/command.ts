@@ -1,6 +1,7 @@
 /** `tandem drill`: a measured fail-over of the real cluster that undoes itself. tandemd does the work; this file asks and prints. */
 import { Argument, type Command, InvalidArgumentError } from 'commander'
 import { ask } from '../../cli/frame/client.ts'
+import { countUpTo } from '../../cli/frame/optionValues.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { jsonText } from '../../common/jsonText.ts'
 import { clean } from '../../common/untrustedText.ts'
@@ -47,7 +48,7 @@ export function addDrill(program: Command, terminal: Terminal, finish: (code: nu
     .addArgument(new Argument('[what]', 'the kind of drill, or what to do').choices([...drillKinds, 'list', 'abort']))
     .option('-y, --yes', 'do not ask for a confirmation', false)
     .option('--dry-run', 'only say what the drill would do', false)
-    .option('--port <number>', 'let the probe connect to this TCP port instead of sending pings', portNumber)
+    .option('--port <number>', 'let the probe connect to this TCP port instead of sending pings', countUpTo(65_535))
     .option('--max <time>', 'time limit for the take-over to begin, such as 60s (default: deadtime + 20s)', limit)
     .option('--json', 'print the result as JSON (schema tandem/drills/v1)', false)
     .option('--measure', 'measure the outage; this is the default')
@@ -116,11 +117,6 @@ const paragraphs = (text: string, width: number): string =>
       return parts.map((part, at) => `${at === 0 ? number : ' '.repeat(number.length)}${part}\n`)
     })
     .join('')
-
-function portNumber(word: string): number {
-  if (/^\d+$/.test(word) && Number(word) >= 1 && Number(word) <= 65_535) return Number(word)
-  throw new InvalidArgumentError('It must be a number from 1 to 65535.')
-}
 
 function limit(word: string): number {
   const read = parseDuration(word)

@@ -1,5 +1,6 @@
 /** The commands `explain`, `history` and `timeline`, with their options. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { countUpTo } from '../../cli/frame/optionValues.ts'
 import { fineSpan } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'
@@ -52,7 +53,7 @@ export function addHistory(program: Command, terminal: Terminal, finish: (code: 
       'list only records since this time: 09:30, "2026-11-21 09:30", 2h (2 hours ago) or 7d (7 days ago)',
       instant,
     )
-    .option('--limit <count>', 'list only the newest records, at most this many', count, 40)
+    .option('--limit <count>', 'list only the newest records, at most this many', countUpTo(recordsMax), 40)
     .option('-v, --verbose', 'also list each start and stop of a resource', false)
     .action(async ({ group, since, limit, verbose, ...flags }: HistoryFlags) => {
       const filter = {
@@ -74,11 +75,6 @@ function instant(word: string): Date {
   const found = parseInstant(word, new Date())
   if (found !== undefined) return found
   throw new InvalidArgumentError('Write how long ago (30m, 2h, 7d), a time of day (09:30) or a date (2026-11-21).')
-}
-
-function count(word: string): number {
-  if (/^\d+$/.test(word) && Number(word) >= 1 && Number(word) <= recordsMax) return Number(word)
-  throw new InvalidArgumentError(`It must be a number from 1 to ${recordsMax}.`)
 }
 
 const unitMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }

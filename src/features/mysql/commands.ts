@@ -1,6 +1,7 @@
 /** The commands for replicated databases, with their options: `switchover`, `mysql promote` and `mysql reseed`. */
 import type { Command } from 'commander'
-import { groupText, seconds } from '../../cli/orders/orderCommands.ts'
+import { seconds } from '../../cli/frame/optionValues.ts'
+import { groupText } from '../../cli/orders/orderCommands.ts'
 import { usualFolders } from '../../common/folders.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import type { Folders } from './switchover.ts'

@@ -1,7 +1,8 @@
 /** `tandem timing`: which deadtime is safe on this node, from what tandemd has measured. */
 
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import { askAndShow } from '../../cli/frame/client.ts'
+import { countUpTo } from '../../cli/frame/optionValues.ts'
 import { span, tenths } from '../../common/duration.ts'
 import { exit } from '../../common/exitCodes.ts'
 import { jsonText } from '../../common/jsonText.ts'
@@ -27,7 +28,7 @@ export function addTiming(program: Command, terminal: Terminal, finish: (code: n
   program
     .command('timing')
     .description('Show which deadtime is safe here, from the measured gaps between heartbeats')
-    .option('--days <count>', 'use only the measurements of the last days', dayCount, keptDays)
+    .option('--days <count>', 'use only the measurements of the last days', countUpTo(keptDays), keptDays)
     .option('--json', 'print JSON (schema tandem/timing/v1)', false)
     .addHelpText('after', about)
     .action(async ({ days, json }: { days: number; json: boolean }) => {
@@ -39,11 +40,6 @@ export function addTiming(program: Command, terminal: Terminal, finish: (code: n
       })
       finish(code)
     })
-}
-
-function dayCount(word: string): number {
-  if (/^\d+$/.test(word) && Number(word) >= 1 && Number(word) <= keptDays) return Number(word)
-  throw new InvalidArgumentError(`It must be a number from 1 to ${keptDays}.`)
 }
 
 /** Backups and snapshots cause the longest gaps, and many run only once a week. */

@@ -5,7 +5,7 @@
 import { leaseSeconds } from '../../common/lease.ts'
 import { type Group, type Job, killedText, type Outcome, type Status } from '../../common/types.ts'
 import { begin, end, type Instance, instancesOf, isHeld, isLive, lease } from './machine.ts'
-import { between, chance } from './random.ts'
+import { chance } from './random.ts'
 import type { AgentBehaviour, Host, Manager } from './types.ts'
 
 const timeoutMs = 10_000
@@ -19,7 +19,7 @@ export function runJob(host: Host, manager: Manager, job: Job): void {
   const instances = instancesOf(machine, group).slice(job.first, job.last + 1)
   const isAffected = agents.only === undefined || resources.some(({ name }) => name === agents.only)
   const behaviour = isAffected ? agents.behaviour : 'well'
-  const tookMs = world.jobMs?.(job) ?? durationMs(host, job, group)
+  const tookMs = world.jobMs(job, host)
   agents.jobs.set(job.group, job)
   const isOver = (): boolean => host.manager !== manager || agents.jobs.get(job.group) !== job
   const finish = (afterMs: number, outcomeOf: () => Outcome): void =>
@@ -59,13 +59,6 @@ export function runJob(host: Host, manager: Manager, job: Job): void {
       if (behaviour === 'stop-hangs') return finish(timeoutMs, () => failed('no answer, killed'))
       return finish(tookMs, () => stop(host, instances, behaviour))
   }
-}
-
-function durationMs({ agents, random, world }: Host, job: Job, group: Group): number {
-  const factor = agents.behaviour === 'slow' ? 8 : 1
-  if (job.op === 'probe') return between(random, 2, 60) * factor
-  const { address } = group.resources[job.first]!
-  return (address ? between(random, 3, 30) : between(random, 10, world.setting.slowestAgentMs)) * factor
 }
 
 function start({ random, world }: Host, instances: readonly Instance[], behaviour: AgentBehaviour): Outcome {

@@ -17,7 +17,7 @@ export function resumeBeat(host: Host): void {
   const { beat } = host
   if (beat === undefined || !beat.paused) return
   beat.paused = false
-  host.world.rules.beatListens(host, true)
+  host.world.rules.beatListens?.(host, true)
   // Handle the waiting datagrams before the timer, as the real heartbeat process does after a pause.
   for (const { sent, link } of beat.unreadDatagrams.splice(0)) receive(host, link, sent)
   while (beat.unreadOrders.length > 0 && host.beat === beat) {
@@ -78,19 +78,19 @@ function perform(host: Host, beat: Beat, effect: BeatEffect, cause: BeatEvent): 
       return sendToManager(host, effect.line, cause)
     case 'exit':
       host.beat = undefined
-      world.rules.beatListens(host, false)
+      world.rules.beatListens?.(host, false)
       return
   }
 }
 
 function sendToManager(host: Host, line: BeatLine, cause: BeatEvent): void {
   const { disk, manager, world } = host
-  if (line.type === 'heard' && cause.type === 'datagram') world.rules.datagramAccepted(host, cause.datagram)
+  if (line.type === 'heard' && cause.type === 'datagram') world.rules.datagramAccepted?.(host, cause.datagram)
   if (line.type === 'gen') {
     if (manager !== undefined && disk.writable) disk.gen = Math.max(disk.gen, line.gen)
     return
   }
-  if (line.type === 'trouble') return world.rules.beatTrouble(host, line.code)
+  if (line.type === 'trouble') return world.rules.beatTrouble?.(host, line.code)
   host.feed(line)
 }
 

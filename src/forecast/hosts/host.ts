@@ -2,7 +2,6 @@
 
 import type { Group, GroupName, LinkName, NodeId } from '../../common/types.ts'
 import type { Event } from '../../core/events.ts'
-import { whyRefused } from '../../core/newFiles.ts'
 import { boot } from '../../core/step.ts'
 import { type BeatConfig, newBeat } from '../../membership/beatState.ts'
 import { killAgents } from './agents.ts'
@@ -95,14 +94,7 @@ export class SimulatedHost implements Host {
     this.restartSoon(() => this.startManager())
   }
 
-  killBeat(): void {
-    if (this.beat === undefined) return
-    this.beat = undefined
-    this.world.rules.beatListens(this, false)
-    this.restartSoon(() => this.connect())
-  }
-
-  private restartSoon(start: () => void): void {
+  restartSoon(start: () => void): void {
     const { clockZeroMs } = this
     this.world.after(100 + this.random() * 900, () => {
       if (this.powered && this.restarts && this.clockZeroMs === clockZeroMs) start()
@@ -113,7 +105,7 @@ export class SimulatedHost implements Host {
     const process = this[what]
     if (process === undefined) return
     process.paused = true
-    if (what === 'beat') this.world.rules.beatListens(this, false)
+    if (what === 'beat') this.world.rules.beatListens?.(this, false)
   }
 
   resume(what: 'manager' | 'beat'): void {
@@ -125,7 +117,7 @@ export class SimulatedHost implements Host {
     const { manager } = this
     if (manager === undefined || !manager.paused) return
     manager.paused = false
-    this.world.rules.managerResumed(this)
+    this.world.rules.managerResumed?.(this)
     // A `turn` event says that the heartbeat process has read all its sockets, and lets the manager declare silent peers dead.
     // Deliver these events last, so that the manager first sees the heartbeats that arrived during its pause.
     const unread = manager.unread.splice(0)
@@ -138,22 +130,7 @@ export class SimulatedHost implements Host {
     this.feed({ type: 'tick' })
   }
 
-  /** Simulates `tandem reload`: a new manager adopts the running resources. Returns the reason if the reload is refused. */
-  reload(): string | undefined {
-    const { filesOnDisk, machine, manager, node, world } = this
-    if (manager === undefined || manager.paused || manager.busy) return 'no manager answers'
-    if (!filesOnDisk.nodes.includes(node)) return 'this node is not in ha.cf'
-    const why = whyRefused(manager.cluster, { self: node, ...filesOnDisk }, this.localMs)
-    if (why !== undefined) return why
-    world.rules.managerEnded(this)
-    this.manager = undefined
-    for (const instance of machine.instances.values()) instance.renewed = false
-    machine.allowedMs = Number.NEGATIVE_INFINITY
-    this.startManager()
-    return undefined
-  }
-
-  private startManager(): void {
+  startManager(): void {
     const { filesOnDisk, node, serviceNetwork, world } = this
     if (!this.powered || this.manager !== undefined) return
     if (!filesOnDisk.nodes.includes(node)) return // the real manager exits if ha.cf does not list this node
@@ -178,7 +155,7 @@ export class SimulatedHost implements Host {
   }
 
   /** Connects the manager to the running heartbeat process, or starts a new one. */
-  private connect(): void {
+  connect(): void {
     const { files, manager } = this
     if (manager === undefined || manager.paused) return
     if (this.beat === undefined) this.startBeat()
@@ -217,7 +194,7 @@ export class SimulatedHost implements Host {
       wakeAtMs: Number.POSITIVE_INFINITY,
     }
     sendToBeat(this, { type: 'settings', config: this.beatConfig(gen, guessed), boot })
-    world.rules.beatStarted(this)
+    world.rules.beatStarted?.(this)
   }
 
   private beatConfig(gen: number, genGuessed: boolean): BeatConfig {

@@ -76,7 +76,7 @@ function perform(host: Host, manager: Manager, effect: Effect): void {
     case 'save':
       return save(host, manager, effect.saved)
     case 'answer':
-      return world.rules.answered(host, effect.answer)
+      return world.rules.answered?.(host, effect.answer)
     case 'announce':
       return
     case 'exit':

@@ -27,9 +27,3 @@ export const between = (random: Random, low: number, high: number): number => lo
 export const whole = (random: Random, low: number, high: number): number => Math.floor(between(random, low, high + 1))
 export const pick = <T>(random: Random, from: readonly T[]): T => from[Math.floor(random() * from.length)]!
 export const chance = (random: Random, probability: number): boolean => random() < probability
-
-/** Returns the items in random order. `sort` with a random comparison is not used: its result depends on the Node.js version. */
-export function shuffled<T>(random: Random, items: readonly T[]): readonly T[] {
-  const rest = [...items]
-  return items.map(() => rest.splice(whole(random, 0, rest.length - 1), 1)[0]!)
-}

@@ -74,7 +74,7 @@ export class ServiceNetwork {
     if (up === this.hasCarrier(host.node)) return
     if (up) withoutCarrier.delete(host.node)
     else withoutCarrier.add(host.node)
-    world.rules.carrierChanged(host, up)
+    world.rules.carrierChanged?.(host, up)
     if (host.manager !== undefined) world.after(between(random, 0.1, 20), () => this.reportCarrier(host))
   }
 
@@ -124,7 +124,7 @@ export class ServiceNetwork {
     const { manager } = host
     world.after(between(random, 0.2, 3), () => {
       if (host.manager !== manager) return
-      world.rules.pingAnswered(host, name, sentMs)
+      world.rules.pingAnswered?.(host, name, sentMs)
       host.feed({ type: 'ping', name, atMs })
     })
   }
@@ -156,7 +156,7 @@ export class ServiceNetwork {
         const held = this.othersOf(host.node).some(
           node => !this.isCut(host.node, node) && this.holdsAddress(host, node, [group]),
         )
-        if (held) world.rules.duplicateFound()
+        if (held) world.rules.duplicateFound?.()
         host.feed({ type: 'duplicate-address', group, held: held || this.foreignAnswers(host, [group]) })
       })
     }
@@ -169,7 +169,7 @@ export class ServiceNetwork {
   ask(host: Host, node: NodeId, groups: readonly GroupName[]): void {
     const { questions, random, world } = this
     const key = `${host.label} ${node}`
-    if (questions.get(key) === 'late') world.rules.peerAsked(host, node, 'unable')
+    if (questions.get(key) === 'late') world.rules.peerAsked?.(host, node, 'unable')
     if (questions.has(key)) return
     const fault = this.faultyTools.get(host.node)
     questions.set(key, fault === 'slow' || fault === 'hang' ? 'late' : 'in time')
@@ -179,7 +179,7 @@ export class ServiceNetwork {
     const answer = (outcome: AskOutcome, by: string): void => {
       questions.delete(key)
       if (host.manager !== manager) return
-      world.rules.peerAsked(host, node, outcome)
+      world.rules.peerAsked?.(host, node, outcome)
       host.feed({ type: 'asked', node, atMs, outcome, by })
     }
     const answerForAddress = (): void => answer('answered', `${node} answered ARP for an address`)

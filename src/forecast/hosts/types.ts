@@ -33,8 +33,8 @@ export interface World {
   readonly rules: Observer
   /** The simulated power switches. `look` makes the host `by` ask them whether peers with late heartbeats are off. */
   readonly powerSwitches: { look(by: Host): void }
-  /** How long a job takes. Without this method, the time is random. */
-  jobMs?(job: Job): number
+  /** How long a start, stop or check takes. */
+  jobMs(job: Job, host: Host): number
   host(node: NodeId): Host
   groupOf(name: GroupName): Group
   at(atMs: number, run: () => void): void
@@ -153,30 +153,30 @@ export interface AgentState {
   readonly jobs: Map<GroupName, Job>
 }
 
-/** What the parts of the simulation report to the rule checks. */
+/** What the parts of the simulation report to the rule checks. A forecast needs only some of it. */
 export interface Observer {
   poweredOff(host: Host): void
   /** The state folder, in which the manager saves its state, was deleted or replaced. */
-  diskLost(host: Host): void
+  diskLost?(host: Host): void
   managerStarted(host: Host): void
-  managerResumed(host: Host): void
+  managerResumed?(host: Host): void
   /** The manager has ended. Its last reports that a peer is dead still count as votes on the other nodes for a while. */
   managerEnded(host: Host): void
-  beatStarted(host: Host): void
+  beatStarted?(host: Host): void
   /** The heartbeat process starts or stops reading its sockets. */
-  beatListens(host: Host, on: boolean): void
-  beatTrouble(host: Host, code: string): void
+  beatListens?(host: Host, on: boolean): void
+  beatTrouble?(host: Host, code: string): void
   datagramSent(host: Host, datagram: Datagram): void
-  datagramAccepted(host: Host, datagram: Datagram): void
+  datagramAccepted?(host: Host, datagram: Datagram): void
   stepped(host: Host, event: Event, before: Cluster, after: Cluster): void
-  answered(host: Host, answer: Answer): void
+  answered?(host: Host, answer: Answer): void
   jobBegins(host: Host, job: Job): void
   resourceAppeared(host: Host, group: GroupName): void
-  carrierChanged(host: Host, up: boolean): void
-  pingAnswered(host: Host, name: string, sentMs: number): void
-  peerAsked(host: Host, node: NodeId, outcome: AskOutcome): void
+  carrierChanged?(host: Host, up: boolean): void
+  pingAnswered?(host: Host, name: string, sentMs: number): void
+  peerAsked?(host: Host, node: NodeId, outcome: AskOutcome): void
   /** Two nodes hold the same address. */
-  duplicateFound(): void
+  duplicateFound?(): void
   /**
    * The peers that this host has not heard for a long time. To renew the lease (limited lifetime) of a service address, the host
    * needs an acknowledgement of a recent heartbeat from every peer except these.

@@ -1,6 +1,6 @@
 /** Runs the programs of systemd or sysvinit on this host. */
 
-import { runsSystemd } from '../../agents/systemd/systemd.ts'
+import { runsSystemd } from '../../agents/systemd/lookup.ts'
 import { failureOf, thisHost } from '../../remote/remote.ts'
 import { filesHere } from '../../system/program.ts'
 

@@ -1,7 +1,7 @@
 /** What `tandem migrate` must know about a node before it changes anything. Each node gathers this about itself. */
 import { createHash } from 'node:crypto'
 import about from '../../../package.json' with { type: 'json' }
-import { runsSystemd } from '../../agents/systemd/systemd.ts'
+import { runsSystemd } from '../../agents/systemd/lookup.ts'
 import { runCheck } from '../../cli/check/check.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { wordsByLine } from '../../config/lines.ts'

@@ -1,6 +1,7 @@
 /** The random rounds of the comparison: a cluster, and one failure. A seed determines them. */
-import { pick, type Random, randomFor, shuffled, whole } from '../../../src/forecast/hosts/random.ts'
+import { pick, type Random, randomFor, whole } from '../../../src/forecast/hosts/random.ts'
 import type { Action } from '../../../src/forecast/types.ts'
+import { shuffled } from '../../simulator/shuffled.ts'
 
 /** pair: two nodes and nothing else. The others add a ping node, a third node, a witness, or power switches. */
 export type Shape = 'pair' | 'ping' | 'three' | 'witness' | 'fenced'
