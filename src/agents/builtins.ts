@@ -1,5 +1,4 @@
 /** The list of the built-in agents. A new one needs a folder of its own, and an entry here. */
-
 import { type Resource, type ResourceFacts, typeOf } from '../common/types.ts'
 import type { HostFacts } from '../config/inputs.ts'
 import { ipaddr } from './address/ipaddr.ts'

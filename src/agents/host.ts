@@ -1,5 +1,4 @@
 /** Creates the `Host` through which agents work on this machine. The manager and commands such as `tandem agent test` use it. */
-
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Clock, monotonicClock } from '../system/clock.ts'

@@ -1,5 +1,4 @@
 /** Finds the agent for a resource in haresources: a built-in agent, a script, an OCF agent or a systemd unit. */
-
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId, Resource } from '../common/types.ts'
 import { isUnfenced, type Settings } from '../config/settings.ts'

@@ -2,7 +2,6 @@
  * Checks for the fields of the JSON messages between the manager and the heartbeat process. The type `FieldChecks` requires a check
  * for each field, so a new field in `types.ts` does not compile without one.
  */
-
 import {
   type Assignment,
   type Claim,

@@ -3,7 +3,6 @@
  * process listens and serves one manager at a time: a new connection replaces the old one. Without a manager it still sends
  * heartbeats.
  */
-
 import type { Claim, GroupName, LinkName, NodeId, Report, Suspension, Timing } from '../common/types.ts'
 import type { Link } from '../config/settings.ts'
 import type { BeatCounts, BeatLine, PureTrouble } from '../membership/beatState.ts'

@@ -3,7 +3,6 @@
  * heartbeat process parses input from the network, and the manager runs as root: a heartbeat process that an attacker controls
  * must not be able to end the manager, or make it save state that cannot be read again.
  */
-
 import { mostGroups, mostNodes, type Timing } from '../common/types.ts'
 import type { Link } from '../config/settings.ts'
 import type { Hearing, PathStats, PeerHearing, PeerStats } from '../membership/beatStats.ts'

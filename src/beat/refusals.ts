@@ -1,5 +1,4 @@
 /** Counts datagrams with a wrong signature or format, by reason. Reports those whose cause an operator can correct. */
-
 import { wire } from '../membership/datagram.ts'
 import type { RefusedPacket } from '../membership/packet.ts'
 import type { Unverified } from './keys.ts'

@@ -2,7 +2,6 @@
  * Tells the heartbeats of another cluster on the same port from those of a node of this cluster that has a wrong key. Their headers
  * are not signed with our key, so the answer only chooses a message.
  */
-
 import type { NodeId } from '../common/types.ts'
 import type { Codebook } from '../membership/codebook.ts'
 import type { Datagram } from '../membership/datagram.ts'

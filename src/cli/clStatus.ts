@@ -1,5 +1,4 @@
 /** `cl_status` with the sub-commands, messages and exit codes of Heartbeat 3.0.6, answered from the status of Tandem. */
-
 import { exit } from '../common/exitCodes.ts'
 import type { NodeState, NodeStatus, Status } from '../protocol/status.ts'
 import type { Terminal } from '../system/terminal.ts'

@@ -4,7 +4,6 @@
  *
  * For a lease of L seconds, the kernel removes the address up to 1.25 s + L/8 late. No other node may take it before that.
  */
-
 import type { Timing } from './types.ts'
 
 /** An estimate of how late the kernel removes an expired address. Used only to choose the length of a lease. */

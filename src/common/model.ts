@@ -2,9 +2,7 @@
  * The model of a cluster: what the simulator must know to forecast its behaviour. It is plain JSON without any secret, because
  * users without privileges and the browser read it. All times are in milliseconds.
  */
-
-import type { FailureLimits, SplitPolicy, Timing } from './types.ts'
-import { type Resource, typeOf } from './types.ts'
+import { type FailureLimits, type Resource, type SplitPolicy, type Timing, typeOf } from './types.ts'
 
 export interface Model {
   readonly schema: 'tandem/model/v1'

@@ -1,5 +1,4 @@
 /** Reads agents.ini: how each resource is monitored, started and stopped. The file is optional. */
-
 import type { Resource } from '../common/types.ts'
 import { withoutPasswords } from '../common/untrustedText.ts'
 import { type IniKey, isDefault, meantSection, type Pieces, piecesOf, readIni } from './agentsIniSections.ts'

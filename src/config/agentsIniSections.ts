@@ -8,13 +8,11 @@
  * [Filesystem::/dev/drbd0] only those on that disk. A name can be cut off only before a `::`, or in an address before a `/`.
  * [default] covers all resources.
  */
-
 import { readValue, splitComment, type WrittenValue } from './agentsIniValues.ts'
 import { oddCharacterIn, sayOdd } from './characters.ts'
 import { type Word, wordAt } from './lines.ts'
 import { operationKeys } from './operations.ts'
-import type { Diagnostics } from './problem.ts'
-import { closestWord } from './problem.ts'
+import { closestWord, type Diagnostics } from './problem.ts'
 import { addressAgents, bareAddress, readBareIpv6, splitArgs } from './resourceWord.ts'
 import { linesOf } from './text.ts'
 

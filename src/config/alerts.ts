@@ -1,5 +1,4 @@
 /** Reads the `alert` lines of ha.cf. Each line says how Tandem sends its messages to people: by mail or with a program. */
-
 import type { Entry } from './entries.ts'
 import type { HostFacts } from './inputs.ts'
 import type { Word } from './lines.ts'

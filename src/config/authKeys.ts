@@ -3,7 +3,6 @@
  * with any of the keys are accepted. Tandem always signs with HMAC-SHA256, and METHOD only says how KEY is written: as 64
  * hexadecimal digits for `sha256`, as plain text for Heartbeat's `md5` and `sha1`. Messages never contain a key.
  */
-
 import { checkCharacters, checkLineSeparators } from './doubts.ts'
 import type { SourceFile } from './inputs.ts'
 import { type Word, wordsOf } from './lines.ts'

@@ -1,5 +1,4 @@
 /** Checks the groups of haresources against each other: no two are allowed to have the same name, address or service. */
-
 import { fnv1a } from '../common/digest.ts'
 import { mostGroups, type NodeId, type Resource } from '../common/types.ts'
 import type { Word } from './lines.ts'

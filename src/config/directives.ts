@@ -3,7 +3,6 @@
  * A directive either takes effect, or causes a message that says why it does not. An unknown directive is an error, so no
  * line is ignored silently.
  */
-
 import { splitPolicies } from '../common/types.ts'
 import { fenceInstead, insteadOfStonith, insteadOfStonithHost } from './fencePrograms.ts'
 import { failback, metricsPath, oneOf, type Parsed, path, time, truth, wholeNumber, word } from './values.ts'

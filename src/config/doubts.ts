@@ -1,5 +1,4 @@
 /** Finds what makes a line of ha.cf, haresources or authkeys mean something else than it seems to. No message quotes a secret. */
-
 import { isPasswordName } from '../common/untrustedText.ts'
 import { codeOf, oddCharacterIn, sayOdd } from './characters.ts'
 import type { Word } from './lines.ts'

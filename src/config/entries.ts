@@ -1,7 +1,5 @@
 /** Parses ha.cf into directives with their values, and checks each line without regard to the others. */
-
-import type { ValueOf } from './directives.ts'
-import { type Directive, type DirectiveRule, directives, isDirective, renamed } from './directives.ts'
+import { type Directive, type DirectiveRule, directives, isDirective, renamed, type ValueOf } from './directives.ts'
 import { checkCharacters, checkHash, checkLineSeparators } from './doubts.ts'
 import { type Word, wordsOf } from './lines.ts'
 import { closestWord, type Diagnostics, rangeOf } from './problem.ts'

@@ -1,5 +1,4 @@
 /** Reads the `fence` lines of ha.cf. Each line names a node, and the programs that switch off its power when it counts as dead. */
-
 import { installerOf } from '../common/packages.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { NodeId } from '../common/types.ts'

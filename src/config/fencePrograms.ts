@@ -2,7 +2,6 @@
  * What Tandem knows about the programs of Debian's fence-agents (4.12 and 4.16): which ones are unsafe, which parameters they take,
  * and which of them replace the `stonith` and `stonith_host` lines of old files.
  */
-
 import type { MetaData, Parameter } from './inputs.ts'
 import type { Word } from './lines.ts'
 import { closestWord, type Diagnostics } from './problem.ts'

@@ -1,7 +1,6 @@
 /**
  * Finds the group that an operator means. Commands accept its name, or any word of its line in haresources that no other line has.
  */
-
 import { withoutPasswords } from '../common/untrustedText.ts'
 import { part, type Word } from './lines.ts'
 import { type Diagnostics, rangeOf } from './problem.ts'

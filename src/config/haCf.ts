@@ -1,5 +1,4 @@
 /** Turns ha.cf into settings. A directive with rules of its own, such as `node` or `fence`, has a file beside this one. */
-
 import { readAlerts } from './alerts.ts'
 import { directives } from './directives.ts'
 import { type Entry, lastOf, readEntries, readLast } from './entries.ts'

@@ -1,5 +1,4 @@
 /** Reads haresources. Each line is a group: `node name=web resource::argument::argument resource ...`, the name is optional. */
-
 import { shellWord } from '../common/shellWord.ts'
 import { type Group, type GroupName, mostGroups, type NodeId, type Resource } from '../common/types.ts'
 import { checkConflicts, type GroupLine, type PlacedResource, type TakenAddresses } from './conflicts.ts'
@@ -10,8 +9,7 @@ import { part, type Word, wordsOf } from './lines.ts'
 import { checkInterface } from './links.ts'
 import { findNode, likeHostName, takeoverNodes } from './nodes.ts'
 import { writableByOthers } from './permissions.ts'
-import type { Diagnostics } from './problem.ts'
-import { closestWord } from './problem.ts'
+import { closestWord, type Diagnostics } from './problem.ts'
 import { addressAgents, bareAddress, type ResourceWord, readBareIpv6, readResourceWord } from './resourceWord.ts'
 import { readServiceAddress } from './serviceAddress.ts'
 import { linesOf } from './text.ts'

@@ -1,5 +1,4 @@
 /** The input of `readSettings`: the files, and facts about the host. Undefined means that a fact is not known. */
-
 import type { NodeId, Resource, ResourceFacts } from '../common/types.ts'
 import type { AgentKey, Operations } from './operations.ts'
 import type { ProblemText } from './problem.ts'

@@ -1,5 +1,4 @@
 /** Reads the links of ha.cf: `bcast`, `ucast`, `mcast` and their IPv6 forms. */
-
 import { canonicalIpv6, comparable, isInterfaceName, isIpv4, isIpv6, isMulticast } from '../common/addresses.ts'
 import type { LinkName } from '../common/types.ts'
 import type { Directive } from './directives.ts'

@@ -1,5 +1,4 @@
 /** Reads the `node`, `witness` and `spare` lines of ha.cf, and finds the node that is this host. */
-
 import { type Group, mostNodes, type NodeId } from '../common/types.ts'
 import { oddCharacterIn, sayOdd } from './characters.ts'
 import { allOf, type Entry, lastOf } from './entries.ts'

@@ -1,5 +1,4 @@
 /** How one resource is monitored, started and stopped: the keys of agents.ini, their defaults, and the resulting values. */
-
 import { sayDuration } from '../common/duration.ts'
 import type { ProblemText } from './problem.ts'
 import { parseDuration, truth, wholeNumber } from './values.ts'

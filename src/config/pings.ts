@@ -2,7 +2,6 @@
  * Reads the ping nodes of ha.cf: `ping ADDRESS ...` and `ping_group NAME ADDRESS ...`. They are hosts outside the cluster. A node
  * that reaches none of them knows that its own network connection has failed.
  */
-
 import { comparable, ipv6Words, isInterfaceName, isIpv4, isIpv6, isMulticast } from '../common/addresses.ts'
 import { sayDuration as say } from '../common/duration.ts'
 import type { NodeId } from '../common/types.ts'

@@ -1,5 +1,4 @@
 /** Reads all configuration files. Begin here to read this folder: `readSettings` calls the other files. */
-
 import { comparable } from '../common/addresses.ts'
 import { fnv1a } from '../common/digest.ts'
 import { shellWord } from '../common/shellWord.ts'

@@ -2,14 +2,12 @@
  * Formats configuration problems as text that quotes the faulty line, as JSON, or like gcc for editors. Keys and passwords are
  * hidden.
  */
-
 import { jsonText } from '../common/jsonText.ts'
 import { isPasswordName, printable, withoutKeys } from '../common/untrustedText.ts'
 import { methods } from './authKeys.ts'
 import type { ConfigFiles, SourceFile } from './inputs.ts'
 import { operationKeys } from './operations.ts'
-import type { ConfigNote, ConfigProblem, TextRange } from './problem.ts'
-import { closestWord } from './problem.ts'
+import { type ConfigNote, type ConfigProblem, closestWord, type TextRange } from './problem.ts'
 import { linesOf } from './text.ts'
 
 export interface Look {

@@ -1,5 +1,4 @@
 /** Reads the `respawn` lines of ha.cf, among them those for programs of Heartbeat. */
-
 import type { Entry } from './entries.ts'
 import type { HostFacts } from './inputs.ts'
 import type { Word } from './lines.ts'

@@ -1,5 +1,4 @@
 /** The settings from ha.cf, haresources, authkeys and agents.ini. The rest of Tandem uses them and does not read the files. */
-
 import type { Group, LinkName, NodeId, SplitPolicy, Timing } from '../common/types.ts'
 import type { Operations } from './operations.ts'
 import type { ShortNames } from './shortNames.ts'

@@ -1,5 +1,4 @@
 /** Reads keepalive, warntime, deadtime and initdead, with the defaults of Heartbeat, and checks that they fit together. */
-
 import { sayDuration as say } from '../common/duration.ts'
 import type { NodeId, Timing } from '../common/types.ts'
 import { type Entry, lastOf } from './entries.ts'

@@ -1,7 +1,12 @@
 /** Describes the settings as a model for the simulator (`src/common/model.ts`). Each field is copied by name, so that no secret gets in. */
-
-import type { Duration, Model, ModelFence, ModelNetwork, ModelResource } from '../common/model.ts'
-import { resourceIn } from '../common/model.ts'
+import {
+  type Duration,
+  type Model,
+  type ModelFence,
+  type ModelNetwork,
+  type ModelResource,
+  resourceIn,
+} from '../common/model.ts'
 import type { Resource } from '../common/types.ts'
 import { withoutPasswords } from '../common/untrustedText.ts'
 import { isStorage } from '../resources/safetyClass.ts'

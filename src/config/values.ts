@@ -1,7 +1,5 @@
 /** Parsers for the values of ha.cf: time, boolean, number, path, and one of several words. `1` and `1.5` are seconds. */
-
-import type { Code, ProblemText } from './problem.ts'
-import { closestWord } from './problem.ts'
+import { type Code, closestWord, type ProblemText } from './problem.ts'
 
 const unitMs: ReadonlyMap<string, number> = new Map(
   Object.entries({ us: 0.001, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 }),

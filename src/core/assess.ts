@@ -5,7 +5,6 @@
  * allowed to take over from a silent peer, it says so in its heartbeats (`startsNothing`). If the network has failed in one
  * direction only, the peer still receives these heartbeats, and knows that it can keep its groups.
  */
-
 import { leaseMarginMs, leaseSeconds } from '../common/lease.ts'
 import type { Isolation } from '../common/reasons.ts'
 import type { Next, NodeId, Timing } from '../common/types.ts'

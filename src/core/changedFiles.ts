@@ -10,7 +10,6 @@
  * a hash of the resources of each group. A group with the same hash on both nodes starts as usual. Groups with different hashes may
  * share resources, so only one node at a time may run any of them.
  */
-
 import { contentsOf } from '../common/digest.ts'
 import type { Claim, Group, GroupName, NodeId, Timing } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'

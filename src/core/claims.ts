@@ -1,5 +1,4 @@
 /** What each node reports of itself and of its groups. The state of this node is available in the same form. */
-
 import {
   type Claim,
   type Group,

@@ -4,7 +4,6 @@
  * Two nodes that lose the same router do not notice it at the same instant, and the report of a peer is always a little old. So
  * when a peer seems better connected than this node, this node waits, and acts only if a later report of the peer still shows that.
  */
-
 import type { Epoch, Group, GroupName, NodeId, Report, Timing } from '../common/types.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import type { Better, Cluster, Connectivity, Difference } from './state.ts'

@@ -2,7 +2,6 @@
  * Third phase of a step: turns what this node knows into actions. The event that caused the step does not matter any more. The
  * phase is left out if nothing has changed that a decision depends on.
  */
-
 import { leaseSeconds } from '../common/lease.ts'
 import type { Group, GroupName, Job, Next, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'

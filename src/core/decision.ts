@@ -1,5 +1,4 @@
 /** Records why a group moved. This happens at the moment of the move, because the facts behind it change afterwards. */
-
 import { seconds } from '../common/duration.ts'
 import { becauseOf, fencedText } from '../common/reasons.ts'
 import type { Assignment, Group, NodeId } from '../common/types.ts'

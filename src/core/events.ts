@@ -2,7 +2,6 @@
  * Input and output of the function `step` in `step.ts`, which makes all decisions of a node: the events that the node
  * receives, and the effects that the daemon carries out.
  */
-
 import type {
   Assignment,
   Group,

@@ -1,5 +1,4 @@
 /** `failed_stop fence`: which node may switch off a running node that could not stop a group. */
-
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { claimOf } from './claims.ts'

@@ -4,7 +4,6 @@
  * This node remembers failures when its manager restarts, for example after an upgrade, because such a restart does not repair the
  * resource. A reboot clears them.
  */
-
 import { type Group, type NodeId, type Retry, wasKilled } from '../common/types.ts'
 import {
   failureLimitsOf,

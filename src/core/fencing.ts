@@ -2,7 +2,6 @@
  * Fencing: a node that seems dead may still run groups, so its power switch must confirm that it is off before another node takes
  * them. This file decides which nodes to switch off, and when. The daemon talks to the power switches.
  */
-
 import { exactSeconds } from '../common/duration.ts'
 import type { Fenced } from '../common/reasons.ts'
 import type { GroupName, Next, NodeId, Timing } from '../common/types.ts'

@@ -5,7 +5,6 @@
  * address. So with `split_policy ask`, a node whose peer is dead keeps checking whether another machine answers for its addresses.
  * If one does, the node that is not the home of the group stops the group, and the home announces the addresses again.
  */
-
 import {
   type Contact,
   holdUntil,

@@ -5,7 +5,6 @@
  * entry that applies counts. Automatic moves, orders, `tandem status` and `tandem explain` all use this list. `starting.ts` decides
  * whether the group may start now.
  */
-
 import { shellWord } from '../common/shellWord.ts'
 import {
   type Claim,

@@ -1,5 +1,4 @@
 /** First phase of a step: the event changes what this node knows. Only operators' orders are decided here. */
-
 import type { Claim, GroupName, Job, Next, NodeId, Outcome, Report } from '../common/types.ts'
 import { hasWaited, turn } from '../membership/judgement.ts'
 import { type Change, type Heard, hear, hearUnproven, hearUnreadable, type Peer } from '../membership/membership.ts'

@@ -2,7 +2,6 @@
  * The rules for all moves of groups that no operator ordered. They are tried in order. The first rule that returns a node moves the
  * group there, and its name is recorded as the reason for the move.
  */
-
 import type { Reason } from '../common/reasons.ts'
 import type { Assignment, Group, GroupName, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'

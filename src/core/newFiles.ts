@@ -6,7 +6,6 @@
  * files are refused. Exception: if a group that an operator stopped only gets a new name, the files are accepted, and the group
  * stays stopped.
  */
-
 import { identityOf } from '../common/digest.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId, Resource } from '../common/types.ts'

@@ -5,7 +5,6 @@
  * with data starts on that node first. If both nodes report it, neither has priority. A larger cluster needs none of this: it
  * decides by majority, so no single node can have kept running alone. A witness has no data and does not count here.
  */
-
 import type { Group, GroupName } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'

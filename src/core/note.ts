@@ -1,5 +1,4 @@
 /** Notes: the decisions and observations of the core, as structured data. Log lines, status and alerts are generated from them. */
-
 import type { Fenced, Isolation, Reason } from '../common/reasons.ts'
 import type {
   Assignment,

@@ -2,7 +2,6 @@
  * Turns notes (records of events, see `note.ts`) into log lines. Some lines keep the words of Heartbeat, because administrators
  * search for them.
  */
-
 import { longSpan, tenths } from '../common/duration.ts'
 import { becauseOf, fencedText, isolations, silentAlive } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'

@@ -5,7 +5,6 @@
  * The owner waits until `tandem start` is on its own disk: otherwise a restart of its manager would find the old `tandem stop`
  * there, and stop the group again.
  */
-
 import type { Claim, Group, GroupName, Halts } from '../common/types.ts'
 import { isPlausible } from '../resources/epoch.ts'
 import type { Halt, Order, Saved } from './events.ts'

@@ -1,5 +1,4 @@
 /** Orders of an operator. Each is answered at once: with the groups that will move, or with the reason for the refusal. */
-
 import { isolatedText } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, Next, NodeId } from '../common/types.ts'

@@ -1,5 +1,4 @@
 /** What all orders share: the form of an answer, and the common reasons to refuse. */
-
 import type { Reason } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, NodeId } from '../common/types.ts'

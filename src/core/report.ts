@@ -1,5 +1,4 @@
 /** Last phase of a step: report changes to the other nodes, renew the leases, and end the daemon when everything is stopped. */
-
 import { contentsOf } from '../common/digest.ts'
 import type { Claim, GroupName, Next, NodeId, Report } from '../common/types.ts'
 import { sameClaim } from '../membership/claims.ts'

@@ -5,7 +5,6 @@
  * here and start it, so no obstacle is skipped, and the other nodes need not know of attempts. A group that could not be stopped
  * stays blocked while its stop is repeated. What forbids an attempt to start is in the table `bars`.
  */
-
 import type { ClaimState, Group, NodeId, Resource, Retry } from '../common/types.ts'
 import { failureLimitsOf, holds, noRetry, type Run, waitsAfterKill, withoutMark } from '../resources/run.ts'
 import { hasData } from '../resources/safetyClass.ts'

@@ -5,7 +5,6 @@
  * majority, so a ping node shows which of them is cut off. If both still reach a ping node, each might take over from the other. So
  * with `split_policy ask`, a node first checks on the service network whether the silent node is alive.
  */
-
 import { silentAfterMs } from '../common/lease.ts'
 import { silentAlive } from '../common/reasons.ts'
 import { type Group, type NodeId, type Report, type SplitPolicy, splitPolicies, type Timing } from '../common/types.ts'

@@ -4,7 +4,6 @@
  * Each obstacle to a start is one entry in `constraints`: when it applies, its text, and which `--accept-...` option overrides it.
  * For each peer, the first entry that applies counts. Starts, orders, `tandem status`, `--dry-run` and the log all use this list.
  */
-
 import { exactSeconds } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Claim, Group, NodeId } from '../common/types.ts'

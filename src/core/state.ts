@@ -1,5 +1,4 @@
 /** What one node knows: of itself, of the other nodes, and of each group. */
-
 import type { Isolation, Reason } from '../common/reasons.ts'
 import type { Assignment, Epoch, Group, GroupName, NodeFlag, NodeId, Report } from '../common/types.ts'
 import { laggingAfterMs, type Membership, type Peer } from '../membership/membership.ts'

@@ -6,7 +6,6 @@
  * take groups from silent nodes. `decide` turns the stored state into actions, without looking at the event. So a lost message
  * can delay a decision, but cannot change it. `report` tells the other nodes what changed.
  */
-
 import type { Next } from '../common/types.ts'
 import { join } from '../membership/membership.ts'
 import { forgetAtMs } from '../resources/run.ts'

@@ -11,7 +11,6 @@
  * the early end is still protected until the planned end. So a node that is cut off may keep its groups until the earliest end that
  * another node has reported, minus the time that it needs to stop them.
  */
-
 import { leaseMarginMs, leaseSeconds } from '../common/lease.ts'
 import type { GroupName, NodeId, Suspension, Timing } from '../common/types.ts'
 import type { Heard, Peer } from '../membership/membership.ts'

@@ -1,5 +1,4 @@
 /** Orders that suspend something in the whole cluster: `disarm` and `arm`, `maintenance on` and `off`. */
-
 import { longSpan, seconds } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { GroupName, Next, NodeId } from '../common/types.ts'

@@ -8,7 +8,6 @@
  * The witness also exempts a node that has lost its partner and has a writable DRBD copy, even if the witness hears both. The partner
  * then cannot take over with old data, so DRBD may go on writing.
  */
-
 import type { NodeId, Report, Timing } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { holdingTimes } from './changedFiles.ts'

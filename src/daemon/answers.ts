@@ -1,5 +1,4 @@
 /** Answers the requests on the control sockets: some itself, the others through the features. */
-
 import { withGroupName } from '../config/groupNames.ts'
 import { type Answers, answerWith, type FenceRequest, type Tell } from '../protocol/requests.ts'
 import { ownTurn } from '../system/clock.ts'

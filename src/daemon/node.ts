@@ -1,5 +1,4 @@
 /** One node with one set of settings: runs the core, which makes all decisions, and the parts around it. */
-
 import type { GroupName } from '../common/types.ts'
 import { isCalm } from '../core/decide.ts'
 import type { Event } from '../core/events.ts'

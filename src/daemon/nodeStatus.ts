@@ -1,5 +1,4 @@
 /** Puts the status together: from the state of the core, the facts of the parts around it, and the fields of the features. */
-
 import type { Status } from '../protocol/status.ts'
 import { nowMs } from '../system/clock.ts'
 import { watchdogProblems } from './heartbeat/linkStatus.ts'

@@ -1,5 +1,4 @@
 /** All that a reload replaces, and the view of it that the features get. */
-
 import type { Settings } from '../config/settings.ts'
 import type { Status, StatusProblem } from '../protocol/status.ts'
 import type { Daemon } from './feature.ts'

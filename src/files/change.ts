@@ -3,7 +3,6 @@
  * saves it on all nodes before its first step, and removes it after its last. So after an interruption `tandem status` can say on
  * each node which state the cluster is in, and the command can go on where it stopped.
  */
-
 import { listed } from '../common/words.ts'
 import type { Keys } from '../config/settings.ts'
 import type { StatusProblem } from '../protocol/status.ts'

@@ -1,5 +1,4 @@
 /** Chooses the settings of this node: from the files in /etc/ha.d, or at a start perhaps from a stored copy of older files. */
-
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { mkdir, open, rename, rm } from 'node:fs/promises'

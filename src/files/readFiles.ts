@@ -1,5 +1,4 @@
 /** Reads the configuration files, and the facts about this host with which `readSettings` checks them. */
-
 import { lstatSync, readFileSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'

@@ -1,5 +1,4 @@
 /** What this host shows of a watchdog device. The device is never opened, because that would start its timer. */
-
 import { existsSync, realpathSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import type { WatchdogFacts } from '../config/inputs.ts'

@@ -1,5 +1,4 @@
 /** Says in one sentence what becomes of each group, and what the operator should then do. */
-
 import { seconds } from '../common/duration.ts'
 import type { ModelGroup } from '../common/model.ts'
 import { becauseOf } from '../common/reasons.ts'

@@ -1,5 +1,4 @@
 /** What a forecast assumes, because neither the files nor the records of the daemon say it. */
-
 import { seconds } from '../common/duration.ts'
 import type { Model, ModelResource } from '../common/model.ts'
 import { listed } from '../common/words.ts'

@@ -1,5 +1,4 @@
 /** Turns the notes of the nodes into the lines of a time line. The reasons are the sentences of the log and of `tandem status`. */
-
 import { seconds } from '../common/duration.ts'
 import { becauseOf, fencedText, isolations, ruleOf } from '../common/reasons.ts'
 import type { Move, Note } from '../core/note.ts'

@@ -2,7 +2,6 @@
  * The power switches of a forecast. They take the times of the model, and are used in the same steps as in
  * `src/daemon/fencing/attempt.ts`: ask whether the node is off, wait for the turn of this node, send "off".
  */
-
 import type { Model, ModelFence } from '../common/model.ts'
 import type { NodeId } from '../common/types.ts'
 import { failedStopWords, nodeToFence } from '../core/failedStops.ts'

@@ -1,5 +1,4 @@
 /** Reads the state of everything from the world of a forecast. */
-
 import type { ModelGroup } from '../common/model.ts'
 import type { GroupName } from '../common/types.ts'
 import { claimHere } from '../core/claims.ts'

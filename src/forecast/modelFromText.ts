@@ -1,5 +1,4 @@
 /** Builds a model from the text of configuration files, without any host. It loads all of `src/config/`, so it is a file of its own. */
-
 import type { Model } from '../common/model.ts'
 import type { HostFacts } from '../config/inputs.ts'
 import { readSettings } from '../config/readSettings.ts'

@@ -1,5 +1,4 @@
 /** Does an action to the world of a forecast. An action that makes no sense at its time, such as a second power loss, does nothing. */
-
 import type { GroupName, NodeId } from '../common/types.ts'
 import type { Order } from '../core/events.ts'
 import { bootMs } from './assumptions.ts'

@@ -1,5 +1,4 @@
 /** The resources of a forecast: how long their starts and stops take, how they fail, and when Tandem notices that. */
-
 import type { Model } from '../common/model.ts'
 import type { GroupName, Job } from '../common/types.ts'
 import { isInMaintenance } from '../core/suspension.ts'

@@ -1,5 +1,4 @@
 /** Brings a simulated cluster into the state of the model: all is well, or the present state of the running cluster. */
-
 import type { Model, Present } from '../common/model.ts'
 import type { GroupName, NodeId } from '../common/types.ts'
 import type { GroupFailures } from '../core/events.ts'

@@ -1,5 +1,4 @@
 /** Which node would take over a group if its node lost power now. This uses the true state of the world, not only what nodes know. */
-
 import type { ModelGroup } from '../common/model.ts'
 import { claimOf } from '../core/claims.ts'
 import { successors, whyUnable } from '../core/hosting.ts'

@@ -2,9 +2,7 @@
  * The world of a forecast: the simulated hosts and networks of `hosts/`, built from a model. It has the times of the model
  * in place of random ones, and it checks no rules.
  */
-
-import type { Model, Present } from '../common/model.ts'
-import { resourceIn } from '../common/model.ts'
+import { type Model, type Present, resourceIn } from '../common/model.ts'
 import type { Group, GroupName, Job, LinkName, NodeId } from '../common/types.ts'
 import type { AskOutcome } from '../core/events.ts'
 import type { Note } from '../core/note.ts'

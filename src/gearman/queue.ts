@@ -2,7 +2,6 @@
  * The connection to gearmand, which submits jobs and fetches results. The protocol is at gearman.org/protocol: a packet is
  * `\0REQ` or `\0RES`, a type, a length, and arguments separated by zero bytes. The command `status` and its answer are text lines.
  */
-
 import { createConnection, type Socket } from 'node:net'
 import { exactSeconds } from '../common/duration.ts'
 

@@ -1,5 +1,4 @@
 /** Runs a job of Nagios on this host, as Nagios' own workers do. */
-
 import { constants } from 'node:os'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { signalGroup } from '../system/processes.ts'

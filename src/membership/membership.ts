@@ -1,5 +1,4 @@
 /** What this node knows about each peer from its heartbeats. `judgement.ts` decides what silence means. */
-
 import { leaseSeconds } from '../common/lease.ts'
 import type { Fenced } from '../common/reasons.ts'
 import type { Health, LinkName, NodeId, Report, Timing } from '../common/types.ts'

@@ -45,10 +45,8 @@ import {
   written,
 } from './bytes.ts'
 import { type Codebook, known, nodeAt, nodeOf } from './codebook.ts'
-import type { Datagram, Echo } from './datagram.ts'
-import { versionByte, versionsOf, type Wire, wire } from './datagram.ts'
-import type { ReportCache } from './report.ts'
-import { readReport, writeReport } from './report.ts'
+import { type Datagram, type Echo, versionByte, versionsOf, type Wire, wire } from './datagram.ts'
+import { type ReportCache, readReport, writeReport } from './report.ts'
 
 export const tagBytes = 32
 /** Each datagram begins with a header of this length. */

@@ -1,5 +1,4 @@
 /** Sends heartbeats: composes them from the state, and limits how many are sent between the regular ones. */
-
 import type { Report } from '../common/types.ts'
 import type { BeatPeer, News, Step } from './beatState.ts'
 import { ageMs, bootTag, type Datagram, type Echo, managerAgeMs, versionToSend, wire } from './datagram.ts'

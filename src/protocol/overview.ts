@@ -1,5 +1,4 @@
 /** The answer to the request `overview`: all that the web page shows. */
-
 import type { HistoryRecord } from './record.ts'
 import type { Status } from './status.ts'
 import type { Timeline } from './timeline.ts'

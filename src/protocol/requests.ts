@@ -11,8 +11,7 @@ import { optional, type TypeOf } from './fields.ts'
 import type { Overview } from './overview.ts'
 import { type HistoryRecord, RecordQuerySchema } from './record.ts'
 import type { Status } from './status.ts'
-import type { TimingReport } from './timing.ts'
-import { keptDays } from './timing.ts'
+import { keptDays, type TimingReport } from './timing.ts'
 import { answerLimitMs } from './update.ts'
 
 /** How long an order waits for the search for holders of file systems. It starts several programs, on a host that may be busy. */

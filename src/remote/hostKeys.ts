@@ -1,5 +1,4 @@
 /** Decides whether the machine that answers is the node that was meant. Nothing is written to known_hosts. */
-
 import { createHash } from 'node:crypto'
 import { shellWord } from '../common/shellWord.ts'
 import type { Terminal } from '../system/terminal.ts'

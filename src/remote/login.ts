@@ -1,5 +1,4 @@
 /** One attempt to log in to a node with node-ssh: the connection, the check of its host key, and the keys or passwords. */
-
 import { existsSync } from 'node:fs'
 import { createConnection } from 'node:net'
 import { dirname, join } from 'node:path'

@@ -1,5 +1,4 @@
 /** Runs one command on a node just as `ssh NODE COMMAND` does: as the user of the login, and with the host key checks of ssh. */
-
 import { shellWord } from '../common/shellWord.ts'
 import { startProcess } from '../system/program.ts'
 import type { Terminal } from '../system/terminal.ts'

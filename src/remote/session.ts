@@ -1,5 +1,4 @@
 /** Runs programs as root over an open ssh connection: directly, with sudo, or with su. */
-
 import { shellWord } from '../common/shellWord.ts'
 import { ownInstaller, toInstall } from '../system/installAdvice.ts'
 import type { Terminal } from '../system/terminal.ts'

@@ -1,5 +1,4 @@
 /** The ssh settings of the administrator for a node. OpenSSH itself reads them (`ssh -G`), with all `Match` and `Include`. */
-
 import { readFileSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { shellWord } from '../common/shellWord.ts'

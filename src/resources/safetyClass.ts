@@ -2,9 +2,7 @@
  * Classifies groups by what is worse for them: to run on two nodes, or on none. That decides what a node may start after a network
  * split.
  */
-
-import type { Group, Resource } from '../common/types.ts'
-import { typeOf } from '../common/types.ts'
+import { type Group, type Resource, typeOf } from '../common/types.ts'
 
 /**
  * at-least-one: running on two nodes destroys nothing, as with an address. at-most-one: running on two nodes can destroy data, as

@@ -1,8 +1,6 @@
 /** What to install on this host for a missing program, service or OCF agent. */
-
 import { existsSync } from 'node:fs'
-import type { Package } from '../common/packages.ts'
-import { type Installer, installCommand, installerOf, serviceAdvice } from '../common/packages.ts'
+import { type Installer, installCommand, installerOf, type Package, serviceAdvice } from '../common/packages.ts'
 
 export const ownInstaller = (): Installer => installerOf(existsSync)
 

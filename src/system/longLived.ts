@@ -1,5 +1,4 @@
 /** Child processes that run as long as the manager, such as `ip -batch` and `ip monitor`. */
-
 import type { Clock } from './clock.ts'
 import { notInstalled } from './installAdvice.ts'
 import { signalGroup } from './processes.ts'

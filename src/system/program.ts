@@ -1,5 +1,4 @@
 /** Finds and starts programs. No file outside this folder starts one itself. `runner.ts` runs those of agents. */
-
 import { ChildProcess, execFile, type SpawnOptions, type SpawnSyncOptions, spawn, spawnSync } from 'node:child_process'
 import { accessSync, closeSync, constants, existsSync, openSync, readSync, statSync } from 'node:fs'
 import { getPriority, setPriority } from 'node:os'

@@ -1,5 +1,4 @@
 /** Runs a program to its end, within a time limit and with limited output. */
-
 import { randomUUID } from 'node:crypto'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'

@@ -1,5 +1,4 @@
 /** The terminal that a command prints to, and functions that wrap text and colour it. */
-
 import { createColors } from 'picocolors'
 import type { ExitCode } from '../common/exitCodes.ts'
 import { clean, printable } from '../common/untrustedText.ts'

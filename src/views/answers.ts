@@ -2,7 +2,6 @@
  * The answers with which `tandem status` and the web page begin, always in this order: what runs where, what happens if a node
  * dies, whether fencing works, and the last fail-over. This file runs in a browser too.
  */
-
 import { span, tenths } from '../common/duration.ts'
 import { clean } from '../common/untrustedText.ts'
 import { listed } from '../common/words.ts'

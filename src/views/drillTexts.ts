@@ -1,5 +1,4 @@
 /** The result of a drill in a few words, for `tandem drill`, `tandem status` and the page. */
-
 import { tenths } from '../common/duration.ts'
 import type { DrillKind, DrillRecord } from '../protocol/drill.ts'
 import { shortDay } from './localTime.ts'

@@ -1,5 +1,4 @@
 /** What `tandem status` shows about one group: where it is, why, what it waits for, and what happens if its node dies. Pure. */
-
 import { exactSeconds } from '../common/duration.ts'
 import { becauseOf, isolatedText } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'

@@ -3,7 +3,6 @@
  * each node, with different `instance` labels.
  * Names and units follow https://prometheus.io/docs/practices/naming
  */
-
 import type { Status } from '../protocol/status.ts'
 import { isDown, isHeard, isWell } from './verdicts.ts'
 

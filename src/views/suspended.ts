@@ -1,5 +1,4 @@
 /** Describes suspensions of fail-over (`tandem disarm`, `tandem maintenance`) in the status and in command output. Pure. */
-
 import type { NodeId } from '../common/types.ts'
 import type { SuspensionOrder } from '../core/events.ts'
 import type { Cluster } from '../core/step.ts'

@@ -2,7 +2,6 @@
  * Tells the other hosts on the Ethernet that this host now has an IP address, by gratuitous ARP or IPv6 neighbour advertisement.
  * Repeats these announcements, because a frame can get lost.
  */
-
 import { ipv4Number, ipv6Words } from '../../common/addresses.ts'
 import { type Clock, pause } from '../../system/clock.ts'
 import { notInstalled } from '../../system/installAdvice.ts'

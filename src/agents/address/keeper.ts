@@ -2,7 +2,6 @@
  * Manages the service addresses of this node. An address is "held" from its start to its stop. It has a "lease": a short lifetime
  * in the kernel, which the manager keeps renewing. If the manager dies or hangs, the kernel removes the address.
  */
-
 import { type Interface, interfaceNamed } from '../../common/hostNetwork.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'

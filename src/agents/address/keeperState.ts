@@ -1,5 +1,4 @@
 /** The state that the files in this folder share: which service addresses this node has, and until when it may keep them. */
-
 import { spanText } from '../../common/duration.ts'
 import { addressesOn, type Interface, type IsService, type ShownAddress } from '../../common/hostNetwork.ts'
 import { type Clock, pause } from '../../system/clock.ts'

@@ -1,5 +1,4 @@
 /** Service addresses: how haresources writes them, and on which interface and with which mask they are configured. */
-
 import { canonicalIpv6, isIpv4, prefixLength } from '../../common/addresses.ts'
 import {
   addressesOn,

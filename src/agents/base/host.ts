@@ -1,5 +1,4 @@
 /** What agents may do on this host. Tests give them a host of their own. */
-
 import type { Clock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import type { SpawnChild } from '../../system/longLived.ts'

@@ -1,5 +1,4 @@
 /** What Tandem does about this node's DRBD copies: it outdates those that miss writes, and unfreezes those whose peer is off. */
-
 import type { Group, GroupName, NodeId, Outcome } from '../../common/types.ts'
 import type { CopiesInCluster, CopyWatcher } from '../base/copies.ts'
 import { isSameHost } from './config.ts'

@@ -1,5 +1,4 @@
 /** Runs drbdadm, drbdsetup, modprobe and dmesg, each with a time limit, so that one that hangs blocks nothing else. */
-
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { drbdEvents } from './events.ts'

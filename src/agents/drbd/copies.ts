@@ -1,5 +1,4 @@
 /** This node's copies of the DRBD devices that the groups use: their state and their problems. */
-
 import type { Group, GroupName, Outcome } from '../../common/types.ts'
 import type { Bound } from '../base/agent.ts'
 import type { Copies } from '../base/copies.ts'

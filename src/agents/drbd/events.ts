@@ -1,5 +1,4 @@
 /** Follows the state of all DRBD resources: one child, `drbdsetup events2`, prints each change. */
-
 import type { Clock } from '../../system/clock.ts'
 import { longLived, type SpawnChild } from '../../system/longLived.ts'
 import type { Tool } from '../base/host.ts'

@@ -1,5 +1,4 @@
 /** Starts a DRBD resource: loads the module, connects the resource, and makes it primary if the state of its disk allows that. */
-
 import { wholeSeconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
 import type { Ran } from '../../system/ran.ts'

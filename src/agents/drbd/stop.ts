@@ -1,5 +1,4 @@
 /** Makes a DRBD resource secondary. It stays up, so that the copy on this node still receives what the next primary writes. */
-
 import type { Outcome } from '../../common/types.ts'
 import { pause } from '../../system/clock.ts'
 import { unescapeOctal } from '../base/mountPaths.ts'

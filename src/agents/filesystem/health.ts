@@ -1,5 +1,4 @@
 /** Whether a file system is mounted and usable. */
-
 import { constants } from 'node:os'
 import { exactSeconds } from '../../common/duration.ts'
 import { processStat } from '../../system/processes.ts'

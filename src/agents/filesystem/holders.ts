@@ -2,7 +2,6 @@
  * Finds the holders of a mounted file system: what would still use it when the services of its group have stopped and `stop.ts` has
  * done what it may. Changes nothing. If a search fails, it finds nothing: the stop itself still proves that the device is free.
  */
-
 import { shellWord } from '../../common/shellWord.ts'
 import { ownTurn, pause } from '../../system/clock.ts'
 import type { Host } from '../base/host.ts'

@@ -1,7 +1,5 @@
 /** What the resources before a file system in its line of haresources mean for it. They have started when it starts. */
-
-import type { Resource } from '../../common/types.ts'
-import { typeOf } from '../../common/types.ts'
+import { type Resource, typeOf } from '../../common/types.ts'
 import type { BindContext } from '../base/agent.ts'
 import { isProblem } from '../base/results.ts'
 import { comesWithDrbd, isDrbd } from '../drbd/devices.ts'

@@ -1,5 +1,4 @@
 /** The arguments of Filesystem in haresources: what to mount, and where. */
-
 import { unescapeOctal } from '../base/mountPaths.ts'
 import type { ResourceProblem } from '../base/results.ts'
 import type { Mount } from './mountinfo.ts'

@@ -1,5 +1,4 @@
 /** Finds out where the file system of a resource is mounted, and whether its device and mount point exist. */
-
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { unescapeOctal } from '../base/mountPaths.ts'

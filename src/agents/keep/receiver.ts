@@ -1,5 +1,4 @@
 /** Receives copies from other nodes. rsync writes the files; `judgeCopy` decides whether they replace the folder. */
-
 import { mkdir, writeFile } from 'node:fs/promises'
 import { shellWord } from '../../common/shellWord.ts'
 import { hasDiverged, isNewer, judgeCopy, type Stamp, type Verdict } from '../../resources/keptCopy.ts'

@@ -1,5 +1,4 @@
 /** Chooses the copy with which the group starts: the newest one on a living node, or a saved one that an operator names. */
-
 import { mkdir } from 'node:fs/promises'
 import { shellWord } from '../../common/shellWord.ts'
 import type { NodeId } from '../../common/types.ts'

@@ -1,5 +1,4 @@
 /** Copies all databases of the primary into the server of this node, with the dump program and the client. */
-
 import type { ChildProcess } from 'node:child_process'
 import { pause } from '../../system/clock.ts'
 import { findProgram, fixedEnvironment, startProcess } from '../../system/program.ts'

@@ -2,7 +2,6 @@
  * What a node records in files about the roles of the databases and the last state of the primary. After a crash, the database
  * servers cannot supply these facts.
  */
-
 import { jsonText } from '../../common/jsonText.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import type { Host } from '../base/host.ts'

@@ -1,5 +1,4 @@
 /** The agent mysqlrole. A database server runs on every node; the agent makes one the primary, and the others replicate from it. */
-
 import { findProgram } from '../../system/program.ts'
 import { type Agent, type BindContext, type Bound, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'

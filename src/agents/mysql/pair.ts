@@ -1,5 +1,4 @@
 /** Access to the databases of one mysqlrole resource: this node's own one and those of the other nodes. */
-
 import type { Host } from '../base/host.ts'
 import { type DatabaseState, readState } from './databaseState.ts'
 import type { MemoryFiles } from './memory.ts'

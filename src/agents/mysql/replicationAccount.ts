@@ -1,5 +1,4 @@
 /** How a replica logs in to its source, and whether that can work. */
-
 import type { DatabaseState } from './databaseState.ts'
 import type { Pair } from './pair.ts'
 import { DatabaseError, databaseClient } from './session.ts'

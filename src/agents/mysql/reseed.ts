@@ -1,5 +1,4 @@
 /** Replaces the data of this node's database by a copy of the primary: `tandem mysql reseed`. */
-
 import { exactSeconds } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { pause } from '../../system/clock.ts'

@@ -1,5 +1,4 @@
 /** A connection to one database. Queries have a time limit, because a server that hangs may accept connections but not answer. */
-
 import { existsSync, readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { dirname, join } from 'node:path'

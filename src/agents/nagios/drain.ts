@@ -5,7 +5,6 @@
  * The daemon saves these switches in its state file, and the next daemon would start without checks. So the drain first writes
  * the file STATE-FILE.drain, which says which checks were on. This file moves with the state, and `resumeChecks` uses it on any node.
  */
-
 import { exactSeconds } from '../../common/duration.ts'
 import { explain, lastLine, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'

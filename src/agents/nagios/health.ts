@@ -1,5 +1,4 @@
 /** Checks whether a running daemon works: its status file, its command file and its query socket. */
-
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { type PerlRequest, runPerl } from '../base/perl.ts'

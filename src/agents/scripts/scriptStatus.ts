@@ -5,7 +5,6 @@
  * Therefore the answers count only after the script has clearly reported `running` or `stopped` once on this node. Until then the
  * resource counts as running from a successful start to a successful stop. It is not monitored, and `tandem status` says so.
  */
-
 import { fileName } from '../../system/logs.ts'
 import type { Bound, Kind, ResourceTrouble } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'

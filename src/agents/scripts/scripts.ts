@@ -1,5 +1,4 @@
 /** Resources that a script starts: a script in resource.d, as for Heartbeat, or an init script (LSB). */
-
 import { basename } from 'node:path'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'

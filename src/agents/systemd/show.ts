@@ -1,5 +1,4 @@
 /** Asks systemd about units, and reads its answers. */
-
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 

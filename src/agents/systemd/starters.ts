@@ -1,5 +1,4 @@
 /** Finds what would start a unit without Tandem: the boot, other units, sockets, timers, paths and D-Bus. */
-
 import { shellWord } from '../../common/shellWord.ts'
 import { ownInstaller } from '../../system/installAdvice.ts'
 import type { Host } from '../base/host.ts'

@@ -1,5 +1,4 @@
 /** Systemd units as resources. A unit runs if it and its parts run, and is stopped if none of them has a process: see family.ts. */
-
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
 import { pause } from '../../system/clock.ts'

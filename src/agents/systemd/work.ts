@@ -1,5 +1,4 @@
 /** What the start and the stop of a unit share: running `systemctl`, and waiting until systemd has done its work. */
-
 import { pause } from '../../system/clock.ts'
 import { fileName } from '../../system/logs.ts'
 import type { Family } from './family.ts'

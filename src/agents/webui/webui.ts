@@ -1,5 +1,4 @@
 /** The agent for a web server: its systemd unit must run, and it must answer a request for one URL as expected. */
-
 import { request as requestHttp } from 'node:http'
 import { request as requestHttps } from 'node:https'
 import { exactSeconds } from '../../common/duration.ts'

@@ -1,5 +1,4 @@
 /** `tandem agent list`: the agents that haresources can use on this host, and where they come from. */
-
 import { createColors } from 'picocolors'
 import type { Kind } from '../../agents/base/agent.ts'
 import type { Host } from '../../agents/base/host.ts'

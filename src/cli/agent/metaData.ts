@@ -2,7 +2,6 @@
  * Reads the XML in which OCF agents and fence programs describe themselves (ra-api-1). Only the command line imports this file, so
  * that the daemons do not load an XML parser.
  */
-
 import { XMLParser } from 'fast-xml-parser'
 import type { MetaData, Parameter } from '../../config/inputs.ts'
 import { fixedEnvironment, outputNow } from '../../system/program.ts'

@@ -1,5 +1,4 @@
 /** `tandem check`: the problems of the configuration files, and the settings that Tandem has read from them. */
-
 import { isProblem } from '../../agents/base/results.ts'
 import { builtin } from '../../agents/builtins.ts'
 import { needsOf } from '../../agents/ocf/needs.ts'

@@ -1,5 +1,4 @@
 /** The commands `check` and `facts`, with their options. */
-
 import { type Command, Option } from 'commander'
 import { exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'

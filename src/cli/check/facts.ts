@@ -1,5 +1,4 @@
 /** Collects the facts that `tandem check --live` compares between nodes, such as user IDs and package versions. */
-
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -2,7 +2,6 @@
  * Sends requests to the daemon over its unix socket and reads the answers. Each request has a time limit, so a hanging daemon
  * cannot block the command.
  */
-
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { exactSeconds } from '../../common/duration.ts'

@@ -1,5 +1,4 @@
 /** `--on NODE`: runs the same command on another node, with the ssh settings and keys of the operator. */
-
 import { hostname } from 'node:os'
 import { exit } from '../../common/exitCodes.ts'
 import { shellWord } from '../../common/shellWord.ts'

@@ -1,5 +1,4 @@
 /** The commands that move, stop and start groups. */
-
 import { userInfo } from 'node:os'
 import { type Command, InvalidArgumentError } from 'commander'
 import type { GroupName, NodeId } from '../../common/types.ts'

@@ -2,7 +2,6 @@
  * `tandem status --plugin`: the status as Nagios and Icinga read it. The first line has the state, a sentence and the performance
  * data; below it is the page of `tandem status`. Format: https://www.monitoring-plugins.org/doc/guidelines.html
  */
-
 import { exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { groupCalled } from '../../config/groupNames.ts'

@@ -1,5 +1,4 @@
 /** `tandem status --links`: which nodes receive heartbeats from each other, and the state of each link of this node. */
-
 import { span } from '../../common/duration.ts'
 import { clean } from '../../common/untrustedText.ts'
 import type { HearingRow, HearingStatus, LinkStatus, NodeStatus, Status } from '../../protocol/status.ts'

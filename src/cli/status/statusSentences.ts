@@ -1,5 +1,4 @@
 /** The sentences of `tandem status` about nodes and groups. statusCommand.ts lays them out. */
-
 import { span } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'

@@ -3,7 +3,6 @@
  * node, and nodes have no connection but their heartbeats. So a question, and then its answer, is part of the report of a node for
  * as long as the other side needs it, usually a fraction of a second.
  */
-
 import { randomInt } from 'node:crypto'
 import * as v from 'valibot'
 import { mountOf } from '../../agents/filesystem/line.ts'

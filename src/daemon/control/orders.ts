@@ -1,5 +1,4 @@
 /** Waits for the result of each order that an operator gives: the order is done, has failed, or takes too long. */
-
 import { exactSeconds } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'

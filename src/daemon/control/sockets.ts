@@ -3,7 +3,6 @@
  * nothing. Only these file modes decide which users may send requests. Nothing that a client sends gives it more rights.
  * The server of the web page has a monitor.sock of its own: see pageFolder.ts.
  */
-
 import { chmodSync, rmSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'

@@ -1,5 +1,4 @@
 /** Checks an order of an operator before the core gets it, and describes for `--dry-run` what the order would do. */
-
 import { becauseOf } from '../../common/reasons.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'

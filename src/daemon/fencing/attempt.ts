@@ -2,7 +2,6 @@
  * Switches off a dead node, and confirms that it is off (`startAttempt`). Also asks before deadtime whether a silent node is off
  * (`watchLateNodes`), and avoids switching off a node that is booting (`watchReboots`).
  */
-
 import type { NodeId } from '../../common/types.ts'
 import { askAfterMs } from '../../core/fencing.ts'
 import type { Cluster } from '../../core/step.ts'

@@ -2,7 +2,6 @@
  * `failed_stop fence`: switches off a running node that could not stop a group. This file only cuts the power. The heartbeats of
  * the node then stop, and its groups are taken over in the usual way, as from any dead node that is confirmed to be off.
  */
-
 import type { GroupName, NodeId } from '../../common/types.ts'
 import { blockedOn, failedStopWords, nodeToFence } from '../../core/failedStops.ts'
 import type { Note } from '../../core/note.ts'

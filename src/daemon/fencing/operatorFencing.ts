@@ -1,7 +1,6 @@
 /**
  * Carries out the commands `tandem fence test`, `tandem fence off` and `tandem fence prove`. The last two run only one at a time.
  */
-
 import type { NodeId } from '../../common/types.ts'
 import type { Note } from '../../core/note.ts'
 import type { Cluster } from '../../core/step.ts'

@@ -2,7 +2,6 @@
  * Operates the devices of one `fence` line of ha.cf: asks them whether the node is on, and switches it off or on. Their "off" is
  * believed only if they have said "on" since the node started, because a device with a wrong plug number might always say "off".
  */
-
 import * as v from 'valibot'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import type { FenceDevice, FenceWay } from '../../config/settings.ts'

@@ -3,7 +3,6 @@
  * names and dead devices before a node has to be fenced. Also, the "off" of a power switch is believed only if it has said "on"
  * before.
  */
-
 import { tenths } from '../../common/duration.ts'
 import type { NodeId } from '../../common/types.ts'
 import type { Membership, Peer } from '../../membership/membership.ts'

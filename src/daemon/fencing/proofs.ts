@@ -3,7 +3,6 @@
  * case the power switches of the two nodes are swapped. Then the test switches off this node by mistake, and the other node, trying
  * to fence this one, would switch itself off too.
  */
-
 import { tenths } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'

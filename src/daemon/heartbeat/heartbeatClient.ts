@@ -1,5 +1,4 @@
 /** The connection of tandemd to the heartbeat process. Lines that arrive become events; settings and reports are sent. */
-
 import {
   type BeatSettings,
   type BeatStats,

@@ -1,5 +1,4 @@
 /** Finds or starts the heartbeat process, connects to it, and starts it again when it ends. */
-
 import type { ChildProcess } from 'node:child_process'
 import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'

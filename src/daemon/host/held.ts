@@ -3,7 +3,6 @@
  * ended and cannot be started again, the Perl script `bin/last-resort` reads the file and stops them. That script has no JSON
  * parser, so each line of the file is a list of words, with special characters written as %XX.
  */
-
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LastStop } from '../../agents/base/agent.ts'

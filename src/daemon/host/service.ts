@@ -1,5 +1,4 @@
 /** What the manager tells systemd: that it is ready, alive, or stopping; and which units to stop after it at a shutdown. */
-
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { notifier, type Write, watchdogLine, watchdogMs } from '../../beat/serviceManager.ts'

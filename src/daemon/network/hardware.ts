@@ -9,7 +9,6 @@
  * In doubt, an answer counts as an answer of the peer. So if no MAC address of the peer has been learnt on an interface since the
  * peer last started, every answer on that interface counts.
  */
-
 import { type HostNetwork, interfaceOf, isMine } from '../../common/hostNetwork.ts'
 import type { Group, NodeId } from '../../common/types.ts'
 import type { Peer } from '../../membership/membership.ts'

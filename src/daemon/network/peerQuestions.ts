@@ -2,7 +2,6 @@
  * Checks whether a node that sends no heartbeats is alive: runs all probes (ARP, ping, TCP) at once, and combines their results.
  * The code calls such a probe a question.
  */
-
 import { type Interface, interfaceNamed, isMine } from '../../common/hostNetwork.ts'
 import { longestRoundMs } from '../../core/silence.ts'
 import type { Clock } from '../../system/clock.ts'

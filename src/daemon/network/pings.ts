@@ -1,5 +1,4 @@
 /** Runs one `ping` program for each address of the ping nodes in ha.cf. A reply shows that this node can reach the network. */
-
 import { isMine } from '../../common/hostNetwork.ts'
 import type { PingNode } from '../../config/settings.ts'
 import { type Clock, monotonicClock } from '../../system/clock.ts'

@@ -4,7 +4,6 @@
  * A command can end between the reloads of two nodes, because one of them dies. Each node has the checked files by then. So if a
  * peer already uses the new files, this node installs them too, and the nodes do not keep different settings.
  */
-
 import type { Settings } from '../../config/settings.ts'
 import type { Level } from '../../core/noteText.ts'
 import type { Cluster } from '../../core/step.ts'

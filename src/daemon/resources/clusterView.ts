@@ -1,5 +1,4 @@
 /** What agents may know about the cluster. */
-
 import type { ClusterView } from '../../agents/base/clusterView.ts'
 import type { CopiesInCluster } from '../../agents/base/copies.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'

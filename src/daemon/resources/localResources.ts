@@ -1,5 +1,4 @@
 /** Starts, stops and checks the resources of this node, each through its agent (the code that handles that kind of resource). */
-
 import type { AddressReport } from '../../agents/address/keeperState.ts'
 import type { Bound, DataReport, GroupPresence, LastStop, NoAgent, ResourceTrouble } from '../../agents/base/agent.ts'
 import { type Copies, joinCopies } from '../../agents/base/copies.ts'

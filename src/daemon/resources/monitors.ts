@@ -2,7 +2,6 @@
  * Checks the running resources, each at its own interval (agents.ini), and tells the core which of them failed. Where a group does
  * not run, looks at its systemd units instead: a package upgrade or a socket may have started a second copy.
  */
-
 import type { Seen } from '../../agents/base/results.ts'
 import type { Group } from '../../common/types.ts'
 import { type Operations, usualOperations } from '../../config/operations.ts'

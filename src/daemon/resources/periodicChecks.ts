@@ -2,7 +2,6 @@
  * Everything that is checked from time to time: whether running resources work, whether the other resources could start here,
  * DRBD copies, disk space and memory.
  */
-
 import type { DataReport, GroupPresence } from '../../agents/base/agent.ts'
 import type { GroupName, NodeFlag } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'

@@ -3,7 +3,6 @@
  * whether there is enough disk space and memory. `tandem status` and the log show the results. The core uses them to
  * avoid moving a running group to a node that cannot start it.
  */
-
 import { statfs } from 'node:fs/promises'
 import type { Hindrance } from '../../agents/base/results.ts'
 import type { Group, GroupName, NodeFlag } from '../../common/types.ts'

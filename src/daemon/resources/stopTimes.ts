@@ -2,7 +2,6 @@
  * Warns of groups that stop too slowly, judged by their past stops on this node. A node that is cut off begins to stop its groups
  * after warntime, and another node starts them after deadtime. If the stop is not finished by then, the group runs on two nodes.
  */
-
 import { exactSeconds } from '../../common/duration.ts'
 import type { Group } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'

@@ -1,5 +1,4 @@
 /** What the tests of the power switches mean for the promise of a take-over. */
-
 import type { NodeId } from '../../common/types.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import type { Fencer } from '../fencing/fencer.ts'

@@ -2,7 +2,6 @@
  * The past of each group: since when it is in its present state, its former owner, and its take-overs. The core
  * keeps only the present state.
  */
-
 import { isFailure } from '../../common/reasons.ts'
 import type { Assignment, Group, NodeId } from '../../common/types.ts'
 import { claimHere, claimOf, holders, holdersChanged } from '../../core/claims.ts'

@@ -5,7 +5,6 @@
  * A node that is not heard might be dead, and a death must not be shown as a network fault. So a fault is shown only if one node
  * has not heard it for a deadtime, while another node has heard it recently.
  */
-
 import type { NodeId, Timing } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import type { Cluster } from '../../core/step.ts'

@@ -1,5 +1,4 @@
 /** A status is pasted into tickets, and the web page can be open to a network. So neither shows the passwords of resources. */
-
 import { shellWord } from '../../common/shellWord.ts'
 import type { Group } from '../../common/types.ts'
 import { withoutPasswords } from '../../common/untrustedText.ts'

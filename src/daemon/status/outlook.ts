@@ -4,7 +4,6 @@
  * The waiting node rehearses its checks (`network/rehearse.ts`, `fencing/powerTests.ts`), and sends the result in its heartbeats. So
  * both nodes give the same answer.
  */
-
 import {
   type Group,
   type NodeFlag,

@@ -1,5 +1,4 @@
 /** For `tandem status`: network problems of this node (such as silent ping nodes), and whether each group is up or down. Pure. */
-
 import { isolatedText } from '../../common/reasons.ts'
 import { lacksCarrier, pingsReachedBy } from '../../core/connectivity.ts'
 import { mustAsk, silenceText } from '../../core/silence.ts'

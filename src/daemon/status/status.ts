@@ -1,5 +1,4 @@
 /** Builds the answer of `tandem status` from the state of the core and other facts of the daemon. Pure. */
-
 import type { DataReport } from '../../agents/base/agent.ts'
 import { exactSeconds } from '../../common/duration.ts'
 import { leaseSeconds } from '../../common/lease.ts'

@@ -2,7 +2,6 @@
  * Follows conditions (such as "web is down") over time, so that each leads to one message when it begins and one when it ends,
  * even if it comes and goes several times. All nodes do this, with the same result, and one of them sends the message. Pure.
  */
-
 import type { NodeId } from '../../common/types.ts'
 import type { Cluster } from '../../core/step.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'

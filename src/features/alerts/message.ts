@@ -2,7 +2,6 @@
  * Finds the problems of the cluster that people must be told of ("conditions"), and writes the alert messages about them. A message
  * says first what happened, then the present state, then what to do. Pure.
  */
-
 import { longSpan } from '../../common/duration.ts'
 import { isFailure } from '../../common/reasons.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'

@@ -2,7 +2,6 @@
  * The queue of alert messages that are not delivered yet. Each is sent again after growing pauses, and no message waits for another
  * one. The queue is also saved in a file, so a restart of tandemd does not lose it.
  */
-
 import * as v from 'valibot'
 import type { Clock } from '../../system/clock.ts'
 import { writeDurably } from '../../system/durableFiles.ts'

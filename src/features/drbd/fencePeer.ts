@@ -3,7 +3,6 @@
  * Until the program exits, DRBD freezes the I/O of the resource, or does not make it primary. Replaces Heartbeat's
  * drbd-peer-outdater and dopd.
  */
-
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { defaultRunDir } from '../../cli/frame/client.ts'

@@ -1,5 +1,4 @@
 /** Finds out whether a peer of DRBD 9 has `disk none` by configuration. It asks DRBD itself, so it works without tandemd. */
-
 import { type DrbdHost, readResources } from '../../agents/drbd/config.ts'
 import { absorbLine, type DrbdStates, isDisklessPeer, isSnapshotEnd } from '../../agents/drbd/state.ts'
 import { beginningOf, fixedEnvironment, runBriefly } from '../../system/program.ts'

@@ -2,7 +2,6 @@
  * Answers `tandem drill`. The drill runs in tandemd and not in the command, because the operator may be logged in through a service
  * address, and then loses the terminal.
  */
-
 import { exit } from '../../common/exitCodes.ts'
 import type { Report } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'

@@ -1,5 +1,4 @@
 /** Decides which drill is possible in this cluster, and describes it to the operator. Pure. */
-
 import { seconds } from '../../common/duration.ts'
 import type { Group, NodeId } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'

@@ -1,5 +1,4 @@
 /** The results of `tandem drill` as text: one drill in detail, the list of all, and the words for `tandem status`. */
-
 import { tenths } from '../../common/duration.ts'
 import { clean } from '../../common/untrustedText.ts'
 import type { DrilledGroup, DrillKind, DrillRecord } from '../../protocol/drill.ts'

@@ -6,7 +6,6 @@
  * not find them dead, and sees how they take over. Each rule depends on an element with a timeout, so the kernel ends the silence
  * even if tandemd has died.
  */
-
 import { toInstall } from '../../system/installAdvice.ts'
 import { sshPort } from '../../system/probe.ts'
 import { findProgram, runBriefly } from '../../system/program.ts'

@@ -1,5 +1,4 @@
 /** `tandem explain`: where a group is, the decision that brought it there, and why other nodes were rejected. */
-
 import { readStatus } from '../../cli/status/statusCommand.ts'
 import { fenceWords } from '../../cli/status/statusSentences.ts'
 import { span } from '../../common/duration.ts'

@@ -2,7 +2,6 @@
  * After an upgrade, the history has moves in the form of the first release: flags in place of remarks, and other codes for two
  * rules. It shows each record as it was written. Only what explains or sums up a move needs the present form.
  */
-
 import type { Reason } from '../../common/reasons.ts'
 import type { NodeView, Rejected } from '../../core/note.ts'
 import type { MoveRecord } from '../../protocol/record.ts'

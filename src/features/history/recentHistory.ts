@@ -1,5 +1,4 @@
 /** The newest records, the last move and the last fail-over. They are in memory, so that an open web page causes no disk reads. */
-
 import { isFailure } from '../../common/reasons.ts'
 import type { RecentRecord } from '../../protocol/overview.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'

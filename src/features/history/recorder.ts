@@ -1,5 +1,4 @@
 /** Writes the history: makes records from the decisions and the state changes that the core reports. */
-
 import type { AddressReport } from '../../agents/address/keeperState.ts'
 import { becauseOf, ruleOf } from '../../common/reasons.ts'
 import type { Group, GroupName, Job, NodeId, Report } from '../../common/types.ts'

@@ -1,5 +1,4 @@
 /** Reads the records of decisions and actions, from the daemon or from its files, and prints them as `tandem history`. */
-
 import { createColors } from 'picocolors'
 import { ask } from '../../cli/frame/client.ts'
 import { fineSpan } from '../../common/duration.ts'

@@ -1,5 +1,4 @@
 /** `tandem keep setup`, `key` and `trust`: the ssh keys with which nodes deliver copies to each other. */
-
 import { existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { keyDirIn } from '../../agents/keep/folder.ts'

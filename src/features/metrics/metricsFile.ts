@@ -1,5 +1,4 @@
 /** Writes the metrics to the file that ha.cf names, for the textfile collector of Prometheus. */
-
 import { rm } from 'node:fs/promises'
 import type { Level } from '../../core/noteText.ts'
 import type { Status, StatusProblem } from '../../protocol/status.ts'

@@ -1,5 +1,4 @@
 /** `tandem mysql promote` and `tandem mysql reseed`: repair a pair of databases after a failure. */
-
 import { type Progress, type Rebuilt, reseed } from '../../agents/mysql/reseed.ts'
 import { DatabaseError } from '../../agents/mysql/session.ts'
 import { orderCommand } from '../../cli/orders/sendOrder.ts'

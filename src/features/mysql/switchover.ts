@@ -1,5 +1,4 @@
 /** `tandem switchover`: moves a group with replicated databases, and checks their data before and after the move. */
-
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isProblem } from '../../agents/base/results.ts'

@@ -2,7 +2,6 @@
  * The answer to the request `overview`: all that the web page shows. The request waits until something has changed, so the page is
  * up to date at once without asking often.
  */
-
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Cluster } from '../../core/step.ts'
 import type { Daemon, Feature } from '../../daemon/feature.ts'

@@ -1,5 +1,4 @@
 /** Turns the options of `tandem simulate` into actions, and says what is wrong with a name that the cluster does not have. */
-
 import type { Model } from '../../common/model.ts'
 import { withoutPasswords } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'

@@ -1,5 +1,4 @@
 /** The answer to the request `model`: the settings, the measured times and the present state, for the simulator. Pure. */
-
 import type { Model, Present, PresentGroup } from '../../common/model.ts'
 import type { Claim, Group, NodeFlag, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'

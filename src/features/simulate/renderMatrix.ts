@@ -1,5 +1,4 @@
 /** The text of `tandem simulate --matrix`: one row for each failure, with the outage and the result. */
-
 import type { Model } from '../../common/model.ts'
 import { listed } from '../../common/words.ts'
 import { briefName, wordsOf } from '../../config/groupNames.ts'

@@ -1,5 +1,4 @@
 /** Computes from the measurements of this node which deadtime is safe: the answer of `tandem timing`. Pure. */
-
 import type { Group } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import {

@@ -1,5 +1,4 @@
 /** `tandem timing`: which deadtime is safe on this node, from what tandemd has measured. */
-
 import type { Command } from 'commander'
 import { askAndShow } from '../../cli/frame/client.ts'
 import { countUpTo } from '../../cli/frame/optionValues.ts'
@@ -9,8 +8,7 @@ import { jsonText } from '../../common/jsonText.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { writeDuration } from '../../config/values.ts'
-import type { Need, PeerTiming, TimingReport } from '../../protocol/timing.ts'
-import { keptDays } from '../../protocol/timing.ts'
+import { keptDays, type Need, type PeerTiming, type TimingReport } from '../../protocol/timing.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { enoughS } from './advice.ts'
 

@@ -1,5 +1,4 @@
 /** Simulates the folder where a manager saves its state. Its disk can fill up or hang, and the folder can be lost or replaced. */
-
 import type { Suspension } from '../../common/types.ts'
 import type { Saved } from '../../core/events.ts'
 import { nothingSaved } from '../../core/state.ts'

@@ -1,5 +1,4 @@
 /** Simulates a host: its power, its disk, and the service manager that starts the manager and the heartbeat process. */
-
 import type { Group, GroupName, LinkName, NodeId } from '../../common/types.ts'
 import type { Event } from '../../core/events.ts'
 import { boot } from '../../core/step.ts'

@@ -1,5 +1,4 @@
 /** Simulates the manager process of a host. It runs the real decision code, and can be paused and killed. */
-
 import type { Group } from '../../common/types.ts'
 import type { Effect, Event } from '../../core/events.ts'
 import { nextStepMs, step } from '../../core/step.ts'

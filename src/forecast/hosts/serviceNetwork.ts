@@ -2,7 +2,6 @@
  * Simulates the network through which clients reach the services. Managers use it to ping the ping nodes (such as a gateway), and
  * to check whether a peer that sends no heartbeats is alive.
  */
-
 import type { GroupName, NodeId } from '../../common/types.ts'
 import type { AskOutcome } from '../../core/events.ts'
 import { longestRoundMs } from '../../core/silence.ts'

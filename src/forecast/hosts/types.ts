@@ -4,7 +4,6 @@
  * Hosts, processes, networks and rule checks use each other only through these types. `world.ts` connects the classes that
  * implement them.
  */
-
 import type { Group, GroupName, Job, LinkName, NodeId } from '../../common/types.ts'
 import type { Answer, AskOutcome, Effect, Event, Saved } from '../../core/events.ts'
 import type { Cluster } from '../../core/step.ts'

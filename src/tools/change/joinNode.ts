@@ -4,7 +4,6 @@
  * An added node runs before any other node lists it. Otherwise a pair would count as two of three nodes for a while, and the death
  * of one would leave the other without a majority.
  */
-
 import { exit } from '../../common/exitCodes.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { withoutKeys } from '../../common/untrustedText.ts'

@@ -1,5 +1,4 @@
 /** Logs in to a machine that is to become a node, checks that it fits, and installs Tandem there if it is missing. */
-
 import { exit } from '../../common/exitCodes.ts'
 import type { NodeId } from '../../common/types.ts'
 import { findNode } from '../../config/nodes.ts'

@@ -1,5 +1,4 @@
 /** `tandem push`: brings the files of this node to all others. */
-
 import { exit } from '../../common/exitCodes.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'

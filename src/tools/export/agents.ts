@@ -1,5 +1,4 @@
 /** Finds the agent of Pacemaker, with its parameters, that does the work of a resource in haresources. */
-
 import { basename } from 'node:path'
 import { scriptTimeouts, type Timeouts } from '../../agents/base/agent.ts'
 import type { OcfPart, PacemakerContext, PacemakerForm } from '../../agents/base/pacemaker.ts'

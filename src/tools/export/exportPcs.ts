@@ -1,5 +1,4 @@
 /** Reads the configuration files for `tandem export pcs`, and prints the script. */
-
 import { resolve } from 'node:path'
 import { agentFacts } from '../../agents/builtins.ts'
 import { exit } from '../../common/exitCodes.ts'

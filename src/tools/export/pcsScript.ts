@@ -1,5 +1,4 @@
 /** Builds the shell script of `tandem export pcs`: the commands that make the same cluster in Pacemaker and Corosync. */
-
 import { listed } from '../../common/words.ts'
 import type { Settings } from '../../config/settings.ts'
 import { fencingCommands } from './fencing.ts'

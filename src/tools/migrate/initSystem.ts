@@ -1,5 +1,4 @@
 /** Runs the programs of systemd or sysvinit on this host. */
-
 import { runsSystemd } from '../../agents/systemd/lookup.ts'
 import { failureOf, thisHost } from '../../remote/remote.ts'
 import { filesHere } from '../../system/program.ts'

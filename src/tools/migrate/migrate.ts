@@ -1,5 +1,4 @@
 /** `tandem migrate`: checks both nodes of a Heartbeat pair, shows the plan, and carries it out. */
-
 import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'

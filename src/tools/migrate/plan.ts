@@ -1,5 +1,4 @@
 /** Decides from the reports of both nodes whether Heartbeat can be replaced without an outage, and in which order. Does no I/O. */
-
 import { sayDuration } from '../../common/duration.ts'
 import { listed } from '../../common/words.ts'
 import { advice } from './advice.ts'

@@ -1,5 +1,4 @@
 /** The configuration files that `tandem setup` writes. Does no I/O. */
-
 import { agentFacts } from '../../agents/builtins.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { usualKeyFile } from '../../config/fencePrograms.ts'

@@ -1,5 +1,4 @@
 /** What a machine is and has before it becomes a node, and why it cannot become one. Nothing here changes the machine. */
-
 import { parse } from 'ini'
 import { usualFolders } from '../../common/folders.ts'
 import { type Interface, readInterfaces } from '../../common/hostNetwork.ts'

@@ -1,5 +1,4 @@
 /** `tandem setup NODE`: makes a pair of this host and another machine. */
-
 import { statusCommand } from '../../cli/status/statusCommand.ts'
 import { exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'

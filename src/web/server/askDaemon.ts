@@ -1,5 +1,4 @@
 /** Sends one request to the monitoring socket of tandemd. Nothing that a web client has sent is ever part of a request. */
-
 import { connect } from 'node:net'
 import { hostname } from 'node:os'
 import { exactSeconds } from '../../common/duration.ts'

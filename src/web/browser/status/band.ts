@@ -1,5 +1,4 @@
 /** The band at the top of the status view: whether an operator must act, why, and what helps. The first rule that applies decides. */
-
 import { shellWord } from '../../../common/shellWord.ts'
 import { listed } from '../../../common/words.ts'
 import type { Overview } from '../../../protocol/overview.ts'

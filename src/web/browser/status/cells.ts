@@ -1,5 +1,4 @@
 /** What the board says in each cell. Nodes are its columns; groups, resources and checks are its rows. */
-
 import { span } from '../../../common/duration.ts'
 import type { GroupStatus, NodeStatus, Status } from '../../../protocol/status.ts'
 import { successorOf } from '../../../views/answers.ts'
