@@ -25,8 +25,6 @@ import { nextAskMs } from './silence.ts'
 import { type Cluster, initialAssignment, nextSaveMs, noEffects, nothingKnown } from './state.ts'
 import { silentHoldersAtStart } from './suspension.ts'
 
-export type { Cluster } from './state.ts'
-
 /** The state when the manager starts: no other node has been heard yet, and every group may still be running here. */
 export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluster {
   const others = config.nodes.filter(node => node !== config.self)

@@ -1,6 +1,7 @@
 /** The actions that are possible in a cluster, and their names. This file does not load the core, so a page can use it. */
+import type { Model } from '../common/model.ts'
 import { groupWith, networkLabel, partId, partsOf } from './parts.ts'
-import type { Action, Choice, Frame, Model, Part } from './types.ts'
+import type { Action, Choice, Frame, Part } from './types.ts'
 
 /** For each verb: its kind, the text of its button, and its title. In the texts, `%` is the part and `@` is the node of a move. */
 const words: Readonly<Record<Action['verb'], readonly [Choice['kind'], label: string, title: string]>> = {

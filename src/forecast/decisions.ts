@@ -4,7 +4,7 @@ import { becauseOf, fencedText, isolations, ruleOf } from '../common/reasons.ts'
 import type { Move, Note } from '../core/note.ts'
 import { goes, textOf } from '../core/noteText.ts'
 import { obstacles, obstacleText } from '../core/starting.ts'
-import type { Cluster } from '../core/step.ts'
+import type { Cluster } from '../core/state.ts'
 import type { Decision } from './types.ts'
 
 export type Line = Omit<Decision, 'atMs'>

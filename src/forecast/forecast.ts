@@ -2,6 +2,7 @@
  * Forecasts what a cluster does after failures and orders. The real core decides on each simulated node; begin here to read this
  * folder. The same model and actions always give the same forecast.
  */
+import type { Model } from '../common/model.ts'
 import { nextAttempt } from '../core/retries.ts'
 import { answersOf } from './answers.ts'
 import { assumptionsOf } from './assumptions.ts'
@@ -10,7 +11,7 @@ import type { Host } from './hosts/types.ts'
 import { perform } from './perform.ts'
 import { Recording } from './recording.ts'
 import { setUp } from './setUp.ts'
-import type { Forecast, Model, TimedAction } from './types.ts'
+import type { Forecast, TimedAction } from './types.ts'
 import type { ForecastWorld } from './world.ts'
 
 /** A forecast ends this long after its last action at the latest. */

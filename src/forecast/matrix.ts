@@ -1,7 +1,8 @@
 /** The table of failures: every single failure, and every further failure in each degraded state. */
+import type { Model } from '../common/model.ts'
 import { choicesOf } from './choices.ts'
 import { forecast } from './forecast.ts'
-import type { Choice, Forecast, MatrixRow, Model, TimedAction } from './types.ts'
+import type { Choice, Forecast, MatrixRow, TimedAction } from './types.ts'
 
 /** The failures that are possible at the end of a forecast. `stop-fails` is left out, because it has no effect by itself. */
 const failuresAfter = (model: Model, { frames }: Forecast): readonly Choice[] =>

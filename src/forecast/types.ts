@@ -5,8 +5,6 @@
 import type { Reason } from '../common/reasons.ts'
 import type { ClaimState, Health } from '../common/types.ts'
 
-export type { Model } from '../common/model.ts'
-
 /** A failure, a repair, or an order of an operator. */
 export type Action =
   /**

@@ -9,7 +9,7 @@ import { isStoppedByOperator, mayStartByDisk, stoppedText } from '../core/operat
 import { nextAttempt, whyNoAttempt } from '../core/retries.ts'
 import { isFree } from '../core/silence.ts'
 import { obstacles, obstacleText, whyNotTaken } from '../core/starting.ts'
-import type { Cluster } from '../core/step.ts'
+import type { Cluster } from '../core/state.ts'
 import type { GroupStatus, ResourceStatus } from '../protocol/status.ts'
 import { failureLimitsOf, recentFailures } from '../resources/run.ts'
 

@@ -1,7 +1,7 @@
 /** Describes suspensions of fail-over (`tandem disarm`, `tandem maintenance`) in the status and in command output. Pure. */
 import type { NodeId } from '../common/types.ts'
 import type { SuspensionOrder } from '../core/events.ts'
-import type { Cluster } from '../core/step.ts'
+import type { Cluster } from '../core/state.ts'
 import { unconfirmed } from '../core/suspension.ts'
 import { disarmText, maintenanceText } from '../core/suspensionOrders.ts'
 import type { StatusProblem, SuspendedStatus, SuspensionStatus } from '../protocol/status.ts'

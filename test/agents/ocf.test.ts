@@ -13,8 +13,7 @@ import { runCheck } from '../../src/cli/check/check.ts'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { textFiles } from '../../src/system/durableFiles.ts'
 import { fileName } from '../../src/system/logs.ts'
-import type { RunRequest } from '../../src/system/runner.ts'
-import { runner } from '../../src/system/runner.ts'
+import { type RunRequest, runner } from '../../src/system/runner.ts'
 
 const root = mkdtempSync(`${tmpdir()}/tandem-ocf-`)
 afterAll(() => rmSync(root, { recursive: true }))

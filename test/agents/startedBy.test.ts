@@ -11,8 +11,7 @@ import { operationsWith } from '../../src/config/operations.ts'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { keepUnsaved, textFiles } from '../../src/system/durableFiles.ts'
 import { filesHere } from '../../src/system/program.ts'
-import type { RunRequest } from '../../src/system/runner.ts'
-import { runner } from '../../src/system/runner.ts'
+import { type RunRequest, runner } from '../../src/system/runner.ts'
 
 let dir: string
 let script: string

@@ -3,8 +3,8 @@ import type { Assignment, Claim, GroupName, LinkName, Report } from '../../src/c
 import { carrierWaitMs, pingWaitMs, updateConnectivity } from '../../src/core/connectivity.ts'
 import type { ClusterConfig, Effect, Event } from '../../src/core/events.ts'
 import type { Note } from '../../src/core/note.ts'
-import { nothingSaved } from '../../src/core/state.ts'
-import { boot, type Cluster, step } from '../../src/core/step.ts'
+import { type Cluster, nothingSaved } from '../../src/core/state.ts'
+import { boot, step } from '../../src/core/step.ts'
 import { quiet, unmarked } from '../membership/beat-world.ts'
 import { alpha, beta, pair } from './config.ts'
 

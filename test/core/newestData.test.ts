@@ -1,7 +1,7 @@
 /** Cold start of two nodes, one of which ran longer. This node is alpha. web is at home on alpha, db on beta. */
 import { describe, expect, test } from 'vitest'
 import type { Claim, GroupName } from '../../src/common/types.ts'
-import type { Cluster } from '../../src/core/step.ts'
+import type { Cluster } from '../../src/core/state.ts'
 import { groupStatus } from '../../src/views/groupStatus.ts'
 import { alpha, beta, type Core, db, newCore, web } from '../daemon/cores.ts'
 

@@ -3,8 +3,8 @@
 import { describe, expect, test } from 'vitest'
 import type { Claim, GroupName, LinkName, NodeId, Report } from '../../src/common/types.ts'
 import type { Answer, ClusterConfig, Effect, Event, Order } from '../../src/core/events.ts'
-import { nothingSaved } from '../../src/core/state.ts'
-import { boot, type Cluster, step } from '../../src/core/step.ts'
+import { type Cluster, nothingSaved } from '../../src/core/state.ts'
+import { boot, step } from '../../src/core/step.ts'
 import { quiet, unmarked } from '../membership/beat-world.ts'
 import { alpha, beta, pair } from './config.ts'
 

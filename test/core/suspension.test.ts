@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest'
 import type { Claim, Group, GroupName, LinkName, Report, Suspension } from '../../src/common/types.ts'
 import type { ClusterConfig, Effect, Event, Order, OwnSuspension } from '../../src/core/events.ts'
 import { heldLonger, heldUntilMs, takenAtMs } from '../../src/core/heldAddresses.ts'
-import { nothingSaved } from '../../src/core/state.ts'
-import { boot, type Cluster, step } from '../../src/core/step.ts'
+import { type Cluster, nothingSaved } from '../../src/core/state.ts'
+import { boot, step } from '../../src/core/step.ts'
 import {
   isInMaintenance,
   isProtected,

@@ -2,8 +2,8 @@
 
 import type { Claim, ClaimState, Group, GroupName, Job, LinkName, Outcome, Report } from '../../src/common/types.ts'
 import type { ClusterConfig, Effect, Event, Order, Saved } from '../../src/core/events.ts'
-import { initialAssignment, nothingSaved } from '../../src/core/state.ts'
-import { boot, type Cluster, step } from '../../src/core/step.ts'
+import { type Cluster, initialAssignment, nothingSaved } from '../../src/core/state.ts'
+import { boot, step } from '../../src/core/step.ts'
 import { alpha, beta, pair } from '../core/config.ts'
 import { quiet, unmarked } from '../membership/beat-world.ts'
 

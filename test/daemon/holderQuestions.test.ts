@@ -1,7 +1,7 @@
 /** The question before a move, between managers whose reports reach each other at once. */
 import { beforeEach, expect, test } from 'vitest'
 import type { Group, Health, Report } from '../../src/common/types.ts'
-import type { Cluster } from '../../src/core/step.ts'
+import type { Cluster } from '../../src/core/state.ts'
 import { type HolderQuestions, openHolderQuestions } from '../../src/daemon/control/holderQuestions.ts'
 import { type FakeClock, fakeClock } from '../agents/fakes.ts'
 

@@ -1,8 +1,7 @@
 /** What status tells of ping nodes, isolation, and peers that are silent and may live. */
 import { describe, expect, test } from 'vitest'
 import { standingAtStart } from '../../src/core/assess.ts'
-import { type Inquiry, initialAssignment } from '../../src/core/state.ts'
-import type { Cluster } from '../../src/core/step.ts'
+import { type Cluster, type Inquiry, initialAssignment } from '../../src/core/state.ts'
 import { pingStatus, standingProblems } from '../../src/daemon/status/standing.ts'
 import { groupStatus } from '../../src/views/groupStatus.ts'
 import { beta, db, groups, newCore, web } from './cores.ts'

@@ -2,7 +2,7 @@
 
 import type { Job, NodeId } from '../../src/common/types.ts'
 import type { Saved } from '../../src/core/events.ts'
-import type { Cluster } from '../../src/core/step.ts'
+import type { Cluster } from '../../src/core/state.ts'
 import type { BeatState } from '../../src/membership/beatState.ts'
 import type { Datagram } from '../../src/membership/datagram.ts'
 import type { At, Bounds, Setting } from './setting.ts'

@@ -10,10 +10,12 @@ import {
   blockIncoming,
   changeDisk,
   failResource,
+  heal,
   killBeat,
   losePidFiles,
   reload,
   repairPidFiles,
+  setTools,
   unplug,
 } from './hostFaults.ts'
 import type { SimulatedWorld } from './world.ts'
@@ -139,12 +141,11 @@ const actions: Readonly<Record<string, Action>> = {
     return true
   },
   tools(world, [name, how]) {
-    world.serviceNetwork.setTools(name as NodeId, how)
+    setTools(world, name as NodeId, how)
     return true
   },
   heal(world) {
-    world.network.heal()
-    world.serviceNetwork.heal()
+    heal(world)
     return true
   },
   calm(world) {

@@ -2,7 +2,7 @@
 
 import type { Group, GroupName, NodeId } from '../../src/common/types.ts'
 import { whyRefused } from '../../src/core/newFiles.ts'
-import { afterBoot, setCondition } from '../../src/forecast/hosts/disk.ts'
+import { afterBoot } from '../../src/forecast/hosts/disk.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { end, instancesOf, isHeld, isLive } from '../../src/forecast/hosts/machine.ts'
 import { between, chance } from '../../src/forecast/hosts/random.ts'
@@ -87,7 +87,7 @@ function hasPromises({ disk: { saved }, world }: Host): boolean {
   return Boolean(saved?.exempt?.length) || Math.max(disarmedEndMs, maintainedEndMs, boundEndMs) > world.nowMs
 }
 
-interface Networks extends Pick<World, 'network'> {
+interface Networks extends Pick<World, 'network' | 'hosts'> {
   readonly serviceNetwork: ServiceNetwork
 }
 
@@ -124,4 +124,25 @@ export function reload(host: SimulatedHost): string | undefined {
   machine.allowedMs = Number.NEGATIVE_INFINITY
   host.startManager()
   return undefined
+}
+
+export function setTools({ serviceNetwork }: Networks, node: NodeId, how: string | undefined): void {
+  if (how === 'missing' || how === 'slow' || how === 'hang') serviceNetwork.faultyTools.set(node, how)
+  else serviceNetwork.faultyTools.delete(node)
+}
+
+/** Ends all faults of the networks. */
+export function heal({ network, serviceNetwork, hosts }: Networks): void {
+  for (const faults of [network.cuts, serviceNetwork.cuts, serviceNetwork.faultyTools, serviceNetwork.foreign])
+    faults.clear()
+  for (const host of hosts) serviceNetwork.setCarrier(host, true)
+}
+
+/** Makes the disk healthy, full or hanging. A disk that recovers completes its pending write, but the manager is not told. */
+export function setCondition({ disk, world }: Host, condition: 'ok' | 'full' | 'hangs'): void {
+  if (condition === 'ok') disk.lateWrite?.()
+  disk.lateWrite = undefined
+  disk.writable = condition === 'ok'
+  disk.hangs = condition === 'hangs'
+  disk.unwritableSinceMs = world.nowMs
 }

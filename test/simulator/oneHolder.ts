@@ -8,7 +8,7 @@
 
 import { leaseSeconds } from '../../src/common/lease.ts'
 import type { GroupName, Job, Resource } from '../../src/common/types.ts'
-import type { Cluster } from '../../src/core/step.ts'
+import type { Cluster } from '../../src/core/state.ts'
 import { voteAgeMs } from '../../src/core/votes.ts'
 import { type Instance, instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import type { Host } from '../../src/forecast/hosts/types.ts'

@@ -7,15 +7,14 @@
 import type { Group, NodeId } from '../../src/common/types.ts'
 import { longestPauseMs } from '../../src/core/retries.ts'
 import { obstacles } from '../../src/core/starting.ts'
-import type { Cluster } from '../../src/core/step.ts'
-import { setCondition } from '../../src/forecast/hosts/disk.ts'
+import type { Cluster } from '../../src/core/state.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import { normalConditions } from '../../src/forecast/hosts/network.ts'
 import { filesFor } from '../../src/forecast/hosts/setting.ts'
 import type { Run } from '../../src/resources/run.ts'
 import { act } from './faults.ts'
-import { repairPidFiles } from './hostFaults.ts'
+import { heal, repairPidFiles, setCondition } from './hostFaults.ts'
 import { isUnderWay, obliged, suspendedUntilMs } from './outages.ts'
 import type { SimulatedWorld } from './world.ts'
 
@@ -23,8 +22,7 @@ import type { SimulatedWorld } from './world.ts'
 function endAllFaults(world: SimulatedWorld): void {
   world.onNote = undefined
   world.network.conditions = normalConditions
-  world.network.heal()
-  world.serviceNetwork.heal()
+  heal(world)
   world.powerSwitches.repair()
   for (const host of world.machines) if (host.label !== host.node) host.powerOff()
   for (const host of world.hosts) {

@@ -10,7 +10,7 @@ import { fnv1a } from '../../common/digest.ts'
 import { exactSeconds } from '../../common/duration.ts'
 import type { Group, NodeId, Report } from '../../common/types.ts'
 import { holders } from '../../core/claims.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import { holderSearchMs as limitMs } from '../../protocol/requests.ts'
 import { type Clock, pause } from '../../system/clock.ts'
 

@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '../../common/types.ts'
 import { askAfterMs } from '../../core/fencing.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import type { Membership } from '../../membership/membership.ts'
 import { type Clock, pause } from '../../system/clock.ts'
 import type { PowerAnswer, PowerSwitch, ProvenFile } from './powerSwitch.ts'

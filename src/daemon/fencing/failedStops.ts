@@ -5,7 +5,7 @@
 import type { GroupName, NodeId } from '../../common/types.ts'
 import { blockedOn, failedStopWords, nodeToFence } from '../../core/failedStops.ts'
 import type { Note } from '../../core/note.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import type { Clock } from '../../system/clock.ts'
 import type { Fencer } from './fencer.ts'
 

@@ -3,7 +3,7 @@
  */
 import type { NodeId } from '../../common/types.ts'
 import type { Note } from '../../core/note.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import type { FenceRequest } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
 import { isServing } from '../../views/verdicts.ts'

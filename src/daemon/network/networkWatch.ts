@@ -4,7 +4,7 @@ import { addressesOn, type Interface, isMine } from '../../common/hostNetwork.ts
 import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import { type Clock, monotonicClock } from '../../system/clock.ts'
 import { textFiles } from '../../system/durableFiles.ts'
 import { realProbe, type StartProbe } from '../../system/probe.ts'

@@ -6,7 +6,7 @@
  */
 import type { Settings } from '../../config/settings.ts'
 import type { Level } from '../../core/noteText.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import { type Change, changeProblem, type Digests, readChange, sameDigests } from '../../files/change.ts'
 import { notePresentVersions } from '../../files/pastVersions.ts'
 import {

@@ -3,7 +3,7 @@ import type { ClusterView } from '../../agents/base/clusterView.ts'
 import type { CopiesInCluster } from '../../agents/base/copies.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Event } from '../../core/events.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 
 export const clusterView = (state: () => Cluster): ClusterView => ({
   ownEpoch(group) {

@@ -1,6 +1,7 @@
 /** The event loop of a node: one queue, one state, one timer. */
 import type { Effect, Event } from '../../core/events.ts'
-import { type Cluster, nextStepMs, step } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
+import { nextStepMs, step } from '../../core/step.ts'
 import { nowMs } from '../../system/clock.ts'
 
 interface LoopClock {

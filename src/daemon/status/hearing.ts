@@ -7,7 +7,7 @@
  */
 import type { NodeId, Timing } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import type { Hearing } from '../../membership/beatStats.ts'
 import { hasOtherVersion } from '../../membership/membership.ts'
 import type { CutStatus, HearingStatus, HearState } from '../../protocol/status.ts'

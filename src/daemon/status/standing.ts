@@ -2,7 +2,7 @@
 import { isolatedText } from '../../common/reasons.ts'
 import { lacksCarrier, pingsReachedBy } from '../../core/connectivity.ts'
 import { mustAsk, silenceText } from '../../core/silence.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import { hasOtherVersion } from '../../membership/membership.ts'
 import type { PingStatus, StatusProblem } from '../../protocol/status.ts'
 

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import type { NodeId } from '../../common/types.ts'
 import { sayAlert } from '../../config/alerts.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import type { Daemon, Feature } from '../../daemon/feature.ts'
 import type { Outcome } from '../../protocol/requests.ts'
 import type { StatusProblem } from '../../protocol/status.ts'

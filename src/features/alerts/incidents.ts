@@ -3,7 +3,7 @@
  * even if it comes and goes several times. All nodes do this, with the same result, and one of them sends the message. Pure.
  */
 import type { NodeId } from '../../common/types.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
 import type { Status } from '../../protocol/status.ts'
 import { begunText, type Condition, conditionOf, conditionsOf, endedText, keyOf, type Message } from './message.ts'

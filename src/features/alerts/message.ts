@@ -5,7 +5,7 @@
 import { longSpan } from '../../common/duration.ts'
 import { isFailure } from '../../common/reasons.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
 import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../protocol/status.ts'
 import { isDown, isServing } from '../../views/verdicts.ts'

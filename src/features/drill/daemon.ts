@@ -5,7 +5,7 @@
 import { exit } from '../../common/exitCodes.ts'
 import type { Report } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import type { Daemon, Feature, NodeTools } from '../../daemon/feature.ts'
 import { openProofs, type Tell } from '../../daemon/fencing/proofs.ts'
 import { flagsOf } from '../../daemon/status/outlook.ts'

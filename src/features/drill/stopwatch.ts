@@ -1,7 +1,7 @@
 /** Notes when each phase of a drill ends for one group, from the state of this node and the reports of the others. Pure. */
 import type { Group, NodeId } from '../../common/types.ts'
 import { claimOf } from '../../core/claims.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import type { DrilledGroup, DrillKind, DrillPhase } from '../../protocol/drill.ts'
 import { type ClientProbe, longestGapMs } from './clientProbe.ts'
 

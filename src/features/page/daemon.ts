@@ -3,7 +3,7 @@
  * up to date at once without asking often.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import type { Daemon, Feature } from '../../daemon/feature.ts'
 import { withHiddenPasswords } from '../../daemon/status/hiddenPasswords.ts'
 import type { HistoryFeature } from '../history/daemon.ts'

@@ -28,15 +28,6 @@ export function save(host: Host, manager: Manager, saved: Saved): void {
   })
 }
 
-/** Makes the disk healthy, full or hanging. A disk that recovers completes its pending write, but the manager is not told. */
-export function setCondition({ disk, world }: Host, condition: 'ok' | 'full' | 'hangs'): void {
-  if (condition === 'ok') disk.lateWrite?.()
-  disk.lateWrite = undefined
-  disk.writable = condition === 'ok'
-  disk.hangs = condition === 'hangs'
-  disk.unwritableSinceMs = world.nowMs
-}
-
 /** What a node reads from its disk after a reboot. The real manager discards saved failures and moves of groups then. */
 export const afterBoot = ({ saved, gen }: DiskContents): DiskContents => ({
   saved: saved && { ...saved, failures: new Map(), moves: new Map() },

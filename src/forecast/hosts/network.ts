@@ -29,7 +29,7 @@ export class Network<Datagram> {
   conditions: NetworkConditions = normalConditions
   readonly counts = { lost: 0, duplicated: 0, replayed: 0, slowed: 0, cut: 0 }
   /** The directions that are cut, as `from>to/link`. */
-  private readonly cuts = new Set<string>()
+  readonly cuts = new Set<string>()
   private readonly recorded: { readonly to: string; readonly datagram: Datagram }[] = []
   private readonly random: Random
   readonly links: readonly string[]
@@ -107,9 +107,5 @@ export class Network<Datagram> {
       if (on) this.cuts.add(key)
       else this.cuts.delete(key)
     }
-  }
-
-  heal(): void {
-    this.cuts.clear()
   }
 }

@@ -15,11 +15,11 @@ export class ServiceNetwork {
   /** All ping nodes. If ha.cf lists none, this still contains `gateway`, because a later edit can add that to ha.cf. */
   readonly pingNodes: readonly string[]
   /** Pairs of nodes, or of a node and a ping node, that cannot reach each other. */
-  private readonly cuts = new Set<string>()
+  readonly cuts = new Set<string>()
   /** Nodes without carrier on their service interface. */
   private readonly withoutCarrier = new Set<NodeId>()
   /** Nodes on which the programs that check a silent peer, such as arping, are `missing`, are `slow` to start, or `hang`. */
-  private readonly faultyTools = new Map<NodeId, string>()
+  readonly faultyTools = new Map<NodeId, string>()
   /** Groups whose address a host outside the cluster uses too. A manager mistakes the ARP answers of that host for its peer's. */
   readonly foreign = new Set<GroupName>()
   /** Checks of silent peers that have no result yet, as `asker target`. */
@@ -41,18 +41,6 @@ export class ServiceNetwork {
 
   isCut(a: string, b: string): boolean {
     return this.cuts.size > 0 && this.cuts.has(pair(a, b))
-  }
-
-  setTools(node: NodeId, how: string | undefined): void {
-    if (how === 'missing' || how === 'slow' || how === 'hang') this.faultyTools.set(node, how)
-    else this.faultyTools.delete(node)
-  }
-
-  heal(): void {
-    this.cuts.clear()
-    this.faultyTools.clear()
-    this.foreign.clear()
-    for (const host of this.world.hosts) this.setCarrier(host, true)
   }
 
   isUnplugged(node: NodeId): boolean {

@@ -6,7 +6,7 @@
  */
 import type { Group, GroupName, Job, LinkName, NodeId } from '../../common/types.ts'
 import type { Answer, AskOutcome, Effect, Event, Saved } from '../../core/events.ts'
-import type { Cluster } from '../../core/step.ts'
+import type { Cluster } from '../../core/state.ts'
 import type { BeatEvent, BeatState } from '../../membership/beatState.ts'
 import type { Codebook } from '../../membership/codebook.ts'
 import type { Datagram } from '../../membership/datagram.ts'

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { keys, readMysqlSettings } from '../../../src/agents/mysql/settings.ts'
-import type { KeyValue } from '../../../src/config/operations.ts'
-import { operationsWith } from '../../../src/config/operations.ts'
+import { type KeyValue, operationsWith } from '../../../src/config/operations.ts'
 
 const read = (values: Readonly<Record<string, KeyValue>>, args = ['main'], node = 'alpha') =>
   readMysqlSettings(args, `mysqlrole::${args.join('::')}`, node, operationsWith(new Map(Object.entries(values)), keys))

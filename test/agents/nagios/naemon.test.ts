@@ -12,8 +12,7 @@ import { lackingPrograms, neededPrograms } from '../../../src/agents/nagios/prog
 import { findWarnings } from '../../../src/agents/nagios/warnings.ts'
 import { monotonicClock } from '../../../src/system/clock.ts'
 import type { Ran } from '../../../src/system/ran.ts'
-import type { RunRequest } from '../../../src/system/runner.ts'
-import { runner } from '../../../src/system/runner.ts'
+import { type RunRequest, runner } from '../../../src/system/runner.ts'
 
 const root = realpathSync(mkdtempSync(`${tmpdir()}/tandem-naemon-`))
 afterAll(() => rmSync(root, { recursive: true }))

@@ -4,8 +4,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { withHost } from '../../../src/cli/check/live.ts'
 import { monotonicClock } from '../../../src/system/clock.ts'
-import type { RunRequest } from '../../../src/system/runner.ts'
-import { runner } from '../../../src/system/runner.ts'
+import { type RunRequest, runner } from '../../../src/system/runner.ts'
 
 test('a check of the manager does not read what a command asks at the same time', async () => {
   const runDir = mkdtempSync(join(tmpdir(), 'tandem-at-once-'))

@@ -1,6 +1,7 @@
 /** The table of every single failure, from the beginning or after the present steps. Each row is a link that plays its case. */
 import { useMemo, useState } from 'preact/hooks'
-import type { MatrixRow, Model } from '../../../forecast/types.ts'
+import type { Model } from '../../../common/model.ts'
+import type { MatrixRow } from '../../../forecast/types.ts'
 import { Mark } from '../shared/Mark.tsx'
 import { isAffected, needsRepair, worstFirst } from './Answers.tsx'
 import { percent } from './moment.ts'

@@ -1,5 +1,6 @@
 /** The forecast as bars over time: the actions, what each node runs, and what the clients get. */
-import type { Forecast, Frame, Model } from '../../../forecast/types.ts'
+import type { Model } from '../../../common/model.ts'
+import type { Forecast, Frame } from '../../../forecast/types.ts'
 import { columnsOf, percent } from './moment.ts'
 import { type Span, type Stretch, seconds, stretchesOf, ticksOf } from './time.ts'
 

@@ -1,7 +1,8 @@
 /** The parts of the view that change with time: the scene, the time line and the decisions. */
 import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { Choice, Model, Part } from '../../../forecast/types.ts'
+import type { Model } from '../../../common/model.ts'
+import type { Choice, Part } from '../../../forecast/types.ts'
 import { Decisions } from './Decisions.tsx'
 import { Menu, type Opened } from './Menu.tsx'
 import type { Plan } from './plan.ts'

@@ -1,6 +1,7 @@
 /** The keys of the player, and the lanes with a slider over them. What is still to come is dashed; playing fills it in. */
 import { useMemo } from 'preact/hooks'
-import type { Forecast, Model } from '../../../forecast/types.ts'
+import type { Model } from '../../../common/model.ts'
+import type { Forecast } from '../../../forecast/types.ts'
 import { Lanes, shortName } from './Lanes.tsx'
 import { type Span, seconds } from './time.ts'
 import type { Player } from './usePlayer.ts'

@@ -1,5 +1,6 @@
 /** What all parts of the scene need to draw one moment of a forecast. */
-import type { Forecast, Frame, Model, Part } from '../../../forecast/types.ts'
+import type { Model } from '../../../common/model.ts'
+import type { Forecast, Frame, Part } from '../../../forecast/types.ts'
 
 export interface Moment {
   readonly model: Model

@@ -1,9 +1,10 @@
 /** Turns the steps of an address into a forecast. This file loads the core, so only the worker imports more than its types. */
+import type { Model } from '../../../common/model.ts'
 import { choicesOf } from '../../../forecast/choices.ts'
 import { forecast } from '../../../forecast/forecast.ts'
 import { settledMs } from '../../../forecast/matrix.ts'
 import { partsOf } from '../../../forecast/parts.ts'
-import type { Choice, Forecast, Model, Part, TimedAction } from '../../../forecast/types.ts'
+import type { Choice, Forecast, Part, TimedAction } from '../../../forecast/types.ts'
 import type { Step } from './route.ts'
 
 export interface Plan {

@@ -1,6 +1,7 @@
 /** Runs the core and the simulator outside the thread that draws the page. */
+import type { Model } from '../../../common/model.ts'
 import { rowsAfter } from '../../../forecast/matrix.ts'
-import type { MatrixRow, Model } from '../../../forecast/types.ts'
+import type { MatrixRow } from '../../../forecast/types.ts'
 import { actionsOf, type Plan, planOf } from './plan.ts'
 import type { Step } from './route.ts'
 
