@@ -70,7 +70,8 @@ describe('groups', () => {
     ['web@1.service', ['web@1.service']],
     ['1st', ['1st']],
   ])('%s is not an address', (word, [agent, ...args]) => {
-    expect(groupsOf(`alpha ${word}\n`)[0]?.resources[0]).toEqual({ name: word, agent, args, address: false })
+    const { facts: _, ...resource } = groupsOf(`alpha ${word}\n`)[0]!.resources[0]!
+    expect(resource).toEqual({ name: word, agent, args, address: false })
   })
 })
 

@@ -1,4 +1,5 @@
 /** Short ways to read settings in tests: texts in, what readSettings says out. */
+import { agentFacts } from '../../src/agents/builtins.ts'
 import type { ConfigFiles, HostFacts, SourceFile } from '../../src/config/inputs.ts'
 import { type Reading, readSettings } from '../../src/config/readSettings.ts'
 import type { Settings } from '../../src/config/settings.ts'
@@ -33,7 +34,7 @@ export function filesOf(
   }
 }
 
-export const anyHost: HostFacts = { nodeName: 'alpha', hasScript: () => undefined, factsOf: undefined }
+export const anyHost: HostFacts = { nodeName: 'alpha', hasScript: () => undefined, factsOf: agentFacts.factsOf }
 
 export function read(
   texts: Texts,

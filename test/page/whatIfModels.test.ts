@@ -1,7 +1,9 @@
 /** The view "What if?" with the clusters of etc-examples/, and with clusters that are hard to draw. */
+
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { agentFacts } from '../../src/agents/builtins.ts'
 import type { Model } from '../../src/common/model.ts'
 import { forecast } from '../../src/forecast/forecast.ts'
 import { modelFromText } from '../../src/forecast/modelFromText.ts'
@@ -15,7 +17,7 @@ const examples = readdirSync('etc-examples', { recursive: true, encoding: 'utf8'
   .map(folder => {
     const read = (name: string): string => readFileSync(join(folder, name), 'utf8')
     // Without agents.ini: only the agents on a host know which keys it may have.
-    const model = modelFromText({ haCf: read('ha.cf'), haResources: read('haresources') })
+    const model = modelFromText({ haCf: read('ha.cf'), haResources: read('haresources') }, {}, agentFacts.factsOf)
     return [folder.replaceAll('/', '-'), model] as const
   })
 
@@ -40,7 +42,7 @@ const hard = Object.entries({
     haCf: `node alpha gamma\nwitness beta\n${times}\nbcast eth0 eth1`,
     haResources: 'alpha name=web 10.0.0.100/24/eth0 nginx',
   },
-}).map(([name, files]) => [name, modelFromText(files)] as const)
+}).map(([name, files]) => [name, modelFromText(files, {}, agentFacts.factsOf)] as const)
 
 describe.skipIf(!hasChromium)('the view shows what the simulator says', () => {
   const open = useChromium()
