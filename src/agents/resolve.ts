@@ -1,10 +1,11 @@
 /** Finds the agent for a resource in haresources: a built-in agent, a script, an OCF agent or a systemd unit. */
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId, Resource } from '../common/types.ts'
+import type { ScriptFault } from '../config/inputs.ts'
 import { isUnfenced, type Settings } from '../config/settings.ts'
 import { installOcf, installService, knowsService } from '../system/installAdvice.ts'
 import { beginningOf, isExecutable } from '../system/program.ts'
-import { type ProgramFault, programFault, sayFault } from '../system/programFault.ts'
+import { programFault, sayFault } from '../system/programFault.ts'
 import type { BindContext, Bound } from './base/agent.ts'
 import type { Host } from './base/host.ts'
 import { isProblem, type ResourceProblem } from './base/results.ts'
@@ -29,17 +30,17 @@ export function resolve(resource: Resource, context: BindContext, files: Files):
   return { problem: notFound(agent, translate(agent, resource.args) !== undefined, context, files) }
 }
 
-const faultOfScript = (found: Bound | ResourceProblem): ProgramFault | undefined =>
+const faultOfScript = (found: Bound | ResourceProblem): ScriptFault | undefined =>
   !isProblem(found) && found.from?.startsWith('/') ? programFault(found.from) : undefined
 
-const deadLink = (paths: readonly string[]): ProgramFault | undefined =>
+const deadLink = (paths: readonly string[]): ScriptFault | undefined =>
   paths
     .filter(path => !isExecutable(path))
     .map(programFault)
     .find(fault => fault !== undefined)
 
 /** What is wrong with the script of a resource. That includes a dead link in resource.d for which another agent steps in. */
-export function scriptFault(resource: Resource, context: BindContext, files: Files): ProgramFault | undefined {
+export function scriptFault(resource: Resource, context: BindContext, files: Files): ScriptFault | undefined {
   const { agent, args } = resource
   const ours = builtin(agent)
   if ((ours && !ours.meta.yieldsToScript) || agent === 'systemd') return undefined
@@ -50,7 +51,7 @@ export function scriptFault(resource: Resource, context: BindContext, files: Fil
   return isProblem(written) ? undefined : programFault(ocfPath(written))
 }
 
-function skippedLink(agent: string, { kind, from }: Bound, context: BindContext): ProgramFault | undefined {
+function skippedLink(agent: string, { kind, from }: Bound, context: BindContext): ScriptFault | undefined {
   const link = kind === 'resource.d' ? undefined : deadLink(scriptPlaces(agent, context))
   return link && { ...link, text: `${link.text}, so ${from ?? 'the built-in agent'} is used`, isFatal: false }
 }

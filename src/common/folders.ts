@@ -2,3 +2,5 @@
 
 /** The default folders of the manager and the command. */
 export const usualFolders = { configDir: '/etc/ha.d', stateDir: '/var/lib/tandem', runDir: '/run/tandem' } as const
+
+export type Folders = Readonly<Record<keyof typeof usualFolders, string>>

@@ -78,7 +78,7 @@ export interface Parameter {
 export interface ScriptFault {
   readonly text: string
   readonly fix: string
-  /** No line of the script can run. */
+  /** True if no line of the script can run. Otherwise a shell runs it, and may fail at any line. */
   readonly isFatal: boolean
 }
 

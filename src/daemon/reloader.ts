@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConfigProblem } from '../config/problem.ts'
 import type { Settings } from '../config/settings.ts'
 import { changedFilesProblem, oldFilesProblem, problemLine, type ReadFiles } from '../files/configuration.ts'
+import type { Outcome } from '../protocol/requests.ts'
 import type { Present } from './present.ts'
 import { untilLeasesAreWhole, untilSettled, whyNotNow, whyTooLarge } from './reload/reload.ts'
 import type { Startup } from './startup.ts'
@@ -20,9 +21,7 @@ export interface Reloader {
   applyChanged(): Promise<void>
 }
 
-interface Reloaded {
-  readonly code: number
-  readonly text: string
+interface Reloaded extends Outcome {
   readonly problems: readonly ConfigProblem[]
 }
 

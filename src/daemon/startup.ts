@@ -1,5 +1,6 @@
 /** What tandemd does before its node starts: it chooses the settings, and opens the state file and the log. */
 import { mkdirSync } from 'node:fs'
+import type { Folders } from '../common/folders.ts'
 import type { ConfigFiles } from '../config/inputs.ts'
 import { renderProblems } from '../config/render.ts'
 import type { Settings } from '../config/settings.ts'
@@ -22,10 +23,7 @@ import { readInChild } from './reload/reader.ts'
 import { savedOf } from './state/savedState.ts'
 import { openStateFile } from './state/stateFile.ts'
 
-export interface Dirs {
-  readonly configDir: string
-  readonly stateDir: string
-  readonly runDir: string
+export interface Dirs extends Folders {
   /** The folder with the socket of the heartbeat process. */
   readonly heartbeatDir: string
 }

@@ -7,19 +7,13 @@ import { basename, resolve } from 'node:path'
 import { shellWord } from '../common/shellWord.ts'
 import { printable } from '../common/untrustedText.ts'
 import { oddCharacterIn } from '../config/characters.ts'
+import type { ScriptFault } from '../config/inputs.ts'
 import { beginningBytesOf, findProgram, isExecutable } from './program.ts'
 
-export interface ProgramFault {
-  readonly text: string
-  readonly fix: string
-  /** True if no line of the script can run. Otherwise a shell runs it, and may fail at any line. */
-  readonly isFatal: boolean
-}
-
-export const sayFault = ({ text, fix }: ProgramFault): string => `${text}; ${fix}`
+export const sayFault = ({ text, fix }: ScriptFault): string => `${text}; ${fix}`
 
 /** Undefined if the program has no fault, or does not exist. */
-export function programFault(path: string): ProgramFault | undefined {
+export function programFault(path: string): ScriptFault | undefined {
   if (!isExecutable(path)) return linkFault(path)
   const bytes = beginningBytesOf(path)
   if (/^(fffe|feff|23002100|00230021)/.test(bytes.toString('hex', 0, 4)))
@@ -68,7 +62,7 @@ function firstLineOf(text: string): Record<'interpreter' | 'name' | 'options', s
   return { interpreter, name: isLookedUp ? options : interpreter, options }
 }
 
-function interpreterFault(path: string, interpreter: string, name: string): ProgramFault | undefined {
+function interpreterFault(path: string, interpreter: string, name: string): ScriptFault | undefined {
   if (interpreter === '') return undefined
   const isThere = isExecutable(resolve('/', interpreter)) // scripts run in the root folder
   if (isThere && (name === interpreter || findProgram(name) !== undefined)) return undefined
@@ -88,7 +82,7 @@ function interpreterFault(path: string, interpreter: string, name: string): Prog
   }
 }
 
-function linkFault(path: string): ProgramFault | undefined {
+function linkFault(path: string): ScriptFault | undefined {
   try {
     if (!lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() || existsSync(path)) return undefined
     statSync(path, { throwIfNoEntry: false })

@@ -6,6 +6,7 @@ import type { Installer } from '../../common/packages.ts'
 import type { Group, GroupName, NodeId, Outcome, Resource, ResourceFacts } from '../../common/types.ts'
 import type { AgentKey, Operations } from '../../config/operations.ts'
 import type { ProblemText } from '../../config/problem.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
 import type { ServiceAddress } from './addresses.ts'
 import type { Copies } from './copies.ts'
 import type { Host } from './host.ts'
@@ -105,7 +106,7 @@ export interface Bound {
   /** `probe`: the caller does not know whether the resource should run, as after maintenance. */
   monitor(host: Host, purpose?: 'probe'): Promise<Seen>
   /** Problems that `monitor` found, but that do not count as a failure of the resource; `tandem status` shows them. */
-  troubles?(): readonly ResourceTrouble[]
+  troubles?(): readonly StatusProblem[]
   /** Checks without changing anything whether the stopped resource could start on this node. Left out if that cannot be checked. */
   ready?(host: Host): Promise<readonly Hindrance[]>
   /** Finds mistakes in the configuration of a running or stopped resource, for `tandem check --live`. */
@@ -116,13 +117,6 @@ export interface Bound {
   follow?(host: Host, failing: () => void): () => void
   /** Regular checks and repairs that run on every node, even where the group does not run. Used for databases. */
   readonly tending?: Tending
-}
-
-export interface ResourceTrouble {
-  readonly level: 'error' | 'warning'
-  readonly code: string
-  readonly text: string
-  readonly fix?: string
 }
 
 export type LastStop =

@@ -1,5 +1,5 @@
 /** What `tandem status` shows about DRBD: the state of each resource, its problems, and commands to fix them. Does no I/O. */
-import type { DrbdReport, ResyncProgress } from '../../protocol/status.ts'
+import type { DrbdReport, ResyncProgress, StatusProblem } from '../../protocol/status.ts'
 import { isSameHost } from './config.ts'
 import { keepsQuorum, votersOf } from './quorum.ts'
 import {
@@ -41,11 +41,8 @@ export function reportOf(resource: string, state: DrbdState, procDrbd: string | 
   }
 }
 
-export interface DrbdProblem {
-  readonly level: 'error' | 'warning'
+export interface DrbdProblem extends StatusProblem {
   readonly code: 'SPLIT-BRAIN' | 'DRBD'
-  readonly text: string
-  readonly fix?: string
 }
 
 /** Returns the worst problem of a DRBD resource, if any. Its other problems usually follow from that one. */

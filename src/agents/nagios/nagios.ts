@@ -5,8 +5,9 @@
 import { basename } from 'node:path'
 import type { Outcome } from '../../common/types.ts'
 import { usualOperations } from '../../config/operations.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
 import { explain, type Ran } from '../../system/ran.ts'
-import { type Agent, type BindContext, type Bound, type ResourceTrouble, timeoutsFor } from '../base/agent.ts'
+import { type Agent, type BindContext, type Bound, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { runPerl } from '../base/perl.ts'
 import { done, failed, type Hindrance, isProblem, might } from '../base/results.ts'
@@ -99,7 +100,7 @@ function bound(args: Arguments, context: BindContext): Bound {
     const isNaemon = /^naemon|\/naemon\.cfg$/.test(`${baseOf(args, host)} ${config.path}`)
     return findWarnings(host, context, config, { isNaemon, objects })
   }
-  let troubles: readonly ResourceTrouble[] = []
+  let troubles: readonly StatusProblem[] = []
   return {
     ...systemd(`${args.name}.service`, context),
     timeouts,

@@ -2,6 +2,7 @@
  * What an OCF agent needs from Pacemaker, and what does not work without it. Tandem runs a resource on one node, never promotes it,
  * and has none of Pacemaker's programs. No agent is run to find this out: some call a cloud even to describe themselves.
  */
+import type { ProblemText } from '../../config/problem.ts'
 import { agentText, canPromote, hasSingleMode, pacemakerPrograms } from './text.ts'
 
 /** An OCF agent with the parameters of one resource. */
@@ -11,14 +12,7 @@ interface Used {
   readonly parameters: Readonly<Record<string, string>>
 }
 
-export interface Need {
-  readonly text: string
-  /** What will not work. */
-  readonly why: string
-  readonly fix: string
-}
-
-export const sentenceOf = ({ text, why, fix }: Need): string => `${text}, so ${why}; ${fix}`
+export const sentenceOf = ({ text, why, fix }: ProblemText): string => `${text}, so ${why}; ${fix}`
 
 /** What is known about an agent of ClusterLabs or LINBIT beyond what its text tells. */
 interface Known {
@@ -83,7 +77,7 @@ const known: Readonly<Record<string, Known>> = {
 const knownOf = ({ provider, type }: Used): Known => known[`${provider}:${type}`] ?? {}
 
 /** What the agent in this file lacks under Tandem with these parameters. At most one need: promotion includes the programs. */
-export function needsOf(agent: Used, file: string): readonly Need[] {
+export function needsOf(agent: Used, file: string): readonly ProblemText[] {
   const { mode: modeOf = () => '', refuses, why, fix } = knownOf(agent)
   const mode = modeOf(agent.parameters)
   if (mode === undefined) return []

@@ -1,8 +1,9 @@
 /** Systemd units as resources. A unit runs if it and its parts run, and is stopped if none of them has a process: see family.ts. */
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
 import { pause } from '../../system/clock.ts'
-import { type BindContext, type Bound, type ResourceTrouble, timeoutsFor } from '../base/agent.ts'
+import { type BindContext, type Bound, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { cannot, done, failed, might, type Seen } from '../base/results.ts'
 import { watchDeaths } from './deaths.ts'
@@ -122,7 +123,7 @@ export function systemd(unit: string, context: BindContext): Bound {
 }
 
 /** A timer or socket still works if its service has failed, and a move would rarely help. So this is only a warning. */
-function failedJobs(resource: string, family: Family): readonly ResourceTrouble[] {
+function failedJobs(resource: string, family: Family): readonly StatusProblem[] {
   if (broken(family).length > 0) return []
   const triggered = family.all.flatMap(unit => listed(unit, 'Triggers'))
   return family.all

@@ -22,15 +22,9 @@ import { namesIn, readText } from '../../system/optionalFiles.ts'
 import { filesHere } from '../../system/program.ts'
 import { runner } from '../../system/runner.ts'
 import { failOn, type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
-import { type AgentSource, catalog } from './list.ts'
+import { type AgentOptions, type AgentSource, catalog } from './list.ts'
 import { readMetaData } from './metaData.ts'
 import { readTyped } from './typedResource.ts'
-
-export interface AgentDescribeOptions {
-  readonly configDir: string
-  readonly color: boolean
-  readonly json: boolean
-}
 
 /** The output of `tandem agent describe --json`. */
 export interface Description {
@@ -64,11 +58,7 @@ export interface Description {
  * Runs `tandem agent describe`.
  * @param name an agent, or a resource as written in haresources. Exit code 2 if there is no such agent.
  */
-export async function agentDescribe(
-  name: string,
-  options: AgentDescribeOptions,
-  terminal: Terminal,
-): Promise<ExitCode> {
+export async function agentDescribe(name: string, options: AgentOptions, terminal: Terminal): Promise<ExitCode> {
   const found = await describe(name, options.configDir)
   if ('problem' in found) return failOn(terminal)(exit.usage, found.problem)
   terminal.out(options.json ? jsonText(found) : renderDescription(found, layoutOf(terminal, options.color)))

@@ -12,12 +12,16 @@ import { namesIn } from '../../system/optionalFiles.ts'
 import { filesHere } from '../../system/program.ts'
 import { type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 
-export interface AgentListOptions {
+/** The options that all `tandem agent` commands have. */
+export interface AgentOptions {
   readonly configDir: string
-  /** Only agents with this text in their name; upper and lower case are the same. */
-  readonly filter: string | undefined
   readonly color: boolean
   readonly json: boolean
+}
+
+export interface AgentListOptions extends AgentOptions {
+  /** Only agents with this text in their name; upper and lower case are the same. */
+  readonly filter: string | undefined
 }
 
 /** Runs `tandem agent list`. Exit code 1 if the name of no agent matches the filter. */

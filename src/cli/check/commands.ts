@@ -4,6 +4,7 @@ import { exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { failOn, type Terminal, wantsColor } from '../../system/terminal.ts'
+import type { GlobalFlags } from '../frame/program.ts'
 
 interface CheckFlags {
   readonly configDir: string
@@ -13,11 +14,6 @@ interface CheckFlags {
   readonly facts: readonly string[]
   readonly ssh: boolean
 }
-interface Globals {
-  readonly runDir: string
-  readonly color: boolean
-}
-
 const aboutLive = `
 With --live the command also checks, without changing anything:
   - whether each resource could start on this host now
@@ -57,7 +53,7 @@ export function addCheck(program: Command, terminal: Terminal, finish: (code: nu
       if (live && node !== undefined)
         command.error(`error: --live checks only this host: type "tandem check --live" on ${node}`)
       const { runCheck } = await import('./check.ts')
-      const { runDir, color } = program.opts<Globals>()
+      const { runDir, color } = program.opts<GlobalFlags>()
       const options = { configDir, format, color: wantsColor(terminal, color) }
       const checked = await runCheck({ ...options, ...(node === undefined ? {} : { node }) })
       const { output, exitCode } = live
@@ -81,6 +77,6 @@ export function addCheck(program: Command, terminal: Terminal, finish: (code: nu
           ),
         )
       const { factsHere } = await import('./live.ts')
-      terminal.out(`${JSON.stringify(await factsHere(settings, configDir, program.opts<Globals>().runDir))}\n`)
+      terminal.out(`${JSON.stringify(await factsHere(settings, configDir, program.opts<GlobalFlags>().runDir))}\n`)
     })
 }

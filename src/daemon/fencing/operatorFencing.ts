@@ -4,14 +4,14 @@
 import type { NodeId } from '../../common/types.ts'
 import type { Note } from '../../core/note.ts'
 import type { Cluster } from '../../core/state.ts'
-import type { FenceRequest } from '../../protocol/requests.ts'
+import type { FenceRequest, Outcome } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
 import { isServing } from '../../views/verdicts.ts'
-import { type FenceResult, openProofs, type ProofOptions, type Tell, whyUnhealthy } from './proofs.ts'
+import { openProofs, type ProofOptions, type Tell, whyUnhealthy } from './proofs.ts'
 
 export interface OperatorFencing {
   /** Carries out the request. Returns the exit code and the last line that the command prints. */
-  answer(request: FenceRequest, tell: Tell): Promise<FenceResult>
+  answer(request: FenceRequest, tell: Tell): Promise<Outcome>
   /**
    * While `tandem fence off` or `prove` runs, returns a sentence that says so. It is the reason for refusing `tandem reload`
    * meanwhile.
@@ -33,7 +33,7 @@ export function openOperatorFencing(options: OperatorFencingOptions): OperatorFe
   let underWay: string | undefined
   const { until, switchOff, prove, resume } = openProofs(options)
 
-  async function off(name: NodeId, tell: Tell): Promise<FenceResult> {
+  async function off(name: NodeId, tell: Tell): Promise<Outcome> {
     const { groups } = node().quickStatus()
     const open = new Set(groups.flatMap(({ name: group, on, owner }) => ([...on, owner].includes(name) ? [group] : [])))
     tell(`${name}: switching it off`)
@@ -55,7 +55,7 @@ export function openOperatorFencing(options: OperatorFencingOptions): OperatorFe
       : { code: 5, text: `${name} is off; still down: ${[...open].join(', ')}; to see why, type: tandem status` }
   }
 
-  async function carryOut(name: NodeId, work: () => Promise<FenceResult>): Promise<FenceResult> {
+  async function carryOut(name: NodeId, work: () => Promise<Outcome>): Promise<Outcome> {
     underWay = `an operator has ordered to switch off ${name}; try again when this order has ended`
     try {
       const answer = await work()

@@ -9,17 +9,13 @@ import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Order } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
 import { deadtimeOf } from '../../membership/membership.ts'
+import type { Outcome } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
 import { type Clock, type Clocks, pause } from '../../system/clock.ts'
 import { isServing, isWell } from '../../views/verdicts.ts'
 import type { Result } from '../control/orders.ts'
 import type { Fencer } from './fencer.ts'
 import type { Proof, ProofProgress } from './powerSwitch.ts'
-
-export interface FenceResult {
-  readonly code: number
-  readonly text: string
-}
 
 /** The methods of the running daemon that the fence commands need: to read the cluster state, and to give or try out orders. */
 export interface OrderTarget {
@@ -182,8 +178,8 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     return sentence(...left) || undefined
   }
 
-  async function prove(name: NodeId, tell: Tell): Promise<FenceResult> {
-    const notOff = (why: string): FenceResult => ({ code: 1, text: `${name} was not switched off: ${why}` })
+  async function prove(name: NodeId, tell: Tell): Promise<Outcome> {
+    const notOff = (why: string): Outcome => ({ code: 1, text: `${name} was not switched off: ${why}` })
     if ((await fencer.test(name, tell)).code !== 0) return notOff('its power switch failed the test; repair it first')
     const unhealthy = whyUnhealthy(node().quickStatus())
     if (unhealthy !== undefined) return notOff(unhealthy)
@@ -223,7 +219,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
   const confirm = (name: NodeId) => obey({ verb: 'fence-confirm', node: name, reason: 'tandem fence prove' })
 
   /** Cleans up after a `tandem fence prove` that a restart of tandemd has interrupted. */
-  async function resume(name: NodeId, progress: ProofProgress, tell: Tell): Promise<FenceResult> {
+  async function resume(name: NodeId, progress: ProofProgress, tell: Tell): Promise<Outcome> {
     const { boot, wallMs } = clocks()
     const text = `"tandem fence prove ${name}" was interrupted by a restart`
     const isOld = Math.abs(wallMs - progress.wallMs) > resumeMs

@@ -1,6 +1,6 @@
 /** Starts, stops and checks the resources of this node, each through its agent (the code that handles that kind of resource). */
 import type { AddressReport } from '../../agents/address/keeperState.ts'
-import type { Bound, DataReport, GroupPresence, LastStop, NoAgent, ResourceTrouble } from '../../agents/base/agent.ts'
+import type { Bound, DataReport, GroupPresence, LastStop, NoAgent } from '../../agents/base/agent.ts'
 import { type Copies, joinCopies } from '../../agents/base/copies.ts'
 import type { Host } from '../../agents/base/host.ts'
 import { failed, type Hindrance, might, type Seen } from '../../agents/base/results.ts'
@@ -53,7 +53,7 @@ export interface LocalResources {
   /** Whether this host has too little disk space or memory to take over more groups. */
   shortages(): Promise<readonly Shortage[]>
   /** Problems found by the monitors that are not failures of a resource. */
-  troubles(): readonly ResourceTrouble[]
+  troubles(): readonly StatusProblem[]
   /** For `tandem status`: the resources whose agent (such as a script) is missing or unusable at this moment. */
   missingAgents(): readonly StatusProblem[]
   /** One sentence for each resource that might still run here, but cannot be stopped, because its script is missing or unusable. */

@@ -1,17 +1,9 @@
 /** A node that takes part in a change: this host, or another node over ssh. */
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import type { Folders } from '../../common/folders.ts'
 import { failureOf, notFinished, type Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import {
-  type Answer,
-  type Arguments,
-  type Folders,
-  type Outcome,
-  orderMs,
-  perform,
-  type Snapshot,
-  type Verb,
-} from './nodeSide.ts'
+import { type Answer, type Arguments, type Outcome, orderMs, perform, type Snapshot, type Verb } from './nodeSide.ts'
 
 /** Ends a command. Its message is for the administrator, and can have several lines. */
 export class Failure extends Error {

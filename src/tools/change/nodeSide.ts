@@ -10,6 +10,7 @@ import { runCheck } from '../../cli/check/check.ts'
 import { ask } from '../../cli/frame/client.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
 import { exit } from '../../common/exitCodes.ts'
+import type { Folders } from '../../common/folders.ts'
 import { readInterfaces } from '../../common/hostNetwork.ts'
 import { type Change, type Digests, readChange, removeChange, saveChange } from '../../files/change.ts'
 import { filesCopy, keysHash, readPresent } from '../../files/configuration.ts'
@@ -20,12 +21,6 @@ import type { ControlRequest } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, thisHost } from '../../remote/remote.ts'
 import { whyNotHeard } from './contact.ts'
-
-export interface Folders {
-  readonly configDir: string
-  readonly stateDir: string
-  readonly runDir: string
-}
 
 export interface Snapshot {
   /** The name that this host has in a cluster. */

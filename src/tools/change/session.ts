@@ -1,6 +1,7 @@
 /** The connections of one command to the nodes of the cluster. */
 import { isAbsolute, normalize, relative } from 'node:path'
 import { exit } from '../../common/exitCodes.ts'
+import type { Folders } from '../../common/folders.ts'
 import type { NodeId } from '../../common/types.ts'
 import { findNode } from '../../config/nodes.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -10,7 +11,6 @@ import type { RemoteFlags } from '../../remote/options.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { askHere, askThere, Failure, type Member, wrongHost } from './member.ts'
-import type { Folders } from './nodeSide.ts'
 
 export interface ChangeFlags extends RemoteFlags {
   readonly dryRun: boolean
