@@ -1,7 +1,7 @@
 /** A pair for the tests of probes. Service addresses and the ping node are on eth1; the switch is also the router. eth0 plays a direct cable. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { beforeEach, expect, vi } from 'vitest'
+import { beforeEach, expect } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
@@ -57,7 +57,6 @@ export async function expectTakeover(from: TestNode, to: TestNode): Promise<void
 }
 
 export function useRoutedPair(): void {
-  vi.setConfig({ testTimeout: 180_000 })
   useNodes({ eachTest: 'new hosts' })
   beforeEach(async () => {
     const gateway = await lab.gateway()
