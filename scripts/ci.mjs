@@ -102,10 +102,11 @@ const busy = withNiceness(
   ),
   databases('databases: MariaDB', '3', 'crashes,switchovers,returns,reseeds,hang'),
   project('changes-login'),
-  suite('nodes', 'nodes', '--launchers', '18', '22', '24', 'newest'),
 )
 
-/** They need both cores. A lab that has skipped its power loss is a failure. */
+const launchers = withNiceness(5, suite('nodes', 'nodes', '--launchers', '18', '22', '24', 'newest'))
+
+/** They need most of both cores. A lab that has skipped its power loss is a failure. */
 const onMachines = inTurn(
   changed(
     step => ({ ...step, mustPassOne: true }),
@@ -146,5 +147,5 @@ async function run(step) {
 }
 
 // npm test builds the programs that the later steps use.
-await together(inTurn(npmTest, together(inRealTime, busy), onMachines), inBackground)(step => step)
+await together(inTurn(npmTest, together(inRealTime, busy), together(onMachines, launchers)), inBackground)(step => step)
 printSummary(outcomes)

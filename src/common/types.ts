@@ -37,7 +37,7 @@ export interface FailureLimits {
   readonly failoverLimit: number
   /** Failures older than this do not count. */
   readonly forgetAfterMs: number
-  /** agents.ini has a line for `failover_limit`. Only then does the limit also end the new attempts of `cluster/retries.ts`. */
+  /** agents.ini has a line for `failover_limit`. Only then does the limit also end the new attempts of `core/retries.ts`. */
   readonly isLimitWritten?: true
 }
 
