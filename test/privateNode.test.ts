@@ -1,4 +1,4 @@
-/** What the builder may not name as a private Node.js. `npm run test:deb` builds and installs a package with one. */
+/** What the builder may not name as a private Node.js. `npm run suite -- deb` builds and installs a package with one. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

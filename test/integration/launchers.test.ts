@@ -1,5 +1,5 @@
 /**
- * The real launchers in bin/ with the programs of `npm run build`, on the Node.js that runs this test. `npm run test:nodes` repeats
+ * The real launchers in bin/ with the programs of `npm run build`, on the Node.js that runs this test. `npm run suite -- nodes` repeats
  * it with each supported version, which it names in TANDEM_TEST_NODE: vitest itself does not run on the oldest one.
  */
 import { execFile } from 'node:child_process'

@@ -1,6 +1,6 @@
 /**
  * The recipes of etc-examples/, run as written except for their IP addresses. The recipes with databases take minutes and have
- * their own test: npm run test:mysql -- --only nodes,four-nodes.
+ * their own test: npm run suite -- mysql --only nodes,four-nodes.
  */
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect } from 'vitest'
 
 const executablePath = process.env['TANDEM_CHROMIUM'] ?? '/usr/bin/chromium'
 
-/** For `describe.skipIf(!hasChromium)`. `npm run test:page` prints the reason. */
+/** For `describe.skipIf(!hasChromium)`. `npm run suite -- page` prints the reason. */
 export const hasChromium = existsSync(executablePath)
 
 /** The page as a file, without a server. */

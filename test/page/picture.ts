@@ -11,7 +11,7 @@ import { expect } from 'vitest'
 import { run } from '../hosts/shell.ts'
 import { terminalSvg } from './terminalSvg.ts'
 
-/** `npm run pictures` sets this. Then the tests make the pictures that are out of date again. */
+/** `npm run suite -- pictures` sets this. Then the tests make the pictures that are out of date again. */
 export const redraws = process.env['REDRAW'] === '1'
 
 const hash = (data: string | Buffer): string => createHash('sha256').update(data).digest('hex').slice(0, 16)
@@ -47,7 +47,7 @@ async function expectPicture({ file, styles, text, draw }: Picture): Promise<voi
       .poll(async () => wordsOf(await record()), {
         timeout: redraws ? 2000 : 15_000,
         interval: 500,
-        message: `${path} is out of date; type: npm run pictures`,
+        message: `${path} is out of date; type: npm run suite -- pictures`,
       })
       .toBe(wordsOf(readFileSync(recordPath, 'utf8')))
   if (!redraws) return compare()

@@ -1,4 +1,4 @@
-/** The pictures of the README and the documentation show the present page and terminal. `npm run pictures` makes them again. */
+/** The pictures of the README and the documentation show the present page and terminal. `npm run suite -- pictures` makes them again. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'

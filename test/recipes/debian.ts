@@ -6,7 +6,7 @@ import { whyNoLab } from '../machines/folder.mjs'
 export const suite: string = process.env['TANDEM_SUITE'] ?? 'trixie'
 
 function whatIsMissing(): string | undefined {
-  if (process.getuid?.() !== 0) return 'they require root; type: sudo npm run test:recipes'
+  if (process.getuid?.() !== 0) return 'they require root; type: sudo npm run suite -- recipes'
   return has('mmdebstrap') ? whyNoLab : 'mmdebstrap is missing; type: apt-get install mmdebstrap'
 }
 export const whyNoMachines: string | undefined = whatIsMissing()

@@ -1,4 +1,4 @@
-/** The agent with fake databases. `npm run test:mysql` runs it with real ones. */
+/** The agent with fake databases. `npm run suite -- mysql` runs it with real ones. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

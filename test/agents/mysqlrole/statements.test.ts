@@ -1,4 +1,4 @@
-/** The form of the statements. `npm run test:mysql` runs them on real servers. */
+/** The form of the statements. `npm run suite -- mysql` runs them on real servers. */
 import { describe, expect, test } from 'vitest'
 import { stateOf } from '../../../src/agents/mysql/databaseState.ts'
 import { flavourOf, statementsFor, unsupported } from '../../../src/agents/mysql/statements.ts'

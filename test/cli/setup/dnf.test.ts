@@ -1,4 +1,4 @@
-/** What `tandem setup` does on the RHEL family, with the real rpm. `npm run test:rpm` runs the whole command with the real dnf. */
+/** What `tandem setup` does on the RHEL family, with the real rpm. `npm run suite -- rpm` runs the whole command with the real dnf. */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

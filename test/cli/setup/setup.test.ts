@@ -1,4 +1,4 @@
-/** The decisions of `tandem setup`. `npm run test:firsthour` runs the whole command on virtual machines. */
+/** The decisions of `tandem setup`. `npm run suite -- firsthour` runs the whole command on virtual machines. */
 import { describe, expect, test } from 'vitest'
 import { readInterfaces } from '../../../src/common/hostNetwork.ts'
 import type { Answers } from '../../../src/tools/setup/answers.ts'

@@ -15,7 +15,7 @@ const recipe = join(checkout, 'etc-examples/nagios-drbd')
 /** Why this machine cannot run the pair; undefined: it can. */
 export function whyNoPair(): string | undefined {
   if (whyNoLab !== undefined) return whyNoLab
-  if (process.getuid?.() !== 0) return 'virtual machines require root; type: sudo npm run test:monitoring'
+  if (process.getuid?.() !== 0) return 'virtual machines require root; type: sudo npm run suite -- monitoring'
   return ['/usr/sbin/nagios4', '/usr/sbin/apache2', '/usr/bin/bsd-mailx'].every(existsSync)
     ? undefined
     : 'programs are missing; type: apt-get install --no-install-recommends nagios4-core apache2 bsd-mailx'
