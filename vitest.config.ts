@@ -76,6 +76,7 @@ const projects = [
     isolate: false,
     maxWorkers: 2, // also on two cores, where one would be the default
     testTimeout: 90_000,
+    hookTimeout: 90_000, // some bundle a program
   },
   { name: 'integration', include: quick, ...realTime, retry },
   {
@@ -84,7 +85,7 @@ const projects = [
     exclude: [...quick, npm],
     ...realTime,
     retry,
-    maxWorkers: 8,
+    maxWorkers: 6,
     ...after(1),
   },
   { name: 'long-npm', include: [npm], ...realTime, env: {}, ...after(4) },

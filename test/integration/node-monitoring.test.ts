@@ -65,7 +65,7 @@ test('the metrics are in the file that ha.cf names, and a full disk causes one w
   )
   expect(state).toBe('ok')
   expect(problems.find(({ code }) => code === 'METRICS')!.text).toMatch(/^the metrics cannot be written: ENOSPC/)
-  expect(since().match(/WARN: the metrics cannot be written/g)).toHaveLength(1)
+  await expect.poll(() => since().match(/WARN: the metrics cannot be written/g) ?? []).toHaveLength(1)
   expect(readdirSync(folder)).toEqual([]) // an old file must not remain: its figures would never change
 })
 
