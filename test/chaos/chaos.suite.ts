@@ -51,6 +51,7 @@ describe(`seed ${seed}`, () => {
     )
   })
 
+  // Namespaces cannot play these. Each title says why, and which suite covers it.
   for (const { name, skip } of scenarios) if (skip !== undefined) test.skip(`${name}: ${skip}`)
 
   for (const planned of plan(seed, from, iterations, selected, { timing, policies: allowed })) {
