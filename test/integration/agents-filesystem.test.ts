@@ -469,6 +469,23 @@ withDisk('a file system on a disk', () => {
     expect(alive(stubborn)).toBe(false)
   })
 
+  test('stop skips no signal on a host so slow that one umount outlasts all waits', async () => {
+    await ext4().start(host, noLease)
+    const stubborn = startUser(`trap "" TERM; exec 3>${point}/file; READY; exec sleep 604`)
+    let [umounts, lostMs] = [0, 0]
+    const slow: Host = {
+      ...host,
+      clock: { ...host.clock, nowMs: () => host.clock.nowMs() + lostMs },
+      run(request) {
+        if (request.file === 'umount' && ++umounts === 2) lostMs = 15_000
+        return host.run(request)
+      },
+    }
+    expect(await ext4().stop(slow)).toEqual({ ok: true })
+    expect(notes.join()).toMatch(/SIGTERM to sleep.*SIGKILL to sleep/)
+    expect(alive(stubborn)).toBe(false)
+  })
+
   test('stop never kills child processes of the manager, and names them instead', async () => {
     await ext4().start(host, noLease)
     const inside = ['-t', `${ns.pid}`, '-m', 'sh', '-c', `cd ${point} && exec sleep 604`]

@@ -92,7 +92,7 @@ async function unmountOne(operation: FilesystemOperation, mount: Mount): Promise
   let force = false
   let busySinceMs: number | undefined
   let lastUserMs: number | undefined
-  let noted: string | undefined
+  let sent: SentSignal | undefined
   for (;;) {
     const ran = await umount(operation, mount, force, isNetwork && !force ? networkUmountMs : undefined)
     const hangs = ran.end.by === 'timeout'
@@ -104,14 +104,15 @@ async function unmountOne(operation: FilesystemOperation, mount: Mount): Promise
     busySinceMs ??= nowMs
     lastUserMs ??= nowMs
     const users = await findUsers(host, { resource, action: 'stop' }, mount.point, [mount])
-    const step = escalate(nowMs - busySinceMs, nowMs - lastUserMs, users, process.pid)
+    const step = escalate(escalationMs(nowMs, busySinceMs, sent), nowMs - lastUserMs, users, process.pid)
     if (step.next === 'give up') return failed(`${mount.point} is busy: ${step.why}`)
     if (step.next === 'signal') {
-      lastUserMs = nowMs
-      if (noted !== step.signal)
+      const isNew = sent?.signal !== step.signal
+      if (isNew)
         host.note(`${resource}: ${mount.point} is busy, so Tandem sends SIG${step.signal} to ${listUsers(step.users)}`)
-      noted = step.signal
       await signalUsers(host, resource, step.signal, step.users)
+      lastUserMs = host.clock.nowMs()
+      if (isNew) sent = { signal: step.signal, atMs: lastUserMs }
     }
     force = isNetwork && (hangs || nowMs - busySinceMs >= forceAfterMs(step))
     if (nowMs > operation.untilMs) return failed(`${mount.point} is still mounted: ${explain(ran)}`)
@@ -197,6 +198,19 @@ export const limits = {
    * the kernel releases a mount only a moment after the last process that used it has ended.
    */
   noUserAfterMs: 3_000,
+}
+
+/** The strongest signal so far, and when it was first sent. */
+interface SentSignal {
+  readonly signal: 'TERM' | 'KILL'
+  readonly atMs: number
+}
+
+/** How far `limits` have advanced. Each wait counts from the signal before it, so that a slow host skips and shortens none. */
+function escalationMs(nowMs: number, busySinceMs: number, sent: SentSignal | undefined): number {
+  if (sent === undefined) return Math.min(nowMs - busySinceMs, limits.termAfterMs)
+  if (sent.signal === 'TERM') return Math.min(limits.termAfterMs + nowMs - sent.atMs, limits.killAfterMs)
+  return limits.killAfterMs + nowMs - sent.atMs
 }
 
 /** What to do about processes that keep a file system busy: wait, end them, or give up. */
