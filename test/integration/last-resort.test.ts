@@ -266,10 +266,10 @@ describe('the last-resort stop', () => {
   })
 
   /** An address on a fake `ip`. `removedMs`: how long after this call it was removed. */
-  function address(): { readonly stop: LastStop; removedMs(): number } {
+  function address(ipSeconds = 0): { readonly stop: LastStop; removedMs(): number } {
     const [gone, fromMs] = [join(folder, 'gone'), Date.now()]
     const show = `[ -e "${gone}" ] || echo "9: eth9    inet 10.99.0.1/24 scope global eth9"`
-    program('ip', `case "$*" in *"addr show"*) ${show} ;; "addr del"*) : >"${gone}" ;; esac`)
+    program('ip', `sleep ${ipSeconds}; case "$*" in *"addr show"*) ${show} ;; "addr del"*) : >"${gone}" ;; esac`)
     return { stop: { by: 'address', address: '10.99.0.1' }, removedMs: () => statSync(gone).mtimeMs - fromMs }
   }
   const slow = (seconds: number): LastStop =>
@@ -287,6 +287,14 @@ describe('the last-resort stop', () => {
       expect(removedMs()).toBeLessThan(timing.deadtimeMs)
     },
   )
+
+  test('removes the address earlier on a host where programs start slowly', async () => {
+    state('failed')
+    const { stop, removedMs } = address(0.4)
+    hold(holding({ a: [slow(5), stop] }, 999_999_999))
+    await run()
+    expect(removedMs()).toBeLessThan(timing.deadtimeMs)
+  })
 
   test('removes the address earlier if the heartbeats had stopped before the watchdog killed their process', async () => {
     state('failed')
