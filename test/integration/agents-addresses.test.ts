@@ -198,7 +198,8 @@ describe('a service address in the subnet of an address of the host', () => {
     })
   })
 
-  test.each([0, 3])('is found and removed if its interface was renamed; lease %i s', async leaseSeconds => {
+  // The test blocks its own keeper while `ip` runs, and a rename waits for other namespaces. So the lease is long.
+  test.each([0, 30])('is found and removed if its interface was renamed; lease %i s', async leaseSeconds => {
     openHost(leaseSeconds)
     const bounds = [vip('10.9.0.9/24/eth0')]
     await job('start', bounds, 60_000)

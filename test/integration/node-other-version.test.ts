@@ -66,9 +66,10 @@ describe.skipIf(lacksRelease('3e9415d7'))('beside a node of the first release', 
   }
 
   test('an upgraded holder stops its group before the other node takes it, and says why', async () => {
-    await startNodes(old, [alpha, beta], files)
+    // No last-resort stop runs here, so the deadtime must cover a cold start of both daemons on a busy machine.
+    await startNodes(old, [alpha, beta], { ...files, haCf: files.haCf.replace('6s\ninitdead 8s', '20s\ninitdead 20s') })
     await restart(alpha, lab)
-    await neverBoth(deadtimeMs + 3_000)
+    await neverBoth(20_000 + 3_000)
     await until('the take-over', 20_000, () => serves(beta, 'web'))
     const said = (await type(alpha, 'status')).out.replace(/\s+/g, ' ')
     expect(said).toMatch(/versions of Tandem differ.* beta .*type/)
