@@ -81,7 +81,11 @@ const inRealTime = inTurn(
     suite('monitoring', 'monitoring', '--short'),
     inTurn(databases('databases on whole nodes', '1', 'nodes,four-nodes'), suite('networks', 'networks', '--short')),
   ),
-  together(project('changes'), suite('chaos', 'chaos', '--iterations', '10', '--timing', 'quick', '--nodes', '2')),
+  together(
+    project('changes'),
+    // Its time limits leave 0.7 s for load, so its daemons get the priority that their units give them.
+    withNiceness(-10, suite('chaos', 'chaos', '--iterations', '10', '--timing', 'quick', '--nodes', '2')),
+  ),
   suite('page', 'page', '--short'),
 )
 

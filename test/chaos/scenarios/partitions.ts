@@ -10,6 +10,7 @@ import { logMark, type TestNode } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, nodesRunning, nodesWithAddress, overlapsSince, waitUntilStable } from '../check.ts'
 import { startNetworkFaults } from '../networkFaults.ts'
 import { groupsOn, type Outcome, otherNodes, recoverySince, type Scenario, slackMs } from '../scenario.ts'
+import { stopScriptsMs } from '../scriptTimes.ts'
 import type { TestCluster } from '../testCluster.ts'
 
 /** Cuts the nodes off from each other, and returns a function that ends the cut. */
@@ -27,7 +28,7 @@ async function cut(cluster: TestCluster): Promise<() => Promise<void>> {
   return faults.clear
 }
 
-/** How long an overlap may last after the nodes hear each other again: one heartbeat and one stop. */
+/** How long an overlap may last after the nodes hear each other again: one heartbeat and one stop, without the time of the scripts. */
 const resolveMs = (cluster: TestCluster): number => 2 * cluster.timing.keepaliveMs + slackMs
 
 /**
@@ -71,7 +72,8 @@ async function splitBrain(cluster: TestCluster): Promise<Outcome> {
   )
   await sleep(limitMs) // time for announcements, and for wrong further moves
   checkOldOwnersStopped(cluster, before, healMs)
-  checkAnnouncements(cluster, before, healMs, limitMs)
+  const scriptsMs = stopScriptsMs(newLogText.map(read => read()))
+  checkAnnouncements(cluster, before, healMs, limitMs + scriptsMs)
   for (const [i, read] of newLogText.entries()) {
     const text = read()
     for (const expected of ['returning after partition', 'and this node run '])
@@ -79,7 +81,9 @@ async function splitBrain(cluster: TestCluster): Promise<Outcome> {
         throw new Error(`the log of ${cluster.nodes[i]!.name} does not contain "${expected}"`)
   }
   await waitUntilStable(cluster)
-  return { permittedOverlap: { fromMs: cutMs + deadtimeMs - keepaliveMs - slackMs, toMs: healMs + limitMs } }
+  return {
+    permittedOverlap: { fromMs: cutMs + deadtimeMs - keepaliveMs - slackMs, toMs: healMs + limitMs + scriptsMs },
+  }
 }
 
 /** Fails if a node that kept an address did not announce it after the heal. Clients could still use the other node. */
@@ -117,6 +121,7 @@ export const partitions: readonly Scenario[] = [
         await sleep(1.5 * cluster.timing.deadtimeMs)
         checkNothingMoved(cluster, firstMs)
         const bothMs = nowMs()
+        const newLogText = logMark(unheard)
         await faults.oneWay(unheard, other, { loss: 1 })
         const limitMs = cluster.timing.deadtimeMs + cluster.timing.keepaliveMs + resolveMs(cluster) + 4_000
         await until(`${other.name} to run all groups`, limitMs, () =>
@@ -125,7 +130,7 @@ export const partitions: readonly Scenario[] = [
           ),
         )
         const outcome = recoverySince(cluster, bothMs)
-        checkShortOverlaps(cluster, bothMs)
+        checkShortOverlaps(cluster, bothMs, resolveMs(cluster) + stopScriptsMs([newLogText()]))
         return { ...outcome, permittedOverlap: { fromMs: bothMs, toMs: nowMs() } }
       } finally {
         await faults.clear()
@@ -138,8 +143,8 @@ export const partitions: readonly Scenario[] = [
  * The heartbeats of the peer show the unheard node that its own heartbeats are lost. So it stops its groups shortly before the
  * peer takes them over. If a stop is late, both nodes may run a group only for as long as after the end of a partition.
  */
-function checkShortOverlaps(cluster: TestCluster, sinceMs: number): void {
-  const long = overlapsSince(cluster, sinceMs).find(({ fromMs, toMs }) => toMs - fromMs > resolveMs(cluster))
+function checkShortOverlaps(cluster: TestCluster, sinceMs: number, limitMs: number): void {
+  const long = overlapsSince(cluster, sinceMs).find(({ fromMs, toMs }) => toMs - fromMs > limitMs)
   if (long === undefined) return
   throw new Error(`${long.nodes.join(' and ')} both had ${long.what} for ${Math.round(long.toMs - long.fromMs)} ms`)
 }

@@ -2,6 +2,7 @@
 
 import { between, pick } from '../../../src/forecast/hosts/random.ts'
 import { nowMs, peek, sleep } from '../../hosts/shell.ts'
+import { logMark } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, overlapsSince, waitUntilStable } from '../check.ts'
 import { describeOverlap } from '../overlaps.ts'
 import {
@@ -16,6 +17,7 @@ import {
   type Scenario,
   slackMs,
 } from '../scenario.ts'
+import { stopScriptsMs } from '../scriptTimes.ts'
 import type { TestCluster } from '../testCluster.ts'
 
 const kinds: readonly (readonly Component[])[] = [['tandemd'], ['beat'], ['tandemd', 'beat']]
@@ -84,6 +86,7 @@ export const processes: readonly Scenario[] = [
       const { deadtimeMs, keepaliveMs } = cluster.timing
       const ms = between(cluster.random, 1.3 * deadtimeMs, 2.5 * deadtimeMs)
       cluster.note(`${node.name} paused for ${Math.round(ms)} ms`)
+      const newLogText = logMark(node)
       const { fromMs, toMs } = await pause(node, ms)
       const outcome = recoverySince(cluster, fromMs)
       if (outcome.recoveryMs === undefined) throw new Error(`${node.name} was paused, and no node took over its groups`)
@@ -97,7 +100,8 @@ export const processes: readonly Scenario[] = [
         if (overlap !== undefined)
           throw new Error(`address on two nodes in spite of the lease: ${describeOverlap(overlap)}`)
       }
-      return { ...outcome, permittedOverlap: { fromMs, toMs: toMs + 2 * keepaliveMs + slackMs } }
+      const stopMs = 2 * keepaliveMs + slackMs + stopScriptsMs([newLogText()])
+      return { ...outcome, permittedOverlap: { fromMs, toMs: toMs + stopMs } }
     },
   },
 ]
