@@ -110,6 +110,10 @@ const texts = {
     rule: 'A group with storage that has failed on all nodes is tried again only on the node that had its storage last.',
     because: (owner, former) => `it failed on ${former} too, and ${owner} had its storage last`,
   },
+  unhealthy: {
+    rule: 'When a healthy:: check of a group fails on its node, the group goes to the first other node of its line in haresources where the checks pass. If there is none, it stays.',
+    because: (owner, former) => `a health check failed on ${former}, and passed on ${owner}`,
+  },
 } as const satisfies Readonly<Record<string, Text>>
 
 export type Reason = keyof typeof texts
@@ -125,6 +129,7 @@ const failures: ReadonlySet<Reason> = new Set<Reason>([
   'carrier-lost',
   'duplicate-address',
   'old-files',
+  'unhealthy',
 ])
 export const isFailure = (reason: Reason): boolean => failures.has(reason)
 

@@ -93,12 +93,17 @@ export interface ResourceFacts {
 export const typeOf = ({ agent, args }: Pick<Resource, 'agent' | 'args'>): string =>
   agent === 'ocf' ? (args[0]?.split(':')[1] ?? '') : agent
 
+/** `healthy::NAME`: a check that runs on every node all the time. It starts and stops nothing. */
+export const isHealthCheck = ({ agent }: Pick<Resource, 'agent'>): boolean => agent === 'healthy'
+
 /** Resources that run together on one node; started from left to right, stopped from right to left. */
 export interface Group {
   readonly name: GroupName
   /** Every node that may run the group, in the order of preference. The first one is the home of the group. */
   readonly homes: readonly NodeId[]
   readonly resources: readonly Resource[]
+  /** Its line in haresources has the word `data=none`. */
+  readonly noData?: true
 }
 
 /** The number of a move of a group. Epochs are compared by counter, then by `minter`, the node that decided the move. */
@@ -143,6 +148,12 @@ export const claimFlags = [
   'unready',
   /** The copy of the group's data on this node is outdated, so DRBD refuses to make it writable. */
   'outdated',
+  /** A `healthy::` check of the group fails on this node. Users read that the node is "sick". */
+  'unhealthy',
+  /** All `healthy::` checks of the group pass on this node. With neither flag there is no result yet, or the node runs no checks. */
+  'healthy',
+  /** haresources of this node has the word `data=none` for the group. */
+  'noData',
 ] as const
 export type ClaimFlags = Readonly<Record<(typeof claimFlags)[number], boolean>>
 

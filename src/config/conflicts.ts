@@ -24,6 +24,8 @@ export interface GroupLine {
   readonly placed: readonly PlacedResource[]
   /** False if `placed` lacks a resource, because its text in haresources has an error. */
   readonly complete: boolean
+  /** The line has the word `data=none`. */
+  readonly noData: boolean
 }
 
 /** What ha.cf says about addresses that cannot be service addresses. All addresses are normalized by `comparable`. */

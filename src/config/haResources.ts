@@ -7,6 +7,7 @@ import { isGroupName, readGroupName, withNameJoined } from './groupNames.ts'
 import type { HostFacts } from './inputs.ts'
 import { part, type Word, wordsOf } from './lines.ts'
 import { checkInterface } from './links.ts'
+import { checkNoData, readNoData } from './noData.ts'
 import { findNode, likeHostName, takeoverNodes } from './nodes.ts'
 import { writableByOthers } from './permissions.ts'
 import { closestWord, type Diagnostics } from './problem.ts'
@@ -69,10 +70,11 @@ export function readHaResources(text: string, context: HaResourcesContext, diagn
   const { self, host } = context
   const runsHere = ({ home }: GroupLine): boolean => self === undefined || home === self || takeover.includes(self)
   for (const { placed } of rows.filter(runsHere)) for (const one of placed) checkHere(one, host, diagnostics)
-  return rows.map(({ home, name, placed }) => ({
+  return rows.map(({ home, name, placed, noData }) => ({
     name: name.text as GroupName,
     homes: [home, ...takeover.filter(node => node !== home)],
     resources: placed.map(({ resource }) => resource),
+    ...(noData && { noData }),
   }))
 }
 
@@ -186,7 +188,7 @@ function readRow(
 ): GroupLine[] {
   if (!node) return []
   const home = readHome(node, context, diagnostics)
-  const rest = withNameJoined(written, diagnostics)
+  const { declared, rest } = readNoData(withNameJoined(written, diagnostics), diagnostics)
   const given = readGroupName(rest, diagnostics)
   const words = rest.filter(word => !isGroupName(word))
   if (words.length === 0) {
@@ -200,7 +202,9 @@ function readRow(
   const placed = words.flatMap(word => readResource(word, context, diagnostics))
   const [first] = placed
   if (first === undefined) return []
-  return [{ node, home, name: given ?? first.word, placed, complete: placed.length === words.length }]
+  if (declared) checkNoData(declared, placed, diagnostics)
+  const complete = placed.length === words.length
+  return [{ node, home, name: given ?? first.word, placed, complete, noData: declared !== undefined }]
 }
 
 function readHome(node: Word, { nodes, host }: HaResourcesContext, diagnostics: Diagnostics): NodeId {

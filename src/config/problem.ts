@@ -282,6 +282,7 @@ export const codes = {
   HA227: 'script that cannot be started',
   HA228: 'backslash that joins two groups',
   HA229: 'wrong name of a group',
+  HA230: 'wrong use of data=none',
   HA301: 'invalid line',
   HA302: 'no auth line',
   HA303: 'undefined key',

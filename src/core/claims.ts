@@ -25,8 +25,9 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
 })
 
 /** What this node reports about a group, without the hash of its resources. `report.ts` adds that while haresources differs. */
-export function claimHere(c: Cluster, { name, resources }: Group): Claim {
+export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim {
   const { assignment, run, halt } = c.groups.get(name)!
+  const verdict = c.verdicts.get(name)
   return {
     assignment,
     state: claimState(run, resources.length),
@@ -35,6 +36,9 @@ export function claimHere(c: Cluster, { name, resources }: Group): Claim {
     newest: c.newest.has(name),
     unready: c.unready.has(name),
     outdated: c.outdated.has(name),
+    unhealthy: verdict?.why !== undefined,
+    healthy: verdict !== undefined && verdict.why === undefined,
+    noData: noData === true,
     halts: halt.count,
   }
 }

@@ -9,6 +9,7 @@ import { decisionOf } from './decision.ts'
 import type { Effect, Event } from './events.ts'
 import { successorAfterFailures } from './failures.ts'
 import { confirmedOff, foundOff } from './fencing.ts'
+import { learnVerdict } from './health.ts'
 import { learnDuplicate, updateRunningTwice } from './heldAddresses.ts'
 import { isStoppedByOperator, newerStop } from './operatorStops.ts'
 import { obey } from './orders.ts'
@@ -90,6 +91,8 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
     case 'outdated':
     case 'lapsed':
       return [marked(c, event), []]
+    case 'health':
+      return learnVerdict(c, event)
     case 'flags':
       return [{ ...c, flags: new Set(event.flags) }, []]
     case 'duplicate-address':

@@ -29,6 +29,9 @@ export type Note =
   | { readonly code: 'job-failed'; readonly job: Job; readonly resources: readonly string[]; readonly why: string }
   | { readonly code: 'group-running' | 'group-stopped' | 'group-unblocked'; readonly group: GroupName }
   | { readonly code: 'group-failed' | 'group-blocked'; readonly group: GroupName; readonly why: string }
+  /** A `healthy::` check of the group has begun to fail on this node, or all of them pass again. */
+  | { readonly code: 'unhealthy'; readonly group: GroupName; readonly why: string }
+  | { readonly code: 'healthy'; readonly group: GroupName }
   /** This node tries again, by itself, to start a group that is down, or to stop one that is blocked. */
   | { readonly code: 'retry'; readonly group: GroupName; readonly action: 'start' | 'stop'; readonly attempts: number }
   /** A running resource failed. `again`: how often it has failed recently; `of`: how many restarts are allowed. */

@@ -100,6 +100,10 @@ export function textOf(note: Note): Line {
       return { level: 'info', text: `${note.group} is stopped here` }
     case 'group-unblocked':
       return { level: 'info', text: `${note.group} is no longer blocked: the stop has succeeded` }
+    case 'unhealthy':
+      return { level: 'ERROR', text: `this node is sick for ${note.group}: ${note.why}` }
+    case 'healthy':
+      return { level: 'info', text: `this node is healthy again for ${note.group}: its checks pass` }
     case 'retry':
       return { level: 'info', text: `trying again to ${note.action} ${note.group} here (attempt ${note.attempts})` }
     case 'group-failed':

@@ -91,6 +91,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.disk === before.disk &&
     c.newest === before.newest &&
     c.unready === before.unready &&
+    c.verdicts === before.verdicts &&
     c.outdated === before.outdated &&
     c.connectivity === before.connectivity &&
     c.exempt === before.exempt &&
@@ -109,6 +110,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.connectivity.noCarrier === before.connectivity.noCarrier &&
     c.newest === before.newest &&
     c.unready === before.unready &&
+    c.verdicts === before.verdicts &&
     c.outdated === before.outdated
   const report = keptReport(lastReport, reportOf(c, sameClaims ? lastReport?.claims : undefined))
   if (report === lastReport) return c

@@ -63,6 +63,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     newest: newestAtStart(config, saved),
     unready: new Set(),
     outdated: new Set(),
+    verdicts: new Map(),
     lapsed: new Set(),
     leaving: undefined,
     lastReport: undefined,

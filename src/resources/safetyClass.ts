@@ -2,7 +2,7 @@
  * Classifies groups by what is worse for them: to run on two nodes, or on none. That decides what a node may start after a network
  * split.
  */
-import { type Group, type Resource, typeOf } from '../common/types.ts'
+import { type Group, isHealthCheck, type Resource, typeOf } from '../common/types.ts'
 
 /**
  * at-least-one: running on two nodes destroys nothing, as with an address. at-most-one: running on two nodes can destroy data, as
@@ -40,7 +40,11 @@ export function safetyClass(group: Group): SafetyClass {
 }
 
 function isHarmless({ address, agent, args }: Resource): boolean {
-  if (address) return true
+  if (address || isHealthCheck({ agent })) return true
   const [provider, type] = agent === 'ocf' ? (args[0]?.split(':') ?? []) : ['heartbeat', agent]
   return provider === 'heartbeat' && type !== undefined && harmless.includes(type)
 }
+
+/** Is it known, or declared with `data=none`, that no node can have newer data of the group than another? */
+export const isFreeOfData = (group: Pick<Group, 'resources' | 'noData'>): boolean =>
+  group.noData === true || group.resources.every(isHarmless)
