@@ -1,0 +1,64 @@
+/** The text of ha.cf, haresources and agents.ini as `tandem setup` writes them. Benchmarks and tests use it too. Does no I/O. */
+import { sayDuration as say } from '../../common/duration.ts'
+import { writeDuration as write } from '../../config/values.ts'
+import { type Pace, timesOf } from './times.ts'
+
+export interface Wishes {
+  /** The first one is the home of the group. */
+  readonly nodes: readonly string[]
+  /** For each network of heartbeats, the interface and the address of each node. */
+  readonly links: readonly (readonly { readonly device: string; readonly address: string }[])[]
+  readonly ping?: string | undefined
+  /** For each node, its fence line after its name. */
+  readonly fences?: readonly string[]
+  readonly group: string
+  /** As haresources has them, the address first. */
+  readonly resources: readonly string[]
+  /** A health check for one of the resources, such as `healthy::proxy`. */
+  readonly check?: { readonly resource: string; readonly text: string } | undefined
+  readonly pace: Pace
+}
+
+export interface Texts {
+  readonly haCf: string
+  readonly haResources: string
+  /** Undefined without a check. */
+  readonly agentsIni: string | undefined
+}
+
+export function textsFor(wishes: Wishes): Texts {
+  const { nodes, group, resources, check, pace } = wishes
+  const words = [nodes[0], `name=${group}`, ...(pace === 'withoutData' ? ['data=none'] : []), ...resources]
+  return { haCf: haCf(wishes), haResources: `${words.join(' ')}\n`, agentsIni: check && agentsIni(check) }
+}
+
+function haCf({ nodes, links, ping, fences = [], pace }: Wishes): string {
+  const { keepaliveMs, warntimeMs, deadtimeMs } = timesOf[pace]
+  // A node ignores the line with its own address. So each line names the interface of the node that sends to that address.
+  const ucast = (network: Wishes['links'][number]): string[][] =>
+    network.map((to, at) => [`ucast ${network[1 - at]!.device} ${to.address}`, `heartbeats to ${nodes[at]}`])
+  const isUnguarded = ping === undefined && fences.length === 0
+  const lines = [
+    [`node ${nodes.join(' ')}`],
+    [
+      `keepalive ${write(keepaliveMs)}`,
+      `a heartbeat ${keepaliveMs === 1_000 ? 'each second' : `every ${say(keepaliveMs)}`}`,
+    ],
+    [`warntime ${write(warntimeMs)}`, `silent for ${say(warntimeMs)}: a warning`],
+    [`deadtime ${write(deadtimeMs)}`, `silent for ${say(deadtimeMs)}: the other node takes over`],
+    ['initdead 60', 'the same after a boot'],
+    ['auto_failback off', 'after a repair the services stay where they are'],
+    ...links.flatMap(ucast),
+    ...(ping === undefined ? [] : [[`ping ${ping}`, 'shows a node whether it is cut off']]),
+    ...(isUnguarded ? [['split_policy take', 'if the network fails, BOTH nodes run the services']] : []),
+    ...fences.map((device, at) => [`fence ${nodes[at]} ${device}`]),
+  ]
+  return lines.map(([line = '', why]) => (why === undefined ? `${line}\n` : `${line.padEnd(27)} # ${why}\n`)).join('')
+}
+
+/** Only `healthy::` is asked twice a second, and only if that starts no process. Other resources keep their usual interval. */
+function agentsIni({ resource, text }: NonNullable<Wishes['check']>): string {
+  const interval = text.startsWith('command') ? '1s' : '500ms'
+  const often = resource.startsWith('healthy::') ? [`monitor_interval = ${interval}`] : []
+  return `${[`[${resource}]`, `check = ${text}`, ...often, 'fall = 2'].join('\n')}\n`
+}

@@ -1,0 +1,13 @@
+/** The times that `tandem setup` can write into ha.cf. */
+
+/**
+ * addresses: only addresses and checks, with a ping node and the exact lease. withoutData: services that the operator has declared
+ * free of data; the deadtime is just long enough for the lease by address lifetime. usual: everything else.
+ */
+export type Pace = 'addresses' | 'withoutData' | 'usual'
+
+export const timesOf: Readonly<Record<Pace, { keepaliveMs: number; warntimeMs: number; deadtimeMs: number }>> = {
+  addresses: { keepaliveMs: 100, warntimeMs: 500, deadtimeMs: 1_000 },
+  withoutData: { keepaliveMs: 250, warntimeMs: 1_000, deadtimeMs: 4_000 },
+  usual: { keepaliveMs: 1_000, warntimeMs: 3_000, deadtimeMs: 10_000 },
+}
