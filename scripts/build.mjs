@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { build } from 'esbuild'
 import { buildPage } from './buildPage.mjs'
 import { bundling, temporaryFolder } from './bundling.mjs'
+import { lazyParts } from './lazyParts.mjs'
 import { nextVersion } from './nextVersion.mjs'
 import { root } from './steps.mjs'
 // The build runs some of the source, and npm builds with the Node.js of the server when it installs from a git URL.
@@ -25,16 +26,7 @@ const withVersion = {
     }),
 }
 
-const result = await build({
-  entryPoints: {
-    tandemd: 'src/programs/tandemd.ts',
-    'tandem-beat': 'src/beat/main.ts',
-    tandem: 'src/programs/tandem.ts',
-    'tandem-gearman': 'src/gearman/main.ts',
-    'tandem-page': 'src/web/server/main.ts',
-    'tandem-mysql2': 'mysql2',
-    'tandem-ssh': 'src/remote/sshLibrary.ts',
-  },
+const options = {
   // Optional native parts of ssh2. It works without them, and the package must run on every architecture.
   external: ['cpu-features', '*.node'],
   outdir: 'dist',
@@ -51,13 +43,35 @@ const result = await build({
   metafile: true,
   plugins: [...(version === undefined ? [] : [withVersion]), ...(isNext ? next.plugins : [])],
   logLevel: 'warning',
-})
+}
+const lazy = lazyParts(root, 'tandem-more.cjs')
+const results = [
+  await build({
+    ...options,
+    entryPoints: {
+      tandemd: 'src/programs/tandemd.ts',
+      'tandem-beat': 'src/beat/main.ts',
+      'tandem-gearman': 'src/gearman/main.ts',
+      'tandem-page': 'src/web/server/main.ts',
+      'tandem-mysql2': 'mysql2',
+      'tandem-ssh': 'src/remote/sshLibrary.ts',
+    },
+  }),
+  await build({ ...options, entryPoints: ['src/programs/tandem.ts'], plugins: [lazy.plugin, ...options.plugins] }),
+  await build({
+    ...options,
+    stdin: { contents: lazy.source(), resolveDir: root },
+    outdir: undefined,
+    outfile: 'dist/tandem-more.cjs',
+  }),
+]
 if (isNext && next.missed().length > 0)
   throw new Error(
     `scripts/nextVersion.mjs no longer fits ${next.missed().join(', ')}: adapt its replacements to the new code`,
   )
-const inputs = { ...result.metafile.inputs, ...(await buildPage()) }
-writeFileSync('dist/meta.json', JSON.stringify({ ...result.metafile, inputs }))
+const all = key => Object.assign({}, ...results.map(({ metafile }) => metafile[key]))
+const inputs = { ...all('inputs'), ...(await buildPage()) }
+writeFileSync('dist/meta.json', JSON.stringify({ inputs, outputs: all('outputs') }))
 
 const writer = join(temporaryFolder(root), 'pages.cjs')
 await build({ ...bundling(root, 'scripts/manual/pages.ts'), format: 'cjs', outfile: writer })

@@ -3,16 +3,17 @@ import { basename } from 'node:path'
 import { clStatus } from '../cli/clStatus.ts'
 import { ask, defaultRunDir } from '../cli/frame/client.ts'
 import { orderCommand } from '../cli/orders/sendOrder.ts'
+import { pluginCommand } from '../cli/status/plugin.ts'
+import { statusCommand } from '../cli/status/statusCommand.ts'
 import { exit } from '../common/exitCodes.ts'
 import { type Order, type Scope, scopes } from '../core/events.ts'
-import { drbdFence } from '../features/drbd/fencePeer.ts'
 import type { Terminal } from '../system/terminal.ts'
-import { tandem } from './commands.ts'
+import { readPlainStatus } from './plainStatus.ts'
 
 /** Runs the program `called` with these arguments and returns its exit code. */
 export async function run(called: string, args: readonly string[], terminal: Terminal): Promise<number> {
   const name = basename(called)
-  if (name === 'tandem-drbd-fence') return drbdFence(args, terminal)
+  if (name === 'tandem-drbd-fence') return (await import('../features/drbd/fencePeer.ts')).drbdFence(args, terminal)
   if (name !== 'hb_takeover' && name !== 'hb_standby' && name !== 'cl_status') return tandem(args, terminal)
   const { rest, runDir, wait } = addedOptions(args)
   if (runDir === undefined) {
@@ -21,6 +22,12 @@ export async function run(called: string, args: readonly string[], terminal: Ter
   }
   if (name === 'cl_status') return clStatus(rest, runDir, terminal)
   return moveGroups(called, name, rest, { runDir, wait }, terminal)
+}
+
+async function tandem(args: readonly string[], terminal: Terminal): Promise<number> {
+  const call = readPlainStatus(args)
+  if (call === undefined) return (await import('./commands.ts')).tandem(args, terminal)
+  return (call.plugin ? pluginCommand : statusCommand)(call, terminal)
 }
 
 /** Separates `--run-dir` and `--wait` from the other arguments. Tandem adds these two options to Heartbeat's commands. */

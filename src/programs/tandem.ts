@@ -1,7 +1,6 @@
 /** The entry point of bin/tandem, also under its other names (hb_takeover, cl_status, ...). */
 import '../system/noDebugger.ts'
 import { writeFileSync } from 'node:fs'
-import { outputNow } from '../system/program.ts'
 import { safeForTerminal, type Terminal } from '../system/terminal.ts'
 import { keepOutputWhole } from '../system/wholeOutput.ts'
 import { run } from './run.ts'
@@ -23,7 +22,8 @@ const terminal: Terminal = {
   question: process.stdin.isTTY ? question : undefined,
 }
 
-function question(text: string, how?: { readonly hidden: boolean }): Promise<string> {
+async function question(text: string, how?: { readonly hidden: boolean }): Promise<string> {
+  const { outputNow } = await import('../system/program.ts')
   // stty leaves line editing and Ctrl-C to the terminal. Node.js restores the settings if a signal ends it.
   const echo = (mode: string): unknown =>
     how?.hidden && outputNow('stty', [mode], { stdio: ['inherit', 'ignore', 'ignore'] })
