@@ -1,7 +1,7 @@
 /** The manual pages ha.cf(5), haresources(5), authkeys(5) and agents.ini(5), from the tables that the parsers use. */
 import { builtins } from '../../src/agents/builtins.ts'
 import { type Directive, type DirectiveRule, directives } from '../../src/config/directives.ts'
-import { type AgentKey, nameKey, operationKeys } from '../../src/config/operations.ts'
+import { type AgentKey, checkKeys, nameKey, operationKeys } from '../../src/config/operations.ts'
 import { bold, page, paragraph, prose, roff, section, seeAlso, tagged, verbatim } from './roff.ts'
 
 const checkText =
@@ -87,7 +87,7 @@ export function haResourcesPage(version: string, sample: string): string {
   4. systemd units: nginx means nginx.service
   5. init scripts in /etc/init.d`),
       paragraph(
-        'Exception: a script in resource.d with the name Filesystem, keep, nagios, naemon, icinga or webui is used instead of the built-in agent. To choose a systemd unit or an OCF agent yourself, write systemd::UNIT or ocf::PROVIDER:TYPE::NAME=VALUE.',
+        'Exception: a script in resource.d with the name Filesystem, healthy, keep, nagios, naemon, icinga or webui is used instead of the built-in agent. To choose a systemd unit or an OCF agent yourself, write systemd::UNIT or ocf::PROVIDER:TYPE::NAME=VALUE.',
       ),
       paragraph(
         'Write an address with its mask and interface, as in 10.0.0.100/24/eth0 or [2001:db8::10]/64/eth0. It moves between the nodes, so it must not be the permanent address of a node. Arguments cannot contain blanks, quotes or variables.',
@@ -178,6 +178,16 @@ export function agentsIniPage(version: string, sample: string): string {
         'The defaults of monitor_timeout, start_timeout and stop_timeout depend on the agent, which is the program that starts and stops the resource. For example, to see the defaults for file systems, type: tandem agent describe Filesystem',
       ),
       ...[nameKey, ...operationKeys].map(keyItem),
+    ),
+    section(
+      'CHECKS',
+      paragraph(
+        'Any resource can have a check. Its start is complete when the check has passed, which must happen within start_timeout. When the check fails later, the resource is restarted like any that has failed. A failed check never counts as a stop.',
+      ),
+      paragraph(
+        'The resource healthy::NAME must have a check. That runs on every node all the time, every 2s unless monitor_interval is written. The group leaves a node where it fails for one where it passes, and stays if there is none.',
+      ),
+      ...checkKeys.map(keyItem),
     ),
     section(
       'KEYS FOR SOME AGENTS',

@@ -5,13 +5,14 @@ import { ipaddr } from './address/ipaddr.ts'
 import type { Agent } from './base/agent.ts'
 import { drbd } from './drbd/drbd.ts'
 import { filesystem } from './filesystem/filesystem.ts'
+import { healthy } from './healthy/healthy.ts'
 import { keep } from './keep/keep.ts'
 import { mysqlrole } from './mysql/mysqlrole.ts'
 import { mysqlwait } from './mysql/mysqlwait.ts'
 import { nagios } from './nagios/nagios.ts'
 import { webui } from './webui/webui.ts'
 
-export const builtins: readonly Agent[] = [ipaddr, drbd, filesystem, keep, nagios, webui, mysqlrole, mysqlwait]
+export const builtins: readonly Agent[] = [ipaddr, healthy, drbd, filesystem, keep, nagios, webui, mysqlrole, mysqlwait]
 
 /** Finds a built-in agent by its name or an alias. */
 export function builtin(name: string): Agent | undefined {

@@ -5,11 +5,13 @@
  */
 import { wholeSeconds } from '../common/duration.ts'
 import type { Outcome } from '../common/types.ts'
+import type { Operations } from '../config/operations.ts'
 import { explain, lastLine, type Ran } from '../system/ran.ts'
 import type { RunRequest } from '../system/runner.ts'
 import type { Bound, Kind } from './base/agent.ts'
 import type { Host } from './base/host.ts'
 import { failed, type Seen } from './base/results.ts'
+import { runCheck, untilWorks } from './check/check.ts'
 import { statusForms } from './scripts/scriptStatus.ts'
 import { limitOf } from './scripts/scripts.ts'
 
@@ -21,6 +23,7 @@ import { limitOf } from './scripts/scripts.ts'
 export type ContractRule =
   | 'stopped-at-first'
   | 'start'
+  | 'check-passes'
   | 'start-twice'
   | 'running-after-start'
   | 'stop'
@@ -29,14 +32,21 @@ export type ContractRule =
   | 'in-time'
   | 'status-form'
 
+type AgentRule = Exclude<ContractRule, 'check-passes'>
+
 export interface ContractStep {
-  readonly action: 'start' | 'stop' | 'monitor'
+  readonly action: 'start' | 'stop' | 'monitor' | 'check'
   readonly rule: Exclude<ContractRule, 'in-time' | 'status-form'>
   /** The expected result, as the end of a sentence: "succeed" gives "start must succeed". */
   readonly must: string
 }
 
-export const steps: readonly ContractStep[] = [
+interface AgentStep extends ContractStep {
+  readonly action: 'start' | 'stop' | 'monitor'
+  readonly rule: Exclude<ContractStep['rule'], 'check-passes'>
+}
+
+export const steps: readonly AgentStep[] = [
   { action: 'monitor', rule: 'stopped-at-first', must: 'say that it is stopped' },
   { action: 'start', rule: 'start', must: 'succeed' },
   { action: 'start', rule: 'start-twice', must: 'succeed once more' },
@@ -45,6 +55,15 @@ export const steps: readonly ContractStep[] = [
   { action: 'stop', rule: 'stop-twice', must: 'succeed once more' },
   { action: 'monitor', rule: 'stopped-after-stop', must: 'say that it is stopped' },
 ]
+
+const checkStep: ContractStep = { action: 'check', rule: 'check-passes', must: 'pass' }
+const isForAgent = (step: ContractStep): step is AgentStep => step !== checkStep
+
+/** The steps for a resource with these settings of agents.ini. `healthy::` has nothing to start or stop. */
+export function stepsFor({ kind }: Pick<Bound, 'kind'>, operations: Operations | undefined): readonly ContractStep[] {
+  if (operations?.check === undefined) return steps
+  return kind === 'healthy' ? [checkStep] : steps.flatMap(step => (step.rule === 'start' ? [step, checkStep] : step))
+}
 
 /** A broken rule: what happened, and what to change in the agent. */
 export interface Breach {
@@ -77,6 +96,10 @@ export interface ContractResult {
 export interface TryOptions {
   /** Test the resource even if it runs now: it will be stopped. */
   readonly acceptOutage?: boolean
+  /** The settings of agents.ini, for the check that they may have. */
+  readonly operations?: Operations
+  /** Ends the wait for that check. */
+  readonly unwanted?: AbortSignal
   onBegin?(step: ContractStep): void
   onEnd?(trial: StepResult): void
   /** Returns true if the operator has interrupted the test. The test then only stops the resource, if it has started it. */
@@ -94,7 +117,7 @@ export async function tryContract(bound: Bound, host: Host, options: TryOptions 
   const trials: StepResult[] = []
   const perform = async (step: ContractStep): Promise<StepResult> => {
     options.onBegin?.(step)
-    const trial = await tryStep(step, bound, host)
+    const trial = await (isForAgent(step) ? tryStep(step, bound, host) : tryCheck(bound, host, options, trials))
     trials.push(trial)
     options.onEnd?.(trial)
     return trial
@@ -103,9 +126,9 @@ export async function tryContract(bound: Bound, host: Host, options: TryOptions 
     trials,
     breaches: trials.flatMap(({ breach }) => breach ?? []),
     endedBy,
-    left: lookOf(trials.findLast(({ step }) => step.action === 'monitor')),
+    left: bound.kind === 'healthy' ? 'stopped' : lookOf(trials.findLast(({ step }) => step.action === 'monitor')),
   })
-  const [look, ...rest] = steps as [ContractStep, ...ContractStep[]]
+  const [look, ...rest] = stepsFor(bound, options.operations) as [ContractStep, ...ContractStep[]]
   const first = await perform(look)
   if (first.result === 'unknown') return verdict('cannot-tell')
   if (first.result === 'running' && !options.acceptOutage) return verdict('runs-already')
@@ -113,13 +136,14 @@ export async function tryContract(bound: Bound, host: Host, options: TryOptions 
   let fails = false
   let skipped = false
   for (const step of rest) {
-    const running = step.rule === 'start-twice' || step.rule === 'running-after-start'
+    const running = step === checkStep || step.rule === 'start-twice' || step.rule === 'running-after-start'
     if (running && fails) continue // after a failed start, only test stop
     if (running && options.interrupted?.()) {
       skipped = true
       continue
     }
     const trial = await perform(step)
+    if (step === checkStep && options.interrupted?.()) skipped = true
     if (step.rule === 'start') fails = trial.result === 'failed'
   }
   return verdict(skipped ? 'interrupted' : undefined)
@@ -128,7 +152,33 @@ export async function tryContract(bound: Bound, host: Host, options: TryOptions 
 const lookOf = (trial: StepResult | undefined): Seen['status'] =>
   trial?.result === 'running' || trial?.result === 'stopped' ? trial.result : 'unknown'
 
-async function tryStep(step: ContractStep, bound: Bound, host: Host): Promise<StepResult> {
+/** After a start, waits for the check as tandemd would. Without one, runs it once. */
+async function tryCheck(
+  bound: Bound,
+  host: Host,
+  { operations, unwanted }: TryOptions,
+  earlier: readonly StepResult[],
+): Promise<StepResult> {
+  const fromMs = host.clock.nowMs()
+  const start = earlier.find(({ step }) => step.rule === 'start')
+  const outcome = start && (await untilWorks(bound, operations!, host, { beganMs: fromMs - start.tookMs, unwanted }))
+  const why = outcome
+    ? outcome.ok
+      ? undefined
+      : outcome.why
+    : await runCheck(operations!.check!, bound.resource, host)
+  const fix = `repair the service, or correct the line "check" for ${bound.resource} in agents.ini`
+  return {
+    step: checkStep,
+    tookMs: host.clock.nowMs() - fromMs,
+    result: why === undefined ? 'done' : 'failed',
+    ran: [],
+    notCalled: false,
+    breach: why === undefined ? undefined : { rule: 'check-passes', why, fix },
+  }
+}
+
+async function tryStep(step: AgentStep, bound: Bound, host: Host): Promise<StepResult> {
   const ran: { readonly request: RunRequest; readonly ended: Ran }[] = []
   const watched: Host = {
     ...host,
@@ -172,7 +222,7 @@ async function operate({ action }: ContractStep, bound: Bound, host: Host): Prom
 }
 
 /** Returns the rule that the result of a step breaks, if any. The first status check may report running or stopped. */
-function brokenBy({ action, rule }: ContractStep, result: StepResult['result']): ContractRule | undefined {
+function brokenBy({ action, rule }: AgentStep, result: StepResult['result']): AgentRule | undefined {
   if (action !== 'monitor') return result === 'done' ? undefined : rule
   if (result === 'unknown') return 'status-form'
   const right = rule === 'running-after-start' ? 'running' : 'stopped'
@@ -213,7 +263,7 @@ interface BrokenStep {
   readonly ran: readonly Ran[]
 }
 
-function adviceFor(rule: ContractRule, broken: BrokenStep): { readonly why: string; readonly fix: string } {
+function adviceFor(rule: AgentRule, broken: BrokenStep): { readonly why: string; readonly fix: string } {
   const { action, result, bound, why } = broken
   const form = forms[bound.kind] ?? builtinForm
   const said = why ?? monitorSaid(broken)

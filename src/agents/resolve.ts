@@ -1,12 +1,12 @@
 /** Finds the agent for a resource in haresources: a built-in agent, a script, an OCF agent or a systemd unit. */
 import { shellWord } from '../common/shellWord.ts'
-import type { Group, GroupName, NodeId, Resource } from '../common/types.ts'
+import { type Group, type GroupName, isHealthCheck, type NodeId, type Resource } from '../common/types.ts'
 import type { ScriptFault } from '../config/inputs.ts'
 import { isUnfenced, type Settings } from '../config/settings.ts'
 import { installOcf, installService, knowsService } from '../system/installAdvice.ts'
 import { beginningOf, isExecutable } from '../system/program.ts'
 import { programFault, sayFault } from '../system/programFault.ts'
-import type { BindContext, Bound } from './base/agent.ts'
+import type { Agent, BindContext, Bound } from './base/agent.ts'
 import type { Host } from './base/host.ts'
 import { isProblem, type ResourceProblem } from './base/results.ts'
 import { builtin } from './builtins.ts'
@@ -30,6 +30,23 @@ export function resolve(resource: Resource, context: BindContext, files: Files):
   return { problem: notFound(agent, translate(agent, resource.args) !== undefined, context, files) }
 }
 
+/** The built-in agent of a resource, unless a script or unit had taken its place when the files were read. */
+export const builtinFor = ({ agent, facts }: Resource): Agent | undefined =>
+  facts?.isReplaced ? undefined : builtin(agent)
+
+/** Whether a script that appears later replaces the built-in agent. The core must know what is a health check, so that waits for a reload. */
+export const mayYield = (resource: Resource, { meta }: Agent): boolean =>
+  meta.yieldsToScript === true && !isHealthCheck(resource)
+
+/** Whether a resource named `healthy` means a script or unit of this host, and not the built-in agent. */
+export function isReplaced(resource: Resource, configDir: string, files: Files): boolean {
+  if (!isHealthCheck(resource)) return false
+  const { agent, args } = resource
+  // Also a script that has lost its permission to run: it may have started something.
+  if ([...scriptPlaces(agent, { configDir }), `/etc/init.d/${agent}`].some(path => files.exists(path))) return true
+  return args.length === 0 && unitExists(`${agent}.service`, files.exists)
+}
+
 const faultOfScript = (found: Bound | ResourceProblem): ScriptFault | undefined =>
   !isProblem(found) && found.from?.startsWith('/') ? programFault(found.from) : undefined
 
@@ -42,8 +59,8 @@ const deadLink = (paths: readonly string[]): ScriptFault | undefined =>
 /** What is wrong with the script of a resource. That includes a dead link in resource.d for which another agent steps in. */
 export function scriptFault(resource: Resource, context: BindContext, files: Files): ScriptFault | undefined {
   const { agent, args } = resource
-  const ours = builtin(agent)
-  if ((ours && !ours.meta.yieldsToScript) || agent === 'systemd') return undefined
+  const ours = builtinFor(resource)
+  if ((ours && !mayYield(resource, ours)) || agent === 'systemd') return undefined
   const [first] = agentsFor(resource, context, files)
   if (first !== undefined && !isProblem(first)) return faultOfScript(first) ?? skippedLink(agent, first, context)
   if (agent !== 'ocf') return first ? undefined : deadLink([...scriptPlaces(agent, context), `/etc/init.d/${agent}`])
@@ -70,8 +87,8 @@ function skippedLink(agent: string, { kind, from }: Bound, context: BindContext)
  */
 export function* agentsFor(resource: Resource, context: BindContext, files: Files): Generator<Bound | ResourceProblem> {
   const { agent, args } = resource
-  const ours = builtin(agent)
-  if (ours && !ours.meta.yieldsToScript) return yield ours.bind(args, context)
+  const ours = builtinFor(resource)
+  if (ours && !mayYield(resource, ours)) return yield ours.bind(args, context)
   if (agent === 'ocf') return yield resolveOcf(parseOcf(args), context, files)
   if (agent === 'systemd') return yield resolveUnit(args, context, files)
   if (!/^[A-Za-z0-9_@+][A-Za-z0-9_.@:+\\-]*$/.test(agent))
@@ -117,7 +134,7 @@ export function meaningOf(resource: Resource, context: BindContext, files: Files
   return `${agent} is the init script ${found.from}; Tandem runs it, but systemd 260 and later ignore init scripts: ${unit}`
 }
 
-const scriptPlaces = (agent: string, { configDir }: BindContext): readonly string[] =>
+const scriptPlaces = (agent: string, { configDir }: Pick<BindContext, 'configDir'>): readonly string[] =>
   [...new Set([configDir, '/etc/ha.d'])].map(folder => `${folder}/resource.d/${agent}`)
 
 const scriptsOf = (agent: string, context: BindContext, files: Files): readonly string[] =>

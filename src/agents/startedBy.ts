@@ -9,13 +9,12 @@
  * Exception: the manager started it there before haresources was changed.
  */
 import { shellWord } from '../common/shellWord.ts'
-import type { Outcome, Resource } from '../common/types.ts'
+import { isHealthCheck, type Outcome, type Resource } from '../common/types.ts'
 import { fileName, logName } from '../system/logs.ts'
 import { type BindContext, type Bound, defaultTimeouts, type NoAgent, neverStops } from './base/agent.ts'
 import type { Host } from './base/host.ts'
 import { done, failed, isProblem, type Seen } from './base/results.ts'
-import { builtin } from './builtins.ts'
-import { agentsFor, resolve } from './resolve.ts'
+import { agentsFor, builtinFor, mayYield, resolve } from './resolve.ts'
 import { isScript, type Recorded, scriptStatus } from './scripts/scriptStatus.ts'
 import { systemd } from './systemd/systemd.ts'
 
@@ -26,9 +25,9 @@ import { systemd } from './systemd/systemd.ts'
  */
 export function bindHere(resource: Resource, context: BindContext, host: Host, isHome = true): Bound {
   const first = resolve(resource, context, host)
-  if (!isProblem(first) && first.kind === 'address') return first
-  const ours = builtin(resource.agent)
-  const always = !isProblem(first) && ours !== undefined && !ours.meta.yieldsToScript ? first : undefined
+  if (!isProblem(first) && (first.kind === 'address' || isHealthCheck(resource))) return first
+  const ours = builtinFor(resource)
+  const always = !isProblem(first) && ours !== undefined && !mayYield(resource, ours) ? first : undefined
   const record = recordOf(resource.name, host)
   const ofScript = scriptStatus(resource.name, host, record.state)
 

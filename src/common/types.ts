@@ -87,6 +87,8 @@ export interface ResourceFacts {
   readonly replicates?: true
   /** The name of something under the resource that may itself keep two nodes from writing. */
   readonly guard?: string
+  /** A script or unit of the user has the name of the built-in agent `healthy`, and is used in its place. */
+  readonly isReplaced?: true
 }
 
 /** The name of the agent, without `ocf::PROVIDER:`. */
@@ -94,7 +96,8 @@ export const typeOf = ({ agent, args }: Pick<Resource, 'agent' | 'args'>): strin
   agent === 'ocf' ? (args[0]?.split(':')[1] ?? '') : agent
 
 /** `healthy::NAME`: a check that runs on every node all the time. It starts and stops nothing. */
-export const isHealthCheck = ({ agent }: Pick<Resource, 'agent'>): boolean => agent === 'healthy'
+export const isHealthCheck = ({ agent, facts }: Pick<Resource, 'agent' | 'facts'>): boolean =>
+  agent === 'healthy' && !facts?.isReplaced
 
 /** Resources that run together on one node; started from left to right, stopped from right to left. */
 export interface Group {

@@ -1,13 +1,17 @@
 /** Reads agents.ini: how each resource is monitored, started and stopped. The file is optional. */
-import type { Resource } from '../common/types.ts'
+import { isHealthCheck, type Resource } from '../common/types.ts'
 import { withoutPasswords } from '../common/untrustedText.ts'
 import { type IniKey, isDefault, meantSection, type Pieces, piecesOf, readIni } from './agentsIniSections.ts'
 import { doubtAbout } from './agentsIniValues.ts'
 import { oddCharacterIn, sayOdd } from './characters.ts'
+import { checkForms } from './check.ts'
+import { type Covered, type ProgramFacts, reportIdleKeys, reportIntervals, reportPrograms } from './checkUse.ts'
 import type { HostFacts, SourceFile } from './inputs.ts'
 import type { Word } from './lines.ts'
 import {
   type AgentKey,
+  checkKeys,
+  healthIntervalMs,
   type KeyValue,
   nameKey,
   type Operations,
@@ -28,6 +32,8 @@ export interface AgentsIniContext {
   settingsProblem?(resource: Resource, operations: Operations): string | undefined
   /** The doubtful lines in the option file of a resource. Undefined if this node does not read that file. */
   doubtsAbout?(resource: Resource, operations: Operations): readonly ProblemText[] | undefined
+  /** For the programs of checks: the facts of this host, and whether it may run a resource. */
+  readonly programs?: ProgramFacts & { mayRun(resource: Resource): boolean }
 }
 
 interface Section {
@@ -43,6 +49,7 @@ interface Branch {
   /** The first section with these pieces, and the values of all such sections. */
   section?: Word
   readonly values: Map<string, KeyValue>
+  readonly lines: IniKey[]
 }
 
 /** Returns the settings of each resource by its name in haresources. */
@@ -53,10 +60,10 @@ export function readAgentsIni(
 ): ReadonlyMap<string, Operations> {
   const read = file?.text === undefined ? [] : readIni(file.text, diagnostics)
   const named = read.map(({ name, keys }) => ({ name, keys, pieces: isDefault(name.text) ? [] : piecesOf(name.text) }))
-  if (file && named.some(({ pieces, keys }) => keys.some(({ key }) => isSecret(key.text, pieces, context))))
+  if (file && named.some(({ pieces, keys }) => keys.some(line => isSecret(line, pieces, context))))
     checkSecretFile(file, diagnostics)
   reportDuplicates(named, diagnostics)
-  const root: Branch = { below: new Map(), values: new Map() }
+  const root: Branch = { below: new Map(), values: new Map(), lines: [] }
   const paths = new Map(context.resources.map(resource => [resource, place(resource, root)]))
   let suggestions = mostSuggestions
   const sections = named.map(({ name, pieces, keys }): Section => {
@@ -66,10 +73,23 @@ export function readAgentsIni(
     const values = readValues(keys, pieces, context, diagnostics)
     if (branch !== undefined && branch !== root) branch.section ??= name
     for (const [key, value] of values) branch?.values.set(key, value)
+    for (const line of keys) branch?.lines.push(line)
     return { name, values }
   })
   const settled = new Map([...paths].map(([resource, path]) => [resource.name, settle(resource, path, context)]))
   reportSharedNames(settled, sections, diagnostics)
+  const covered = [...paths].map(
+    ([resource, path]): Covered => ({
+      resource,
+      operations: settled.get(resource.name)!,
+      lines: path.flatMap(({ lines }) => lines),
+    }),
+  )
+  if (context.complete) reportIdleKeys(covered, diagnostics)
+  reportIntervals(covered, diagnostics)
+  const { programs } = context
+  const here = covered.filter(({ resource }) => programs?.mayRun(resource))
+  reportPrograms(here, programs ?? {}, diagnostics)
   const optionFiles = new Set<KeyValue | undefined>()
   for (const [resource, path] of paths) {
     const operations = settled.get(resource.name)!
@@ -99,7 +119,7 @@ function place(resource: Resource, root: Branch): readonly Branch[] {
   const path = [root]
   for (const piece of piecesOf(resource.name)) {
     const { below } = path.at(-1)!
-    const branch = below.get(piece) ?? { below: new Map(), values: new Map(), first: resource }
+    const branch = below.get(piece) ?? { below: new Map(), values: new Map(), lines: [], first: resource }
     below.set(piece, branch)
     path.push(branch)
   }
@@ -149,19 +169,25 @@ function checkShortName(
 }
 
 /** Merges all sections that apply to the resource. The more specific section wins, whatever the order in the file. */
-function settle({ name }: Resource, path: readonly Branch[], { agentKeys }: AgentsIniContext): Operations {
-  return operationsWith(new Map(path.flatMap(({ values }) => [...values])), agentKeys(piecesOf(name)[0]!))
+function settle(resource: Resource, path: readonly Branch[], { agentKeys }: AgentsIniContext): Operations {
+  const values = new Map(path.flatMap(branch => [...branch.values]))
+  if (isHealthCheck(resource) && !values.has('monitor_interval')) values.set('monitor_interval', healthIntervalMs)
+  return operationsWith(values, agentKeys(piecesOf(resource.name)[0]!))
 }
 
-const keysFor = (pieces: Pieces, { agentKeys }: AgentsIniContext): readonly AgentKey[] =>
-  pieces[0] === undefined ? operationKeys : [...operationKeys, ...agentKeys(pieces[0])]
+const keysFor = (pieces: Pieces, { agentKeys }: AgentsIniContext): readonly AgentKey[] => [
+  ...operationKeys,
+  ...checkKeys,
+  ...(pieces[0] === undefined ? [] : agentKeys(pieces[0])),
+]
 
 /**
  * Whether the value of this key is a password. An unknown key counts if it looks like a misspelt password key, such as `passwrd`.
  */
-function isSecret(key: string, pieces: Pieces, context: AgentsIniContext): boolean {
-  const known = keysFor(pieces, context).find(({ name }) => name === key)
-  return known ? known.kind === 'secret' : /pass|secret|token/i.test(key)
+function isSecret({ key, value }: IniKey, pieces: Pieces, context: AgentsIniContext): boolean {
+  if (key.text === 'check') return /^https?:\/\/[^/@]*:[^/@]+@/i.test(value.text)
+  const known = keysFor(pieces, context).find(({ name }) => name === key.text)
+  return known ? known.kind === 'secret' : /pass|secret|token/i.test(key.text)
 }
 
 function readValues(keys: readonly IniKey[], pieces: Pieces, context: AgentsIniContext, diagnostics: Diagnostics) {
@@ -170,6 +196,7 @@ function readValues(keys: readonly IniKey[], pieces: Pieces, context: AgentsIniC
   for (const { key, value, written } of keys) {
     const rule = known.find(({ name }) => name === key.text)
     const isPassword = rule?.kind === 'secret'
+    const isCheck = rule?.name === 'check'
     if (rule || key.text === nameKey.name) {
       const doubt = doubtAbout(written, isPassword ? 'the password' : `the value of ${key.text}`, isPassword)
       // A message that points to a value shows it.
@@ -189,7 +216,8 @@ function readValues(keys: readonly IniKey[], pieces: Pieces, context: AgentsIniC
       continue
     }
     if (value.text === '') {
-      const fix = `write ${rule.name} = ${rule.default ?? examples[rule.kind]}, or remove the line`
+      const example = isCheck ? checkForms : `${rule.name} = ${rule.default ?? examples[rule.kind]}`
+      const fix = `write ${example}, or remove the line`
       diagnostics.error('HA405', key, {
         text: `"${rule.name}" without a value`,
         why: 'the value is missing',
@@ -198,12 +226,18 @@ function readValues(keys: readonly IniKey[], pieces: Pieces, context: AgentsIniC
       continue
     }
     const read = readKeyValue(rule, value.text)
-    if ('bad' in read) diagnostics.error('HA409', value, { ...read.bad, ...gluedComment(value.text) })
-    else values.set(rule.name, read.value)
-    if (rule.name === 'monitor_interval' && 'value' in read && Number(read.value) < 1_000)
-      reportShortInterval(value, diagnostics)
+    if (isCheck && pieces.length === 0) diagnostics.error('HA419', key, checkForAll)
+    else if ('value' in read) values.set(rule.name, read.value)
+    else if (isCheck) diagnostics.error('HA419', value, read.bad)
+    else diagnostics.error('HA409', value, { ...read.bad, ...gluedComment(value.text) })
   }
   return values
+}
+
+const checkForAll: ProblemText = {
+  text: 'a check in [default]',
+  why: 'the start of the first resource would wait for the service of a later one',
+  fix: 'write it in the section of the resource that it checks',
 }
 
 function gluedComment(value: string): Partial<ProblemText> {
@@ -294,15 +328,8 @@ function reportDuplicates(
   }
 }
 
-function reportShortInterval(at: Word, diagnostics: Diagnostics): void {
-  diagnostics.warning('HA410', at, {
-    text: `monitor_interval ${at.text} is very short`,
-    why: 'each check starts a program',
-    fix: 'write monitor_interval = 1s or more',
-  })
-}
-
 function noteUnusedTimeouts(keys: readonly IniKey[], diagnostics: Diagnostics): void {
-  for (const { key } of keys.filter(one => /^(start|stop|monitor)_timeout$/.test(one.key.text)))
+  const unused = keys.some(({ key }) => key.text === 'check') ? /^stop_timeout$/ : /^(start|stop|monitor)_timeout$/
+  for (const { key } of keys.filter(one => unused.test(one.key.text)))
     diagnostics.note('HA413', key, `${key.text}: not used for addresses, which the kernel adds and removes immediately`)
 }

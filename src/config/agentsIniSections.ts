@@ -8,10 +8,10 @@
  * [Filesystem::/dev/drbd0] only those on that disk. A name can be cut off only before a `::`, or in an address before a `/`.
  * [default] covers all resources.
  */
-import { readValue, splitComment, type WrittenValue } from './agentsIniValues.ts'
+import { readCheckValue, readValue, splitComment, type WrittenValue } from './agentsIniValues.ts'
 import { oddCharacterIn, sayOdd } from './characters.ts'
 import { type Word, wordAt } from './lines.ts'
-import { operationKeys } from './operations.ts'
+import { checkKeys, operationKeys } from './operations.ts'
 import { closestWord, type Diagnostics } from './problem.ts'
 import { addressAgents, bareAddress, readBareIpv6, splitArgs } from './resourceWord.ts'
 import { linesOf } from './text.ts'
@@ -104,8 +104,8 @@ function readKey(text: string, line: number, column: number, diagnostics: Diagno
   const after = text.slice(equals + 1)
   const value = after.trimStart()
   const at = column + equals + 1 + (after.length - value.length)
-  const written = readValue(value)
   const key = wordAt(name.toLowerCase(), line, column)
+  const written = key.text === 'check' ? readCheckValue(value) : readValue(value)
   return { key, value: wordAt(written.text, line, at + written.quote.length), written }
 }
 
@@ -116,7 +116,7 @@ function reportNoKey(content: string, line: number, column: number, diagnostics:
   if (odd) return diagnostics.error('HA417', wordAt(first, line, column), sayOdd(odd, 'the line'))
   const meant = closestWord(
     first,
-    operationKeys.map(({ name }) => name),
+    [...operationKeys, ...checkKeys].map(({ name }) => name),
   )
   const fix = meant ? `write ${meant} = VALUE` : 'write KEY = VALUE, or [SECTION]'
   const why = content === '' || first === '' ? 'the key is missing' : '"=" is missing after the key'

@@ -1,5 +1,6 @@
 /** Finds the value in a line of agents.ini, between quotes or before a comment, and says if it is in doubt. */
 import { oddCharacterIn, sayOdd } from './characters.ts'
+import { commentAt } from './check.ts'
 import type { Code, ProblemText } from './problem.ts'
 
 export interface WrittenValue {
@@ -26,6 +27,14 @@ export function readValue(written: string): WrittenValue {
     return { text: written.slice(1, end), quote: written[0]!, comment: written.slice(end + 1).trim() }
   const { content, comment } = splitComment(written)
   return { text: content, quote: '', comment }
+}
+
+/** Like `readValue`, for the key `check`. The arguments of its command have quotes of their own. */
+export function readCheckValue(written: string): WrittenValue {
+  if (!/^command\s/i.test(written)) return readValue(written)
+  const at = commentAt(written)
+  const [text, comment] = at < 0 ? [written, ''] : [written.slice(0, at), written.slice(at)]
+  return { text: text.trimEnd(), quote: '', comment }
 }
 
 /** A quote can close the value if nothing but a comment follows. Quotes in that comment come in pairs: `"new" # was "old"`. */

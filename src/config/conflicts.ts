@@ -1,6 +1,6 @@
 /** Checks the groups of haresources against each other: no two are allowed to have the same name, address or service. */
 import { fnv1a } from '../common/digest.ts'
-import { mostGroups, type NodeId, type Resource } from '../common/types.ts'
+import { isHealthCheck, mostGroups, type NodeId, type Resource } from '../common/types.ts'
 import type { Word } from './lines.ts'
 import { type Diagnostics, type TextRange, wholeFile } from './problem.ts'
 import type { ResourceWord } from './resourceWord.ts'
@@ -119,8 +119,12 @@ function checkAddresses(
 function checkSharedResources(rows: readonly GroupLine[], diagnostics: Diagnostics): void {
   const seen = new Map<string, { readonly row: GroupLine; readonly line: number }>()
   for (const row of rows) {
-    for (const { word, address } of row.placed) {
+    for (const { word, address, resource } of row.placed) {
       const first = seen.get(word.text)
+      if (isHealthCheck(resource) && first?.row !== row) {
+        seen.set(word.text, { row, line: word.line }) // several groups may follow one check
+        continue
+      }
       if (first && address === undefined && word !== row.name) {
         const advice =
           first.row === row

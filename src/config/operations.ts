@@ -1,5 +1,6 @@
 /** How one resource is monitored, started and stopped: the keys of agents.ini, their defaults, and the resulting values. */
 import { sayDuration } from '../common/duration.ts'
+import { type Check, readCheck } from './check.ts'
 import type { ProblemText } from './problem.ts'
 import { parseDuration, truth, wholeNumber } from './values.ts'
 
@@ -16,6 +17,8 @@ export interface AgentKey {
   readonly default: string | undefined
   /** A short description for agents.ini(5) and `tandem agent describe`. */
   readonly summary: string
+  /** Used in place of the usual reader of `kind`. */
+  readonly read?: (text: string) => ReadValue
 }
 
 /** The keys that every resource has. Some agents have more keys, and declare them in the same form. */
@@ -66,6 +69,51 @@ export const operationKeys = [
   },
 ] as const satisfies readonly AgentKey[]
 
+/** The keys of a check, which any resource can have. The others need the first. */
+export const checkKeys: readonly AgentKey[] = [
+  {
+    name: 'check',
+    kind: 'text',
+    default: undefined,
+    summary:
+      'shows whether the resource works, after its start and then at each monitor_interval. tcp://HOST:PORT must accept a connection; http://... or https://... must answer with a status from 200 to 399; command PROGRAM ARGUMENTS must end with exit code 0 (no shell runs it, but quotes work as in a shell)',
+    read(text) {
+      const read = readCheck(text)
+      return 'bad' in read ? read : { value: text }
+    },
+  },
+  {
+    name: 'rise',
+    kind: 'count',
+    default: '1',
+    summary: 'how often in a row the check must pass before a start is complete, or a sick node is healthy again',
+    read: wholeNumber(1, 1_000),
+  },
+  {
+    name: 'fall',
+    kind: 'count',
+    default: '2',
+    summary: 'how often in a row the check must fail before the resource counts as failed, or the node as sick',
+    read: wholeNumber(1, 1_000),
+  },
+  {
+    name: 'check_timeout',
+    kind: 'time',
+    default: undefined,
+    summary:
+      'time limit for the check; default: monitor_timeout if that is written, otherwise monitor_interval, but at least 1s and at most 5s',
+  },
+  {
+    name: 'check_certificate',
+    kind: 'switch',
+    default: 'on',
+    summary: 'on: the certificate of an https check must be valid; off: any certificate is accepted',
+  },
+]
+
+/** The interval of a `healthy::` resource, unless agents.ini sets one. Clients wait while a failure is not noticed. */
+export const healthIntervalMs = 2_000
+
 /** The key for the section of one resource. */
 export const nameKey: AgentKey = {
   name: 'name',
@@ -105,7 +153,7 @@ const readers: Readonly<Record<KeyKind, (text: string) => ReadValue>> = {
   secret: text => ({ value: text }),
 }
 
-export const readKeyValue = ({ kind }: AgentKey, text: string): ReadValue => readers[kind](text)
+export const readKeyValue = ({ kind, read = readers[kind] }: AgentKey, text: string): ReadValue => read(text)
 
 export interface Operations {
   readonly monitorIntervalMs: number | 'off'
@@ -120,6 +168,7 @@ export interface Operations {
   /** Set if agents.ini has a line for `failover_limit`, even with the default value. */
   readonly isLimitWritten?: true
   readonly forgetAfterMs: number
+  readonly check?: Check
   /** See shortNames.ts. */
   readonly shortName?: string
   /** The settings that only this agent has, by their key in agents.ini. A key that is not in the file has its default. */
@@ -128,7 +177,7 @@ export interface Operations {
   readonly secrets: ReadonlyMap<string, string>
 }
 
-type Field = Exclude<keyof Operations, 'own' | 'secrets' | 'isLimitWritten' | 'shortName'>
+type Field = Exclude<keyof Operations, 'own' | 'secrets' | 'isLimitWritten' | 'shortName' | 'check'>
 const fields: Readonly<Record<OperationKey, Field>> = {
   monitor_interval: 'monitorIntervalMs',
   monitor_timeout: 'monitorTimeoutMs',
@@ -159,13 +208,36 @@ export function operationsWith(values: ReadonlyMap<string, KeyValue>, declared: 
   const written = values.has('failover_limit') && ({ isLimitWritten: true } as const)
   const named = values.has(nameKey.name) && { shortName: String(values.get(nameKey.name)) }
   // The cast is safe: each value was parsed according to the `kind` of its key, so it has the type of its field.
-  return { ...(common as unknown as Pick<Operations, Field>), ...written, ...named, own, secrets }
+  const usual = common as unknown as Pick<Operations, Field>
+  const check = values.has('check') ? checkWith(checkKeys.map(valueFor), usual) : undefined
+  return { ...usual, ...written, ...named, ...(check && { check }), own, secrets }
+}
+
+/** @param values those of `checkKeys`, in that order. */
+function checkWith(
+  [text, rise, fall, timeoutMs, certificate]: readonly (KeyValue | undefined)[],
+  { monitorIntervalMs, monitorTimeoutMs }: Pick<Operations, Field>,
+): Check | undefined {
+  const read = readCheck(String(text))
+  if ('bad' in read) return undefined
+  const fittingMs = monitorIntervalMs === 'off' ? 5_000 : Math.min(5_000, Math.max(1_000, monitorIntervalMs))
+  return {
+    target: read.value,
+    rise: Number(rise),
+    fall: Number(fall),
+    timeoutMs: Number(timeoutMs ?? monitorTimeoutMs ?? fittingMs),
+    certificate: certificate === true,
+  }
 }
 
 function defaultOf(key: AgentKey): KeyValue | undefined {
   const read = key.default === undefined ? undefined : readKeyValue(key, key.default)
   return read && 'value' in read ? read.value : undefined
 }
+
+/** The time between two questions to the agent. An interval below a second is meant for the check, which may need no program. */
+export const agentIntervalMs = ({ monitorIntervalMs, check }: Operations): number | 'off' =>
+  check && monitorIntervalMs !== 'off' ? Math.max(monitorIntervalMs, 1_000) : monitorIntervalMs
 
 /** The settings of a resource that agents.ini does not mention, if its agent has no keys of its own. */
 export const usualOperations: Operations = operationsWith(new Map(), [])
@@ -187,8 +259,17 @@ export function sayOperations(operations: Operations, declared: readonly AgentKe
     return value === undefined ? [] : `${name} ${sayValue(kind, value)}`
   })
   const named = operations.shortName === undefined ? [] : [`name ${operations.shortName}`]
-  return [...named, ...common, ...own, ...[...operations.secrets.keys()].map(name => `${name} is set`)]
+  const secrets = [...operations.secrets.keys()].map(name => `${name} is set`)
+  return [...named, ...(operations.check ? sayCheck(operations.check) : []), ...common, ...own, ...secrets]
 }
+
+const sayCheck = ({ target, rise, fall, timeoutMs, certificate }: Check): readonly string[] => [
+  `check ${target.by === 'command' ? 'command ' : ''}${target.shown}`,
+  `rise ${rise}`,
+  `fall ${fall}`,
+  `check_timeout ${sayDuration(timeoutMs)}`,
+  ...(certificate ? [] : ['check_certificate off']),
+]
 
 function sayValue(kind: KeyKind, value: KeyValue): string {
   if (typeof value === 'boolean') return value ? 'on' : 'off'

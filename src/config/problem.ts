@@ -283,6 +283,7 @@ export const codes = {
   HA228: 'backslash that joins two groups',
   HA229: 'wrong name of a group',
   HA230: 'wrong use of data=none',
+  HA231: 'healthy:: without a name or a check',
   HA301: 'invalid line',
   HA302: 'no auth line',
   HA303: 'undefined key',
@@ -318,6 +319,8 @@ export const codes = {
   HA416: 'value whose end or quotes are in doubt',
   HA417: 'character that looks like another one, or is invisible',
   HA418: 'option file that may be misread',
+  HA419: 'check that is written wrongly, or cannot take effect',
+  HA420: 'program of a check that cannot be started',
 } as const
 
 export type Code = keyof typeof codes

@@ -6,6 +6,7 @@ import type { Group } from '../common/types.ts'
 import { isStorage } from '../resources/safetyClass.ts'
 import { type AgentsIniContext, readAgentsIni } from './agentsIni.ts'
 import { readAuthKeys } from './authKeys.ts'
+import { reportHealthChecks } from './checkUse.ts'
 import type { TakenAddresses } from './conflicts.ts'
 import { sayFence } from './fence.ts'
 import { type HaCf, readHaCf } from './haCf.ts'
@@ -93,6 +94,7 @@ function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
     resources: [...homesOf.keys()],
     complete: files.haResources.text !== undefined && diagnostics.haResources.problems.every(isWarning),
     agentKeys: agent => host.agentKeys?.(agent) ?? [],
+    programs: { ...host, mayRun: resource => haCf !== undefined && homesOf.get(resource)!.includes(haCf.self) },
     doubtsAbout: (resource, own) =>
       haCf && homesOf.get(resource)!.includes(haCf.self) ? host.doubtsAbout?.(resource, own) : undefined,
     settingsProblem(resource, own) {
@@ -107,6 +109,10 @@ function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
   const operations = check('agentsIni', of =>
     checkLineLengths(agentsIni?.text ?? '', of) ? readAgentsIni(agentsIni, forOperations, of) : undefined,
   )
+  if (operations && diagnostics.agentsIni.problems.every(isWarning)) {
+    const here = groups.filter(({ homes }) => haCf === undefined || homes.includes(haCf.self))
+    check('haResources', of => reportHealthChecks(files.haResources.text ?? '', here, operations, of))
+  }
   const reported = new Set<string>()
   check('haCf', of => checkWriters(files.haCf.owned, reported, of))
   check('haResources', of => checkWriters(files.haResources.owned, reported, of))

@@ -19,6 +19,7 @@ import { type HeartbeatClient, openHeartbeatClient } from './heartbeat/heartbeat
 import { type HeldGroups, holdLimit } from './host/held.ts'
 import { switchWatchdog } from './host/service.ts'
 import { type NetworkWatch, openNetworkWatch } from './network/networkWatch.ts'
+import { withCheckedStarts } from './resources/checkedStarts.ts'
 import { clusterView } from './resources/clusterView.ts'
 import { type LocalResources, openLocalResources } from './resources/localResources.ts'
 import type { Startup } from './startup.ts'
@@ -155,7 +156,7 @@ function openResources(
   for (const { text, fix } of resources.missingAgents())
     journal.say('ERROR', fix === undefined ? text : `${text}; ${fix}`)
   onSystemdUnits?.(resources.systemdUnits())
-  return resources
+  return { ...resources, perform: withCheckedStarts(resources, settings, state) }
 }
 
 function openHeartbeat(

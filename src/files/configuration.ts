@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { mkdir, open, rename, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { ConfigFiles, SourceFile } from '../config/inputs.ts'
 import type { ConfigProblem } from '../config/problem.ts'
 import { checkSettings, type Reading, readSettings } from '../config/readSettings.ts'
@@ -12,7 +12,7 @@ import { carriedHalts, wouldStart } from '../core/newFiles.ts'
 import type { Level } from '../core/noteText.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { nowMs } from '../system/clock.ts'
-import { hostFacts, readFiles, scriptFinder } from './readFiles.ts'
+import { factsIn, hostFacts, readFiles, scriptFinder } from './readFiles.ts'
 
 export interface ReadFiles extends Reading {
   readonly files: ConfigFiles
@@ -81,7 +81,8 @@ export function settingsAtStart(
   // The stored files were valid when they took effect. Do not check again that their interfaces, scripts and password files exist:
   // some might be gone by now, and tandemd must start nevertheless.
   const { interfaces: _, settingsProblem: __, fileAt: ___, ...facts } = hostFacts(kept.folder, () => undefined, node)
-  const older = readSettings({ ...kept.files, authKeys: files.authKeys }, facts, hasBadKeys ? keysAsBefore : undefined)
+  const host = { ...facts, factsOf: factsIn(dirname(files.haCf.name)) } // the copy has no resource.d
+  const older = readSettings({ ...kept.files, authKeys: files.authKeys }, host, hasBadKeys ? keysAsBefore : undefined)
   if (older.settings === undefined) return present
   const was = older.settings.groups
   const isHarmless = ({ groups }: Settings): boolean =>

@@ -4,11 +4,11 @@ import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { isProblem } from '../agents/base/results.ts'
 import { agentFacts, builtin } from '../agents/builtins.ts'
-import { earlyContext, resolve, scriptFault } from '../agents/resolve.ts'
+import { earlyContext, isReplaced, resolve, scriptFault } from '../agents/resolve.ts'
 import { unitExists, unitName } from '../agents/systemd/lookup.ts'
 import { comparable } from '../common/addresses.ts'
 import { type Interface, readInterfaces } from '../common/hostNetwork.ts'
-import type { NodeId, Resource } from '../common/types.ts'
+import type { NodeId, Resource, ResourceFacts } from '../common/types.ts'
 import type { ConfigFiles, HostFacts, SourceFile } from '../config/inputs.ts'
 import { mostFileBytes } from '../config/limits.ts'
 import type { Operations } from '../config/operations.ts'
@@ -16,7 +16,7 @@ import type { AddressFacts } from '../config/serviceAddress.ts'
 import { decode, linesOf } from '../config/text.ts'
 import { filesIn, readText } from '../system/optionalFiles.ts'
 import { ownedOf } from '../system/owners.ts'
-import { filesHere, fixedEnvironment, isExecutable, outputNow } from '../system/program.ts'
+import { filesHere, findProgram, fixedEnvironment, isExecutable, outputNow } from '../system/program.ts'
 import { programFault } from '../system/programFault.ts'
 import { readBytes } from '../system/readBytes.ts'
 import { linkFacts } from './linkPlaces.ts'
@@ -48,7 +48,10 @@ export function hostFacts(configDir: string, hasScript: HostFacts['hasScript'], 
     },
     scriptFault: resource => scriptFault(resource, earlyContext(resource, name as NodeId, configDir), filesHere),
     programFault,
-    programAt: path => (isExecutable(path) ? ownedOf(path) : []),
+    programAt(program) {
+      const path = program.includes('/') ? program : findProgram(program)
+      return path !== undefined && isExecutable(path) ? ownedOf(path) : []
+    },
     fileAt: ownedOf,
     watchdog: device => watchdogFacts(device),
     interfaces: interfaceNames(),
@@ -58,11 +61,18 @@ export function hostFacts(configDir: string, hasScript: HostFacts['hasScript'], 
     addressFacts: addressFacts(),
     isGateway: address => gateways().includes(address),
     ...agentFacts,
+    factsOf: factsIn(configDir),
     settingsProblem: (resource, operations, node) => settingsProblem(configDir, resource, operations, node),
     doubtsAbout: ({ agent }, operations) => builtin(agent)?.doubtsAbout?.(operations) ?? [],
     movesData: agent => builtin(agent)?.meta.movesData === true,
   }
 }
+
+/** What the built-in agents say about a resource, on a host with the scripts of this folder. */
+export const factsIn =
+  (configDir: string) =>
+  (resource: Resource): ResourceFacts =>
+    isReplaced(resource, configDir, filesHere) ? { isReplaced: true } : (agentFacts.factsOf?.(resource) ?? {})
 
 /** For facts that are needed for each of perhaps thousands of addresses, or for none. */
 function once<T extends object | string>(find: () => T): () => T {

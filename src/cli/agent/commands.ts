@@ -7,7 +7,9 @@ const aboutTest = `
 An agent is a program that starts, stops and monitors a resource. This command really starts
 and stops the resource on this host, in these steps: monitor, start, start, monitor, stop,
 stop, monitor. The second start and the second stop must succeed too, although there is nothing
-left to do. Monitor must report correctly whether the resource runs.
+left to do. Monitor must report correctly whether the resource runs. If agents.ini has a check
+for the resource, that must pass after the start. Of healthy::NAME only the check is run, once;
+you can do that at any time.
 
 A resource that is in haresources might be running on another node. To test it, first stop
 the daemon on all nodes with "systemctl stop tandemd", which stops all groups. Make sure that

@@ -7,14 +7,14 @@ import { type Bound, type Kind, scriptTimeouts, type Timeouts } from '../../agen
 import { builtin } from '../../agents/builtins.ts'
 import { ocfRoot, usageOf } from '../../agents/ocf/ocf.ts'
 import { agentText, callsCloud, writtenMetaData } from '../../agents/ocf/text.ts'
-import { unusedScript } from '../../agents/resolve.ts'
+import { builtinFor, unusedScript } from '../../agents/resolve.ts'
 import { unitTimeouts } from '../../agents/systemd/limits.ts'
 import { unitFolders } from '../../agents/systemd/lookup.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { jsonText } from '../../common/jsonText.ts'
-import type { GroupName, Resource } from '../../common/types.ts'
+import { type GroupName, isHealthCheck, type Resource } from '../../common/types.ts'
 import type { Parameter } from '../../config/inputs.ts'
-import { type AgentKey, operationKeys } from '../../config/operations.ts'
+import { type AgentKey, checkKeys, healthIntervalMs, operationKeys } from '../../config/operations.ts'
 import { closestWord } from '../../config/problem.ts'
 import { type SafetyClass, safetyClass } from '../../resources/safetyClass.ts'
 import { monotonicClock } from '../../system/clock.ts'
@@ -89,17 +89,18 @@ function nameIn({ written, names }: AgentSource, words: string): string | undefi
 
 /** Describes the agent of a resource that the operator typed. */
 async function describeBound(
-  { agent }: Resource,
+  resource: Resource,
   bound: Bound,
   sources: readonly AgentSource[],
 ): Promise<Description | { problem: string }> {
+  const { agent } = resource
   const source = sources.find(({ kind, names, from }) =>
     bound.kind === 'ocf'
       ? from !== undefined && bound.from?.startsWith(`${from}/`)
       : kind === bound.kind && names.includes(agent),
   )
   const name = bound.kind === 'ocf' || bound.kind === 'systemd' ? baseName(bound.from ?? agent) : agent
-  const ours = bound.kind !== 'resource.d' && builtin(agent) && sources.find(({ kind }) => kind === 'built in')
+  const ours = bound.kind !== 'resource.d' && builtinFor(resource) && sources.find(({ kind }) => kind === 'built in')
   const found = (ours || source) ?? sources.find(({ kind, names }) => kind === bound.kind && names.includes(name))
   return found ? describeAgent(name, found) : { problem: `no description of ${bound.from ?? agent}` }
 }
@@ -127,17 +128,25 @@ async function describeAgent(name: string, source: AgentSource): Promise<Descrip
     safety: safetyClass({ name: '' as GroupName, homes: [], resources: [resource] }),
     parameters: meta?.parameters ?? [],
     keys: [
-      ...operationKeys.filter(({ name }) => !resource.address || !limits[name]).map(key => keyRow(key, usual, false)),
+      ...commonKeys(resource).map(key => keyRow(key, usual, false)),
       ...(ours?.meta.keys ?? []).map(key => keyRow(key, usual, true)),
     ],
     section: bare ? (ours?.meta.name ?? name) : written.replace(/\[.*/, ''),
   }
 }
 
+/** Those of the keys for all resources that have an effect on this one. */
+function commonKeys(resource: Resource): readonly AgentKey[] {
+  if (!isHealthCheck(resource))
+    return [...operationKeys.filter(({ name }) => !resource.address || !limits[name]), ...checkKeys]
+  const [interval] = operationKeys
+  return [...checkKeys, { ...interval, default: timeText(healthIntervalMs), summary: 'time between two checks' }]
+}
+
 function resourceOf(name: string, { kind, written }: AgentSource): Resource {
   const [agent = name, ...args] = written.replace('NAME', name).replace(/\[.*/, '').split('::')
   const address = kind === 'built in' && builtin(name)?.meta.name === 'IPaddr2'
-  return { name, agent, args, address }
+  return { name, agent, args, address, ...(kind !== 'built in' && { facts: { isReplaced: true } }) }
 }
 
 const limits: Readonly<Record<string, (usual: Timeouts) => number>> = {
@@ -148,7 +157,7 @@ const limits: Readonly<Record<string, (usual: Timeouts) => number>> = {
 
 function keyRow(key: AgentKey, usual: Timeouts, own: boolean): Description['keys'][number] {
   const limit = limits[key.name]
-  const otherwise = limit ? timeText(limit(usual)) : 'none'
+  const otherwise = limit ? timeText(limit(usual)) : key.name === 'check_timeout' ? '1s-5s' : 'none'
   return { name: key.name, default: key.default ?? otherwise, summary: key.summary, own }
 }
 

@@ -6,17 +6,20 @@ import {
   type ContractResult,
   type ContractStep,
   type StepResult,
-  steps,
+  stepsFor,
   tryContract,
 } from '../../agents/contract.ts'
 import { createHost } from '../../agents/host.ts'
 import { fineSpan, span } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { jsonText } from '../../common/jsonText.ts'
+import { isHealthCheck } from '../../common/types.ts'
 import { clean } from '../../common/untrustedText.ts'
+import { checkForms } from '../../config/check.ts'
 import { logName } from '../../system/logs.ts'
 import { programFault, sayFault } from '../../system/programFault.ts'
 import { lastLine } from '../../system/ran.ts'
+import { runner } from '../../system/runner.ts'
 import { failOn, type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { readStatus } from '../status/statusCommand.ts'
 import { kindText } from './describe.ts'
@@ -42,6 +45,11 @@ export async function agentTest(text: string, options: AgentTestOptions, termina
   const typed = readTyped(text, options.configDir)
   const fail = failOn(terminal)
   if ('problem' in typed) return fail(exit.usage, typed.problem)
+  const isOnlyCheck = isHealthCheck(typed.resource)
+  if (isOnlyCheck && typed.operations.check === undefined) {
+    const fix = `write one in agents.ini under [${typed.resource.name}]: ${checkForms}`
+    return fail(exit.usage, `${typed.resource.name} has no ${typed.faultyIni ? 'valid ' : ''}check; ${fix}`)
+  }
   if (typed.faultyIni)
     terminal.err('tandem: agents.ini has errors; the lines with errors are ignored; to see them, type: tandem check\n')
   const fault = typed.bound.from?.startsWith('/') ? programFault(typed.bound.from) : undefined
@@ -49,10 +57,10 @@ export async function agentTest(text: string, options: AgentTestOptions, termina
   const layout = layoutOf(terminal, options.color)
   const output = join(options.runDir, 'agents', logName(typed.resource.name, '*'))
   if (!options.json) terminal.out(renderPlan(typed, output, layout))
-  const obstacle = await obstacleFor(typed, options)
+  const obstacle = isOnlyCheck ? undefined : await obstacleFor(typed, options)
   if (obstacle !== undefined) return fail(exit.refused, obstacle)
   if (options.dryRun) {
-    terminal.out(options.json ? asJson(typed, output, undefined) : renderDryRun(layout))
+    terminal.out(options.json ? asJson(typed, output, undefined) : renderDryRun(typed, layout))
     return exit.done
   }
   if (process.getuid?.() !== 0) return fail(exit.refused, 'only root can start and stop resources: run this with sudo')
@@ -91,9 +99,9 @@ async function runTest(
   layout: Layout,
   terminal: Terminal,
 ): Promise<ContractResult> {
-  let interrupted = false
+  const interruption = new AbortController()
   terminal.whenInterrupted(() => {
-    interrupted = true
+    interruption.abort()
     terminal.err('tandem: interrupted; please wait until the resource is stopped\n')
   })
   const notes: string[] = []
@@ -106,19 +114,31 @@ async function runTest(
     if (!options.json) terminal.out(`${terminal.isTty ? '\r\u001b[K' : ''}${renderTrial(trial, layout)}`)
   }
   try {
-    return await tryContract(typed.bound, host, {
-      acceptOutage: options.acceptOutage,
-      interrupted: () => interrupted,
-      onBegin: begin,
-      onEnd: end,
-    })
+    // The daemon may run the check of a `healthy::` resource at the same time.
+    const run = isHealthCheck(typed.resource) ? runner(join(options.runDir, 'agents'), host.clock, true) : host.run
+    return await tryContract(
+      typed.bound,
+      { ...host, run },
+      {
+        operations: typed.operations,
+        unwanted: interruption.signal,
+        acceptOutage: options.acceptOutage,
+        interrupted: () => interruption.signal.aborted,
+        onBegin: begin,
+        onEnd: end,
+      },
+    )
   } finally {
     host.close()
     for (const note of notes) terminal.err(`tandem: ${note}\n`)
   }
 }
 
-function asJson({ resource, bound }: TypedResource, output: string, verdict: ContractResult | undefined): string {
+function asJson(
+  { resource, bound, operations }: TypedResource,
+  output: string,
+  verdict: ContractResult | undefined,
+): string {
   const { startMs, stopMs, monitorMs } = bound.timeouts
   const about = {
     schema: 'tandem/agent-test/v1',
@@ -128,7 +148,7 @@ function asJson({ resource, bound }: TypedResource, output: string, verdict: Con
     limits: { startS: startMs / 1_000, stopS: stopMs / 1_000, monitorS: monitorMs / 1_000 },
     output,
   }
-  const planned = { planned: steps.map(({ action, rule, must }) => ({ action, rule, must })) }
+  const planned = { planned: stepsFor(bound, operations).map(({ action, rule, must }) => ({ action, rule, must })) }
   const tried = verdict && {
     keeps: verdict.endedBy === undefined && verdict.breaches.length === 0,
     ...(verdict.endedBy === undefined ? {} : { endedBy: verdict.endedBy }),
@@ -146,15 +166,21 @@ function asJson({ resource, bound }: TypedResource, output: string, verdict: Con
 const lead = 11
 const columns = { step: 8, must: 23, took: 8 }
 
-function renderPlan({ resource, bound }: TypedResource, output: string, { width, color }: Layout): string {
+function renderPlan({ resource, bound, operations }: TypedResource, output: string, { width, color }: Layout): string {
   const c = createColors(color)
   const { startMs, stopMs, monitorMs } = bound.timeouts
   const limits = `start ${span(startMs / 1_000)}, stop ${span(stopMs / 1_000)}, monitor ${span(monitorMs / 1_000)}`
   const rows: readonly (readonly [string, string])[] = [
     ['resource', resource.name],
     ['agent', kindText(bound.kind, bound.from)],
-    ['plan', `${steps.map(({ action }) => action).join(', ')}; for real, on this host`],
-    ...(bound.kind === 'address'
+    ...(operations.check ? ([['check', operations.check.target.shown]] as const) : []),
+    [
+      'plan',
+      `${stepsFor(bound, operations)
+        .map(({ action }) => action)
+        .join(', ')}; for real, on this host`,
+    ],
+    ...(bound.kind === 'address' || isHealthCheck(resource)
       ? []
       : ([
           ['limits', limits],
@@ -173,7 +199,8 @@ function headingOf({ color }: Layout): string {
 }
 
 /** The output of `--dry-run`: the steps that the test would run. */
-function renderDryRun({ color }: Layout): string {
+function renderDryRun({ bound, operations }: TypedResource, { color }: Layout): string {
+  const steps = stepsFor(bound, operations)
   const c = createColors(color)
   const heading = `${'step'.padEnd(columns.step)} must`
   return `${['', c.dim(heading), ...steps.map(step => opening(step).trimEnd()), '', 'nothing was done'].join('\n')}\n`
@@ -224,6 +251,10 @@ function renderVerdict({ breaches, endedBy, left, trials }: ContractResult, outp
             `the resource ${left === 'running' ? 'is still running' : 'might still be running'}: check it, and stop it by hand`,
           ),
         ]
+  if (trials.every(({ step }) => step.action === 'check')) {
+    const [text, paint] = breaches.length > 0 ? ['fails', c.red] : ['passes', c.green]
+    return `${['', paint(`the check ${text} on this host`), ...told].join('\n')}\n`
+  }
   const sentence =
     endedBy === 'cannot-tell'
       ? c.red('the agent breaks a rule: the first monitor gave no clear answer, so nothing was started')

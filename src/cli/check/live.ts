@@ -4,12 +4,13 @@ import { createColors } from 'picocolors'
 import type { BindContext, Bound } from '../../agents/base/agent.ts'
 import type { Host } from '../../agents/base/host.ts'
 import { isProblem, might } from '../../agents/base/results.ts'
+import { runCheck } from '../../agents/check/check.ts'
 import { createHost } from '../../agents/host.ts'
 import { bindContext, resolve, scriptFault } from '../../agents/resolve.ts'
 import { isScript, statusRemedy } from '../../agents/scripts/scriptStatus.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { jsonText } from '../../common/jsonText.ts'
-import type { GroupName, NodeId, Resource, Status } from '../../common/types.ts'
+import { type GroupName, isHealthCheck, type NodeId, type Resource, type Status } from '../../common/types.ts'
 import { nodesWithGroups } from '../../config/nodes.ts'
 import type { Settings } from '../../config/settings.ts'
 import { shortagesHere } from '../../daemon/resources/readiness.ts'
@@ -45,6 +46,8 @@ interface ResourceResult {
   readonly group: GroupName
   readonly resource: string
   readonly status: Status
+  /** Set if the check of agents.ini was run: that of a `healthy::` resource, or of one that runs here. */
+  readonly check?: 'passes' | 'fails'
   readonly findings: readonly Finding[]
 }
 
@@ -132,10 +135,14 @@ async function checkResource(host: Host, resource: Resource, context: BindContex
   const bound = resolve(resource, context, filesHere)
   const about = { group: context.group, resource: resource.name }
   if (isProblem(bound)) return { ...about, status: 'unknown', findings: [{ level: 'error', text: bound.problem }] }
-  const { status, findings } = await look(bound, host)
+  const { status, findings: found } = await look(bound, host)
+  const check = isHealthCheck(resource) || status === 'running' ? context.operations?.check : undefined
+  const why = check && (await runCheck(check, resource.name, host))
+  const checked = check && ({ check: why === undefined ? 'passes' : 'fails' } as const)
+  const findings = why === undefined ? found : [might(why), ...found]
   const fault = scriptFault(resource, context, filesHere)
   const isTold = fault === undefined || findings.some(({ text }) => text.includes(fault.text))
-  return { ...about, status, findings: isTold ? findings : [might(sayFault(fault)), ...findings] }
+  return { ...about, status, ...checked, findings: isTold ? findings : [might(sayFault(fault)), ...findings] }
 }
 
 /** The state of a resource, and what is wrong with it on this host. */
@@ -188,8 +195,8 @@ function renderLive({ node, resources, host, compared }: LiveResult, color: bool
     const lines = resources
       .filter(one => one.group === group)
       .map(
-        ({ resource, status, findings }) =>
-          `    ${resource.padEnd(width)}  ${stateText(status, findings)}\n${findings.map(lineOf).join('')}`,
+        ({ resource, status, check, findings }) =>
+          `    ${resource.padEnd(width)}  ${stateText(status, findings, check)}\n${findings.map(lineOf).join('')}`,
       )
     return `  ${paint.bold(group)}\n${lines.join('')}`
   })
@@ -207,7 +214,8 @@ const startTexts = {
   'no problems': 'can start here',
 } as const
 
-function stateText(status: Status, findings: readonly Finding[]): string {
+function stateText(status: Status, findings: readonly Finding[], check: ResourceResult['check']): string {
+  if (check) return status === 'running' ? `runs here; its check ${check}` : `its check ${check} here`
   if (status === 'running') return 'runs here'
   return status === 'unknown' ? 'state unknown' : startTexts[worstOf(findings)]
 }

@@ -18,6 +18,9 @@ import { whyNoUmount } from './heldMounts.ts'
 import { type Shortage, shortagesHere } from './readiness.ts'
 
 export interface LocalResources {
+  /** For the checks of agents.ini. */
+  readonly host: Host
+  boundAt(group: Group, at: number): Bound
   perform(job: Job): Promise<Outcome>
   /** Checks one resource, even while it is being started or stopped. Never rejects. */
   monitor(group: Group, at: number): Promise<Seen>
@@ -167,6 +170,8 @@ export function openLocalResources(
   }
 
   return {
+    host,
+    boundAt,
     perform,
     monitor: (group, at) =>
       safely<Seen>(

@@ -3,8 +3,8 @@
  * not run, looks at its systemd units instead: a package upgrade or a socket may have started a second copy.
  */
 import type { Seen } from '../../agents/base/results.ts'
-import type { Group } from '../../common/types.ts'
-import { type Operations, usualOperations } from '../../config/operations.ts'
+import { type Group, isHealthCheck } from '../../common/types.ts'
+import { agentIntervalMs, type Operations, usualOperations } from '../../config/operations.ts'
 import type { Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
@@ -43,8 +43,8 @@ const secondLookMs = 500
 export function startMonitors(options: MonitorOptions): () => void {
   const watched = options.groups.flatMap(group =>
     group.resources.flatMap((resource, at) => {
-      const { monitorIntervalMs } = options.operations.get(resource.name) ?? usualOperations
-      return resource.address || monitorIntervalMs === 'off' ? [] : [{ group, at, everyMs: monitorIntervalMs }]
+      const everyMs = agentIntervalMs(options.operations.get(resource.name) ?? usualOperations)
+      return resource.address || isHealthCheck(resource) || everyMs === 'off' ? [] : [{ group, at, everyMs }]
     }),
   )
   // Spread the first checks over the interval, so that a hundred resources are not all checked at once.
@@ -54,6 +54,13 @@ export function startMonitors(options: MonitorOptions): () => void {
   return () => {
     for (const end of ends) end()
   }
+}
+
+/** The state of the group, if its resource `at` should work now: it runs, and the group is neither changing nor in maintenance. */
+export function steadyRun(state: Cluster, { name }: Group, at: number): Run | undefined {
+  const { run } = state.groups.get(name)!
+  const runs = run.known && run.job === undefined && run.failed === undefined && run.up > at
+  return runs && !isInMaintenance(state, name) ? run : undefined
 }
 
 function watch(options: MonitorOptions, group: Group, at: number, everyMs: number, firstMs: number): () => void {
@@ -66,12 +73,7 @@ function watch(options: MonitorOptions, group: Group, at: number, everyMs: numbe
   let looking = false
   let told = false
   const lookForCopy = options.isUnit?.(group, at) ? copyFinder(options, group, at, () => ended) : undefined
-  const running = (): Run | undefined => {
-    const state = options.state()
-    const { run } = state.groups.get(group.name)!
-    const runs = run.known && run.job === undefined && run.failed === undefined && run.up > at
-    return runs && !isInMaintenance(state, group.name) ? run : undefined
-  }
+  const running = (): Run | undefined => steadyRun(options.state(), group, at)
 
   async function look(): Promise<void> {
     looking = true

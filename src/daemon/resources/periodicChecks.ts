@@ -3,6 +3,7 @@
  * DRBD copies, disk space and memory.
  */
 import type { DataReport, GroupPresence } from '../../agents/base/agent.ts'
+import { runCheck } from '../../agents/check/check.ts'
 import type { GroupName, NodeFlag } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
@@ -12,6 +13,7 @@ import type { StatusProblem } from '../../protocol/status.ts'
 import { type Clock, monotonicClock, nowMs } from '../../system/clock.ts'
 import type { HeartbeatClient } from '../heartbeat/heartbeatClient.ts'
 import { noPeerHeard } from '../status/hearing.ts'
+import { type Checks, type HealthMemory, startChecks } from './checks.ts'
 import { copiesInCluster } from './clusterView.ts'
 import type { LocalResources, ReportingResource } from './localResources.ts'
 import { startMonitors } from './monitors.ts'
@@ -29,9 +31,13 @@ export interface PeriodicChecksOptions {
 
 export interface PeriodicChecks
   extends Pick<ReadinessChecks, 'problems' | 'checkNow'>,
+    Pick<Checks, 'results'>,
     Pick<DataReports, 'reports' | 'lacking'> {
   end(): void
 }
+
+/** One for the process, because a reload replaces all parts of the node. */
+const healthMemory: HealthMemory = new Map()
 
 export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChecks {
   const { settings, resources, state, post, say } = options
@@ -54,7 +60,16 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
   const strays = new Map<string, StatusProblem>()
   const onCopy = (resource: string, problem: StatusProblem | undefined): void =>
     void (problem === undefined ? strays.delete(resource) : strays.set(resource, problem))
+  const checks = startChecks({
+    ...shared,
+    groups,
+    operations,
+    post,
+    memory: healthMemory,
+    run: (check, resource, cancel) => runCheck(check, resource, resources.host, cancel),
+  })
   const ends = [
+    checks.end,
     startMonitors({ ...shared, groups, operations, monitor, follow, isUnit, onCopy, post }),
     readiness.end,
     copies.watch({
@@ -78,6 +93,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
       ...strays.values(),
       ...readiness.problems(isTold),
     ],
+    results: checks.results,
     checkNow: readiness.checkNow,
     reports: data.reports,
     lacking: data.lacking,

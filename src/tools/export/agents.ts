@@ -3,9 +3,8 @@ import { basename } from 'node:path'
 import { scriptTimeouts, type Timeouts } from '../../agents/base/agent.ts'
 import type { OcfPart, PacemakerContext, PacemakerForm } from '../../agents/base/pacemaker.ts'
 import { isProblem, type ResourceProblem } from '../../agents/base/results.ts'
-import { builtin } from '../../agents/builtins.ts'
 import { ocfPath, parseOcf, translate } from '../../agents/ocf/ocf.ts'
-import { earlyContext, resolve } from '../../agents/resolve.ts'
+import { builtinFor, earlyContext, resolve } from '../../agents/resolve.ts'
 import { unitTimeouts } from '../../agents/systemd/limits.ts'
 import { runsSystemd, unitExists } from '../../agents/systemd/lookup.ts'
 import { shellWord } from '../../common/shellWord.ts'
@@ -73,7 +72,7 @@ function ofBuiltin(form: PacemakerForm | ResourceProblem, files: Surroundings['f
 export function translateResource(resource: Resource, around: Surroundings): Translation {
   const { agent, args } = resource
   const { configDir, files, group } = around
-  const ours = builtin(agent)
+  const ours = builtinFor(resource)
   const mayBeScript = ours === undefined || ours.meta.yieldsToScript
   const bound = mayBeScript ? resolve(resource, earlyContext(resource, group.homes[0]!, configDir), files) : undefined
   const here = bound === undefined || isProblem(bound) ? undefined : bound

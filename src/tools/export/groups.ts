@@ -2,7 +2,7 @@
 import { timeoutsFor } from '../../agents/base/agent.ts'
 import type { Group } from '../../common/types.ts'
 import { briefName } from '../../config/groupNames.ts'
-import { type Operations, usualOperations } from '../../config/operations.ts'
+import { agentIntervalMs, type Operations, usualOperations } from '../../config/operations.ts'
 import type { Settings } from '../../config/settings.ts'
 import { type Primitive, type Surroundings, type Translation, translateResource } from './agents.ts'
 import { heading, note, pairs, pcs, time } from './shell.ts'
@@ -34,6 +34,10 @@ export function groupCommands(group: Group, around: Export): readonly string[] {
     const operations = settings.operations.get(resource.name) ?? usualOperations
     const found = translateResource(resource, { ...around, group, operations })
     if (found.note !== undefined) lines.push(note(found.note))
+    if (operations.check && found.primitives.length > 0) {
+      const { shown } = operations.check.target
+      lines.push(note(`The check of ${resource.name} (${shown}) is not carried over: Pacemaker asks only the agent.`))
+    }
     for (const primitive of found.primitives) {
       const id = idOf(primitive.name === groupId ? `${primitive.name}-service` : primitive.name)
       if (primitive.isPromotable) parts.push({ id: idOf(`${id}-clone`), isClone: true })
@@ -74,7 +78,7 @@ function operationWords(
   ]
   // Pacemaker switches off a node that cannot stop a resource. Tandem does so only with "failed_stop fence".
   const stop = { 'on-fail': fences.size > 0 && !fencesFailedStop ? 'block' : undefined }
-  const every = operations.monitorIntervalMs
+  const every = agentIntervalMs(operations)
   if (!isPromotable) {
     const monitor = every === 'off' ? { interval: '10s', enabled: 'false' } : { interval: time(every) }
     return [[...op('start', startMs), ...op('stop', stopMs, stop)], op('monitor', monitorMs, monitor)]

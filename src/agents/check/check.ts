@@ -1,0 +1,96 @@
+/** Runs the check that agents.ini has for a resource: once, or after a start until the resource works. */
+import { exactSeconds, seconds } from '../../common/duration.ts'
+import type { Outcome } from '../../common/types.ts'
+import { clean, withoutKeys } from '../../common/untrustedText.ts'
+import type { Check } from '../../config/check.ts'
+import type { Operations } from '../../config/operations.ts'
+import { pause } from '../../system/clock.ts'
+import { explain } from '../../system/ran.ts'
+import type { Bound } from '../base/agent.ts'
+import type { Host } from '../base/host.ts'
+import { done, failed } from '../base/results.ts'
+import { type Failure, inTime } from './inTime.ts'
+import { askPort, webClient } from './network.ts'
+
+/** Returns why the check fails, in one line that begins with the check; undefined if it passes. Never rejects. */
+export async function runCheck(
+  check: Check,
+  resource: string,
+  host: Host,
+  cancel?: AbortSignal,
+): Promise<string | undefined> {
+  const answer = await ask(check, resource, host, cancel)
+  return 'failure' in answer ? withoutKeys(clean(`${check.target.shown}: ${answer.failure}`)) : undefined
+}
+
+/** `inTime` sets the limit of a command. This one is never reached. */
+const noLimitMs = 2 ** 31 - 1
+
+async function ask(check: Check, resource: string, host: Host, cancel?: AbortSignal): Promise<object | Failure> {
+  const { target, timeoutMs, certificate } = check
+  if (target.by === 'tcp') return askPort(target.host, target.port, { timeoutMs, cancel })
+  if (target.by === 'http') {
+    const request = { url: new URL(target.url), timeoutMs, cancel, certificate, certificateKey: 'check_certificate' }
+    const answer = await host.use(webClient)(request)
+    return 'failure' in answer || (answer.status >= 200 && answer.status < 400)
+      ? answer
+      : { failure: `answers ${answer.status}` }
+  }
+  const run = async (ended: AbortSignal): Promise<object> => {
+    const ran = await host.run({
+      resource: `${resource}.check`, // the monitor of the agent may run at the same time, and has an output of its own
+      action: 'monitor',
+      file: target.program,
+      args: target.args,
+      timeoutMs: noLimitMs,
+      graceMs: 0,
+      cancel: ended,
+      mustBelongToRoot: true,
+    })
+    return ran.ok ? {} : { failure: explain({ ...ran, command: '' }).slice(': '.length) }
+  }
+  return inTime(run, timeoutMs, `no end within ${exactSeconds(timeoutMs)}`, cancel)
+}
+
+/** While a start waits for its check, the agent is asked this often whether the resource has stopped. */
+const agentEveryMs = 3_000
+
+export interface Waiting {
+  /** When the start began. */
+  readonly beganMs: number
+  /** Aborted when the resource is to stop anyway. The wait then ends without a failure. */
+  readonly unwanted?: AbortSignal | undefined
+}
+
+/** After the agent has started a resource: waits until its check has passed `rise` times in a row, within the time limit of the start. */
+export async function untilWorks(
+  bound: Bound,
+  { check, monitorIntervalMs }: Operations,
+  host: Host,
+  { beganMs, unwanted }: Waiting,
+): Promise<Outcome> {
+  if (check === undefined) return done
+  const { clock } = host
+  const limitMs = bound.timeouts.startMs
+  // The default interval of 10 s would keep clients waiting.
+  const everyMs = Math.min(monitorIntervalMs === 'off' ? 1_000 : monitorIntervalMs, 1_000)
+  let askedAtMs = clock.nowMs()
+  for (let passes = 0; ; ) {
+    const why = await runCheck(check, bound.resource, host, unwanted)
+    passes = why === undefined ? passes + 1 : 0
+    if (passes >= check.rise || unwanted?.aborted) return done
+    const tookMs = clock.nowMs() - beganMs
+    if (tookMs >= limitMs) {
+      const state = why ?? `it has passed ${passes} of ${check.rise} times`
+      return failed(`its check has not passed within the time limit of the start (${seconds(limitMs)}): ${state}`)
+    }
+    if (why !== undefined && !bound.address && clock.nowMs() - askedAtMs >= agentEveryMs) {
+      const { status, blind } = await bound.monitor(host)
+      if (status === 'stopped' && !blind) return failed(`it stopped before its check had passed: ${why}`)
+      askedAtMs = clock.nowMs()
+    }
+    // Most services answer soon after their start, so the first attempts follow quickly.
+    const waitMs = why === undefined ? everyMs : Math.min(everyMs, Math.max(100, tookMs / 10))
+    await pause(clock, Math.min(waitMs, limitMs - tookMs))
+  }
+}
