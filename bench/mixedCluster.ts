@@ -1,4 +1,4 @@
-/** A cluster of one real node and simulated peers (see `peers/`). */
+/** A cluster of one real node and simulated peers (see `simulated/`). */
 
 import type { Host } from '../test/hosts/host.ts'
 import { type Lab, openLab } from '../test/hosts/lab.ts'
@@ -8,8 +8,8 @@ import { closeOnSignal } from '../test/hosts/setup.ts'
 import { nowMs, sleep, until } from '../test/hosts/shell.ts'
 import type { Testbed } from '../test/hosts/testbed.ts'
 import { pendingWork } from './clusterSpec.ts'
-import { type Peers, startPeers } from './peers/peers.ts'
 import { clusterOf, type Homes, nameOf, timing } from './scale.ts'
+import { type Peers, startPeers } from './simulated/peers.ts'
 
 /** The name of the real node. */
 export const realNode = nameOf(0)

@@ -1,5 +1,5 @@
 /**
- * The case `oneOfMany`: a cluster of one real node and up to fifteen simulated ones, which share one process (`peers/`). It measures the
+ * The case `oneOfMany`: a cluster of one real node and up to fifteen simulated ones, which share one process (`simulated/`). It measures the
  * load of one machine in a large cluster.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'

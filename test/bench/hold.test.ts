@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { holdMs, newHold } from '../../bench/peers/hold.ts'
+import { holdMs, newHold } from '../../bench/simulated/hold.ts'
 
 function world() {
   let atMs = 0

@@ -1,9 +1,9 @@
 /** The hosted peers in virtual time: they are nodes of Tandem, and only what they do to a machine is pretended. */
 
 import { describe, expect, test } from 'vitest'
-import { perform, tookMs } from '../../bench/peers/agents.ts'
-import { type Peer, startPeer } from '../../bench/peers/peer.ts'
 import { clusterOf } from '../../bench/scale.ts'
+import { perform, tookMs } from '../../bench/simulated/agents.ts'
+import { type Peer, startPeer } from '../../bench/simulated/peer.ts'
 import { agentFacts } from '../../src/agents/builtins.ts'
 import type { Group, GroupName, Job } from '../../src/common/types.ts'
 import { readSettings } from '../../src/config/readSettings.ts'

@@ -15,7 +15,7 @@ export interface Peers {
 export async function startPeers(root: string, lab: Lab, options: PeersOptions): Promise<Peers> {
   const program = `${root}/dist/bench/peers.mjs`
   await build({
-    entryPoints: [`${root}/bench/peers/main.ts`],
+    entryPoints: [`${root}/bench/simulated/main.ts`],
     outfile: program,
     bundle: true,
     platform: 'node',
