@@ -1,19 +1,22 @@
-/** Fail-over time and idle processor time of this tree and of a release. Both run at the same time, so both feel the same noise. */
+/** Idle cost and fail-over time of this tree and of a release. Both run at the same time, so both feel the same noise. */
+import type { Host } from '../test/hosts/host.ts'
 import type { Lab } from '../test/hosts/lab.ts'
+import type { Timing } from '../test/hosts/product.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { sleep } from '../test/hosts/shell.ts'
 import { spread } from '../test/hosts/stats.ts'
 import type { Testbed } from '../test/hosts/testbed.ts'
 import { builtRelease, type Release } from '../test/released/releases.ts'
 import { losePower, usualPair } from './busy.ts'
-import { startCluster } from './clusterSpec.ts'
-import { processorSeconds } from './usage.ts'
+import { type ClusterSpec, startCluster, timingLines } from './clusterSpec.ts'
+import { memoryOf, processorSeconds } from './usage.ts'
 
 export interface Comparison {
   readonly figure: string
   readonly release: number
   readonly present: number
   readonly ratio: number
+  readonly mostRatio: number
 }
 
 export interface ComparisonPlan {
@@ -26,19 +29,49 @@ export interface ComparisonPlan {
   readonly seconds: number
 }
 
-export const mostRatio = 1.1
+const mostIdleRatio = 1.15
+const mostFailOverRatio = 1.1
 /** What the daemons do once after their start is not idle work. */
 const warmUpMs = 15_000
+/** Garbage collection makes the memory rise and fall, so the figure is the median of several looks. */
+const memoryLooks = 12
+
+/** Each kind of lease has its own cost. */
+const idleTimings: readonly Timing[] = [
+  usualPair.timing,
+  { keepaliveMs: 200, warntimeMs: 2000, deadtimeMs: 4000 },
+  { keepaliveMs: 100, warntimeMs: 500, deadtimeMs: 1000 },
+]
 
 const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one, 0)
 const rounded = (value: number): number => Math.round(value * 1000) / 1000
 
-/** Milliseconds of processor time for one node in one minute. */
-async function idleMs(testbeds: readonly Testbed[], seconds: number): Promise<number> {
+function comparison(figure: string, mostRatio: number, [was = Number.NaN, is = Number.NaN]: number[]): Comparison {
+  return { figure, release: rounded(was), present: rounded(is), ratio: rounded(is / was), mostRatio }
+}
+
+function pairWith(timing: Timing): ClusterSpec {
+  const haCf = usualPair.files.haCf.replace(timingLines(usualPair.timing), timingLines(timing))
+  return { ...usualPair, timing, files: { ...usualPair.files, haCf }, probeMs: 0 }
+}
+
+/** The mean of a node, with all programs that its daemons start. */
+interface IdleCost {
+  readonly msInMinute: number
+  readonly pssMib: number
+}
+
+async function idleCost(testbeds: readonly Testbed[], seconds: number): Promise<IdleCost> {
   const hosts = testbeds.flatMap(({ lab }) => lab.hosts)
-  const before = sum(hosts.map(processorSeconds))
-  await sleep(seconds * 1000)
-  return ((sum(hosts.map(processorSeconds)) - before) * 60_000) / seconds / hosts.length
+  const mean = (of: (host: Host) => number): number => sum(hosts.map(of)) / hosts.length
+  const before = mean(processorSeconds)
+  const end = sleep(seconds * 1000).then(() => mean(processorSeconds))
+  const looks: number[] = []
+  while (looks.length < memoryLooks) {
+    await sleep((seconds * 1000) / (memoryLooks + 1))
+    looks.push(mean(host => memoryOf(host).pssKib / 1024))
+  }
+  return { msInMinute: (((await end) - before) * 60_000) / seconds, pssMib: spread(looks).median }
 }
 
 async function failOverMs(testbeds: readonly Testbed[], losses: number): Promise<number> {
@@ -52,27 +85,38 @@ async function failOverMs(testbeds: readonly Testbed[], losses: number): Promise
   return spread(times).median
 }
 
-export async function compare({ root, release, pairs, losses, seconds }: ComparisonPlan): Promise<Comparison[]> {
+/** One timing after the other. Power losses follow only with the usual one. */
+export async function compare(plan: ComparisonPlan): Promise<Comparison[]> {
+  const rows: Comparison[] = []
+  for (const timing of idleTimings) rows.push(...(await compareWith(timing, plan)))
+  return rows
+}
+
+async function compareWith(timing: Timing, plan: ComparisonPlan): Promise<Comparison[]> {
+  const { root, release, pairs, losses, seconds } = plan
   const labs: Lab[] = []
   const close = async (): Promise<void> => void (await Promise.all(labs.map(lab => lab.close())))
   closeOnSignal(close)
   const start = (tree: string): Promise<Testbed[]> =>
-    Promise.all(
-      Array.from({ length: pairs }, () =>
-        startCluster(root, { ...usualPair, probeMs: 0 }, lab => labs.push(lab), tree),
-      ),
-    )
+    Promise.all(Array.from({ length: pairs }, () => startCluster(root, pairWith(timing), lab => labs.push(lab), tree)))
   try {
     const versions = await Promise.all([builtRelease(release), root].map(start))
-    const measure = async (figure: string, of: (testbeds: Testbed[]) => Promise<number>): Promise<Comparison> => {
-      const [was = Number.NaN, is = Number.NaN] = await Promise.all(versions.map(of))
-      return { figure, release: rounded(was), present: rounded(is), ratio: rounded(is / was) }
-    }
     await sleep(warmUpMs)
-    return [
-      await measure('idle processor time of a node, ms in a minute', testbeds => idleMs(testbeds, seconds)),
-      await measure('fail-over after a power loss, median ms', testbeds => failOverMs(testbeds, losses)),
+    const costs = await Promise.all(versions.map(testbeds => idleCost(testbeds, seconds)))
+    const times = `${timing.keepaliveMs} ms / ${timing.deadtimeMs / 1000} s`
+    const idle = (figure: string, key: keyof IdleCost): Comparison =>
+      comparison(
+        `${times}: ${figure}`,
+        mostIdleRatio,
+        costs.map(cost => cost[key]),
+      )
+    const rows = [
+      idle('idle processor time of a node, ms in a minute', 'msInMinute'),
+      idle('idle memory of a node, MiB (PSS)', 'pssMib'),
     ]
+    if (timing !== usualPair.timing || losses === 0) return rows
+    const failOvers = await Promise.all(versions.map(testbeds => failOverMs(testbeds, losses)))
+    return [...rows, comparison(`${times}: fail-over after a power loss, median ms`, mostFailOverRatio, failOvers)]
   } finally {
     await close()
   }

@@ -50,6 +50,7 @@ const timings: Readonly<Record<string, Timing>> = {
 const hasLease = ({ keepaliveMs, deadtimeMs }: Timing): boolean => deadtimeMs >= 4 * keepaliveMs + 2600
 
 const usage = `usage: npm run bench -- [--json] [--runs N] [--cases A,B] [--timing T,T] [--addresses N]
+       npm run bench -- --peers [--json] [--runs N]
   cases:   ${Object.keys(cases).join(' ')}
   timings: ${Object.keys(timings).join(' ')} (default: 1s/10s and 100ms/500ms)
   addresses: number of addresses in the group, 1 to 100 (default 1); the client uses only the first
@@ -67,17 +68,19 @@ export async function bench(root: string, argv: readonly string[]): Promise<numb
     args: [...argv],
     options: {
       json: { type: 'boolean' },
-      runs: { type: 'string', default: '8' },
-      cases: { type: 'string', default: defaultCases.join(',') },
+      peers: { type: 'boolean' },
+      runs: { type: 'string' },
+      cases: { type: 'string' },
       addresses: { type: 'string', default: '1' },
       timing: { type: 'string', default: '1s/10s,100ms/500ms' },
       ...studyOptions,
     },
   })
-  const runs = Number(values.runs)
+  const runs = Number(values.runs ?? 8)
   const addresses = Number(values.addresses)
   const badNumber = !(runs >= 1 && runs <= 1000 && addresses >= 1 && addresses <= 100)
-  const named = values.cases.split(',')
+  const asked = [...(values.cases?.split(',') ?? []), ...(values.peers ? ['peers'] : [])]
+  const named = asked.length > 0 ? [...new Set(asked)] : defaultCases
   const wanted = named.filter(key => !studies[key])
   const chosen = values.timing.split(',')
   if (badNumber || wanted.some(key => !cases[key]) || chosen.some(key => !timings[key])) {

@@ -1,11 +1,14 @@
 /** Cases that build their own laboratory and decide themselves what is a failure. They run only if `--cases` names them. */
 import { releases } from '../test/released/releases.ts'
-import { compare, mostRatio } from './againstRelease.ts'
+import { compare } from './againstRelease.ts'
 import { besideBusyLoops, losePower, reloads } from './busy.ts'
 import { runManyAddresses, wrongOf } from './manyAddresses.ts'
 import { type Part, parts, runOneOfMany } from './oneOfMany.ts'
 import { missesOf, oneOfManyText } from './oneOfManyReport.ts'
+import { compareProducts } from './products/compare.ts'
+import { duelsText, failuresOf, ratioOf } from './products/report.ts'
 import { rounds } from './rounds.ts'
+import { statusCost } from './statusCost.ts'
 import { runTally, tally, tallyText } from './tally.ts'
 
 export interface Study {
@@ -38,7 +41,10 @@ export const usageOfStudies = `  repeated cases, run only if named:
     busyReloads: reloads of correct and broken files beside --loops 12 busy loops; --minutes 20
     busy: these two at the same time, beside the same loops
   measurements, run only if named:
-    againstRelease: this tree against --release ${releases.at(-1)}; --pairs 2 of each, idle for --seconds 120, then --losses 4
+    againstRelease: this tree against --release ${releases.at(-1)}; --pairs 2 of each, idle for --seconds 120
+           with each of three timings; --losses 4 (0 for none)
+    peers, or --peers: crashes with keepalived, Pacemaker and Tandem in turns; --runs 20
+    status: the processor time of tandem status against that of node -e 0; --count 20
     oneOfMany: one real node among simulated ones; --nodes 2,4,8,16 --groups 1,10,100
            --seconds 30 (length of each measurement) --losses 20 (number of node failures in the largest cluster)
            --parts ${parts.join()} runs only these parts; --rows FILE adds the results to this file and prints all that are
@@ -51,6 +57,8 @@ export const studies: Readonly<Record<string, (root: string, values: Values) => 
   oneOfMany,
   addresses1000,
   againstRelease,
+  peers,
+  status: (root, values) => statusCost(root, positive({ count: '20', ...values }, 'count', 1000)),
   busyLosses: busyStudy(['losses']),
   busyReloads: busyStudy(['reloads']),
   busy: busyStudy(['losses', 'reloads']),
@@ -77,7 +85,7 @@ async function oneOfMany(root: string, values: Values): Promise<Study> {
 
 async function addresses1000(root: string, values: Values): Promise<Study> {
   const addresses = positive(values, 'many', 2000)
-  const rows = await runManyAddresses({ root, addresses, runs: positive(values, 'runs', 1000), say })
+  const rows = await runManyAddresses({ root, addresses, runs: positive({ runs: '8', ...values }, 'runs', 1000), say })
   const figures = tally(rows, row => wrongOf(row, addresses))
   return { figures, text: tallyText('addresses1000', figures), failures: figures.failures }
 }
@@ -125,15 +133,22 @@ async function againstRelease(root: string, values: Values): Promise<Study> {
     root,
     release,
     pairs: positive(given, 'pairs', 16),
-    losses: positive(given, 'losses', 1000),
+    losses: given.losses === '0' ? 0 : positive(given, 'losses', 1000),
     seconds: positive(given, 'seconds', 3600),
   })
   const lines = rows.map(row => `| ${row.figure} | ${row.release} | ${row.present} | ${row.ratio} |`)
-  const failures = rows.flatMap(({ figure, ratio }) =>
+  const failures = rows.flatMap(({ figure, ratio, mostRatio }) =>
     ratio <= mostRatio ? [] : `${figure}: the ratio ${ratio} is above ${mostRatio}`,
   )
   const head = [`| | ${release} | this tree | ratio |`, '|---|---|---|---|']
   return { figures: rows, text: [...head, ...lines, ...failures.map(one => `FAILED ${one}`)].join('\n'), failures }
+}
+
+async function peers(root: string, values: Values): Promise<Study> {
+  const rounds = positive({ runs: '20', ...values }, 'runs', 1000)
+  const duels = await compareProducts({ root, rounds, say })
+  const figures = duels.map(duel => ({ ...duel, ratio: ratioOf(duel) }))
+  return { figures, text: duelsText(duels, rounds), failures: duels.flatMap(failuresOf) }
 }
 
 /** The value of an option that must be one number. */

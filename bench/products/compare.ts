@@ -1,0 +1,26 @@
+/** `npm run bench -- --peers`: the outage after a crash with Tandem, and with the product that a user might take instead. */
+import type { Contender } from './contender.ts'
+import { type CrashPlan, crashInTurns } from './crashes.ts'
+import { keepalived } from './keepalived.ts'
+import { pacemaker } from './pacemaker.ts'
+import type { Duel, Side } from './report.ts'
+import { tandemWithCheck, tandemWithService } from './tandem.ts'
+
+const cases = [
+  { what: 'an address and a check', mostRatio: 0.4, other: keepalived, tandem: tandemWithCheck },
+  { what: 'an address and a service without data', mostRatio: 0.75, other: pacemaker, tandem: tandemWithService },
+]
+
+export async function compareProducts(plan: CrashPlan): Promise<Duel[]> {
+  const duels = cases.map(one => ({ ...one, other: one.other(plan.root), tandem: one.tandem(plan.root) }))
+  const facts = new Map<Contender, { readonly obstacle: string } | { readonly settings: string }>()
+  for (const contender of duels.flatMap(({ other, tandem }) => [other, tandem])) {
+    const obstacle = await contender.obstacle()
+    if (obstacle !== undefined) plan.say(`going on without ${contender.name}: ${obstacle}`)
+    facts.set(contender, obstacle === undefined ? { settings: await contender.settings() } : { obstacle })
+  }
+  const able = [...facts].flatMap(([contender, fact]) => ('settings' in fact ? [contender] : []))
+  const outages = await crashInTurns(able, plan)
+  const side = (one: Contender): Side => ({ name: one.name, ms: [], ...facts.get(one), ...outages.get(one) })
+  return duels.map(duel => ({ ...duel, other: side(duel.other), tandem: side(duel.tandem) }))
+}

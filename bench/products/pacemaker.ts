@@ -1,0 +1,105 @@
+/** Pacemaker on corosync, with a group of an address and a service. All times are their defaults. */
+import { type Host, runIn } from '../../test/hosts/host.ts'
+import { peek, run, until } from '../../test/hosts/shell.ts'
+import { putFile, seal, spawnConfined } from './confinement.ts'
+import { address, type Contender, toInstall, webServer } from './contender.ts'
+
+const log = 'pacemaker.log'
+
+const packages = {
+  corosync: 'corosync',
+  pacemakerd: 'pacemaker',
+  crm_mon: 'pacemaker-cli-utils',
+  '/usr/lib/ocf/resource.d/heartbeat/IPaddr2': 'resource-agents',
+}
+
+/** Without `two_node`, the survivor of a pair has no quorum and starts nothing. */
+const corosyncConf = (all: readonly Host[]): string => `totem {
+  version: 2
+  cluster_name: bench
+}
+quorum {
+  provider: corosync_votequorum
+  two_node: 1
+}
+nodelist {
+${all.map((host, at) => `  node {\n    name: ${host.name}\n    nodeid: ${at + 1}\n    ring0_addr: ${host.address}\n  }\n`).join('')}}
+`
+
+/** The intervals of the monitors are those that pcs writes. They play no part after a crash. */
+const group = `<group id="web">
+  <primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2">
+    <instance_attributes id="address-keys">
+      <nvpair id="address-ip" name="ip" value="${address}"/>
+      <nvpair id="address-mask" name="cidr_netmask" value="24"/>
+      <nvpair id="address-nic" name="nic" value="eth0"/>
+    </instance_attributes>
+    <operations><op id="address-monitor" name="monitor" interval="10s"/></operations>
+  </primitive>
+  <primitive id="server" class="lsb" type="demo-web">
+    <operations><op id="server-monitor" name="monitor" interval="15s"/></operations>
+  </primitive>
+</group>`
+
+const ownFolders = ['/etc/corosync', '/etc/init.d', '/var/lib/corosync', '/var/lib/pacemaker', '/var/log']
+
+/** What the packages and systemd-tmpfiles would have made. $1 is the init script. */
+const makeFolders = `
+  install -d -o hacluster -g haclient /var/log/pacemaker /var/lib/pacemaker
+  cd /var/lib/pacemaker
+  install -d -o hacluster -g haclient blackbox cib cores pengine
+  install -d -m 1755 /run/resource-agents
+  install "$1" /etc/init.d/demo-web`
+
+/** As their units do: Pacemaker starts when corosync is ready. */
+const afterCorosync = 'until corosync-cmapctl -g totem.version >/dev/null 2>&1; do sleep 0.1; done; exec pacemakerd'
+
+/** Reads the XML of crm_mon. `coordinator`: the node that decides, which Pacemaker calls DC. */
+export function readCrmMon(xml: string): { coordinator: string | undefined; online: number; started: number } {
+  return {
+    coordinator: /<current_dc [^>]*\bname="([^"]+)"[^>]*\bwith_quorum="true"/.exec(xml)?.[1],
+    online: xml.match(/<node [^>]*\bonline="true"[^>]*\bpending="false"/g)?.length ?? 0,
+    started: xml.match(/<resource [^>]*\brole="Started"[^>]*\bfailed="false"/g)?.length ?? 0,
+  }
+}
+
+/** The output of a tool of Pacemaker. They all fail while the daemons start. */
+const ask = (host: Host, argv: readonly string[]): Promise<string> => runIn(host, argv).catch(() => '')
+
+async function pending(all: readonly Host[], resources: number): Promise<string | undefined> {
+  for (const host of all) {
+    const { coordinator, online, started } = readCrmMon(await ask(host, ['crm_mon', '--output-as=xml']))
+    if (coordinator === undefined) return `${host.name} knows no coordinator with quorum`
+    if (online < all.length || started < resources) return `${online} nodes are online, ${started} resources run`
+    if (!(await ask(host, ['crmadmin', '--status', coordinator])).includes('S_IDLE')) return `${coordinator} is busy`
+  }
+  return undefined
+}
+
+/** False in a user namespace that maps only root. */
+const hasAllUsers = (): boolean => /^\s*0\s+\d+\s+\d{5,}\s/.test(peek('/proc/self/uid_map') ?? '')
+
+export const pacemaker = (root: string): Contender => ({
+  name: 'Pacemaker',
+  log,
+  obstacle: async () =>
+    (await toInstall(packages)) ?? (hasAllUsers() ? undefined : 'it needs the user hacluster; run the bench as root'),
+  async settings() {
+    const version = async (argv: string[]): Promise<string | undefined> => /\d+(\.\d+)+/.exec(await run(argv))?.[0]
+    const versions = `${await version(['pacemakerd', '--version'])}, corosync ${await version(['corosync', '-v'])}`
+    return `${versions}; two_node: 1 and stonith-enabled=false, without which a pair without power switches takes nothing over`
+  },
+  async start(host, all) {
+    await seal(host, ownFolders)
+    await runIn(host, ['sh', '-ec', makeFolders, 'sh', webServer(root)])
+    await putFile(host, '/etc/corosync/corosync.conf', corosyncConf(all))
+    spawnConfined(host, ['corosync', '-f'], log)
+    spawnConfined(host, ['sh', '-c', afterCorosync], log)
+  },
+  async configure(all) {
+    await until('a cluster of Pacemaker', 120_000, async () => (await pending(all, 0)) === undefined, 1000)
+    await runIn(all[0]!, ['crm_attribute', '--name', 'stonith-enabled', '--update', 'false'])
+    await runIn(all[0]!, ['cibadmin', '--create', '--scope', 'resources', '--xml-text', group])
+  },
+  pending: all => pending(all, 2),
+})

@@ -1,0 +1,62 @@
+/** Tandem with the files that `tandem setup` writes for each case. The client's host is the ping node. */
+import { writeFileSync } from 'node:fs'
+import { textsFor, type Wishes } from '../../src/tools/setup/texts.ts'
+import { timesOf } from '../../src/tools/setup/times.ts'
+import type { Host } from '../../test/hosts/host.ts'
+import { clientAddress } from '../../test/hosts/lab.ts'
+import { tandem, writeFiles } from '../../test/hosts/product.ts'
+import { pendingWork } from '../clusterSpec.ts'
+import { address, type Contender, startWebServer, toInstall } from './contender.ts'
+
+type Choices = Pick<Wishes, 'resources' | 'check' | 'pace'>
+
+const addressWord = `${address}/24/eth0`
+const probes = { ping: 'iputils-ping', arping: 'iputils-arping' }
+
+/** The example brings the key, and the script demo-web. */
+function writeSetupFiles(root: string, host: Host, all: readonly Host[], choices: Choices): void {
+  const { haCf, haResources, agentsIni } = textsFor({
+    ...choices,
+    nodes: all.map(({ name }) => name),
+    links: [all.map(one => ({ device: 'eth0', address: one.address }))],
+    ping: clientAddress,
+    group: 'web',
+  })
+  writeFiles(host, `${root}/etc-examples/demo`, { haCf, haresources: haResources })
+  if (agentsIni !== undefined) writeFileSync(`${host.dir}/ha.d/agents.ini`, agentsIni)
+}
+
+function contender(root: string, name: string, choices: Choices, packages: Record<string, string>): Contender {
+  const product = tandem(root)
+  const { keepaliveMs, deadtimeMs } = timesOf[choices.pace]
+  return {
+    name,
+    log: 'tandemd.log',
+    obstacle: () => toInstall(packages),
+    settings: async () =>
+      `the files of tandem setup, with a ping node: keepalive ${keepaliveMs}ms, deadtime ${deadtimeMs / 1000}`,
+    async start(host, all) {
+      writeSetupFiles(root, host, all, choices)
+      if (choices.check) await startWebServer(root, host)
+      product.start(host)
+    },
+    release: product.release,
+    async pending(all) {
+      for (const host of all) {
+        const status = await product.status(host)
+        const work = pendingWork(status, all.length)
+        if (work !== undefined) return `${host.name}: ${work}`
+      }
+      return undefined
+    },
+  }
+}
+
+export function tandemWithCheck(root: string): Contender {
+  const check = { resource: 'healthy::web', text: 'tcp://127.0.0.1:80' }
+  const choices: Choices = { resources: [addressWord, check.resource], check, pace: 'addresses' }
+  return contender(root, 'Tandem with a check', choices, { ...probes, nft: 'nftables' })
+}
+
+export const tandemWithService = (root: string): Contender =>
+  contender(root, 'Tandem with a service', { resources: [addressWord, 'demo-web'], pace: 'withoutData' }, probes)
