@@ -37,7 +37,7 @@ export interface LabOptions {
   readonly prefix?: number
   /** Gives each host a second interface for heartbeats, eth1 with 10.78.0.N/24, at a second switch. */
   readonly heartbeatLink?: boolean
-  /** Nodes that run in one process (see `peers/`). They share one network namespace, which gets their addresses. */
+  /** Nodes that run in one process (see `bench/simulated/`). They share one network namespace, which gets their addresses. */
   readonly simulatedNodes?: readonly SimulatedNode[]
 }
 
