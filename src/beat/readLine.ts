@@ -84,6 +84,7 @@ const settingsChecks: FieldChecks<BeatSettings> = {
     keepaliveMs: isPositive,
     warntimeMs: isPositive,
     deadtimeMs: isPositive,
+    exactLease: isMissingOr(isBoolean),
   }),
   links: isList(isLink, mostLinks),
   gen: isCounter,

@@ -5,7 +5,7 @@
 import { createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import type { Timing } from '../common/types.ts'
-import { type Heard, managerGraceMs } from '../membership/membership.ts'
+import { type Heard, ownGraceMs } from '../membership/membership.ts'
 import type { HoldLimit } from './lines.ts'
 import { bind, remove } from './managerSocket.ts'
 
@@ -18,9 +18,9 @@ export interface LastSigns extends HoldLimit {
 /** The time from `sentMs` until another node may start the groups of this node, if no heartbeat sent after `sentMs` arrives. */
 export function takenInMs(signs: LastSigns, timing: Timing, sentMs: number): number {
   const { managerTurnMs, takenAtMs = Number.POSITIVE_INFINITY } = signs
-  // If our manager hangs, the peers count our heartbeats as signs of life only for `managerGraceMs`. The last heartbeat that they
+  // If our manager hangs, the peers count our heartbeats as signs of life only for `ownGraceMs`. The last heartbeat that they
   // count might be sent up to a keepalive before that time is over.
-  const lastSignMs = Math.min(sentMs, managerTurnMs + managerGraceMs(timing) - timing.keepaliveMs)
+  const lastSignMs = Math.min(sentMs, managerTurnMs + ownGraceMs(timing) - timing.keepaliveMs)
   return Math.min(lastSignMs + timing.deadtimeMs, Math.max(takenAtMs, supportEndMs(signs))) - sentMs
 }
 

@@ -27,6 +27,8 @@ export interface Timing {
   readonly warntimeMs: number
   readonly deadtimeMs: number
   readonly initdeadMs: number
+  /** Set if these times need the exact lease, and nftables works on this host. It may differ between the nodes. */
+  readonly exactLease?: true
 }
 
 /** How many failures of a running resource Tandem tolerates. These limits must be equal on all nodes. */

@@ -31,7 +31,8 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
   const isGateway = (address: string): boolean => host.isGateway?.(address) ?? false
   const pings = readPings(entries, { nodes, peers: peersOf(links), factsOf, isGateway }, diagnostics)
   const pinged = hasPings(entries, pings, diagnostics)
-  const timing = readTiming(entries, mustStopWhenIsolated(nodes, pinged), diagnostics)
+  const tryLease = host.whyNoExactLease && self === witness ? () => undefined : host.whyNoExactLease // a witness has no addresses
+  const timing = readTiming(entries, mustStopWhenIsolated(nodes, pinged), diagnostics, tryLease)
   const statusGroup = readLast(entries, 'status_group')
   const metricsFile = readLast(entries, 'metrics')
   const watchdog = readWatchdog(entries, timing, host, diagnostics)

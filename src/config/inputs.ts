@@ -110,6 +110,8 @@ export interface HostFacts {
   fileAt?(path: string): readonly Owned[]
   /** What is known about a watchdog device; undefined if it does not exist. */
   watchdog?(device: string): WatchdogFacts | undefined
+  /** Why nftables cannot give addresses an exact lease here; undefined: it can. Without this method, none is used. */
+  whyNoExactLease?(): string | undefined
   readonly interfaces?: readonly string[] | undefined
   /** The name of the interface that has this name or alternative name. */
   realName?(name: string): string | undefined

@@ -1,5 +1,6 @@
 /** Reads keepalive, warntime, deadtime and initdead, with the defaults of Heartbeat, and checks that they fit together. */
 import { sayDuration as say } from '../common/duration.ts'
+import { type LeaseKind, leaseFor, shortestDeadtimeMs } from '../common/lease.ts'
 import type { NodeId, Timing } from '../common/types.ts'
 import { type Entry, lastOf } from './entries.ts'
 import type { Word } from './lines.ts'
@@ -15,11 +16,6 @@ interface Written {
   readonly at: Word | undefined
 }
 
-/**
- * Tandem gives service addresses a limited lifetime only if deadtime is at least 4 keepalives plus this time. If tandemd then dies,
- * the kernel removes the addresses before another node adds them.
- */
-const leaseNeedsMs = 2_600
 /** How long a node needs to remove all its service addresses, including the start of the program that removes them. */
 export const deletionMs = 200
 /** A shorter keepalive is probably a typing error, such as `2ms` for two seconds. */
@@ -32,8 +28,14 @@ const leastDeadtimeMs = 100
  * deadtime, and derives the other times from it.
  *
  * @param stopsAlone whether a node that hears no other node must stop its groups: see `mustStopWhenIsolated`.
+ * @param whyNoExactLease tries the exact lease on this host. It is called only if the times need that lease.
  */
-export function readTiming(entries: readonly Entry[], stopsAlone: boolean, diagnostics: Diagnostics): Timing {
+export function readTiming(
+  entries: readonly Entry[],
+  stopsAlone: boolean,
+  diagnostics: Diagnostics,
+  whyNoExactLease?: () => string | undefined,
+): Timing {
   const read = (name: Name, otherwiseMs: number): Written => {
     const at = lastOf(entries, name)
     const parsed = at && time(at.text)
@@ -50,13 +52,27 @@ export function readTiming(entries: readonly Entry[], stopsAlone: boolean, diagn
   // write.
   const isComplete = !entries.some(entry => !entry.isValid && isTime(entry.directive))
   const keepaliveMs = isComplete ? usableKeepalive(written, diagnostics) : undefined
-  const warntimeMs = keepaliveMs && usableWarntime(written, keepaliveMs, stopsAlone, diagnostics)
+  const lease = leaseHere(keepaliveMs ?? written.keepalive.ms, deadtime.ms, whyNoExactLease)
+  const warntimeMs = keepaliveMs && usableWarntime(written, keepaliveMs, stopsAlone, lease, diagnostics)
   return {
     keepaliveMs: keepaliveMs ?? written.keepalive.ms,
     warntimeMs: warntimeMs ?? written.warntime.ms,
     deadtimeMs: deadtime.ms,
     initdeadMs: isComplete ? usableInitdead(written, diagnostics) : written.initdead.ms,
+    ...(lease.kind === 'exact' && { exactLease: true }),
   }
+}
+
+interface Lease {
+  readonly kind: LeaseKind
+  /** Why these times have no exact lease, although they would allow one. */
+  readonly whyNotExact?: string
+}
+
+function leaseHere(keepaliveMs: number, deadtimeMs: number, tryExact?: () => string | undefined): Lease {
+  const kind = leaseFor({ keepaliveMs, deadtimeMs }, tryExact !== undefined)
+  const whyNotExact = kind === 'exact' ? tryExact!() : undefined
+  return whyNotExact === undefined ? { kind } : { kind: 'none', whyNotExact }
 }
 
 /** The default of initdead, as in Heartbeat. */
@@ -93,8 +109,8 @@ function usableKeepalive({ keepalive, deadtime }: AllTimes, diagnostics: Diagnos
   return usual
 }
 
-/** The shortest deadtime with which service addresses have a lease. */
-export const deadtimeForLease = (keepaliveMs: number): number => 4 * keepaliveMs + leaseNeedsMs
+/** The shortest deadtime with which service addresses have a lease on every host. */
+export const deadtimeForLease = (keepaliveMs: number): number => shortestDeadtimeMs('lifetime', keepaliveMs)
 
 /** The shortest deadtime that is safe if the heartbeat process of a node was delayed by `delayMs`. */
 export const deadtimeForDelay = (keepaliveMs: number, delayMs: number): number => 5 * delayMs + keepaliveMs
@@ -117,6 +133,7 @@ function usableWarntime(
   { keepalive, warntime, deadtime }: AllTimes,
   keepaliveMs: number,
   stopsAlone: boolean,
+  lease: Lease,
   diagnostics: Diagnostics,
 ): number | undefined {
   const [w, d] = [warntime.ms, deadtime.ms]
@@ -132,7 +149,7 @@ function usableWarntime(
     return undefined
   }
   const isChanged = used !== w && warntime.at !== undefined
-  const risks = risksOf(d, keepaliveMs, stopsAlone)
+  const risks = risksOf(d, lease, stopsAlone)
   if (keepaliveMs < keepalive.ms)
     risks.push(
       `heartbeats are sent every ${say(keepaliveMs)}, more often than keepalive says, because some may be lost`,
@@ -140,16 +157,18 @@ function usableWarntime(
   // Do not warn about warntime if there is already a warning about deadtime: following its advice corrects both.
   const isExplained = risks.length > 0 && isLate
   if (isExplained && isChanged) risks.push(`warntime ${say(used)} is used`)
+  const fix = lease.whyNotExact === undefined ? enough : `${enough}; or make nftables work, and type: tandem reload`
   if (risks.length > 0)
-    diagnostics.warning('HA125', at, { text: `deadtime ${say(d)} is short`, why: risks.join('; '), fix: enough })
+    diagnostics.warning('HA125', at, { text: `deadtime ${say(d)} is short`, why: risks.join('; '), fix })
   if (isChanged && !isExplained) reportWarntime(warntime, used, deadtime, isLate, diagnostics)
   return used
 }
 
-function risksOf(deadtimeMs: number, keepaliveMs: number, stopsAlone: boolean): string[] {
+function risksOf(deadtimeMs: number, { kind, whyNotExact }: Lease, stopsAlone: boolean): string[] {
   const crash = stopsAlone ? 'if tandemd is killed, or hangs on an isolated node' : 'if tandemd is killed'
   return [
-    ...(deadtimeMs < deadtimeForLease(keepaliveMs) ? [`${crash}, two nodes might have the same address`] : []),
+    ...(kind === 'none' ? [`${crash}, two nodes might have the same address`] : []),
+    ...(whyNotExact === undefined ? [] : [`the exact lease would prevent that, but ${whyNotExact}`]),
     ...(deadtimeMs < 1_000 ? ['a busy host can pause for longer, and would then count as dead'] : []),
   ]
 }

@@ -2,7 +2,7 @@
  * Third phase of a step: turns what this node knows into actions. The event that caused the step does not matter any more. The
  * phase is left out if nothing has changed that a decision depends on.
  */
-import { leaseSeconds } from '../common/lease.ts'
+import { leaseSeconds, shortestLeaseMs } from '../common/lease.ts'
 import type { Group, GroupName, Job, Next, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { sameReport } from '../membership/report.ts'
@@ -92,9 +92,6 @@ function mustStopPartialGroup(c: Cluster, group: Group): boolean {
 const mayPassOn = (c: Cluster, group: Group): boolean =>
   successors(c, group).length > 0 || group.homes.some(node => c.standing.silences.get(node) === 'outvoted') // rule: part-stops-for-node-heard-by-others
 
-/** The kernel counts leases in whole seconds. */
-const shortestLeaseMs = 1_000
-
 /** Run the next job of a group: start, stop or probe. */
 function advance(c: Cluster, group: Group, nowMs: number, effects: Effect[]): Cluster {
   const want = wanted(c, group)
@@ -109,9 +106,10 @@ function advance(c: Cluster, group: Group, nowMs: number, effects: Effect[]): Cl
   if (draft === undefined) return awaitsEcho(c, group) ? { ...c, awaitsHeartbeat: true } : c
   const leased = draft.op === 'start' && group.resources[draft.first]!.address && leaseSeconds(c.config.timing) > 0
   const holdUntilMs = leased ? heldUntilMs(c) : undefined
-  // The address would expire within a second, for example because a peer that has just come up has not acknowledged a heartbeat of
+  // The address would expire too soon, for example because a peer that has just come up has not acknowledged a heartbeat of
   // this node yet. Put off the start until the next heartbeat arrives.
-  if (holdUntilMs !== undefined && holdUntilMs - nowMs < shortestLeaseMs) return { ...c, awaitsHeartbeat: true }
+  if (holdUntilMs !== undefined && holdUntilMs - nowMs < shortestLeaseMs(c.config.timing))
+    return { ...c, awaitsHeartbeat: true }
   const job: Job = { ...draft, id: c.nextJob, group: group.name, holdUntilMs }
   const resources = namesOf(
     job,
@@ -253,9 +251,9 @@ function sameButVotes(a: Peer, b: Peer): boolean {
  * later, so their leases must be long enough.
  */
 export function isCalm(c: Cluster): boolean {
-  const { keepaliveMs } = c.config.timing
+  const { keepaliveMs, exactLease } = c.config.timing
   const leaseMs = leaseSeconds(c.config.timing) * 1_000
-  if (!byMajority(c) || (leaseMs > 0 && leaseMs < shortestLease * keepaliveMs)) return false
+  if (!byMajority(c) || exactLease || (leaseMs > 0 && leaseMs < shortestLease * keepaliveMs)) return false
   if (
     c.leaving !== undefined ||
     c.lagging ||

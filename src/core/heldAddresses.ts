@@ -10,10 +10,11 @@ import {
   holdUntil,
   holdWhileAwake,
   holdWhileSupported,
-  leaseMarginMs,
+  lateEndMs,
   leaseSeconds,
+  renewEveryMs,
 } from '../common/lease.ts'
-import type { Group, GroupName, Next, NodeId, Report } from '../common/types.ts'
+import type { Group, GroupName, Next, NodeId, Report, Timing } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
 import { holdingTimes, obeysPings } from './changedFiles.ts'
@@ -40,7 +41,7 @@ export function takenAtMs(c: Cluster): number | undefined {
   if (c.standing.isolated === false || isAlone) return undefined
   const { timing } = c.config
   const atMs = Math.max(
-    heldUntilMs(c) + leaseMarginMs(leaseSeconds(timing)),
+    heldUntilMs(c) + lateEndMs(timing),
     mayHoldOnUntilMs(c) + releaseMs(timing),
     ...(byMajority(c) ? [] : [...c.members.peers.values()].map(peer => safeUntilMs(c, peer))),
   )
@@ -78,26 +79,18 @@ function holdsAddressOf(c: Cluster, { name, resources }: Group): boolean {
   return false
 }
 
-/**
- * How often to renew the leases: once per keepalive, but at most once a second and at least three times per lease. If these limits
- * conflict, three times per lease wins.
- */
-function renewEveryMs(c: Cluster): number {
-  const thirdMs = (leaseSeconds(c.config.timing) * 1000) / 3
-  return Math.max(Math.min(1_000, thirdMs), Math.min(c.config.timing.keepaliveMs, thirdMs))
-}
-
-/** Whether a lease within that time would not outlast a missed renewal. The kernel takes only whole seconds. */
-export const isShortLease = (c: Cluster, allowedMs: number): boolean =>
-  Math.floor(allowedMs / 1_000) * 1_000 < 2 * renewEveryMs(c)
+/** Whether a lease within that time would not outlast a missed renewal. A lifetime has only whole seconds. */
+export const isShortLease = ({ config: { timing } }: Cluster, allowedMs: number): boolean =>
+  (timing.exactLease ? allowedMs : Math.floor(allowedMs / 1_000) * 1_000) < 2 * renewEveryMs(timing)
 
 /** After a short lease, the next heartbeat or answer to a ping may allow a whole one, and must be used before the short one ends. */
-const renewSoonMs = (c: Cluster): number => Math.min(renewEveryMs(c), Math.max(100, c.config.timing.keepaliveMs / 2))
+const renewSoonMs = (timing: Timing): number =>
+  Math.min(renewEveryMs(timing), Math.max(timing.exactLease ? 50 : 100, timing.keepaliveMs / 2))
 
 /** When to renew the address leases next. Infinity if this node has no leases, or the heartbeat process has not reported yet. */
 export const nextHoldAtMs = (c: Cluster): number =>
   leaseSeconds(c.config.timing) > 0 && holdsAddress(c) && Number.isFinite(c.members.beatAtMs)
-    ? c.heldAtMs + (c.isLeaseShort ? renewSoonMs(c) : renewEveryMs(c))
+    ? c.heldAtMs + (c.isLeaseShort ? renewSoonMs : renewEveryMs)(c.config.timing)
     : Number.POSITIVE_INFINITY
 
 /** How many groups are checked for duplicate addresses at once. The number is small because each check starts a process. */

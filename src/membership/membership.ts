@@ -1,5 +1,5 @@
 /** What this node knows about each peer from its heartbeats. `judgement.ts` decides what silence means. */
-import { leaseSeconds } from '../common/lease.ts'
+import { leaseFor } from '../common/lease.ts'
 import type { Fenced } from '../common/reasons.ts'
 import type { Health, LinkName, NodeId, Report, Timing } from '../common/types.ts'
 import { supportedUntilMs } from './report.ts'
@@ -311,7 +311,14 @@ export const laggingAfterMs = ({ keepaliveMs, deadtimeMs }: Timing): number => k
 
 /**
  * How long a node counts as alive if its heartbeat process runs without a manager. There is no limit if deadtime is too short for
- * service addresses that expire by themselves: the node would keep them, and after a takeover two nodes would have them.
+ * service addresses that expire on every host: the node might keep them, and after a takeover two nodes would have them.
  */
 export const managerGraceMs = (timing: Timing): number =>
-  leaseSeconds(timing) === 0 ? Number.POSITIVE_INFINITY : Math.min(Math.max(timing.deadtimeMs, 5_000), 60_000)
+  leaseFor(timing, false) === 'none' ? Number.POSITIVE_INFINITY : graceMs(timing)
+
+const graceMs = ({ deadtimeMs }: Timing): number => Math.min(Math.max(deadtimeMs, 5_000), 60_000)
+
+/**
+ * The same for this node. Its peers cannot know that it has an exact lease, so its heartbeat process falls silent after this time.
+ */
+export const ownGraceMs = (timing: Timing): number => (timing.exactLease ? graceMs(timing) : managerGraceMs(timing))

@@ -2,7 +2,7 @@
 import type { Report } from '../common/types.ts'
 import type { BeatPeer, News, Step } from './beatState.ts'
 import { ageMs, bootTag, type Datagram, type Echo, managerAgeMs, versionToSend, wire } from './datagram.ts'
-import { managerGraceMs } from './membership.ts'
+import { ownGraceMs } from './membership.ts'
 import { send } from './path.ts'
 import { sameNodes } from './report.ts'
 import { answer, type Candidate, type PeerSession } from './session.ts'
@@ -12,7 +12,8 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
   const { state, config, nowMs } = step
   if (state.report === undefined) return
   if (state.news.dueMs !== Number.POSITIVE_INFINITY) state.news = { ...state.news, dueMs: Number.POSITIVE_INFINITY }
-  const proves = nowMs - state.managerTurnMs < managerGraceMs(config.timing)
+  const proves = nowMs - state.managerTurnMs < ownGraceMs(config.timing)
+  if (!proves && config.timing.exactLease && !state.report.left) return // rule: silent-without-manager
   state.sent = send(state.sent, nowMs, proves)
   const known = config.wire ?? wire
   const datagram: Datagram = {

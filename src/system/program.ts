@@ -1,5 +1,13 @@
 /** Finds and starts programs. No file outside this folder starts one itself. `runner.ts` runs those of agents. */
-import { ChildProcess, execFile, type SpawnOptions, type SpawnSyncOptions, spawn, spawnSync } from 'node:child_process'
+import {
+  ChildProcess,
+  execFile,
+  type SpawnOptions,
+  type SpawnSyncOptions,
+  type SpawnSyncReturns,
+  spawn,
+  spawnSync,
+} from 'node:child_process'
 import { accessSync, closeSync, constants, existsSync, openSync, readSync, statSync } from 'node:fs'
 import { getPriority, setPriority } from 'node:os'
 import { join } from 'node:path'
@@ -58,9 +66,13 @@ export function runBriefly(
   }).catch((error: Error) => ({ output: '', failure: error.message }))
 }
 
-/** Blocks this process until the program has ended, so it suits only a start or a command. Undefined: the program has failed. */
+/** Blocks this process until the program has ended, so it suits only a start or a command. */
+export const resultNow = (file: string, args: readonly string[], options: SpawnSyncOptions): SpawnSyncReturns<string> =>
+  spawnSync(file, args, { killSignal: 'SIGKILL', ...options, encoding: 'utf8' })
+
+/** Like `resultNow`, but returns only the output. Undefined: the program has failed. */
 export function outputNow(file: string, args: readonly string[], options: SpawnSyncOptions = {}): string | undefined {
-  const { status, stdout } = spawnSync(file, args, { killSignal: 'SIGKILL', ...options, encoding: 'utf8' })
+  const { status, stdout } = resultNow(file, args, options)
   return status === 0 ? (stdout ?? '') : undefined
 }
 

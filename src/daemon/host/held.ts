@@ -13,7 +13,7 @@ import { takenAtMs } from '../../core/heldAddresses.ts'
 import type { Cluster } from '../../core/state.ts'
 import { isInMaintenance, mayHoldOnUntilMs, releaseMs } from '../../core/suspension.ts'
 import { byMajority, majorityOf, supportedAtMs } from '../../core/votes.ts'
-import { managerGraceMs } from '../../membership/membership.ts'
+import { ownGraceMs } from '../../membership/membership.ts'
 import { holds } from '../../resources/run.ts'
 import { replaceNow } from '../../system/durableFiles.ts'
 import { startTimeOf } from '../../system/processes.ts'
@@ -126,7 +126,7 @@ export function heldFileText(
   startTimeOf: (pid: number) => string,
 ): string {
   // How long the peers wait for a dead manager to come back before they take over. Without address leases they wait for ever.
-  const graceMs = managerGraceMs(timing)
+  const graceMs = ownGraceMs(timing)
   const lines = [
     ['timing', timing.keepaliveMs, timing.deadtimeMs, ...(Number.isFinite(graceMs) ? [graceMs] : [])],
     ...(beatPid === undefined ? [] : [['beat', beatPid, startTimeOf(beatPid)]]),

@@ -4,7 +4,7 @@
  * (`step.ts`, which makes all decisions) keeps the old ones.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { leaseSeconds } from '../../common/lease.ts'
+import { leaseMs } from '../../common/lease.ts'
 import type { NodeId, Timing } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import { addressReleaseMs } from '../../core/assess.ts'
@@ -83,9 +83,8 @@ export async function peersLostBy(
  */
 function trialMsOf(c: Cluster): number {
   const timing = holdingTimes(c)
-  const leaseMs = 1_000 * leaseSeconds(timing)
-  if (leaseMs === 0 || !mustPause(c)) return trialMs(timing)
-  return Math.max(2.5 * timing.keepaliveMs, Math.min(trialMs(timing), leaseMs - 5 * timing.keepaliveMs))
+  if (leaseMs(timing) === 0 || !mustPause(c)) return trialMs(timing)
+  return Math.max(2.5 * timing.keepaliveMs, Math.min(trialMs(timing), leaseMs(timing) - 5 * timing.keepaliveMs))
 }
 
 /** Resolves when the leases have been renewed at `sinceMs` or later, or if this node has none. Waits a warntime at most. */
