@@ -14,6 +14,7 @@ import { type HaResourcesContext, readHaResources } from './haResources.ts'
 import type { ConfigFiles, HostFacts, SourceFile } from './inputs.ts'
 import { peersOf } from './links.ts'
 import { doubtsAboutReturns, hasLoneReturns, mustKeep, withReturnsAsBlanks } from './loneReturns.ts'
+import { noDataWord } from './noData.ts'
 import { hasUsualLimits, limitsToCompare, usualOperations } from './operations.ts'
 import { checkWriters } from './permissions.ts'
 import {
@@ -205,9 +206,15 @@ function configDigest(haCf: HaCf, operations: OperationsByResource): number {
 
 /** A hash of all groups, by which nodes compare haresources. The order of the groups does not matter. */
 function groupsDigest({ witness }: HaCf, groups: readonly Group[], operations: OperationsByResource): number {
-  const lines = groups.map(({ homes, name, resources }) => {
+  const lines = groups.map(({ homes, name, resources, noData }) => {
     const given = name === resources[0]!.name ? [] : [`name=${name}`]
-    return [homes.join(','), ...given, ...resources.map(resource => resource.name)].join(' ')
+    // The word goes first: an older node reads it as a resource, and must not arrive at the same hash.
+    return [
+      ...(noData ? [noDataWord] : []),
+      homes.join(','),
+      ...given,
+      ...resources.map(resource => resource.name),
+    ].join(' ')
   })
   return fnv1a([...lines.sort(), ...(witness ? limitsToCompare(operations) : [])].join('\n'))
 }

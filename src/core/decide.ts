@@ -15,7 +15,7 @@ import { heldUntilMs, lookForDuplicates } from './heldAddresses.ts'
 import { leavesToOthers, successors } from './hosting.ts'
 import { forgetReadiness, namesOf } from './learn.ts'
 import { assign, isAnyUnseen, movesToSave, runsOnlyHere } from './moves.ts'
-import { newestToSave, updateNewest } from './newestData.ts'
+import { newestToSave, noDataToSave, updateNewest, updateNoData } from './newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stopsToSave } from './operatorStops.ts'
 import { whyOtherFiles } from './refusals.ts'
 import { retry } from './retries.ts'
@@ -38,7 +38,7 @@ import { byMajority, exemptToSave, updateExempt } from './votes.ts'
 export function decide(c: Cluster, nowMs: number): Next<Cluster, Effect> {
   const effects: Effect[] = []
   let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat: false } // rule: no-decision-on-old-tick
-  next = updateExempt(updateNewest(next), nowMs)
+  next = updateExempt(updateNewest(updateNoData(next)), nowMs)
   for (const group of c.config.groups) {
     next = expireFailures(next, group, nowMs)
     next = retry(next, group, nowMs, effects)
@@ -170,11 +170,13 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const short = disk.saved.epochCeiling < highest + epochReserve / 2
   const { known } = c
   const exempt = exemptToSave(c)
+  const noData = noDataToSave(c)
   const want: Saved = {
     known,
     epochCeiling: short ? highest + epochReserve : disk.saved.epochCeiling,
     standby: c.standby,
     newestData: newestToSave(c),
+    ...(noData && { noData }),
     halts: stopsToSave(c),
     failures: failuresToSave(c),
     moves: movesToSave(c),
@@ -186,6 +188,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     want.epochCeiling !== disk.saved.epochCeiling ||
     want.standby !== disk.saved.standby ||
     want.newestData !== disk.saved.newestData ||
+    noData !== disk.saved.noData ||
     want.halts !== disk.saved.halts ||
     want.failures !== disk.saved.failures ||
     want.moves !== disk.saved.moves ||

@@ -5,6 +5,7 @@ import type { Assignment, Group, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { claimState } from '../resources/run.ts'
 import { lacksCarrier, pingsReachedBy } from './connectivity.ts'
+import { isHealthy, isUnchecked, isUnhealthy, sickText } from './health.ts'
 import { whyUnable } from './hosting.ts'
 import { type Decision, eventId, type Move, type NodeView, type Rejected } from './note.ts'
 import { silence as silenceOf, silenceText } from './silence.ts'
@@ -41,7 +42,11 @@ export function movesBetween(before: Cluster, after: Cluster): readonly Move[] {
 function viewOf(c: Cluster, group: Group, node: NodeId): NodeView {
   const peer = c.members.peers.get(node)
   const why = peer?.health === 'dead' ? undefined : whyUnable(c, group, node)
-  const remarks = [...(why === undefined ? [] : [why]), ...(lacksCarrier(c, group, node) ? [noCarrierText] : [])]
+  const remarks = [
+    ...(why === undefined ? [] : [why]),
+    ...(lacksCarrier(c, group, node) ? [noCarrierText] : []),
+    ...(peer?.health === 'dead' ? [] : healthRemarks(c, group, node)),
+  ]
   if (peer !== undefined) return peerView(c, group, peer, remarks)
   const { run } = c.groups.get(group.name)!
   return {
@@ -58,6 +63,11 @@ function viewOf(c: Cluster, group: Group, node: NodeId): NodeView {
       dark: lacksCarrier(c, group, node),
     }),
   }
+}
+
+function healthRemarks(c: Cluster, group: Group, node: NodeId): readonly string[] {
+  if (isUnhealthy(c, group, node)) return [sickText(c, group, node)]
+  return isHealthy(c, group, node) ? ['passes its health checks'] : []
 }
 
 const onlyTrue = (flags: { readonly [Name in keyof NodeView]?: boolean | undefined }): Partial<NodeView> =>
@@ -122,6 +132,7 @@ function whyNotStay(c: Cluster, group: Group, was: NodeId, { owner, because }: A
   const { failed } = c.groups.get(group.name)!.run
   const text = becauseOf(because, owner, was)
   if (because === 'owner-dead') return `${text}: ${deathOf(c, was)}`
+  if (because === 'unhealthy') return `${was} ${sickText(c, group, was)}`
   const isFailure = because === 'start-failed' || because === 'resource-failed'
   return isFailure && failed !== undefined ? `${text}: ${failed}` : text
 }
@@ -142,6 +153,8 @@ function whyNotThere(c: Cluster, group: Group, node: NodeId, { owner, because }:
   if (why !== undefined) return why
   if (because === 'takeover' || because === 'moved') return `could take it, but an operator moved it to ${owner}`
   if (because === 'adopted') return `could take it, but it runs on ${owner}`
+  if (isUnhealthy(c, group, node) && !isUnhealthy(c, group, owner)) return sickText(c, group, node)
+  if (isUnchecked(c, group, node) && isHealthy(c, group, owner)) return 'reports no result of its health checks'
   if (lacksCarrier(c, group, node) && !lacksCarrier(c, group, owner)) return noCarrierText
   if (because === 'ping-lost' && pingsReachedBy(c, node) < pingsReachedBy(c, owner))
     return `reaches ${pingsReachedBy(c, node)} of ${c.config.pings.length} ping nodes`

@@ -132,6 +132,8 @@ export interface Saved {
   readonly standby: boolean
   /** Groups with their newest data on this node: it ran them while the other node of the pair was dead or shut down. */
   readonly newestData: readonly GroupName[]
+  /** Groups with the word `data=none` on all nodes, as far as this node has last heard. Missing: none. */
+  readonly noData?: readonly GroupName[]
   /** For each group that an operator has ever stopped: how many `tandem stop` and `tandem start` orders it has had. */
   readonly halts: ReadonlyMap<GroupName, Halt>
   /** Failures since the last reboot. The daemon drops older ones. */

@@ -19,6 +19,7 @@ import {
 import { warntimeOf } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
 import { claimOf, flagsHere } from './claims.ts'
+import { isUnchecked } from './health.ts'
 import { startsHereFirst } from './newestData.ts'
 import type { Cluster } from './state.ts'
 import { voteAgeMs } from './votes.ts'
@@ -124,16 +125,17 @@ export const lacksCapacity = (c: Cluster, node: NodeId): boolean =>
   shortagesOf(node === c.config.self ? flagsHere(c) : (c.members.peers.get(node)?.report ?? noNodeFlags)).length > 0
 
 /**
- * The nodes that can run a group, the best first. They are in the order of `group.homes`, but three kinds of nodes go to the end,
- * in this order: those without carrier, those where a check found that the group could not start, and those short of disk space or
- * memory. They stay in the list because these reports may be out of date.
+ * The nodes that can run a group, the best first. They are in the order of `group.homes`, but some nodes go to the end, in
+ * this order: those without a verdict of their health checks, those without carrier, those where a check found that the group could
+ * not start, those short of disk space or memory, and sick ones. They stay in the list because these reports may be out of date.
  */
 export function candidates(c: Cluster, group: Group, except?: NodeId): readonly NodeId[] {
   const able = group.homes.filter(node => node !== except && canRun(c, group, node)) // rule: home-must-be-able
   const penalty = (node: NodeId): number => {
     const claim = claimOf(c, group, node)
     const short = lacksCapacity(c, node) ? 4 : 0
-    return short + (claim?.unready ? 2 : claim?.noCarrier ? 1 : 0) // rule: prefer-home-with-carrier
+    const sick = claim?.unhealthy ? 8 : isUnchecked(c, group, node) ? 0.5 : 0 // rule: sick-node-is-last-choice
+    return sick + short + (claim?.unready ? 2 : claim?.noCarrier ? 1 : 0) // rule: prefer-home-with-carrier
   }
   return able.length < 2 ? able : able.toSorted((a, b) => penalty(a) - penalty(b))
 }

@@ -8,12 +8,13 @@ import type { Peer } from '../membership/membership.ts'
 import { forgetFailures, holds, type Run, waitsAfterKill } from '../resources/run.ts'
 import { describesOtherwise, isOnlyHere, isOnUnlistedNode, otherLines } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
-import { betterThere, isAsGood, pingsReachedBy } from './connectivity.ts'
+import { betterThere, isAsGood, lacksCarrier, pingsReachedBy } from './connectivity.ts'
 import { decisionOf } from './decision.ts'
 import type { Saved } from './events.ts'
 import { successorAfterFailures } from './failures.ts'
+import { isHealthy, isKnownWell, isUnhealthy, sickText } from './health.ts'
 import { homeOfDuplicate } from './heldAddresses.ts'
-import { candidates, canRun, lacksCapacity, lastResorts, leavesToOthers, successors } from './hosting.ts'
+import { candidates, canRun, lacksCapacity, lastResorts, leavesToOthers, successors, whyUnable } from './hosting.ts'
 import { mayTakeNewest, startsHereFirst } from './newestData.ts'
 import type { Note } from './note.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
@@ -44,6 +45,7 @@ const rules: readonly (readonly [because: Reason, to: To])[] = [
   ['old-files', given((c, group, run) => run.failed === undefined && leavesToOthers(c, group))],
   ['other-files', runsOtherLines], // rule: group-follows-other-lines
   // Another node can serve the group better, or is its home.
+  ['unhealthy', healthyOne], // rule: group-leaves-sick-node
   ['carrier-lost', servedBetter('carrier-lost')],
   ['ping-lost', servedBetter('ping-lost')],
   ['failback', homeThatIsBack],
@@ -229,6 +231,44 @@ const isReady = (c: Cluster, group: Group, node: NodeId): boolean =>
   !claimOf(c, group, node)?.unready && !describesOtherwise(c, group, c.members.peers.get(node)!) // rule: no-optional-move-to-other-line
 
 /**
+ * A group leaves a sick node for the best healthy one, at once and however often: `rise` and `fall` have done the waiting. That also
+ * ends the move of an operator.
+ */
+function healthyOne(c: Cluster, group: Group): NodeId | undefined {
+  if (!mayGive(c, group) || !isUnhealthy(c, group, c.config.self) || isStoppedByOperator(c, group.name))
+    return undefined
+  if (c.groups.get(group.name)!.run.blocked !== undefined) return undefined
+  return successors(c, group).find(node => whyNoRefuge(c, group, node) === undefined)
+}
+
+/** Why the group of a sick owner would be no better off on that node, as words that follow its name. */
+function whyNoRefuge(c: Cluster, group: Group, node: NodeId): string | undefined {
+  const peer = c.members.peers.get(node)
+  const claim = claimOf(c, group, node)
+  if (claim?.unhealthy) return sickText(c, group, node)
+  if (!isHealthy(c, group, node)) return 'reports no result of its health checks' // rule: refuge-must-be-healthy
+  if (peer !== undefined && peer.health !== 'up') return 'is late with its heartbeats'
+  if (claim?.unready) return 'could not start it' // rule: refuge-must-be-ready
+  if (claim?.outdated) return 'has an outdated copy of the data'
+  if (peer !== undefined && describesOtherwise(c, group, peer)) return 'has another line for it in haresources'
+  // The carrier counts before the checks, here and in `servedBetter`. Otherwise the two rules would pass the group back and forth.
+  const isCutOff = lacksCarrier(c, group, node) && !lacksCarrier(c, group, ownerOf(c, group)) // rule: refuge-needs-carrier
+  return isCutOff ? 'has no carrier for its addresses' : undefined
+}
+
+/** Why a group stays on its owner although that is sick, as a clause; undefined: the owner is not sick, or the group is leaving. */
+export function whyStaysSick(c: Cluster, group: Group): string | undefined {
+  const owner = ownerOf(c, group)
+  if (!isUnhealthy(c, group, owner)) return undefined
+  if (isInMaintenance(c, group.name)) return 'it is in maintenance'
+  if (claimOf(c, group, owner)?.state === 'blocked') return `a stop failed on ${owner}`
+  const others = group.homes.filter(node => node !== owner)
+  if (others.length === 0) return `only ${owner} may run it`
+  const reasons = others.map(node => whyUnable(c, group, node, false) ?? whyNoRefuge(c, group, node))
+  return reasons.includes(undefined) ? undefined : reasons.map((why, at) => `${others[at]} ${why}`).join('; ')
+}
+
+/**
  * Makes a rule that moves a group to a node with a better network connection. Nodes with carrier rank first, then those that reach
  * the most ping nodes, then those earlier in `homes`. The move waits until later reports of the best node confirm that it is
  * better. If meanwhile another node has been better than this one for a deadtime, that node gets the group.
@@ -238,7 +278,10 @@ function servedBetter(because: 'carrier-lost' | 'ping-lost'): To {
     if (c.connectivity.differences.size === 0 || !mayGive(c, group)) return undefined
     const better = (node: NodeId) => betterThere(c, group, node)
     const rank = (node: NodeId): number => (claimOf(c, group, node)?.noCarrier ? -1 : pingsReachedBy(c, node))
-    const able = successors(c, group).filter(node => isReady(c, group, node) && better(node) !== undefined)
+    // More ping nodes are no reason to go to a sick node. A carrier is, unless a healthy node has one too.
+    const ready = successors(c, group).filter(node => isReady(c, group, node) && better(node) !== undefined)
+    const well = ready.filter(node => isKnownWell(c, group, node))
+    const able = well.length > 0 || because === 'ping-lost' ? well : ready // rule: no-hand-over-to-sick-node
     const [best, ...others] = able.toSorted((a, b) => rank(b) - rank(a)) // rule: hand-over-to-best-node
     if (best === undefined) return undefined
     const to = better(best)!.is !== 'new' ? best : others.find(node => better(node)!.is === 'old') // rule: wait-for-best-but-not-forever
@@ -256,6 +299,7 @@ function homeThatIsBack(c: Cluster, group: Group, nowMs: number): NodeId | undef
   if (!c.config.autoFailback || peer === undefined || !mayGive(c, group)) return undefined
   if (c.groups.get(group.name)!.assignment.by === 'operator') return undefined // rule: no-failback-against-order
   const isFit = !lacksCapacity(c, home) && isReady(c, group, home) && isAsGood(c, group, home) // rule: failback-only-to-fit-home
+  if (!isKnownWell(c, group, home)) return undefined // rule: failback-only-to-healthy-home
   const isLongUp = nowMs >= peer.upSinceMs + c.config.timing.deadtimeMs
   return isFit && isLongUp && successors(c, group).includes(home) ? home : undefined
 }

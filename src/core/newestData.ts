@@ -4,6 +4,9 @@
  * A node that kept running after the other one died or was shut down saves that fact, and reports it when both are back. A group
  * with data starts on that node first. If both nodes report it, neither has priority. A larger cluster needs none of this: it
  * decides by majority, so no single node can have kept running alone. A witness has no data and does not count here.
+ *
+ * The word `data=none` takes a group out of these rules, if the other node has it too. A node that boots alone cannot ask, so it
+ * saves what it has last heard.
  */
 import type { Group, GroupName } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
@@ -13,12 +16,55 @@ import { seemsOff, silence, waitsUnfenced } from './silence.ts'
 import { acceptanceOf, type Cluster } from './state.ts'
 import { isPair, partners } from './votes.ts'
 
-const withData = (config: ClusterConfig): readonly Group[] =>
-  isPair(config) ? config.groups.filter(group => safetyClass(group) === 'at-most-one') : [] // rule: newest-data-only-for-data-groups
+type Facts = Pick<Cluster, 'config' | 'noData'>
+
+/** Has the group the word `data=none`, and had the other nodes when they were last heard? */
+export const countsAsNoData = ({ noData }: Facts, { name }: Group): boolean => noData.has(name)
+
+export const mayHaveData = (c: Facts, group: Group): boolean =>
+  safetyClass(group) === 'at-most-one' && !countsAsNoData(c, group)
+
+const withData = (c: Facts): readonly Group[] =>
+  isPair(c.config) ? c.config.groups.filter(group => mayHaveData(c, group)) : [] // rule: newest-data-only-for-data-groups
+
+/** At its very first start a node has only its files to go by. A word that is added later waits for the other nodes. */
+export function noDataAtStart({ groups }: ClusterConfig, saved: Saved): Cluster['noData'] {
+  const isFirstStart = saved.epochCeiling === 0
+  return new Set(
+    groupNames(groups.filter(({ name, noData }) => noData && (isFirstStart || saved.noData?.includes(name)))),
+  ) // rule: no-data-is-remembered
+}
+
+/** Compares the word `data=none` with the reports of the other nodes. */
+export function updateNoData(c: Cluster): Cluster {
+  const agrees = ({ name }: Group, { report }: Peer): boolean => {
+    const claim = report?.claims.get(name)
+    if (claim !== undefined) return claim.noData === true // rule: no-data-needs-all-nodes
+    // A new manager gets the last report of a dead node without its claims.
+    return c.noData.has(name) && (report === undefined || report.groupsDigest === c.config.groupsDigest)
+  }
+  const names = groupNames(
+    c.config.groups.filter(group => group.noData && partners(c).every(peer => agrees(group, peer))),
+  )
+  return isSameSet(c.noData, names) ? c : { ...c, noData: new Set(names) }
+}
+
+const isSameSet = (set: ReadonlySet<GroupName>, names: readonly GroupName[]): boolean =>
+  names.length === set.size && names.every(name => set.has(name))
+
+/** The groups for which `data=none` counts, to be saved; the saved list itself if nothing changed. */
+export function noDataToSave({ noData, disk: { saved } }: Cluster): Saved['noData'] {
+  if (isSameSet(noData, saved.noData ?? [])) return saved.noData
+  return [...noData]
+}
 
 /** The groups of which this node has the newest data when its manager starts, by the saved state. */
 export const newestAtStart = (config: ClusterConfig, saved: Saved): ReadonlySet<GroupName> =>
-  new Set(groupNames(withData(config).filter(({ name }) => saved.newestData.includes(name))))
+  new Set(
+    groupNames(
+      withData({ config, noData: noDataAtStart(config, saved) }).filter(({ name }) => saved.newestData.includes(name)),
+    ),
+  )
 
 const groupNames = (groups: readonly Group[]): readonly GroupName[] => groups.map(({ name }) => name)
 
@@ -36,7 +82,7 @@ export function updateNewest(c: Cluster): Cluster {
     peers.length === 0
       ? ({ name }: Group) => saved.newestData.includes(name) || (c.ranLast && c.newest.has(name)) // rule: survivor-keeps-newest-data-claim
       : (group: Group) => (c.ranLast || isNewestThere(c, group)) && c.newest.has(group.name) && !hasStarted(c, group) // rule: newest-data-claim-ends-at-start
-  const newest = withData(c.config).filter(counts)
+  const newest = withData(c).filter(counts)
   const ranLast = c.ranLast && (peers.length === 0 || newest.length > 0)
   if (ranLast === c.ranLast && newest.length === c.newest.size) return c
   return { ...c, ranLast, newest: new Set(groupNames(newest)) }
@@ -81,7 +127,7 @@ export function mayTakeNewest(c: Cluster, group: Group): boolean {
 /** Must the group start on that living peer first? Not if an operator has moved it to another node. */
 export function startsThereFirst(c: Cluster, group: Group, { node, report }: Peer): boolean {
   const claim = report?.claims.get(group.name)
-  if (claim?.newest !== true || c.newest.has(group.name) || !withData(c.config).includes(group)) return false // rule: no-wait-between-two-newest-data-claims
+  if (claim?.newest !== true || c.newest.has(group.name) || !withData(c).includes(group)) return false // rule: no-wait-between-two-newest-data-claims
   const { assignment, run } = c.groups.get(group.name)!
   return (assignment.owner === node || !isOrdered(c, group)) && run.up === 0 && claim.state !== 'running'
 }

@@ -21,6 +21,7 @@ import {
   unreadyText,
   type Verdict,
   whyBlocked,
+  whyNotToSick,
   whyOtherFiles,
   whyOtherLine,
 } from './refusals.ts'
@@ -134,6 +135,7 @@ function takeover(c: Cluster, { scope, accept }: Extract<Order, { verb: 'takeove
     const against =
       whyBlocked(c, group) ?? // rule: no-takeover-of-blocked-group
       (notTaken && `${group.name} cannot be taken: ${notTaken}`) ??
+      (comes ? whyNotToSick(c, group, c.config.self) : undefined) ??
       (comes ? (whyOtherFiles(c, group) ?? unreadyText(c, group, c.config.self, accept)) : undefined) // rule: no-takeover-with-other-files
     if (against !== undefined) return [c, refuse(against)]
   }
@@ -165,7 +167,7 @@ function giveAway(c: Cluster, scope: Scope): Verdict {
     if (successor === undefined) return [c, refuse(noHeir(c, group))]
     const against = startsHereFirst(c, group)
       ? newestHereText(c, group, successor)
-      : (whyOtherLine(c, group) ?? unreadyText(c, group, successor, undefined)) // rule: no-give-away-with-other-line
+      : (whyOtherLine(c, group) ?? unfitText(c, group, successor)) // rule: no-give-away-with-other-line
     if (against !== undefined) return [c, refuse(against)]
     const given = give(next, group, successor, home === undefined ? 'give-away' : 'failback-order')
     if (given === undefined) return [c, refuse(noEpoch)]
@@ -173,6 +175,9 @@ function giveAway(c: Cluster, scope: Scope): Verdict {
   }
   return [next, { ok: true, groups: mine.map(group => group.name) }]
 }
+
+const unfitText = (c: Cluster, group: Group, to: NodeId): string | undefined =>
+  whyNotToSick(c, group, to) ?? unreadyText(c, group, to, undefined)
 
 function standby(c: Cluster): Verdict {
   const mine = c.config.groups.filter(group => c.groups.get(group.name)!.assignment.owner === c.config.self)
@@ -182,7 +187,7 @@ function standby(c: Cluster): Verdict {
     const [successor] = successors(c, group)
     if (successor === undefined) continue
     if (startsHereFirst(c, group)) return [c, refuse(newestHereText(c, group, successor))] // rule: no-standby-before-newest-data-ran
-    const against = unreadyText(c, group, successor, undefined)
+    const against = unfitText(c, group, successor)
     if (against !== undefined) return [c, refuse(against)]
   }
   if (mine.some(group => nextCounter(c, c.groups.get(group.name)!.assignment) === undefined))
@@ -251,6 +256,7 @@ export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Verdi
       ? undefined
       : (whyNotTaken(c, group, order.accept, words) ?? // rule: move-needs-certain-owner
         whyOtherFiles(c, group) ??
+        whyNotToSick(c, group, to) ??
         unreadyText(c, group, to, order.accept)))
   if (against !== undefined) return [c, refuse(against)]
   const informed = to === c.config.self && !isThere ? { ...c, accepted: accepting(c, [group], order.accept) } : c

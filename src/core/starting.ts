@@ -9,12 +9,12 @@ import { shellWord } from '../common/shellWord.ts'
 import type { Claim, Group, NodeId } from '../common/types.ts'
 import { deadtimeOf, type Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
-import { safetyClass } from '../resources/safetyClass.ts'
 import { hasOtherFiles, isOnUnlistedNode, mayUnlistedStop, otherFilesText } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
 import type { Risk } from './events.ts'
-import { whyUnable } from './hosting.ts'
-import { startsThereFirst } from './newestData.ts'
+import { isUnchecked } from './health.ts'
+import { canRun, whyUnable } from './hosting.ts'
+import { mayHaveData, startsThereFirst } from './newestData.ts'
 import { silenceFor, silences, type Text } from './silence.ts'
 import { acceptanceOf, type Cluster, keyOnBoot, type Silence } from './state.ts'
 import { byMajority, isPair, knowsWeStart, safeUntilMs, supportedAtMs } from './votes.ts'
@@ -104,7 +104,8 @@ const constraints: readonly Constraint[] = [
     code: 'stale',
     of: 'dead',
     when: ({ c, group, peer }) => mayBeStale(c, group, peer), // rule: no-start-on-stale-data
-    says: (_, node) => `${node} has not been heard since this node started, and may have newer data`,
+    says: (_, node, { noData }) =>
+      `${node} has not been heard since this node started, and may have newer data${noData ? ` ("data=none" does not count until ${node} has been heard with that word too)` : ''}`,
     override: 'stale-disk',
   },
   blockedOnDead,
@@ -151,6 +152,13 @@ const constraints: readonly Constraint[] = [
     of: 'alive',
     when: ({ c, peer, isReleased }) => !isReleased && !isSafeFromTakeover(c, peer),
     says: (_, node) => `waits until ${node} hears this node again: until then ${node} might start the group too`,
+    passes: true,
+  },
+  {
+    code: 'unchecked',
+    of: 'alive',
+    when: ({ c, group, peer }) => awaitsVerdict(c, group, peer),
+    says: (_, node) => `waits for the first result of its health checks: if one fails, the group may go to ${node}`,
     passes: true,
   },
 ]
@@ -207,13 +215,19 @@ function isAgreed(c: Cluster, { name }: Group, claim: Claim | undefined): boolea
   return sameEpoch(theirs.epoch, ours.epoch) && theirs.owner === ours.owner
 }
 
+/** Without a verdict of its checks, this node begins no start that it might have to undo in favour of that peer. */
+function awaitsVerdict(c: Cluster, group: Group, { node }: Peer): boolean {
+  if (!isUnchecked(c, group, c.config.self) || c.groups.get(group.name)!.run.live > 0) return false // rule: start-waits-for-verdict
+  return group.homes.includes(node) && canRun(c, group, node)
+}
+
 /** Might the peer have newer data? After both nodes of a pair were off, the peer may be the one that ran last. */
 function mayBeStale(c: Cluster, group: Group, peer: Peer): boolean {
   const { splitPolicy, witness } = c.config
   if (!isPair(c.config) || peer.node === witness || peer.gen > 0) return false
   if (splitPolicy === 'take' && witness === undefined) return false // rule: witness-keeps-old-data-from-starting
   if (c.disk.saved.newestData.includes(group.name)) return false
-  return safetyClass(group) === 'at-most-one' && c.groups.get(group.name)!.run.up === 0
+  return mayHaveData(c, group) && c.groups.get(group.name)!.run.up === 0
 }
 
 /** Has that node stopped the group, and reported that it starts nothing? */

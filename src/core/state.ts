@@ -55,6 +55,8 @@ export interface Cluster {
   readonly ranLast: boolean
   /** Groups of which this node has the newest data, as far as it knows, and that have not started since. */
   readonly newest: ReadonlySet<GroupName>
+  /** Groups for which `data=none` counts, because all nodes have the word. */
+  readonly noData: ReadonlySet<GroupName>
   /** Groups that do not run here and could not start here, by the last readiness check. */
   readonly unready: ReadonlySet<GroupName>
   /** Groups with outdated data on this node. */

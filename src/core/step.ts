@@ -18,7 +18,7 @@ import { runAtStart } from './failures.ts'
 import { nextDuplicateLookMs, nextHoldAtMs } from './heldAddresses.ts'
 import { learn } from './learn.ts'
 import { settledAtMs } from './moves.ts'
-import { newestAtStart } from './newestData.ts'
+import { newestAtStart, noDataAtStart } from './newestData.ts'
 import { neverStopped } from './operatorStops.ts'
 import { report } from './report.ts'
 import { nextAskMs } from './silence.ts'
@@ -61,6 +61,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     flags: new Set(),
     ranLast: saved.newestData.length > 0,
     newest: newestAtStart(config, saved),
+    noData: noDataAtStart(config, saved),
     unready: new Set(),
     outdated: new Set(),
     verdicts: new Map(),

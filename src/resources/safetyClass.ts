@@ -39,8 +39,9 @@ export function safetyClass(group: Group): SafetyClass {
   return group.resources.every(isHarmless) ? 'at-least-one' : 'at-most-one'
 }
 
-function isHarmless({ address, agent, args }: Resource): boolean {
-  if (address || isHealthCheck({ agent })) return true
+function isHarmless(resource: Resource): boolean {
+  const { address, agent, args } = resource
+  if (address || isHealthCheck(resource)) return true
   const [provider, type] = agent === 'ocf' ? (args[0]?.split(':') ?? []) : ['heartbeat', agent]
   return provider === 'heartbeat' && type !== undefined && harmless.includes(type)
 }

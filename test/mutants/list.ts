@@ -5,6 +5,7 @@
  * it. `becomes` replaces the code of the line, or only `part` of it.
  */
 
+import { healthMutants } from './health.ts'
 import { leaseMutants } from './leases.ts'
 import { probeMutants } from './probes.ts'
 import { retryMutants } from './retries.ts'
@@ -36,6 +37,7 @@ export const mutants: readonly Mutant[] = [
   ...versionMutants,
   ...retryMutants,
   ...leaseMutants,
+  ...healthMutants,
   {
     name: 'a node takes over at once when its fence lines are removed',
     rule: 'fence-lines-are-a-promise',
