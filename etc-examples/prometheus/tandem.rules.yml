@@ -51,6 +51,38 @@ groups:
           description: No node runs the whole group {{ $labels.group }} of cluster {{ $labels.cluster }}.
           runbook_url: /usr/share/doc/tandem/runbook/TandemGroupDown.md
 
+      - alert: TandemGroupSick
+        expr: |
+          max by (cluster, group, node) (
+            tandem_group_healthy == 0
+              and on (instance, group, node) tandem_group_active == 1
+              unless on (instance, group) tandem_maintenance == 1
+              and on (instance) instance:tandem_age_seconds < 120
+          )
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Group {{ $labels.group }} runs on a sick node
+          description: A health check of {{ $labels.group }} fails on {{ $labels.node }}, and no healthy node takes the group.
+          runbook_url: /usr/share/doc/tandem/runbook/TandemGroupSick.md
+
+      # The range makes one alert of a check that fails and passes in turns.
+      - alert: TandemNodeSick
+        expr: |
+          min by (cluster, group, node) (
+            min_over_time(tandem_group_healthy[2m]) == 0
+              unless on (instance, group) tandem_maintenance == 1
+              and on (instance) instance:tandem_age_seconds < 120
+          )
+        for: 4m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.node }} is sick
+          description: A health check of {{ $labels.group }} fails on {{ $labels.node }}, all the time or again and again.
+          runbook_url: /usr/share/doc/tandem/runbook/TandemNodeSick.md
+
       # After a normal move, the last values from the former node can be a minute old, and say that the group still runs there. So
       # the alert waits for two minutes.
       - alert: TandemGroupTwice

@@ -1,9 +1,10 @@
 /** Puts the status together: from the state of the core, the facts of the parts around it, and the fields of the features. */
-import type { Status } from '../protocol/status.ts'
+import type { CheckStatus, Status } from '../protocol/status.ts'
 import { nowMs } from '../system/clock.ts'
 import { watchdogProblems } from './heartbeat/linkStatus.ts'
 import { version } from './host/options.ts'
 import type { NodeOptions, NodeParts } from './nodeParts.ts'
+import type { CheckResult } from './resources/checks.ts'
 import type { PeriodicChecks } from './resources/periodicChecks.ts'
 import { outlookOf } from './status/outlook.ts'
 import { statusOf } from './status/status.ts'
@@ -16,6 +17,7 @@ export function nodeStatus(
   unwritable?: string,
 ): Status {
   const state = core.state()
+  const results = checks.results()
   const status = statusOf(state, {
     version,
     clusterName: settings.clusterName,
@@ -35,6 +37,7 @@ export function nodeStatus(
     rehearsed: network.verdict(),
     shortNames: settings.logging.shortNames,
     noteOf: resources.copies.noteOf,
+    checksOf: group => results.filter(one => one.group === group).map(checkStatus),
     leaseS: resources.leaseS,
     lowestLeaseS: resources.lowestLeaseS(),
     sinceMs: groupHistory.sinceMs,
@@ -55,3 +58,10 @@ export function nodeStatus(
   const own: Status = { ...status, nodes: status.nodes.map(fencer.withTest) }
   return hooks.reduce((soFar, one) => one.status?.(soFar) ?? soFar, own)
 }
+
+const checkStatus = ({ resource, check, passes, why }: CheckResult): CheckStatus => ({
+  resource,
+  check,
+  ...(passes !== undefined && { passes }),
+  ...(why !== undefined && { why }),
+})

@@ -24,6 +24,7 @@ const node = object({
   here: flag('This node has written the status.'),
   witness: optional(onlyTrue('The node only votes, and runs no groups.')),
   why: optional(text('Why the node is in this state. Absent if it is fine.')),
+  sickFor: optional(names('The groups with a healthy:: check that fails on it. That does not change its state.')),
   death: optional(
     oneOf(
       ['left', 'fenced', 'believed', 'doubted', 'barred'],
@@ -69,7 +70,7 @@ const group = object({
   owner: text('The node that should run it.'),
   state: oneOf(
     ['running', 'starting', 'stopping', 'stopped', 'failed', 'halted', 'blocked', 'stuck', 'unknown', 'alone'],
-    'alone: it runs, but no other node could take it. halted: an operator has stopped it. failed: a start failed. blocked: a stop failed. stuck: a resource keeps failing, and it cannot move.',
+    'alone: it runs, but no other node could take it, or only a sick one. halted: an operator has stopped it. failed: a start failed. blocked: a stop failed. stuck: a resource keeps failing, and it cannot move.',
   ),
   on: names('The nodes where it runs or might run.'),
   epoch: object({ counter: number(), minter: text() }, 'The number of its last move, and the node that decided it.'),
@@ -80,7 +81,20 @@ const group = object({
   sinceS: optional(number('The time in this state. Absent: since before the start of this tandemd.')),
   failedOn: names(),
   outdatedOn: names('The nodes with an outdated copy of its data.'),
-  couldStartOn: names('The other nodes that could start it.'),
+  couldStartOn: names('The other nodes that could start it, and where its healthy:: checks pass.'),
+  healthyOn: optional(names('The nodes where all its healthy:: checks pass. Absent if it has none.')),
+  sickOn: optional(names('The nodes where one of them fails. A node in neither list has no present result.')),
+  checks: optional(
+    list(
+      object({
+        resource: text(),
+        check: text('What it tests, without passwords and arguments.'),
+        passes: optional(flag('Absent until the first result.')),
+        why: optional(text('Its last failure.')),
+      }),
+      'Its checks from agents.ini that run on this node.',
+    ),
+  ),
   line: names('Its resources, in the order of haresources.'),
   shortLine: optional(names('The same, with the short names from agents.ini. Absent if it has none.')),
   resources: list(
@@ -114,6 +128,12 @@ const group = object({
     ),
   ),
   cutWarning: optional(text('Present if it could run on two nodes when only the heartbeats fail.')),
+  dataNone: optional(
+    oneOf(
+      ['counts', 'unconfirmed'],
+      'Present if its line has data=none. unconfirmed: not all other nodes have reported the word, so it does not count.',
+    ),
+  ),
   data: optional(names('Sentences about its replicated databases.')),
 })
 
@@ -178,7 +198,7 @@ export const StatusSchema = v.object({
   time: time(),
   state: oneOf(
     ['ok', 'degraded', 'down'],
-    'down: clients of a group have no service. degraded: something else is wrong.',
+    'down: clients of a group have no service, or it runs on a sick node. degraded: something else is wrong.',
   ),
   headline: text('The first line of "tandem status".'),
   problems: list(problem),
@@ -228,7 +248,17 @@ export const StatusSchema = v.object({
     'The heartbeat process of this node.',
   ),
   lease: object(
-    { seconds: number('0: addresses do not expire.'), remainingS: optional(number()) },
+    {
+      seconds: number('0: addresses do not expire.'),
+      kind: optional(
+        oneOf(
+          ['lifetime', 'exact', 'none'],
+          'lifetime: the kernel removes the address. exact: before that, nftables silences it. Absent in earlier releases.',
+        ),
+      ),
+      exactMs: optional(number('The length of an exact lease.')),
+      remainingS: optional(number('What is left of the shortest lease on this node.')),
+    },
     'The kernel removes a service address unless tandemd renews it within this time.',
   ),
 })
@@ -241,6 +271,7 @@ export type LinkStatus = NodeStatus['links'][number]
 export type FenceStatus = NonNullable<NodeStatus['fence']>
 export type GroupStatus = TypeOf<typeof group>
 export type GroupState = GroupStatus['state']
+export type CheckStatus = NonNullable<GroupStatus['checks']>[number]
 export type ResourceStatus = GroupStatus['resources'][number]
 export type SuspendedStatus = NonNullable<Status['suspended']>
 export type SuspensionStatus = NonNullable<SuspendedStatus['disarmed']>

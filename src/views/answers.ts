@@ -8,7 +8,7 @@ import { listed } from '../common/words.ts'
 import type { GroupStatus, NodeStatus, Status } from '../protocol/status.ts'
 import { lastDrillText, measuredText } from './drillTexts.ts'
 import { clockOf, shortDay } from './localTime.ts'
-import { isDown, isServing } from './verdicts.ts'
+import { isDown, isServing, runsSick } from './verdicts.ts'
 
 /** One line, in the three parts that the page shows as columns. Each part can be empty. */
 export interface Answer {
@@ -40,7 +40,8 @@ export const someOf = (names: readonly string[]): string =>
 function placeAnswer({ groups, nodes }: Status): readonly Answer[] {
   const [first] = groups
   if (first === undefined) return []
-  const trouble = groups.some(one => isDown(one) || one.on.length > 1) && ({ trouble: 'outage' } as const)
+  const trouble =
+    groups.some(one => isDown(one) || runsSick(one) || one.on.length > 1) && ({ trouble: 'outage' } as const)
   if (groups.length === 1) {
     const isMoved = isServing(first) && (first.owner !== first.home || first.by === 'operator')
     const detail =
@@ -53,14 +54,20 @@ function placeAnswer({ groups, nodes }: Status): readonly Answer[] {
     const count = serving.filter(({ on }) => on.includes(name)).length
     return count === 0 ? [] : `${count} on ${name}`
   })
-  const detail = [counts.join(', '), others.length === 0 ? '' : `not running: ${someOf(others)}`].filter(Boolean)
+  const sick = groups.filter(runsSick).map(({ name }) => name)
+  const detail = [
+    counts.join(', '),
+    others.length === 0 ? '' : `not running: ${someOf(others)}`,
+    sick.length === 0 ? '' : `on a sick node: ${someOf(sick)}`,
+  ].filter(Boolean)
   const answer = `${serving.length} of ${groups.length} run`
   return [{ question: 'groups:', answer, detail: `(${detail.join('; ')})`, ...trouble }]
 }
 
 function placeOf(group: GroupStatus): Pick<Answer, 'question' | 'answer'> {
   const { name, state, on } = group
-  if (isServing(group)) return { question: `${name} runs on`, answer: listed(on) }
+  if (isServing(group))
+    return { question: `${name} runs on`, answer: `${listed(on)}${runsSick(group) ? ' (sick)' : ''}` }
   if (state === 'unknown') return { question: `${name} is`, answer: 'in an unknown state' }
   if (on.length === 0) return { question: `${name} runs`, answer: 'nowhere' }
   return { question: `${name} is`, answer: `${state} on ${listed(on)}` }

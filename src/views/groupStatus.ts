@@ -5,14 +5,16 @@ import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { claimOf, holders } from '../core/claims.ts'
 import { candidates, lastResorts, successors, whyUnable } from '../core/hosting.ts'
+import { whyStaysSick } from '../core/moves.ts'
+import { countsAsNoData } from '../core/newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stoppedText } from '../core/operatorStops.ts'
 import { nextAttempt, whyNoAttempt } from '../core/retries.ts'
 import { isFree } from '../core/silence.ts'
 import { obstacles, obstacleText, whyNotTaken } from '../core/starting.ts'
 import type { Cluster } from '../core/state.ts'
-import type { GroupStatus, ResourceStatus } from '../protocol/status.ts'
+import type { CheckStatus, GroupStatus, ResourceStatus } from '../protocol/status.ts'
 import { failureLimitsOf, recentFailures } from '../resources/run.ts'
-
+import { failingText, healthOf, isSickFor, whyUnproven } from './sickness.ts'
 import { disarmedMeaning, maintenanceMeaning } from './suspended.ts'
 
 /** What the checks of a silent node would find: the time until the take-over, or why none would come. */
@@ -40,6 +42,8 @@ export interface GroupSurroundings {
   /** The node to which the group was assigned before its last move; undefined: not known. */
   readonly formerOwner: (group: string) => NodeId | undefined
   readonly takeovers?: (group: string) => GroupStatus['takeovers']
+  /** The checks from agents.ini that run on this node for the group. */
+  readonly checksOf?: (group: GroupName) => readonly CheckStatus[]
 }
 
 export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings): GroupStatus {
@@ -55,20 +59,29 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
     able !== undefined && on.length > 0
       ? (whyNot(c, group, able) ?? notTaken ?? around.lacking?.(group.name))
       : undefined
-  const successor = lacking === undefined ? able : undefined
+  // A sick node takes over from a dead one, but nothing says that the service would work there.
+  const unproven = able !== undefined && on.length > 0 && !lacking ? whyUnproven(c, group, able) : undefined
+  const successor = (lacking ?? unproven) === undefined ? able : undefined
   const state = stateOf(c, group, on, failedOn, successor)
-  const why = whyGroup(c, group, state, on, successor, lacking)
+  const why =
+    whySick(c, group, state, on) ??
+    (state === 'alone' && unproven !== undefined
+      ? `no healthy node could take it: ${unproven}`
+      : whyGroup(c, group, state, on, successor, lacking))
+  const checks = around.checksOf?.(group.name) ?? []
   const attempt = nextAttempt(c, group)
   const fix = fixOf(c, group, on, failedOn)
   const since = around.sinceMs(group.name)
   const takeovers = around.takeovers?.(group.name)
   const taker = outlook.why === undefined ? successor : undefined
   const { afterS = c.config.timing.deadtimeMs / 1000, remark = '' } = outlook
-  const fate = ifDies(c, group, on, taker, lacking ?? outlook.why, `about ${afterS} s later${remark}`)
+  const doubtful = unproven && !outlook.why ? `would start on ${able}, but might NOT work (${unproven})` : undefined
+  const start = taker === undefined ? doubtful : `starts on ${taker} about ${afterS} s later${remark}`
+  const fate = ifDies(c, group, on, start, lacking ?? outlook.why)
   const takeover =
     taker !== undefined && state !== 'blocked' && !isStoppedByOperator(c, group.name)
       ? { promised: true, node: taker, afterS }
-      : { promised: false, why: lacking ?? outlook.why ?? fate }
+      : { promised: false, why: lacking ?? outlook.why ?? unproven ?? fate }
   return {
     name: group.name,
     home: group.homes[0]!,
@@ -90,9 +103,15 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
       },
     }),
     outdatedOn: group.homes.filter(node => claimOf(c, group, node)?.outdated === true),
-    couldStartOn: still !== undefined ? [] : successors(c, group).filter(node => whyNot(c, group, node) === undefined),
+    couldStartOn:
+      still !== undefined
+        ? []
+        : successors(c, group).filter(node => (whyNot(c, group, node) ?? whyUnproven(c, group, node)) === undefined),
+    ...healthOf(c, group),
+    ...(group.noData && { dataNone: countsAsNoData(c, group) ? 'counts' : 'unconfirmed' }),
+    ...(checks.length > 0 && { checks }),
     line: group.resources.map(({ name }) => name),
-    resources: on.includes(c.config.self) ? resourcesOf(c, group, around) : [],
+    resources: on.includes(c.config.self) ? resourcesOf(c, group, around, checks) : [],
     ...(takeovers === undefined ? {} : { takeovers }),
     ifDies: fate,
     ...(on.length > 0 && { takeover }),
@@ -144,6 +163,20 @@ function mayRunUnheard(c: Cluster, group: Group): boolean {
 function suspendedText(c: Cluster, { name }: Group): string | undefined {
   if (c.standing.maintained.has(name)) return maintenanceMeaning(c, [name])
   return c.standing.disarmed ? disarmedMeaning(c) : undefined
+}
+
+/** For a group that runs on a sick node: what fails, and what happens next. */
+function whySick(c: Cluster, group: Group, state: GroupStatus['state'], on: readonly NodeId[]): string | undefined {
+  const holder = state === 'running' || state === 'alone' ? on.find(node => isSickFor(c, group, node)) : undefined
+  if (holder === undefined) return undefined
+  const sick = `${holder} is sick (${failingText(c, group, holder)})`
+  if (c.standing.maintained.has(group.name)) return `${sick}; ${maintenanceMeaning(c, [group.name])}`
+  const areAllSick = group.homes.length > 1 && group.homes.every(node => isSickFor(c, group, node))
+  if (areAllSick) return `${sick}; all nodes are sick, so ${group.name} stays there until one is healthy`
+  const stays = whyStaysSick(c, group)
+  return stays === undefined
+    ? `${sick}; ${group.name} goes to a healthy node`
+    : `${sick}; it stays there, because ${stays}`
 }
 
 function whyGroup(
@@ -245,16 +278,26 @@ function fixOf(c: Cluster, group: Group, on: readonly NodeId[], failedOn: readon
   return `repair the cause, then type on ${failedOn.join(' and on ')}: tandem clear ${shellWord(group.name)}`
 }
 
-function resourcesOf(c: Cluster, group: Group, around: GroupSurroundings): readonly ResourceStatus[] {
+function resourcesOf(
+  c: Cluster,
+  group: Group,
+  around: GroupSurroundings,
+  checks: readonly CheckStatus[],
+): readonly ResourceStatus[] {
   const { run } = c.groups.get(group.name)!
   return group.resources.map(({ name, address }, index) => {
+    const passes = checks.find(({ resource }) => resource === name)?.passes
+    if (passes === false) return { name, state: 'failed' }
     const inJob = run.job !== undefined && index >= run.job.first && index <= run.job.last
     const moving = inJob && run.job!.op !== 'probe' ? (run.job!.op === 'start' ? 'starting' : 'stopping') : undefined
     const state = !run.known
       ? 'unknown'
       : (moving ?? (index < run.up ? 'running' : index < run.live ? 'unknown' : 'stopped'))
     const leaseS = address ? around.leaseS(name) : undefined
-    const notes = state === 'running' ? [around.noteOf?.(name), restartsText(c, group, index, around.nowMs)] : []
+    const notes =
+      state === 'running'
+        ? [around.noteOf?.(name), passes && 'check passes', restartsText(c, group, index, around.nowMs)]
+        : []
     const note = notes.filter(text => text !== undefined).join('; ') || undefined
     return { name, state, ...(leaseS === undefined ? {} : { leaseS }), ...(note === undefined ? {} : { note }) }
   })
@@ -269,14 +312,13 @@ function restartsText(c: Cluster, group: Group, index: number, nowMs: number): s
   return `restarted ${times === 1 ? 'once' : `${times} times`} within ${Math.ceil(forgetAfterMs / 60_000)} min${next}`
 }
 
-/** What happens if the node that runs the group dies now. */
+/** What happens if the node that runs the group dies now. `start`: where another node would start it, after the name of the group. */
 function ifDies(
   c: Cluster,
   group: Group,
   on: readonly NodeId[],
-  successor: NodeId | undefined,
+  start: string | undefined,
   lacking: string | undefined,
-  after: string,
 ): string {
   if (isStoppedByOperator(c, group.name))
     return `no node starts ${group.name} until an operator types: tandem start ${shellWord(group.name)}`
@@ -287,7 +329,7 @@ function ifDies(
       : `${group.name} runs nowhere`
   if (claimOf(c, group, active)?.state === 'blocked')
     return `if ${active} dies now: ${group.name} would NOT start elsewhere (a stop failed on ${active})`
-  if (successor !== undefined) return `if ${active} dies now: ${group.name} starts on ${successor} ${after}`
+  if (start !== undefined) return `if ${active} dies now: ${group.name} ${start}`
   const still = suspendedText(c, group)
   if (still !== undefined) return `if ${active} dies now: ${group.name} would NOT start elsewhere (${still})`
   if (group.homes.length === 1) return `if ${active} dies now: ${group.name} would be down: only ${active} may run it`

@@ -95,6 +95,28 @@ export const metrics: readonly Metric[] = [
         .map(group => ({ labels: { group: group.name, node }, value: isWell(group) })),
   },
   {
+    name: 'tandem_group_healthy',
+    type: 'gauge',
+    help: 'Whether all healthy:: checks of the group pass on the node in the label "node". Without a present result there is no value.',
+    samples: ({ groups }) =>
+      groups.flatMap(({ name, healthyOn = [], sickOn = [] }) =>
+        [...healthyOn, ...sickOn]
+          .sort()
+          .map(node => ({ labels: { group: name, node }, value: healthyOn.includes(node) })),
+      ),
+  },
+  {
+    name: 'tandem_check_passes',
+    type: 'gauge',
+    help: 'Whether the check that agents.ini has for the resource passes on the node that reports this.',
+    samples: ({ node, groups }) =>
+      groups.flatMap(({ name, checks = [] }) =>
+        checks.flatMap(({ resource, passes }) =>
+          passes === undefined ? [] : { labels: { group: name, node, resource }, value: passes },
+        ),
+      ),
+  },
+  {
     name: 'tandem_takeover_seconds',
     type: 'summary',
     help: 'How long groups were down when this node took them over because of a fault, since the start of the daemon.',

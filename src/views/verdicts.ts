@@ -17,11 +17,15 @@ export const isServing = ({ state }: GroupStatus): boolean => state === 'running
 export const isDown = (group: GroupStatus): boolean =>
   !isServing(group) && group.state !== 'halted' && !(group.state === 'unknown' && group.on.length > 0)
 
+/** The group runs, but a `healthy::` check fails on its node. So clients probably have no service. */
+export const runsSick = (group: GroupStatus): boolean =>
+  isServing(group) && group.on.some(node => group.sickOn?.includes(node))
+
 /** Describes the group that is down, for the first line of `tandem status`. If several are down, a failed one is preferred. */
 export function downText(groups: readonly GroupStatus[]): string | undefined {
   const down = groups.filter(isDown)
   const worst = down.find(isFailed) ?? down.find(({ on }) => on.length === 0) ?? down[0]
-  if (worst === undefined) return undefined
+  if (worst === undefined) return sickText(groups.find(runsSick))
   const { name, state, on, why } = worst
   if (state === 'unknown') return `${name} runs on no node that this node hears`
   if (state === 'failed') return `${name} has failed`
@@ -30,8 +34,12 @@ export function downText(groups: readonly GroupStatus[]): string | undefined {
   return `${name} is ${state}${isFailed(worst) || on.length === 0 ? '' : ` on ${on.join(' and ')}`}`
 }
 
-/** The group runs on one node, and another node can take it over. */
-export const isWell = ({ state, on }: GroupStatus): boolean => state === 'running' && on.length < 2
+const sickText = (group: GroupStatus | undefined): string | undefined =>
+  group && `${group.name} runs on ${group.on.join(' and ')}, but its health check fails`
+
+/** The group runs on one node that is not sick, and another node can take it over. */
+export const isWell = (group: GroupStatus): boolean =>
+  group.state === 'running' && group.on.length < 2 && !runsSick(group)
 
 export const verdictOf = (group: GroupStatus): Status['state'] =>
-  isDown(group) ? 'down' : isWell(group) ? 'ok' : 'degraded'
+  isDown(group) || runsSick(group) ? 'down' : isWell(group) ? 'ok' : 'degraded'

@@ -41,7 +41,11 @@ describe('the metrics', () => {
       groups: [],
     } satisfies DrillRecord
     const drills = { last, measured: [{ group: 'mail', from: 'beta', time, tookS: 10.6 }] }
-    const text = metricsText({ ...status, nodes, drills, groups: status.groups.filter(({ name }) => name !== 'db') })
+    const checks = [{ resource: 'healthy::smtp', check: 'tcp://127.0.0.1:25', passes: true }]
+    const groups = status.groups
+      .filter(({ name }) => name !== 'db')
+      .map(one => (one.name === 'mail' ? { ...one, healthyOn: ['alpha', 'beta'], sickOn: [], checks } : one))
+    const text = metricsText({ ...status, nodes, drills, groups: groups })
     expect(text.replace(/^#.*\n/gm, '')).toBe(`tandem_build_info{cluster="shop",node="alpha",version="0.1.0"} 1
 tandem_updated_timestamp_seconds{cluster="shop",node="alpha"} 1795179731.204
 tandem_node_heard{cluster="shop",node="beta"} 1
@@ -54,6 +58,9 @@ tandem_group_active{cluster="shop",group="10.0.0.9/24/eth0",node="beta"} 0
 tandem_group_active{cluster="shop",group="mail",node="alpha"} 0
 tandem_group_active{cluster="shop",group="mail",node="beta"} 1
 tandem_group_takeover_possible{cluster="shop",group="10.0.0.9/24/eth0",node="alpha"} 1
+tandem_group_healthy{cluster="shop",group="mail",node="alpha"} 1
+tandem_group_healthy{cluster="shop",group="mail",node="beta"} 1
+tandem_check_passes{cluster="shop",group="mail",node="alpha",resource="healthy::smtp"} 1
 tandem_takeover_seconds_sum{cluster="shop",group="10.0.0.9/24/eth0",node="alpha"} 0
 tandem_takeover_seconds_count{cluster="shop",group="10.0.0.9/24/eth0",node="alpha"} 0
 tandem_takeover_seconds_sum{cluster="shop",group="mail",node="alpha"} 0

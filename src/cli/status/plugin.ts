@@ -7,7 +7,7 @@ import { clean } from '../../common/untrustedText.ts'
 import { groupCalled } from '../../config/groupNames.ts'
 import type { Status } from '../../protocol/status.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import { isDown, isHeard, isWell, verdictOf } from '../../views/verdicts.ts'
+import { isDown, isHeard, isWell, runsSick, verdictOf } from '../../views/verdicts.ts'
 import { pluginCodes } from '../frame/pluginCodes.ts'
 import { renderStatus } from './renderStatus.ts'
 import { readStatus } from './statusCommand.ts'
@@ -58,8 +58,13 @@ export function pluginOutput(status: Status, word?: string): [State, string] {
 }
 
 function clusterSentence(status: Status): string {
-  if (status.state === 'down') return groupSentences({ ...status, groups: status.groups.filter(isDown) })
-  if (status.state === 'degraded') return status.headline.replace(/^[A-Z]+: /, '')
+  if (status.state === 'down')
+    return groupSentences({ ...status, groups: status.groups.filter(group => verdictOf(group) === 'down') })
+  if (status.state === 'degraded') {
+    const headline = status.headline.replace(/^[A-Z]+: /, '')
+    // The headline names only the sick node. Its problem also says which check fails.
+    return status.problems.find(({ code, text }) => code === 'SICK' && text.startsWith(headline))?.text ?? headline
+  }
   return ['all well', ...(status.groups.length > 0 ? [groupSentences(status)] : [])].join(': ')
 }
 
@@ -69,7 +74,8 @@ function groupSentences(status: Status): string {
   const sentences = rows.map(({ name, state, place, sentences: [why] }) => {
     const group = status.groups.find(one => clean(one.name) === name)!
     if (isWell(group)) return `${name} runs on ${place}`
-    return `${name} is ${isDown(group) ? 'down' : state}${why === undefined ? '' : `: ${why.text}`}`
+    const condition = runsSick(group) ? 'does not work' : `is ${isDown(group) ? 'down' : state}`
+    return `${name} ${condition}${why === undefined ? '' : `: ${why.text}`}`
   })
   return sentences.join('; ')
 }
@@ -82,6 +88,7 @@ function performanceData({ nodes, groups, timing }: Status): string {
   const count = (label: string, all: readonly unknown[], good: readonly unknown[]): string =>
     `${label}=${good.length};${all.length}:;;0;${all.length}`
   const ages = nodes.filter(isHeard).flatMap(({ silentS }) => silentS ?? [])
+  const sick = new Set(groups.flatMap(({ sickOn = [] }) => sickOn))
   return [
     count('nodes_heard', nodes, nodes.filter(isHeard)),
     count(
@@ -91,6 +98,7 @@ function performanceData({ nodes, groups, timing }: Status): string {
     ),
     count('groups_with_takeover', groups, groups.filter(isWell)),
     ...(ages.length > 0 ? [`heartbeat_age=${Math.max(...ages)}s;${timing.warntimeS};${timing.deadtimeS};0`] : []),
+    ...(groups.some(({ sickOn }) => sickOn) ? [`nodes_sick=${sick.size};0;;0;${nodes.length}`] : []),
   ].join(' ')
 }
 

@@ -14,7 +14,9 @@ import type {
   Status,
 } from '../../protocol/status.ts'
 import type { Tone, Toned } from '../../system/terminal.ts'
+import { someOf } from '../../views/answers.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
+import { runsSick } from '../../views/verdicts.ts'
 
 /** Which resources of a group to show: all, those with a problem, or none. */
 export type Detail = 'all' | 'troubled' | 'none'
@@ -55,12 +57,15 @@ const groupStates: Readonly<Record<GroupState, { rank: number; tone: Tone; means
   running: { rank: 9, tone: 'good', means: '' },
 }
 
+/** People read "sick" also for a node that is up, if a `healthy::` check fails there. */
+const shownState = ({ state, sickFor }: NodeStatus): NodeState => (state === 'up' && sickFor ? 'sick' : state)
+
 export function nodeRows(status: Status): NodeRow[] {
-  const worstFirst = [...status.nodes].sort((a, b) => nodeStates[a.state].rank - nodeStates[b.state].rank)
+  const worstFirst = [...status.nodes].sort((a, b) => nodeStates[shownState(a)].rank - nodeStates[shownState(b)].rank)
   const nodes = worstFirst.map(node => ({
     name: clean(node.name),
-    state: node.state,
-    tone: nodeStates[node.state].tone,
+    state: shownState(node),
+    tone: nodeStates[shownState(node)].tone,
     sentences: nodeSentences(status, node),
   }))
   return [...nodes, ...(status.pings ?? []).map(pingRow)]
@@ -75,10 +80,10 @@ const pingRow = ({ name, state, lastS }: PingStatus): NodeRow => ({
 })
 
 function nodeSentences(status: Status, node: NodeStatus): Toned[] {
-  const { tone, means } = nodeStates[node.state]
-  const why = node.why ?? means
+  const { tone } = nodeStates[shownState(node)]
   const troubles = [
-    why,
+    node.why ?? nodeStates[node.state].means,
+    node.sickFor ? `a health check of ${someOf(node.sickFor)} fails` : '',
     node.standby ? 'standby: starts no groups until "tandem unstandby" is typed there' : '',
     node.leaving ? 'leaving: hands over its groups and shuts down' : '',
     node.here ? hereTroubles(status) : '',
@@ -103,12 +108,16 @@ export function fenceWords({ name, fenceTestedS, fence }: NodeStatus): string {
   return [...tested, `fencing ${proof}`].join(', ')
 }
 
+/** Less is left of a lease than its regular renewals leave. An exact one swings more, because it is so short. */
+const isLow = ({ seconds, exactMs }: Status['lease'], leftS: number): boolean =>
+  exactMs === undefined ? seconds > 0 && leftS < seconds / 2 : leftS * 1_000 < exactMs / 3
+
 function hereTroubles({ beat, lease }: Status): string {
   const left = lease.remainingS
   const texts = [
     beat.state === 'down' ? 'its heartbeat process is down: the other nodes will treat this node as dead' : '',
-    left !== undefined && lease.seconds > 0 && left < lease.seconds / 2
-      ? `its service addresses are renewed late: without renewal, the kernel removes them in ${span(left)}`
+    left !== undefined && isLow(lease, left)
+      ? `its service addresses are renewed late: without renewal, ${lease.kind === 'exact' ? 'they stop answering' : 'the kernel removes them'} in ${span(left)}`
       : '',
   ]
   return texts.filter(text => text !== '').join('; ')
@@ -142,10 +151,9 @@ function hereFacts({ beat, lease, groups, node }: Status): string[] {
 
 function leaseWords(lease: Status['lease'], holds: boolean): string {
   if (lease.seconds === 0) return 'service addresses have no lease, because deadtime is too short'
+  if (lease.exactMs !== undefined) return `exact address lease of ${lease.exactMs} ms (nftables)`
   if (lease.remainingS === undefined) return holds ? '' : `address lease ${lease.seconds} s`
-  return lease.remainingS < lease.seconds / 2
-    ? ''
-    : `address lease ${span(lease.remainingS)} of ${lease.seconds} s left`
+  return isLow(lease, lease.remainingS) ? '' : `address lease ${span(lease.remainingS)} of ${lease.seconds} s left`
 }
 
 function times(count: number): string {
@@ -164,13 +172,17 @@ function linkWords(status: Status, node: NodeStatus, link: LinkStatus): string {
   return `${name} up${lost}${gap}`
 }
 
+/** The group is worse off than its state says. */
+const isBad = (group: GroupStatus): boolean => group.on.length > 1 || runsSick(group)
+
 export function groupRows(status: Status, level: Detail): GroupRow[] {
-  const rank = (group: GroupStatus): number => (group.on.length > 1 ? -1 : groupStates[group.state].rank)
+  const rank = (group: GroupStatus): number =>
+    group.on.length > 1 ? -1 : groupStates[runsSick(group) ? 'stuck' : group.state].rank
   const worstFirst = [...status.groups].sort((a, b) => rank(a) - rank(b))
   return worstFirst.map(group => ({
     name: clean(group.name),
     state: group.state,
-    tone: group.on.length > 1 ? 'bad' : groupStates[group.state].tone,
+    tone: isBad(group) ? 'bad' : groupStates[group.state].tone,
     place: group.on.length === 0 ? '-' : group.on.map(clean).join('+'),
     since: group.sinceS === undefined ? '-' : span(group.sinceS),
     sentences: groupSentences(status, group, level),
@@ -193,8 +205,12 @@ function groupSentences(status: Status, group: GroupStatus, level: Detail): Tone
   const fix =
     group.fix ??
     (group.failedOn.length > 0 ? `repair the cause, then type: tandem clear ${shellWord(group.name)}` : undefined)
-  const bad = group.on.length > 1 ? 'bad' : tone === 'good' ? 'warn' : tone
+  const bad = isBad(group) ? 'bad' : tone === 'good' ? 'warn' : tone
   const resources = resourceWords(status, group, level)
+  const facts = [
+    ...(group.healthyOn?.length ? [`health checks pass on ${listed(group.healthyOn)}`] : []),
+    ...(group.dataNone ? [dataNoneWords[group.dataNone]] : []),
+  ]
   const usual = group.owner === group.home && group.by === 'policy'
   const moved: Toned = { text: policy(status, group), tone: 'plain' }
   const sentences: (Toned | undefined)[] = [
@@ -202,9 +218,15 @@ function groupSentences(status: Status, group: GroupStatus, level: Detail): Tone
     fix !== undefined ? { text: `fix: ${fix}`, tone: 'plain' } : undefined,
     troubles.length === 0 || (!usual && level !== 'none') ? moved : undefined,
     resources,
+    level === 'all' && facts.length > 0 ? { text: facts.join('; '), tone: 'dim' } : undefined,
     group.data && level !== 'none' ? { text: group.data.join('; '), tone: 'dim' } : undefined,
   ]
   return sentences.filter(sentence => sentence !== undefined)
+}
+
+const dataNoneWords: Readonly<Record<NonNullable<GroupStatus['dataNone']>, string>> = {
+  counts: 'data=none: a node that boots alone starts it',
+  unconfirmed: 'data=none does not count until all nodes have it',
 }
 
 const attemptWords = ({ nextAttempt: next }: GroupStatus): string =>
@@ -220,8 +242,7 @@ function policy(status: Status, group: GroupStatus): string {
 }
 
 function resourceWords({ lease }: Status, group: GroupStatus, level: Detail): Toned | undefined {
-  const low = (resource: ResourceStatus): boolean =>
-    resource.leaseS !== undefined && resource.leaseS < lease.seconds / 2
+  const low = (resource: ResourceStatus): boolean => resource.leaseS !== undefined && isLow(lease, resource.leaseS)
   const troubled = group.resources.filter(resource => resource.state !== 'running' || low(resource))
   const shown = { all: group.resources, troubled, none: [] }[level]
   if (shown.length === 0) return undefined

@@ -1,7 +1,7 @@
 /** Builds the answer of `tandem status` from the state of the core and other facts of the daemon. Pure. */
 import type { DataReport } from '../../agents/base/agent.ts'
 import { exactSeconds } from '../../common/duration.ts'
-import { leaseSeconds } from '../../common/lease.ts'
+import { leaseKind, leaseMs, leaseSeconds } from '../../common/lease.ts'
 import { fencedText } from '../../common/reasons.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { type ShortNames, withShortNames } from '../../config/shortNames.ts'
@@ -25,8 +25,9 @@ import type {
   StatusProblem,
 } from '../../protocol/status.ts'
 import { type GroupSurroundings, groupStatus } from '../../views/groupStatus.ts'
+import { groupsSickOn, sickProblems } from '../../views/sickness.ts'
 import { suspendedStatus, suspensionProblems } from '../../views/suspended.ts'
-import { downText, isDown, isWell } from '../../views/verdicts.ts'
+import { downText, isWell, verdictOf } from '../../views/verdicts.ts'
 import type { ClosedLink, Listening } from '../heartbeat/linkStatus.ts'
 import type { Verdict } from '../network/rehearse.ts'
 import { hearingOf, noPeerHeard } from './hearing.ts'
@@ -69,7 +70,9 @@ export interface Surroundings extends GroupSurroundings {
 
 export function statusOf(c: Cluster, around: Surroundings): Status {
   const all = [selfStatus(c, around), ...[...c.members.peers.values()].map(peer => peerStatus(c, peer, around))]
-  const nodes = all.map(node => (node.name === c.config.witness ? { ...node, witness: true as const } : node))
+  const nodes = all.map(node =>
+    node.name === c.config.witness ? { ...node, witness: true as const } : withSickness(c, node),
+  )
   nodes.sort((a, b) => (a.name < b.name ? -1 : 1))
   const groups = c.config.groups.map(group =>
     withNames(withCutWarning(c, group, withData(groupStatus(c, group, around), around)), around),
@@ -80,6 +83,7 @@ export function statusOf(c: Cluster, around: Surroundings): Status {
     ...suspensionProblems(c),
     ...standingProblems(c, around.nowMs),
     ...liveProblems(c, around),
+    ...sickProblems(c),
     ...cutProblems(hearing),
     ...rehearsalProblems(c, around.rehearsed),
     ...(around.agentProblems ?? []),
@@ -87,7 +91,7 @@ export function statusOf(c: Cluster, around: Surroundings): Status {
     ...around.standing,
   ].map(one => (around.shortNames ? { ...one, text: withShortNames(one.text, around.shortNames) } : one))
   const { keepaliveMs, warntimeMs, deadtimeMs, initdeadMs } = c.config.timing
-  const state = groups.some(isDown)
+  const state = groups.some(group => verdictOf(group) === 'down')
     ? 'down'
     : nodes.some(isTroubled) || !groups.every(isWell) || problems.some(p => p.level === 'error')
       ? 'degraded'
@@ -119,9 +123,16 @@ export function statusOf(c: Cluster, around: Surroundings): Status {
     beat: around.beat,
     lease: {
       seconds: leaseSeconds(c.config.timing),
+      kind: leaseKind(c.config.timing),
+      ...(leaseKind(c.config.timing) === 'exact' && { exactMs: leaseMs(c.config.timing) }),
       ...(around.lowestLeaseS === undefined ? {} : { remainingS: around.lowestLeaseS }),
     },
   }
+}
+
+function withSickness(c: Cluster, node: NodeStatus): NodeStatus {
+  const sickFor = groupsSickOn(c, node.name as NodeId).map(({ name }) => name)
+  return sickFor.length === 0 ? node : { ...node, sickFor }
 }
 
 function withNames(status: GroupStatus, { shortNames }: Surroundings): GroupStatus {
@@ -177,6 +188,8 @@ function headlineOf(
   const node = nodes.find(isTroubled)
   if (node !== undefined) return `DEGRADED: ${node.name} is ${conditionOf(c, node)}`
   if (c.standing.disarmed) return `DEGRADED: fail-over ${disarmText(c)}`
+  const sick = problems.find(({ code, level }) => code === 'SICK' && level === 'error')
+  if (sick !== undefined) return `DEGRADED: ${sick.text.slice(0, sick.text.indexOf(':'))}`
   const group = groups.find(one => !isWell(one))
   if (group?.state === 'alone') return `DEGRADED: ${group.name} runs, but no other node could take it`
   if (group?.state === 'halted') return `DEGRADED: ${stoppedText(c, group.name as GroupName)}`

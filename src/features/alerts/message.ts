@@ -8,10 +8,23 @@ import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
 import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../protocol/status.ts'
-import { isDown, isServing } from '../../views/verdicts.ts'
+import { isSetAside, sicknessOf } from '../../views/sickness.ts'
+import { isDown, isServing, runsSick } from '../../views/verdicts.ts'
 
 /** The kinds of conditions, the most important first. The subject of a message is about the most important condition in it. */
-const kinds = ['twice', 'down', 'moved', 'dead', 'unfit', 'alone', 'fence', 'link', 'suspended'] as const
+const kinds = [
+  'twice',
+  'down',
+  'failing',
+  'moved',
+  'dead',
+  'unfit',
+  'sick',
+  'alone',
+  'fence',
+  'link',
+  'suspended',
+] as const
 
 export interface Condition {
   readonly kind: (typeof kinds)[number]
@@ -57,6 +70,8 @@ export function conditionsOf(c: Cluster, status: Status, recorded: readonly Cond
     ...recorded.filter(({ kind, about }) => kind !== 'moved' || runs(about)),
     ...status.groups.flatMap(group => groupCondition(c, status, group)),
     ...status.nodes.flatMap(node => (node.here ? [] : nodeConditions(c, node))),
+    ...status.groups.filter(runsSick).map(group => failingCondition(c, group)),
+    ...c.config.nodes.flatMap(node => sickCondition(c, node)),
     ...endingSuspension(c, nowMs),
   ]
   return found.sort((a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind))
@@ -72,8 +87,26 @@ function groupCondition(c: Cluster, { nodes }: Status, group: GroupStatus): read
   // Report that the group cannot fail over only if the cause is not obvious. A dead or sick node gets its own alert, and standby,
   // shutdown and disarm are orders of an operator.
   const isExplained = c.standing.disarmed || nodes.some(node => node.state !== 'up' || node.standby || node.leaving)
-  if (state !== 'alone' || isExplained) return []
+  if (state !== 'alone' || isExplained || group.sickOn?.length) return []
   return [{ kind: 'alone', ...details, text: 'cannot fail over to another node', forMs: minuteMs }]
+}
+
+/** During planned work a failing check begins no incident. One that has begun before goes on, so that its end is reported. */
+const neverMs = Number.POSITIVE_INFINITY
+
+/** The sick node sends this message and the next one, because only it knows what the check has found. */
+function failingCondition(c: Cluster, { name: about, on, sickOn, why }: GroupStatus): Condition {
+  const by = on.find(node => sickOn?.includes(node)) as NodeId
+  const forMs = isSetAside(c, about as GroupName, by) ? neverMs : 10_000
+  return { kind: 'failing', about, text: 'runs on a sick node', ...(why && { why }), forMs, by }
+}
+
+/** It waits longer than the restart of a service usually takes. */
+function sickCondition(c: Cluster, node: NodeId): readonly Condition[] {
+  const found = sicknessOf(c, node)
+  if (found === undefined) return []
+  const { why, fix, isPlanned } = found
+  return [{ kind: 'sick', about: node, text: 'is sick', why, fix, forMs: isPlanned ? neverMs : 30_000, by: node }]
 }
 
 function nodeConditions({ config, standing }: Cluster, node: NodeStatus): readonly Condition[] {
@@ -159,6 +192,8 @@ function overText({ kind, about, text }: Condition, { groups, nodes, node: self 
       return on && `runs only on ${on} again`
     case 'down':
       return on && `runs again on ${on}`
+    case 'failing':
+      return on && group?.healthyOn?.includes(on) ? `works again on ${on}` : undefined
     case 'moved':
       return on === undefined || group?.by === 'operator' || text.startsWith(`runs on ${on} `)
         ? undefined
@@ -167,6 +202,8 @@ function overText({ kind, about, text }: Condition, { groups, nodes, node: self 
       return node?.state === 'up' ? 'is back' : undefined
     case 'unfit':
       return node?.state === 'up' ? 'is healthy again' : undefined
+    case 'sick':
+      return groups.some(({ healthyOn }) => healthyOn?.includes(about)) ? 'is healthy again' : undefined
     case 'alone':
       return group?.state === 'running' ? 'can fail over again' : undefined
     case 'fence':
@@ -272,6 +309,6 @@ function listed(lines: readonly string[]): readonly string[] {
 
 function groupLine(group: GroupStatus): string {
   const { name, state, on, why } = group
-  if (isServing(group)) return `${name} runs on ${on.join(', ')}`
+  if (isServing(group)) return `${name} runs on ${on.join(', ')}${runsSick(group) ? ', which is sick' : ''}`
   return `${name} is ${state}${on.length > 0 ? ` on ${on.join(', ')}` : ''}${why === undefined ? '' : `: ${why}`}`
 }

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { span } from '../../../common/duration.ts'
 import type { Overview } from '../../../protocol/overview.ts'
 import type { GroupStatus, LinkStatus, NodeStatus } from '../../../protocol/status.ts'
-import { isDown, isServing, isWell } from '../../../views/verdicts.ts'
+import { isServing, isWell, verdictOf } from '../../../views/verdicts.ts'
 import { Curve } from './Curve.tsx'
 import { type Cell, checksOf, groupCell, nodeCell, resourceCell } from './cells.ts'
 import { bound, Name, Text } from './Text.tsx'
@@ -15,7 +15,8 @@ export const isLarge = ({ status }: Overview): boolean => status.nodes.length > 
 /** With more nodes than this, a phone shows one node at a time. */
 const nodesOnPhone = 3
 
-const rankOf = (group: GroupStatus): number => (isDown(group) || group.on.length > 1 ? 0 : isWell(group) ? 2 : 1)
+const rankOf = (group: GroupStatus): number =>
+  verdictOf(group) === 'down' || group.on.length > 1 ? 0 : isWell(group) ? 2 : 1
 
 /** Each node has `ucast` lines with its own addresses. Those of the same interface share a row, such as `ucast eth0`. */
 function rowOf({ name }: LinkStatus, { links }: NodeStatus): string {
@@ -55,6 +56,7 @@ export function Board({ overview }: { readonly overview: Overview }) {
         <b>
           <Name name={name} />
         </b>{' '}
+        {group.dataNone && <code class="soft">data=none{group.dataNone === 'counts' ? ' ' : ' (unconfirmed) '}</code>}
         {chain}
       </>
     )

@@ -5,7 +5,7 @@ import type { Overview } from '../../../protocol/overview.ts'
 import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../../protocol/status.ts'
 import { momentOf, someOf } from '../../../views/answers.ts'
 import { clockOf } from '../../../views/localTime.ts'
-import { isDown, isFailed, isServing } from '../../../views/verdicts.ts'
+import { isDown, isFailed, isServing, runsSick } from '../../../views/verdicts.ts'
 import type { Connection } from '../shared/connection.ts'
 import type { Sign } from '../shared/Mark.tsx'
 
@@ -28,7 +28,9 @@ type Rule = (overview: Overview) => Omit<Band, 'headline'> | undefined
 export function bandOf({ overview, lost }: Connection): Band | undefined {
   if (lost !== undefined) return lostBand(lost, overview?.status)
   if (overview === undefined) return undefined
-  const found = [twice, down, moving, suspended, late, noTakeover, degraded].map(rule => rule(overview)).find(Boolean)
+  const found = [twice, down, failing, moving, suspended, late, sick, noTakeover, degraded]
+    .map(rule => rule(overview))
+    .find(Boolean)
   return { headline: overview.status.headline, ...(found ?? { sign: 'ok', title: 'All well', reasons: [], fixes: [] }) }
 }
 
@@ -112,6 +114,15 @@ const down: Rule = overview => {
   return withErrors(status, { sign: 'now', title, reasons, fixes })
 }
 
+/** A group that is about to leave its sick node needs no operator. */
+const failing: Rule = ({ status }) => {
+  const groups = status.groups.filter(one => runsSick(one) && one.on.includes(one.owner) && !isMaintained(status, one))
+  if (groups.length === 0) return undefined
+  const title = subject(groups, 'runs on a sick node', 'run on a sick node')
+  const reasons = unique(groups.map(({ name, why }) => why && (groups.length > 1 ? `${name}: ${why}` : why)))
+  return withErrors(status, { sign: 'now', title, reasons, fixes: unique(status.nodes.map(nodeFix)) })
+}
+
 const moving: Rule = overview => {
   const { status, checking, lastMove } = overview
   const groups = status.groups.filter(one => isDown(one) && isOnItsWay(one, overview))
@@ -175,6 +186,16 @@ const late: Rule = ({ status }) => {
   const title = `${someOf(names)} ${names.length > 1 ? 'are' : 'is'} late`
   const fixes = ['to see which heartbeats arrive, type: tandem status --links']
   return withErrors(status, { sign: 'soon', title, reasons: nodeReasons(status), fixes })
+}
+
+/** A dead node, or an order such as standby, comes first: that is why no node can take over. */
+const sick: Rule = ({ status }) => {
+  const names = status.nodes.filter(({ sickFor }) => sickFor).map(({ name }) => name)
+  if (names.length === 0 || status.nodes.some(isTroubled)) return undefined
+  const title = `${someOf(names)} ${names.length > 1 ? 'are' : 'is'} sick`
+  const band = withErrors(status, { sign: 'soon', title, reasons: [], fixes: [] })
+  const risks = unique(status.groups.map(({ state, ifDies }) => state === 'alone' && ifDies))
+  return { ...band, reasons: [...band.reasons, ...risks] }
 }
 
 const noTakeover: Rule = ({ status }) => {

@@ -15,13 +15,14 @@ export interface Cell {
 const risk = (text: string): Cell => ({ text, sign: 'soon' })
 const outage = (text: string): Cell => ({ text, sign: 'now' })
 
-export function nodeCell({ state, death, silentS, standby, leaving, here, witness }: NodeStatus): Cell {
+export function nodeCell({ state, death, silentS, standby, leaving, here, witness, sickFor }: NodeStatus): Cell {
   const since = silentS === undefined ? '' : ` for ${span(Math.floor(silentS))}`
   if (death === 'left') return risk('shut down')
   if (death === 'fenced') return risk('switched off')
   if (state === 'dead' || state === 'late') return risk(`${state}, silent${since}`)
   if (state !== 'up') return risk(state === 'unseen' ? 'not heard yet' : 'sick')
   if (standby || leaving) return risk(leaving ? 'shutting down' : 'in standby')
+  if (sickFor) return risk(`sick${here ? ', this node' : ''}`)
   return { text: `up${witness ? ', witness' : ''}${here ? ', this node' : ''}` }
 }
 
@@ -35,6 +36,13 @@ const holderCells: Partial<Record<GroupStatus['state'], Cell>> = {
 }
 
 export function groupCell(group: GroupStatus, node: NodeStatus): Cell {
+  const cell = placeCell(group, node)
+  if (!group.sickOn?.includes(node.name) || cell.sign !== undefined) return cell
+  if (cell.look === 'run') return { ...outage('runs here, but is sick'), look: 'fail' }
+  return group.on.includes(node.name) || group.owner === node.name ? cell : risk('sick here')
+}
+
+function placeCell(group: GroupStatus, node: NodeStatus): Cell {
   const { name } = node
   if (group.on.includes(name)) return holderCells[group.state] ?? { text: 'might run here', look: 'next' }
   if (node.witness) return { text: '' }
@@ -50,12 +58,26 @@ export function groupCell(group: GroupStatus, node: NodeStatus): Cell {
   const next = successorOf(group)
   if (next?.node === name) return { text: `next, after ${next.afterS} s`, look: 'next' }
   if (group.couldStartOn.includes(name)) return { text: 'can start here' }
+  if (group.healthyOn?.includes(name) === false && !node.standby) return { text: 'not checked yet' }
   return { text: group.state === 'alone' ? 'will not start here' : '' }
 }
 
+/** A `healthy::` check runs on all nodes. Of another node, this node knows only whether all checks of the group pass there. */
+function healthCell(group: GroupStatus, resource: string, node: NodeStatus, look: Cell['look']): Cell {
+  const isSick = group.sickOn?.includes(node.name)
+  const own = node.here ? group.checks?.find(one => one.resource === resource)?.passes : undefined
+  if (own ?? group.healthyOn?.includes(node.name)) return { text: 'passes', look }
+  if (own === undefined && !isSick) return { text: '', look }
+  const text = own === false || group.line.filter(isHealthCheck).length === 1 ? 'fails' : 'might fail'
+  return look === 'run' ? { ...outage(text), look: 'fail' } : { ...risk(text), look }
+}
+
+const isHealthCheck = (resource: string): boolean => resource.startsWith('healthy::')
+
 /** A node knows the single resources only of its own groups. Of others it knows whether all of them run. */
 export function resourceCell(group: GroupStatus, at: number, node: NodeStatus): Cell {
-  const { look } = groupCell(group, node)
+  const { look } = placeCell(group, node)
+  if (isHealthCheck(group.line[at]!)) return healthCell(group, group.line[at]!, node, look)
   const own = node.here ? group.resources[at] : undefined
   // A node is the successor only if its own check has found all resources ready.
   if (look === 'next' && isServing(group) && successorOf(group)?.node === node.name) return { text: 'ready', look }
@@ -71,9 +93,9 @@ export interface Check {
   readonly cellOf: (node: NodeStatus) => Cell
 }
 
-/** The rows below the groups: DRBD, ping nodes, power switches and files. */
+/** The rows below the groups: DRBD, ping nodes, power switches, an exact lease and files. */
 export function checksOf(status: Status): readonly Check[] {
-  const { drbd = [], pings = [], nodes, problems } = status
+  const { drbd = [], pings = [], nodes, problems, lease } = status
   const others = nodes.filter(({ here, witness }) => !here && !witness)
   const copies = drbd.map(({ resource, role, disk, peers, resync, splitBrain, quorum }): Check => {
     const copy = (role: string, disk: string): Cell => {
@@ -105,10 +127,12 @@ export function checksOf(status: Status): readonly Check[] {
     if (!isHeard(node)) return { text: 'unknown' }
     return differences.some(words => words.includes(node.name)) ? risk('different') : { text: 'the same' }
   }
+  const leaseCell = ({ here }: NodeStatus): Cell => ({ text: here ? `exact, ${lease.exactMs} ms` : '' })
   return [
     ...copies,
     ...routers,
     ...(nodes.some(({ fence }) => fence) ? [{ name: 'power switch', cellOf: fenceCell }] : []),
+    ...(lease.kind === 'exact' ? [{ name: 'address lease', cellOf: leaseCell }] : []),
     ...(nodes.length > 1 ? [{ name: 'files', cellOf: filesCell }] : []),
   ]
 }

@@ -1,0 +1,79 @@
+/**
+ * What `tandem status` says about sick nodes: those where a `healthy::` check fails. Heartbeats say only for which groups a node is
+ * sick. What a check has found is known only on its own node. Pure.
+ */
+import { type Group, type GroupName, isHealthCheck, type NodeId } from '../common/types.ts'
+import { listed } from '../common/words.ts'
+import { claimOf } from '../core/claims.ts'
+import { isStoppedByOperator } from '../core/operatorStops.ts'
+import type { Cluster } from '../core/state.ts'
+import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
+
+const checksOf = ({ resources }: Group): readonly string[] => resources.filter(isHealthCheck).map(({ name }) => name)
+
+/** The last report of a dead node, or of a tandemd that hangs, says nothing about its checks now. */
+function isCurrent({ config, members }: Cluster, node: NodeId): boolean {
+  const peer = members.peers.get(node)
+  return node === config.self || (peer !== undefined && peer.health !== 'dead' && !peer.sick && !peer.left)
+}
+
+const isFlagged = (c: Cluster, group: Group, node: NodeId, flag: 'healthy' | 'unhealthy'): boolean =>
+  claimOf(c, group, node)?.[flag] === true && isCurrent(c, node)
+
+export const isSickFor = (c: Cluster, group: Group, node: NodeId): boolean => isFlagged(c, group, node, 'unhealthy')
+
+export const groupsSickOn = (c: Cluster, node: NodeId): readonly Group[] =>
+  c.config.groups.filter(group => isSickFor(c, group, node))
+
+export function healthOf(c: Cluster, group: Group): Pick<GroupStatus, 'healthyOn' | 'sickOn'> {
+  const where = (flag: 'healthy' | 'unhealthy') => group.homes.filter(node => isFlagged(c, group, node, flag))
+  const sickOn = where('unhealthy')
+  // While the files differ, only another node may have the check.
+  return checksOf(group).length + sickOn.length === 0 ? {} : { healthyOn: where('healthy'), sickOn }
+}
+
+/** Why it is not known that the group would work on that node; undefined: its checks pass there, or it has none. */
+export function whyUnproven(c: Cluster, group: Group, node: NodeId): string | undefined {
+  if (isSickFor(c, group, node)) return `${node} is sick`
+  const isProven = checksOf(group).length === 0 || isFlagged(c, group, node, 'healthy')
+  return isProven ? undefined : `${node} has no result of its health checks yet`
+}
+
+/** Which check of the group fails on a sick node. On this node, also what it has found. */
+export function failingText(c: Cluster, group: Group, node: NodeId): string {
+  const why = node === c.config.self ? c.verdicts.get(group.name)?.why : undefined
+  if (why !== undefined) return why
+  const checks = checksOf(group)
+  return `${checks.length > 1 ? `at least one of ${listed(checks)}` : (checks[0] ?? `a check of ${group.name}`)} fails there`
+}
+
+/** An operator has taken the node or the group out of service, probably to work on what the check tests. */
+export function isSetAside(c: Cluster, group: GroupName, node: NodeId): boolean {
+  const isStandby = node === c.config.self ? c.standby : c.members.peers.get(node)?.report?.standby === true
+  return isStandby || c.standing.maintained.has(group) || isStoppedByOperator(c, group)
+}
+
+/** A problem names at most this many checks. */
+const mostChecks = 3
+
+/** Why the node is sick, and what to do; undefined: it is not. */
+export function sicknessOf(c: Cluster, node: NodeId) {
+  const groups = groupsSickOn(c, node)
+  if (groups.length === 0) return undefined
+  const texts = [...new Set(groups.map(group => failingText(c, group, node)))]
+  const more = texts.length > mostChecks ? [`and ${texts.length - mostChecks} more`] : []
+  const repair = `repair the service on ${node}; Tandem notices that by itself`
+  return {
+    why: [...texts.slice(0, mostChecks), ...more].join('; '),
+    fix: node === c.config.self ? repair : `${repair}; to see what the check has found, type on ${node}: tandem status`,
+    isPlanned: groups.every(({ name }) => isSetAside(c, name, node)),
+  }
+}
+
+export const sickProblems = (c: Cluster): readonly StatusProblem[] =>
+  c.config.nodes.flatMap(node => {
+    const found = sicknessOf(c, node)
+    if (found === undefined) return []
+    const { why, fix, isPlanned } = found
+    return { level: isPlanned ? 'warning' : 'error', code: 'SICK', text: `${node} is sick: ${why}`, fix }
+  })
