@@ -89,7 +89,7 @@ async function main() {
         const result = {
           mutant,
           ...(await testMutant(mutant && (source => mutate(source, mutant)), {
-            entry: isFencer ? 'test/fencing/main.ts' : 'test/simulator/main.ts',
+            entry: isFencer ? `test/fencing/${isFencer === true ? 'main' : isFencer}.ts` : 'test/simulator/main.ts',
             stories: isFencer ? [] : likelyFirst(stories, `${mutant?.name} ${mutant?.rule}`),
             seeds: mutant === undefined ? Math.min(seeds, stopAtStory || isFencer ? 100 : 1_000) : seeds,
             first,

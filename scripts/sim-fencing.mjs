@@ -1,5 +1,6 @@
 // Simulates fail-overs with the real fencer and faulty devices; see test/fencing/README.md.
 // npm run suite -- fencing [--failovers 3000] [--first 1]: plays seeds on one core until that many fail-overs have happened.
+// --seeds N plays that many seeds instead. --short-turns gives each pair the advised fence_turn.
 // npm run suite -- fencing --log SEED: prints the log of one seed. Exit code 1: a rule was violated.
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
@@ -12,6 +13,8 @@ const { values } = parseArgs({
   options: {
     failovers: { type: 'string', default: '3000' },
     first: { type: 'string', default: '1' },
+    seeds: { type: 'string' },
+    'short-turns': { type: 'boolean', default: false },
     log: { type: 'string' },
   },
 })
@@ -26,14 +29,18 @@ else await play(Number(values.log), { log: console.log })
 process.exitCode = sum.violations.length > 0 ? 1 : 0
 
 async function play(seed, options) {
-  await playSeed(seed, sum, options)
+  await playSeed(seed, sum, { ...options, isShort: values['short-turns'] })
   const last = sum.violations.at(-1)
   if (last?.seed === seed) console.log(`VIOLATION seed ${seed}: ${last.text}`)
 }
 
 async function playMany() {
   let seed = Number(values.first)
-  for (; failovers() < Number(values.failovers) && sum.violations.length < mostViolations; seed++) {
+  const goesOn = () =>
+    values.seeds === undefined
+      ? failovers() < Number(values.failovers)
+      : seed < Number(values.first) + Number(values.seeds)
+  for (; goesOn() && sum.violations.length < mostViolations; seed++) {
     await play(seed)
     await new Promise(setImmediate) // otherwise signals are not handled
     if (seed % 2000 === 0) console.log(`seed ${seed}: ${failovers()} fail-overs`)

@@ -16,7 +16,7 @@ import {
 } from '../common/types.ts'
 import { isPrintable } from '../common/untrustedText.ts'
 import { highestCounter } from '../membership/claims.ts'
-import { isAside } from '../membership/report.ts'
+import { isAside, isFenceTurn } from '../membership/report.ts'
 import type { WireReport } from './lines.ts'
 
 export type Check = (value: unknown) => boolean
@@ -122,6 +122,8 @@ export const reportChecks: FieldChecks<WireReport> = {
   missesPeer: isMissingOr(isBoolean),
   readsAsides: isMissingOr(isBoolean),
   aside: isMissingOr(isAside),
+  sharesTurn: isMissingOr(isBoolean),
+  fenceTurnMs: isMissingOr(isFenceTurn),
   nodes: isList(isText, mostNodes),
   splitPolicy: isOneOf(splitPolicies),
   configDigest: isDigest,

@@ -24,6 +24,8 @@ export interface Model {
   readonly fences: readonly ModelFence[]
   /** ha.cf lists the two nodes against the alphabetical order. The order decides which one fences first. */
   readonly reversed?: true
+  /** The short turn of `fence_turn`. The model of a running cluster has it only if it is in force. */
+  readonly fenceTurnMs?: number
   /** ha.cf has `failed_stop fence`. */
   readonly fencesFailedStop?: true
   /** ha.cf has a `watchdog` line. */

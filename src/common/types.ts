@@ -187,7 +187,7 @@ export interface Suspension {
   readonly groups: readonly GroupName[]
 }
 
-/** Flags of a node: one bit each in a heartbeat, in this order. Add new ones at the end; older nodes ignore them. */
+/** Flags of a node: one bit each in a heartbeat, in this order, at most 31. Add new ones at the end; older nodes ignore them. */
 export const nodeFlags = [
   /** An operator has ordered that the node takes no groups. */
   'standby',
@@ -233,6 +233,8 @@ export const nodeFlags = [
   'missesPeer',
   /** The node can read a report with an `aside`. */
   'readsAsides',
+  /** The node has heard that its peer states the same `fenceTurnMs`. */
+  'sharesTurn',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
 export type NodeFlags = Readonly<Record<NodeFlag, boolean>>
@@ -250,6 +252,8 @@ export interface Report extends NodeFlags {
   readonly configDigest: number
   /** A hash of all groups. */
   readonly groupsDigest: number
+  /** The short turn that ha.cf of the sender states; see `core/fenceTurn.ts`. */
+  readonly fenceTurnMs?: number | undefined
   /** Peers that the sender calls dead. Peers that were shut down are among them. */
   readonly dead: ReadonlySet<NodeId>
   /** Peers from which the sender has received a promise to start no groups. The sender may take groups that they have stopped. */

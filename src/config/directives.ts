@@ -179,6 +179,11 @@ const table = {
     'NODE PROGRAM PARAMETER=VALUE ...',
     'how Tandem switches off NODE when it is dead. Other nodes take over its groups only when its power switch has confirmed that it is off. Write at least one line for each node; without fence lines, Tandem never switches a node off.\n\nPROGRAM is a program of the package fence-agents, such as fence_redfish or fence_ipmilan for management boards, or the path of another program with the same protocol. "man fence_redfish" lists the parameters. In place of a password, write @FILE: Tandem then reads the password from the first line of that file, which must have mode 0600.\n\nIf a node has several fence lines, Tandem tries them from top to bottom. If a server gets power from two sockets, put both on one line: PROGRAM PARAMETERS + PROGRAM PARAMETERS. The node is off only when both report "off".\n\nExample: fence alpha fence_redfish ip=10.1.0.11 username=ha password=@/etc/ha.d/fence.key',
   ),
+  fence_turn: one(
+    'TIME',
+    time,
+    'only for two nodes with fence lines: how long the second node waits after deadtime before it switches the first one off. From 2 s to 30 s; default: 30 s\n\nTwo nodes that have lost contact take turns, so that they do not switch each other off. The node with the groups goes first. So if that node hangs, the take-over waits for one turn.\n\nWrite the length that "tandem fence prove" advises. If the links fail and a power switch needs longer than the turn, both nodes may be switched off.\n\nThe shorter turn is used only if both nodes have the same value, and have confirmed it in their heartbeats. Only the first turn of each node is shorter',
+  ),
   failed_stop: one(
     'block|fence',
     oneOf(['block', 'fence']),

@@ -3,6 +3,7 @@ import { readAlerts } from './alerts.ts'
 import { directives } from './directives.ts'
 import { type Entry, lastOf, readEntries, readLast } from './entries.ts'
 import { fencesFailedStop, readFences } from './fence.ts'
+import { readFenceTurn } from './fenceTurn.ts'
 import type { HostFacts } from './inputs.ts'
 import { peersOf, readLinks } from './links.ts'
 import { readNodes, readSpares, refuseTooManyNodes } from './nodes.ts'
@@ -37,7 +38,7 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
   const metricsFile = readLast(entries, 'metrics')
   const watchdog = readWatchdog(entries, timing, host, diagnostics)
   const unfencedTakeover = readLast(entries, 'unfenced_takeover')
-  return {
+  const haCf: HaCf = {
     clusterName: readLast(entries, 'cluster') ?? 'linux-ha',
     self,
     nodes,
@@ -74,6 +75,8 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
     ...(witness !== undefined && isReliable(watchdog, host) && { fencesItself: true }),
     directives: asWritten(entries),
   }
+  const fenceTurnMs = readFenceTurn(entries, haCf, diagnostics)
+  return fenceTurnMs === undefined ? haCf : { ...haCf, fenceTurnMs }
 }
 
 const failbackChoices =

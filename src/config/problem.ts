@@ -247,6 +247,8 @@ export const codes = {
   HA183: 'ping node with a host name',
   HA184: 'name of a ping group',
   HA185: 'deadping below two keepalives',
+  HA186: 'fence_turn too short or too long',
+  HA187: 'fence_turn without two nodes that fence each other',
   HA190: 'alert line without mail, program or mon',
   HA191: 'wrong mail address or relay in an alert line',
   HA192: 'alert line with a program that Tandem cannot or must not run',

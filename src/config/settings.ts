@@ -127,6 +127,8 @@ export interface Settings {
    * split, the order in ha.cf can decide which node fences the other first.
    */
   readonly reversed?: true
+  /** `fence_turn`, if it is shorter than usual and the cluster has two nodes. Not in `configDigest`: heartbeats carry it. */
+  readonly fenceTurnMs?: number
   /** `failed_stop fence`: a node that could not stop a group is switched off. */
   readonly fencesFailedStop?: true
   /** The device that resets this host if it hangs, such as `/dev/watchdog`. */

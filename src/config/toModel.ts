@@ -63,6 +63,7 @@ export function toModel(settings: Settings, measured: Measurements = {}): Model 
         isBoard: ways.some(way => way.every(({ program }) => isForBoard(program))),
       }),
     ),
+    ...(settings.fenceTurnMs !== undefined && { fenceTurnMs: settings.fenceTurnMs }),
     ...(settings.reversed && { reversed: true }),
     ...(settings.fencesFailedStop && { fencesFailedStop: true }),
     ...(settings.watchdog !== undefined && { watchdog: true }),

@@ -74,13 +74,17 @@ export const obeysPings = ({ config, known }: Cluster): boolean => config.pings.
 /** The manager sends the new settings to the heartbeat process within this time after its start. */
 const settingsMs = 1_000
 
+/** Has that peer acknowledged a heartbeat with the settings of this manager? */
+export const knowsOurSettings = ({ members }: Cluster, { node }: Peer): boolean =>
+  members.traces.get(node)!.countedAtMs >= members.bornAtMs + settingsMs
+
 /** Stops using the old timeouts and settings of a changed ha.cf as soon as every living peer has received the new ones. */
 export function adoptNewTimes(c: Cluster): Cluster {
   const { config, known, members } = c
   const now = knownFrom(config)
   if (sameKnown(now, known)) return c
   const peers = [...members.peers.values()]
-  const knowsUs = ({ node }: Peer): boolean => members.traces.get(node)!.countedAtMs >= members.bornAtMs + settingsMs
+  const knowsUs = (peer: Peer): boolean => knowsOurSettings(c, peer)
   if (!peers.every(peer => peer.health === 'dead' || knowsUs(peer))) return c
   // A node that is not heard may still be alive and follow the former split_policy.
   const splitPolicy = peers.every(peer => peer.left || knowsUs(peer)) ? now.splitPolicy : known.splitPolicy // rule: former-policy-towards-unheard-node

@@ -9,6 +9,7 @@ import {
   type Report,
 } from '../common/types.ts'
 import { claimState, holds } from '../resources/run.ts'
+import { sharesTurn } from './fenceTurn.ts'
 import type { Cluster } from './state.ts'
 
 export const flagsHere = (c: Cluster): NodeFlags => ({
@@ -22,6 +23,7 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   oldFiles: c.config.oldFiles === true,
   fences: c.config.fencing,
   reversed: c.config.reversed === true,
+  sharesTurn: sharesTurn(c),
 })
 
 /** What this node reports about a group, without the hash of its resources. `report.ts` adds that while haresources differs. */

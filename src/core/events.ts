@@ -250,9 +250,10 @@ export type Effect =
   | { readonly type: 'save'; readonly saved: Saved }
   /**
    * Switch off a silent node. If it still has power, wait for `holdOffMs` first, so that two nodes do not switch each other off at
-   * the same time. If `holdOffMs` is infinite, only ask the power switch whether the node is off.
+   * the same time. If `holdOffMs` is infinite, only ask the power switch whether the node is off. `shortMs`: the length of the
+   * turn that then begins, if it is a short one.
    */
-  | { readonly type: 'fence'; readonly node: NodeId; readonly holdOffMs: number }
+  | { readonly type: 'fence'; readonly node: NodeId; readonly holdOffMs: number; readonly shortMs?: number }
   /** Ask on the service network whether that node is alive, and whether any machine holds the addresses of these groups. */
   | { readonly type: 'ask'; readonly node: NodeId; readonly groups: readonly GroupName[] }
   /** Check whether another machine answers for an address of these groups, which run here. */
@@ -274,6 +275,8 @@ export interface ClusterConfig {
   readonly fencing: boolean
   /** Only for two nodes with fencing: ha.cf lists them in reverse alphabetical order. The order decides which one fences first. */
   readonly reversed?: true
+  /** Only for two nodes with fencing: the short turn that ha.cf states. */
+  readonly fenceTurnMs?: number | undefined
   /** Only for a cluster of two nodes. Three nodes and more decide by majority. */
   readonly splitPolicy: SplitPolicy
   /** False: a group with data is never taken over from a silent node that has not been fenced. */

@@ -3,14 +3,16 @@
  * them. This file decides which nodes to switch off, and when. The daemon talks to the power switches.
  */
 import { exactSeconds } from '../common/duration.ts'
+import { usualTurnMs } from '../common/fenceTurn.ts'
 import type { Fenced } from '../common/reasons.ts'
 import type { GroupName, Next, NodeId, Timing } from '../common/types.ts'
 import { deadtimeOf, markFenced, type Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import type { Effect, Event, Order } from './events.ts'
+import { isTurnUnsettled, shortTurnMs } from './fenceTurn.ts'
 import { refuse, type Verdict } from './refusals.ts'
 import { isUnproven, silence, silenceOf } from './silence.ts'
-import { type Cluster, fenceAgainMs, note, type Silence } from './state.ts'
+import { type Cluster, note, type Silence } from './state.ts'
 import { byMajority, majorityOf, votesAgainst } from './votes.ts'
 
 /** Tells the daemon to switch off each dead node that must be fenced, and repeats that until it is confirmed. */
@@ -25,11 +27,11 @@ export function fence(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     if (c.lagging || !mayFence(c, peer)) continue
     if (before !== undefined && nowMs < before.againAtMs) continue // rule: fence-again-after-a-while
     const firstAskedAtMs = before?.firstAskedAtMs ?? nowMs
-    const { holdOffMs, againAtMs } = nextTurn(c, peer, firstAskedAtMs, nowMs)
+    const { holdOffMs, againAtMs, shortMs } = nextTurn(c, peer, firstAskedAtMs, nowMs)
     fencing.set(node, { boot, firstAskedAtMs, againAtMs })
     changed = true
     if (before === undefined) effects.push(note({ code: 'fence', node, groups: groupsOf(c, node), holdOffMs }))
-    effects.push({ type: 'fence', node, holdOffMs })
+    effects.push({ type: 'fence', node, holdOffMs, ...(shortMs !== undefined && { shortMs }) })
   }
   return changed ? { ...c, fencing } : c
 }
@@ -64,20 +66,36 @@ const mayRunMaintained = (c: Cluster, { node, report }: Peer): boolean =>
 const isAgreedDead = (c: Cluster, { node }: Peer): boolean =>
   !byMajority(c) || votesAgainst(c, node, c.decidedAtMs) >= majorityOf(c.config.nodes.length)
 
+interface Turn {
+  readonly holdOffMs: number
+  readonly againAtMs: number
+  /** The length of the turn, if it is a short one. */
+  readonly shortMs?: number
+}
+
 /**
  * When this node may next try to switch off that peer. After a network split each node tries to switch off the other, and one must
- * survive. So time is divided into turns of `fenceAgainMs`, and each node uses only every fourth turn. Both nodes count the turns
+ * survive. So time is divided into turns of `usualTurnMs`, and each node uses only every fourth turn. Both nodes count the turns
  * from a deadtime after their last contact, because they nearly agree on that moment, even after a restart.
+ *
+ * With `fence_turn`, turn 0 is replaced by a short turn for each node. All later turns keep their place and length, so a power switch
+ * that is too slow for the short turn only delays the take-over.
  */
-function nextTurn(c: Cluster, peer: Peer, firstAskedAtMs: number, nowMs: number) {
+function nextTurn(c: Cluster, peer: Peer, firstAskedAtMs: number, nowMs: number): Turn {
   const zeroMs =
     byMajority(c) || !wasHeardLately(c, peer) ? firstAskedAtMs : contactMs(c, peer) + deadtimeOf(c.members, peer) // rule: nodes-count-turns-alike
-  const turns = (nowMs - zeroMs) / fenceAgainMs
+  const turns = (nowMs - zeroMs) / usualTurnMs
   const first = firstTurn(c, peer)
+  const againAtMs = zeroMs + (Math.floor(turns) + 1) * usualTurnMs
+  const shortMs = first < 2 ? shortTurnMs(c, peer) : undefined
   // Skip a turn that is half over: the rest is too short to switch off a node.
-  const turn = first + 4 * Math.max(0, Math.ceil((turns - 0.5 - first) / 4)) // rule: nodes-take-turns-to-fence
-  const againAtMs = zeroMs + (Math.floor(turns) + 1) * fenceAgainMs
-  return { holdOffMs: zeroMs + turn * fenceAgainMs - nowMs, againAtMs }
+  if (shortMs !== undefined && nowMs <= zeroMs + (first + 0.5) * shortMs) {
+    const beginMs = zeroMs + first * shortMs // rule: short-turns-follow-each-other
+    return { holdOffMs: beginMs - nowMs, againAtMs: Math.max(againAtMs, beginMs + shortMs), shortMs }
+  }
+  const earliest = shortMs !== undefined && first === 0 ? 1 : 0 // rule: short-turn-replaces-turn-0
+  const turn = first + 4 * Math.max(earliest, Math.ceil((turns - 0.5 - first) / 4)) // rule: nodes-take-turns-to-fence
+  return { holdOffMs: zeroMs + turn * usualTurnMs - nowMs, againAtMs }
 }
 
 /** The last time at which this node and that one heard each other. */
@@ -91,7 +109,8 @@ function contactMs({ members }: Cluster, { node }: Peer): number {
  * Otherwise the node that ha.cf lists first does. If their ha.cf files disagree on that, alphabetical order decides.
  *
  * If a group moved just before the nodes lost contact, both might think that they go first. So this node takes the third or fourth
- * turn if the peer has not confirmed every move. It does the same after a restart of this manager, which may have forgotten a move.
+ * turn if the peer has not confirmed every move. It does the same after a restart of this manager, which may have forgotten a move,
+ * and in place of the first turn if the peer may count on a short turn that this node does not use.
  */
 export function firstTurn(c: Cluster, peer: Peer): number {
   const { node, report } = peer
@@ -110,7 +129,8 @@ export function firstTurn(c: Cluster, peer: Peer): number {
   const mayBeNews = c.members.traces.get(node)!.countedAtMs < c.members.bornAtMs + c.config.timing.keepaliveMs
   if (holders.size > 1 && votes > 0 && mayBeNews) return self === nodes[0] ? 2 : 3 // the peer may not know our order of nodes yet
   const [first] = holders.size === 1 ? holders : votes === 2 ? nodes.toReversed() : nodes
-  return first === node ? 1 : 0
+  if (first === node) return 1
+  return isTurnUnsettled(c, peer) ? (self === nodes[0] ? 2 : 3) : 0 // rule: unsettled-turn-comes-later
 }
 
 /** With three or more nodes, a node that was never heard is fenced only after this many turns (10 minutes): it may be booting. */
@@ -121,7 +141,7 @@ const turnsToBoot = 20
  * and be under repair now.
  */
 const wasHeardLately = ({ members }: Cluster, { node, gen }: Peer): boolean =>
-  gen > 0 && members.traces.get(node)!.heardAtMs > members.bornAtMs - 10 * fenceAgainMs
+  gen > 0 && members.traces.get(node)!.heardAtMs > members.bornAtMs - 10 * usualTurnMs
 
 /** A power switch has confirmed that a dead node is off. */
 export function confirmedOff(c: Cluster, node: NodeId, nowMs: number): Next<Cluster, Effect> {

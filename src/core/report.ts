@@ -9,6 +9,7 @@ import { areUnlistedSettled, isOnlyHere, mustDescribeGroups } from './changedFil
 import { claimHere, flagsHere } from './claims.ts'
 import { wanted } from './decide.ts'
 import type { Effect } from './events.ts'
+import { sharesTurn } from './fenceTurn.ts'
 import { heldLonger, heldUntilMs, isShortLease, nextHoldAtMs } from './heldAddresses.ts'
 import { keptReport } from './learn.ts'
 import type { Note } from './note.ts'
@@ -35,6 +36,7 @@ export function reportOf(c: Cluster, claims = claimsOf(c)): Report {
     splitPolicy: c.config.splitPolicy,
     configDigest: c.config.configDigest,
     groupsDigest: c.config.groupsDigest,
+    ...(c.config.fenceTurnMs !== undefined && { fenceTurnMs: c.config.fenceTurnMs }),
     dead: deadOf(c),
     idle: idleOf(c),
     exempt: exemptToReport(c),
@@ -101,6 +103,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
   const samePeers =
     c.members.peers === before.members.peers ||
     (lastReport?.unlistedSettled === areUnlistedSettled(c) &&
+      lastReport.sharesTurn === sharesTurn(c) &&
       sameNodes(deadOf(c), lastReport.dead) &&
       sameNodes(idleOf(c), lastReport.idle))
   if (lastReport !== undefined && same && samePeers && sameDetail) return c // rule: report-deaths-at-once

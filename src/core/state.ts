@@ -237,9 +237,6 @@ const saveAgainMs = 30_000
 
 const retrySaveMs = 5_000
 
-/** The length of one attempt to switch off a node. If the node is not confirmed to be off by then, the request is repeated. */
-export const fenceAgainMs = 30_000
-
 export const nextSaveMs = ({ disk }: Cluster): number =>
   disk.askedAtMs + (disk.writable || disk.asked !== undefined ? saveAgainMs : retrySaveMs)
 

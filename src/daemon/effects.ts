@@ -23,7 +23,7 @@ export function performer(parts: NodeParts, onExit: () => void): (effect: Effect
       case 'watch':
         return network.watch(effect.groups)
       case 'fence':
-        return fencer.fence(effect.node, effect.holdOffMs)
+        return fencer.fence(effect.node, effect.holdOffMs, effect.shortMs)
       case 'answer':
         return orders.answered(effect.id, effect.answer)
       case 'note':

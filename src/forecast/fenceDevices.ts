@@ -2,11 +2,11 @@
  * The power switches of a forecast. They take the times of the model, and are used in the same steps as in
  * `src/daemon/fencing/attempt.ts`: ask whether the node is off, wait for the turn of this node, send "off".
  */
+import { ordersWithinMs, usualTurnMs } from '../common/fenceTurn.ts'
 import type { Model, ModelFence } from '../common/model.ts'
 import type { NodeId } from '../common/types.ts'
 import { failedStopWords, nodeToFence } from '../core/failedStops.ts'
 import { askAfterMs, mayFence } from '../core/fencing.ts'
-import { fenceAgainMs } from '../core/state.ts'
 import type { Host, Manager, World } from './hosts/types.ts'
 import type { FencingFrame } from './types.ts'
 import type { Wiring } from './wiring.ts'
@@ -23,6 +23,8 @@ interface Attempt {
   readonly node: NodeId
   /** When the turn of `by` begins. Infinity: it only asks. */
   orderAtMs: number
+  /** The length of that turn, if it is a short one. */
+  shortMs: number | undefined
   /** Set for `failed_stop fence`: the node is switched off although it sends heartbeats. */
   readonly isOrdered?: true
   state: FencingFrame['state']
@@ -67,11 +69,11 @@ export class FenceDevices {
   }
 
   /** The core repeats this call in each turn, until the node is off. */
-  fence(by: Host, node: NodeId, holdOffMs: number, isOrdered?: true): void {
+  fence(by: Host, node: NodeId, holdOffMs: number, shortMs?: number, isOrdered?: true): void {
     const orderAtMs = this.world.nowMs + holdOffMs
     const before = this.attempts.get(`${by.node} ${node}`)
     if (before !== undefined && this.goesOn(before)) {
-      before.orderAtMs = orderAtMs
+      Object.assign(before, { orderAtMs, shortMs })
       return
     }
     const attempt: Attempt = {
@@ -79,6 +81,7 @@ export class FenceDevices {
       manager: by.manager!,
       node,
       orderAtMs,
+      shortMs,
       state: 'asking',
       untilMs: 0,
       ...(isOrdered && { isOrdered }),
@@ -138,13 +141,19 @@ export class FenceDevices {
       const waitMs = attempt.orderAtMs - nowMs
       const works = this.works(attempt)
       if (works && this.isOff(attempt.node)) return this.confirm(attempt)
-      if (works && waitMs <= 0 && waitMs > -fenceAgainMs) {
+      const { shortMs } = attempt
+      // An order that does not fit into a short turn is ended before it takes effect.
+      const lastMs =
+        shortMs === undefined ? usualTurnMs : ordersWithinMs(shortMs, this.world.model.timing.keepaliveMs) - off.ms
+      if (works && waitMs <= 0 && -waitMs < lastMs) {
         this.show(attempt, 'switching', nowMs + off.ms)
         return this.later(attempt, off.ms, () => this.cutPower(attempt))
       }
       if (works) this.show(attempt, 'waiting', waitMs > 0 ? attempt.orderAtMs : undefined)
       else this.show(attempt, 'failing')
-      this.later(attempt, waitMs > 0 ? Math.min(waitMs, askAgainMs) : askAgainMs, () => this.ask(attempt))
+      // Before a short turn, the last question ends when the turn begins.
+      const pauseMs = Math.max(0, waitMs - (shortMs === undefined ? 0 : ask.ms))
+      this.later(attempt, waitMs > 0 ? Math.min(pauseMs, askAgainMs) : askAgainMs, () => this.ask(attempt))
     })
   }
 
@@ -199,6 +208,6 @@ export class FenceDevices {
     this.plans.set(by.node, { node, dueMs: Number.POSITIVE_INFINITY })
     const note = { code: 'ordered', words: failedStopWords(node), groups: [], moves: [] } as const
     this.world.request(by, { type: 'note', note })
-    this.fence(by, node, 0, true)
+    this.fence(by, node, 0, undefined, true)
   }
 }

@@ -101,7 +101,7 @@ export class ForecastWorld extends VirtualTime implements World {
 
   request(host: Host, effect: OutsideEffect): void {
     if (effect.type === 'note') this.watcher.noted(host, effect.note)
-    else if (effect.type === 'fence') this.powerSwitches.fence(host, effect.node, effect.holdOffMs)
+    else if (effect.type === 'fence') this.powerSwitches.fence(host, effect.node, effect.holdOffMs, effect.shortMs)
     else if (effect.type === 'ask') this.ask(host, effect.node, effect.groups)
     else this.serviceNetwork.watchAddresses(host, effect.groups)
   }
@@ -172,6 +172,7 @@ const settingOf = (model: Model): Setting => ({
   fencing: model.fences.length > 0,
   autoFailback: model.autoFailback,
   unfencedTakeover: model.unfencedTakeover,
+  ...(model.fenceTurnMs !== undefined && { fenceTurnMs: model.fenceTurnMs }),
   ...(model.reversed && { reversed: true }),
   deadpingMs: model.deadpingMs,
   ipfail: model.ipfail,

@@ -79,26 +79,21 @@ export function readVarint(from: Reader): number {
   return 0
 }
 
-/** Writes flags as one number with a bit for each name. */
-export function writeFlags<Name extends string>(
-  to: Writer,
-  names: readonly Name[],
-  set: Readonly<Record<Name, boolean>>,
-): void {
-  writeVarint(
-    to,
-    names.reduce((bits, name, at) => bits + (set[name] ? 2 ** at : 0), 0),
-  )
-}
+type Flags<Name extends string> = Readonly<Record<Name, boolean>>
 
-/** Reads what `writeFlags` wrote. Ignores bits without a name, because a node with a newer version might send more flags. */
-export function readFlags<Name extends string>(from: Reader, names: readonly Name[]): Readonly<Record<Name, boolean>> {
-  const bits = readVarint(from)
-  return Object.fromEntries(names.map((name, at) => [name, Math.floor(bits / 2 ** at) % 2 === 1])) as Record<
-    Name,
-    boolean
-  >
-}
+/** Flags as one number with a bit for each name. */
+export const bitsOf = <Name extends string>(names: readonly Name[], set: Flags<Name>): number =>
+  names.reduce((bits, name, at) => bits + (set[name] ? 2 ** at : 0), 0)
+
+/** The reverse of `bitsOf`. Ignores bits without a name, because a node with a newer version might send more flags. */
+export const flagsIn = <Name extends string>(bits: number, names: readonly Name[]): Flags<Name> =>
+  Object.fromEntries(names.map((name, at) => [name, Math.floor(bits / 2 ** at) % 2 === 1])) as Flags<Name>
+
+export const writeFlags = <Name extends string>(to: Writer, names: readonly Name[], set: Flags<Name>): void =>
+  writeVarint(to, bitsOf(names, set))
+
+export const readFlags = <Name extends string>(from: Reader, names: readonly Name[]): Flags<Name> =>
+  flagsIn(readVarint(from), names)
 
 const hexOf: readonly string[] = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
 

@@ -20,7 +20,8 @@
  *
  *     nodes   their number, and the hash of each
  *     echoes  their number; for each: index and flags, 8 bytes of boot, seq varint, age varint, 6 bytes of gen if refused
- *     report  flags, split_policy, config digest, groups digest, dead nodes and idle nodes (2 bytes each, one bit per node),
+ *     report  flags, with fence_turn above their 32 bits; split_policy, config digest, groups digest,
+ *             dead nodes and idle nodes (2 bytes each, one bit per node),
  *             if flagged in split_policy: exempt nodes, in the same form; number of ping nodes;
  *             if flagged: epoch and minter of the suspension, remaining milliseconds of both kinds
  *     claims  their number; for each: hash of the group, owner and minter, epoch counter varint, state and reason, flags;

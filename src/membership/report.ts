@@ -1,13 +1,14 @@
 /** Encodes and compares reports: the part of a heartbeat about the groups and the state of its sender. */
+import { usualTurnMs } from '../common/fenceTurn.ts'
 import { mostNodes, type NodeId, nodeFlags, type Report, type Suspension, splitPolicies } from '../common/types.ts'
 import {
+  bitsOf,
+  flagsIn,
   type Reader,
   readByte,
-  readFlags,
   readUint,
   readVarint,
   type Writer,
-  writeFlags,
   writeUint,
   writeVarint,
 } from './bytes.ts'
@@ -15,6 +16,9 @@ import { readClaims, readCounter, sameClaim, writeClaims } from './claims.ts'
 import { type Codebook, nodeAt } from './codebook.ts'
 
 const flags = ['suspension', ...nodeFlags] as const
+/** `fenceTurnMs` is written above the 32 bits for flags, in the same number. Older versions ignore it there, as unknown flags. */
+const turnScale = 2 ** 32
+const turnValues = 2 ** 15
 /**
  * A bit in the byte that holds split_policy. If it is set, the report also lists the nodes that the sender has promised not to
  * declare dead.
@@ -39,7 +43,8 @@ export function writeReport(to: Writer, book: Codebook, report: Report): void {
 function writeFields(to: Writer, book: Codebook, report: Report): void {
   const { suspension } = report
   const suspendedBy = suspension && book.indexOf.get(suspension.epoch.minter)
-  writeFlags(to, flags, { ...report, suspension: suspendedBy !== undefined })
+  const bits = bitsOf(flags, { ...report, suspension: suspendedBy !== undefined })
+  writeVarint(to, bits + (report.fenceTurnMs ?? 0) * turnScale)
   const exempt = new Set(report.exempt)
   writeUint(to, 1, splitPolicies.indexOf(report.splitPolicy) + (exempt.size > 0 ? exemptFlag : 0))
   writeUint(to, 4, report.configDigest)
@@ -53,6 +58,9 @@ function writeFields(to: Writer, book: Codebook, report: Report): void {
   writeClaims(to, book, report.claims, maintained)
   if (report.readsAsides && report.aside) writeAside(to, report.aside)
 }
+
+export const isFenceTurn = (value: unknown): boolean =>
+  typeof value === 'number' && Number.isInteger(value) && value > 0 && value < usualTurnMs
 
 export const isAside = (value: unknown): value is string => typeof value === 'string' && /^[ -~]+$/.test(value)
 
@@ -101,7 +109,9 @@ const sameBytes = (a: Uint8Array, b: Uint8Array): boolean =>
   a.length === b.length && a.every((byte, at) => byte === b[at])
 
 function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], before: Report | undefined): Report {
-  const { suspension: isSuspended, ...states } = readFlags(from, flags)
+  const bits = readVarint(from)
+  const { suspension: isSuspended, ...states } = flagsIn(bits, flags)
+  const fenceTurnMs = Math.floor(bits / turnScale) % turnValues
   const policy = readByte(from)
   const splitPolicy = splitPolicies[policy % exemptFlag]
   if (policy >= 2 * exemptFlag) from.fault ??= 'malformed'
@@ -116,8 +126,9 @@ function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], befo
   const { claims, maintained } = readClaims(from, book, nodes, before?.claims)
   const suspension = suspended === undefined ? {} : { suspension: { ...suspended, groups: maintained } }
   const rules = { nodes, splitPolicy: splitPolicy ?? 'wait', configDigest, groupsDigest }
+  const turn = isFenceTurn(fenceTurnMs) ? { fenceTurnMs } : {}
   const aside = states.readsAsides && from.at < from.bytes.length ? { aside: readAside(from) } : {}
-  return { ...states, ...rules, dead, idle, ...exempt, pings, claims, ...suspension, ...aside }
+  return { ...states, ...rules, ...turn, dead, idle, ...exempt, pings, claims, ...suspension, ...aside }
 }
 
 /** A set of nodes as 16 bits. The lowest bit is the first node of the list. */
@@ -175,6 +186,7 @@ export function sameReport(a: Report, b: Report): boolean {
     sameList(a.nodes, b.nodes) &&
     a.configDigest === b.configDigest &&
     a.groupsDigest === b.groupsDigest &&
+    a.fenceTurnMs === b.fenceTurnMs &&
     a.pings === b.pings &&
     a.aside === b.aside &&
     sameNodes(a.dead, b.dead) &&

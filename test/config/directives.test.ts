@@ -81,6 +81,7 @@ const obeyed: Readonly<
     s => s.alerts,
     [{ kind: 'mail', to: ['ops@example.com', 'root'], relay: 'relay.example.com:587' }],
   ],
+  fence_turn: ['fence_turn 12\nfence alpha /a\nfence beta /b', s => s.fenceTurnMs, 12_000],
   failed_stop: ['failed_stop fence\nfence alpha /a\nfence beta /b', s => s.fencesFailedStop, true],
   fence: [
     'fence alpha fence_wti ip=10.1.0.1 plug=1\nfence beta fence_wti ip=10.1.0.1 plug=2',

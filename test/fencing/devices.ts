@@ -47,6 +47,8 @@ const wirings = [
 const powerTimeoutMs = 21_000
 /** A good device carries out an order within this time, even if the sender is off by then. */
 const switchMs = 1_000
+/** The longest time that a good device needs for an order and the question after it. */
+export const slowestOffMs = 4_200
 
 export class Devices {
   /** The `fence` lines of each node. */

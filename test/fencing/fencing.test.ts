@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
+import * as changingTurns from './changingTurns.ts'
 import { failures, lies } from './devices.ts'
-import { nothing, playSeed } from './main.ts'
+import { nothing, playSeed, type Sum } from './main.ts'
 import { incidents, twists } from './round.ts'
 
 test('fail-overs with each kind of faulty device break no rule', async () => {
@@ -10,6 +11,20 @@ test('fail-overs with each kind of faulty device break no rule', async () => {
   expect(sum.rows['any faulty device']?.['fail-over']).toBeGreaterThan(15)
   const kinds = Object.keys(sum.rows).map(key => key.replace(/.*: /, ''))
   expect(kinds).toEqual(expect.arrayContaining([...failures, ...lies, ...incidents, ...twists]))
+})
+
+test('fail-overs with the advised fence_turn break no rule', async () => {
+  const sum = nothing()
+  for (let seed = 1; seed <= 8; seed++) await playSeed(seed, sum, { isShort: true })
+  expect(sum.violations).toEqual([])
+  expect(sum.rows['cluster: pair']?.['fail-over']).toBeGreaterThan(15)
+})
+
+test('the orders of two nodes never overlap, although fence_turn changes while the links fail', async () => {
+  const [sum, lines] = [nothing(), []] as [Sum, string[]]
+  for (let seed = 1; seed <= 8; seed++) await changingTurns.playSeed(seed, sum, { log: line => lines.push(line) })
+  expect(sum.violations).toEqual([])
+  expect(lines.join('\n')).toMatch(/Resetting node .*\(in (\d|1\d)(\.\d)? s/)
 })
 
 test('a seed gives the same log each time', async () => {

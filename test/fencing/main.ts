@@ -1,10 +1,11 @@
 /** Plays seeds of the fencing simulation, and counts the results. See README.md. */
 
+import { advisedTurnMs, usualTurnMs } from '../../src/common/fenceTurn.ts'
 import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { chance, pick, randomFor } from '../../src/forecast/hosts/random.ts'
 import type { Setting } from '../../src/forecast/hosts/setting.ts'
 import { Violation } from '../simulator/law.ts'
-import type { DeviceFault } from './devices.ts'
+import { type DeviceFault, slowestOffMs } from './devices.ts'
 import { type Result, Round } from './round.ts'
 import { FencedWorld } from './world.ts'
 
@@ -22,10 +23,12 @@ export interface PlayOptions {
   readonly log?: (line: string) => void
   /** The fault that all devices get. */
   readonly forced?: DeviceFault
+  /** Pairs get the `fence_turn` that `tandem fence prove` advises for good devices. */
+  readonly isShort?: boolean
 }
 
-export async function playSeed(seed: number, sum: Sum, { log, forced }: PlayOptions = {}): Promise<void> {
-  const setting = settingOf(seed)
+export async function playSeed(seed: number, sum: Sum, { log, forced, isShort }: PlayOptions = {}): Promise<void> {
+  const setting = isShort ? withShortTurn(settingOf(seed)) : settingOf(seed)
   const world = new FencedWorld(setting)
   const cluster = setting.witness ? 'pair with witness' : setting.nodes.length > 2 ? 'three nodes' : 'pair'
   world.transcript = log
@@ -44,7 +47,14 @@ export async function playSeed(seed: number, sum: Sum, { log, forced }: PlayOpti
   }
 }
 
-function settingOf(seed: number): Setting {
+function withShortTurn(setting: Setting): Setting {
+  const wiring = [...new FencedWorld(setting).devices.lines.values()][0]!
+  const offMs = slowestOffMs * Math.max(...wiring.map(line => line.length))
+  const fenceTurnMs = advisedTurnMs(offMs, wiring.length, setting.timing.keepaliveMs)
+  return setting.nodes.length === 2 && fenceTurnMs < usualTurnMs ? { ...setting, fenceTurnMs } : setting
+}
+
+export function settingOf(seed: number): Setting {
   const random = randomFor(seed, 'fenced cluster')
   const nodes = ['alpha', 'beta', 'gamma'].slice(0, chance(random, 0.88) ? 2 : 3) as NodeId[]
   const witness = nodes.length > 2 && chance(random, 0.5) ? pick(random, nodes) : undefined

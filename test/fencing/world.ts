@@ -61,8 +61,8 @@ class Fencers extends PowerSwitches {
     if (by.node !== by.files.witness && !this.stepped.includes(by)) this.stepped.push(by)
   }
 
-  override fence(by: Host, target: NodeId, holdOffMs: number): void {
-    this.of(by).fence(target, holdOffMs)
+  override fence(by: Host, target: NodeId, holdOffMs: number, shortMs?: number): void {
+    this.of(by).fence(target, holdOffMs, shortMs)
   }
 
   /** Shows each fencer the new state of its core, after the effects. Returns true if code of a fencer has run. */

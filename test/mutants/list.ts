@@ -5,6 +5,7 @@
  * it. `becomes` replaces the code of the line, or only `part` of it.
  */
 
+import { fenceTurnMutants } from './fenceTurn.ts'
 import { healthMutants } from './health.ts'
 import { leaseMutants } from './leases.ts'
 import { probeMutants } from './probes.ts'
@@ -19,8 +20,8 @@ export interface Mutant {
   /** Occurs once in the line. */
   readonly part?: string
   readonly becomes: string
-  /** Only the simulation in test/fencing runs this code. */
-  readonly isFencer?: true
+  /** Only the simulation in test/fencing runs this code. `changingTurns`: only that file of it. */
+  readonly isFencer?: true | 'changingTurns'
 }
 
 export const marks = /^( *)(\S.*) \/\/ rule: (\S+)$/gm
@@ -37,6 +38,7 @@ export const mutants: readonly Mutant[] = [
   ...versionMutants,
   ...retryMutants,
   ...leaseMutants,
+  ...fenceTurnMutants,
   ...healthMutants,
   {
     name: 'a node takes over at once when its fence lines are removed',
@@ -906,7 +908,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a repeated fence request need not wait for its turn',
     rule: 'nodes-take-turns-to-fence',
-    part: 'first + 4 * Math.max(0, Math.ceil((turns - 0.5 - first) / 4))',
+    part: 'first + 4 * Math.max(earliest, Math.ceil((turns - 0.5 - first) / 4))',
     becomes: 'Math.max(first, turns)',
   },
   {

@@ -6,11 +6,12 @@
  * as which peers the manager hears.
  */
 
+import { usualTurnMs } from '../../src/common/fenceTurn.ts'
 import type { Group, GroupName } from '../../src/common/types.ts'
 import { longestPauseMs } from '../../src/core/retries.ts'
 import { listsOtherNodes } from '../../src/core/silence.ts'
 import { obstacles } from '../../src/core/starting.ts'
-import { type Cluster, fenceAgainMs } from '../../src/core/state.ts'
+import type { Cluster } from '../../src/core/state.ts'
 import { majorityOf } from '../../src/core/votes.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { normalConditions } from '../../src/forecast/hosts/network.ts'
@@ -260,7 +261,7 @@ function isOverLimit({ world, host, c, group, run }: Case): boolean {
 
 const isFencing = ({ manager, localMs }: SimulatedHost): boolean =>
   [...(manager?.cluster.fencing.values() ?? [])].some(
-    ({ firstAskedAtMs }) => localMs < firstAskedAtMs + 4 * fenceAgainMs,
+    ({ firstAskedAtMs }) => localMs < firstAskedAtMs + 4 * usualTurnMs,
   )
 
 /**

@@ -1,8 +1,9 @@
 /** The power switches of the hosts, and how managers fence dead nodes with them. */
 
+import { usualTurnMs } from '../../src/common/fenceTurn.ts'
 import type { NodeId } from '../../src/common/types.ts'
 import { mayFence } from '../../src/core/fencing.ts'
-import { fenceAgainMs, isLagging } from '../../src/core/state.ts'
+import { isLagging } from '../../src/core/state.ts'
 import { type Random, randomFor } from '../../src/forecast/hosts/random.ts'
 import type { Host, Manager, World } from '../../src/forecast/hosts/types.ts'
 
@@ -38,7 +39,7 @@ type Sender = Pick<Host, 'node' | 'manager' | 'clockZeroMs'>
 
 /** A repeated fencing request starts no new attempt if its planned switch-off time differs from the old one by less than this. */
 const sameMs = 5_000
-const ordersMs = fenceAgainMs - 5_000
+const ordersMs = usualTurnMs - 5_000
 const callLimitMs = 10_000
 
 export class PowerSwitches {
@@ -107,7 +108,8 @@ export class PowerSwitches {
     this.cutOff.clear()
   }
 
-  fence(by: Host, target: NodeId, holdOffMs: number): void {
+  fence(by: Host, target: NodeId, holdOffMs: number, shortMs?: number): void {
+    if (shortMs !== undefined) throw new Error('only the simulation in test/fencing plays short turns')
     const { nowMs } = this.world
     const manager = by.manager!
     const before = this.attempts.get(`${by.node} ${target}`)

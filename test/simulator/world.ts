@@ -107,7 +107,7 @@ export class SimulatedWorld extends VirtualTime implements World {
   request(host: Host, effect: OutsideEffect): void {
     switch (effect.type) {
       case 'fence':
-        return this.powerSwitches.fence(host, effect.node, effect.holdOffMs)
+        return this.powerSwitches.fence(host, effect.node, effect.holdOffMs, effect.shortMs)
       case 'watch':
         return this.serviceNetwork.watchAddresses(host, effect.groups)
       case 'ask':

@@ -90,6 +90,9 @@ export function describeSettings(settings: Settings): string {
     ...(settings.fences.size === 0 && settings.fencesItself
       ? [['fencing', 'by witness and hardware watchdog: this node is reset before the other one takes over'] as const]
       : []),
+    ...(settings.fenceTurnMs === undefined
+      ? []
+      : [['fence turn', `${say(settings.fenceTurnMs)}, once both nodes have confirmed it`] as const]),
     ...(settings.fencesFailedStop
       ? [['failed stop', 'a node that cannot stop a group is switched off, and another node takes over'] as const]
       : []),

@@ -13,9 +13,11 @@ import { jsonText } from '../../common/jsonText.ts'
 import { type GroupName, isHealthCheck, type NodeId, type Resource, type Status } from '../../common/types.ts'
 import { nodesWithGroups } from '../../config/nodes.ts'
 import type { Settings } from '../../config/settings.ts'
+import { shortTurnProblems } from '../../daemon/fencing/turnAdvice.ts'
 import { shortagesHere } from '../../daemon/resources/readiness.ts'
 import { newStopTimes, stopQuery } from '../../daemon/resources/stopTimes.ts'
 import { readRecords } from '../../files/recordFiles.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
 import { filesHere } from '../../system/program.ts'
 import { sayFault } from '../../system/programFault.ts'
 import { runner } from '../../system/runner.ts'
@@ -111,7 +113,8 @@ function checkLive(settings: Settings, options: LiveOptions): Promise<LiveResult
     const wrongFiles = given.flatMap(({ file, found }) => wrongFile(file, found, settings))
     const lacks = await shortagesHere(host.read, stateDir)
     const slowStops = await findSlowStops(settings, stateDir)
-    return { node: settings.self, resources, host: [...lacks, ...slowStops, ...wrongFiles], compared }
+    const slowSwitches = (await shortTurnProblems(settings, stateDir)).map(findingOf)
+    return { node: settings.self, resources, host: [...lacks, ...slowStops, ...slowSwitches, ...wrongFiles], compared }
   })
 }
 
@@ -161,8 +164,10 @@ async function findSlowStops(settings: Settings, stateDir: string): Promise<read
   const times = newStopTimes()
   const found = await readRecords(stateDir, stopQuery).catch(() => undefined)
   for (const record of found?.records ?? []) times.add(record)
-  return times.problems(settings).map(({ level, text, fix }) => ({ level, text: `${text}; ${fix}` }))
+  return times.problems(settings).map(findingOf)
 }
+
+const findingOf = ({ level, text, fix }: StatusProblem): Finding => ({ level, text: `${text}; ${fix}` })
 
 const notAsked = { problem: '--no-ssh was given, and --facts names no file of that node' }
 

@@ -53,7 +53,9 @@ Each move interrupts a group for a moment, and automatic fail-over is suspended 
 node is back. If you press Ctrl-C, tandemd still completes the test that has begun. If tandemd
 is restarted, it switches the tested node on again. Only one node at a time can run a test.
 
-A node cannot test itself. So afterwards type the command on another node too.
+A node cannot test itself. So afterwards type the command on another node too. With two nodes,
+the command also advises a length for "fence_turn" in ha.cf, which shortens the take-over from a
+node that hangs.
 
 Exit codes: 0 fencing works, 1 a step has failed, 4 refused.`
 

@@ -2,6 +2,7 @@
  * Switches off a dead node, and confirms that it is off (`startAttempt`). Also asks before deadtime whether a silent node is off
  * (`watchLateNodes`), and avoids switching off a node that is booting (`watchReboots`).
  */
+import { ordersWithinMs } from '../../common/fenceTurn.ts'
 import type { NodeId } from '../../common/types.ts'
 import { askAfterMs } from '../../core/fencing.ts'
 import type { Cluster } from '../../core/state.ts'
@@ -21,6 +22,8 @@ export interface AttemptOptions {
    * earlier than this node expects: one keepalive. Undefined: this attempt is not bound to a turn.
    */
   readonly skewMs?: number
+  /** The length of the turn, if it is a short one (`fence_turn`). */
+  readonly shortMs?: number | undefined
   /** The pause between two status queries to the power switches. Default: 5 s. */
   readonly askAgainMs?: number
   readonly clock: Clock
@@ -39,9 +42,9 @@ export interface Attempt {
 }
 
 /**
- * How long an attempt keeps sending "off". After a network split, two nodes take turns of 30 s to try to fence each other. If their
- * attempts overlapped, both could lose power. So this time is shorter than a turn: the other node might begin its turn a little
- * early.
+ * How long an attempt keeps sending "off" in a turn of 30 s. After a network split, two nodes take turns to try to fence each other.
+ * If their attempts overlapped, both could lose power. So this time is shorter than a turn: the other node might begin its turn a
+ * little early.
  */
 export const ordersMs = 28_000
 /**
@@ -56,12 +59,13 @@ const leastAskMs = 10_000
 const orderAgainMs = 3_000
 
 export function startAttempt(options: AttemptOptions): Attempt {
-  const { switches, boot, holdOffMs, skewMs = 0, askAgainMs = 5_000, clock, confirmed, failed } = options
+  const { switches, boot, holdOffMs, skewMs = 0, shortMs, askAgainMs = 5_000, clock, confirmed, failed } = options
   const controller = new AbortController()
   const cancel = controller.signal
   const orderAtMs = clock.nowMs() + holdOffMs // rule: orders-wait-for-turn
   const earlierMs = Math.max(0, skewMs - usualSkewMs) // rule: turns-differ-by-a-keepalive
-  const endMs = orderAtMs + Math.max(leastOrdersMs, ordersMs - earlierMs) // rule: orders-end-within-turn
+  const usualMs = Math.max(leastOrdersMs, ordersMs - earlierMs) // rule: orders-end-within-turn
+  const endMs = orderAtMs + (shortMs === undefined ? usualMs : ordersWithinMs(shortMs, skewMs)) // rule: orders-end-within-short-turn
   let orderedAtMs: number | undefined
 
   /**
@@ -88,6 +92,20 @@ export function startAttempt(options: AttemptOptions): Attempt {
     return false
   }
 
+  /** Like `isOffBefore`, but a short turn has no time to lose: the last query is timed to end when the turn begins. */
+  async function isOffBeforeShortTurn(): Promise<boolean> {
+    for (let isLast = false; !cancel.aborted; ) {
+      const askedAtMs = clock.nowMs()
+      if (await isOff((Math.max(askedAtMs, orderAtMs) + endMs) / 2)) return true
+      const spareMs = orderAtMs - clock.nowMs() - (clock.nowMs() - askedAtMs)
+      if (isLast || spareMs <= 0) break
+      isLast = spareMs <= askAgainMs
+      await pause(clock, Math.min(askAgainMs, spareMs))
+    }
+    await pause(clock, Math.max(0, orderAtMs - clock.nowMs())) // rule: orders-wait-for-short-turn
+    return false
+  }
+
   /**
    * Sends "off" to one fence line, and queries it until it confirms that. Returns the reason if it has not done so by `untilMs`.
    */
@@ -108,7 +126,7 @@ export function startAttempt(options: AttemptOptions): Attempt {
   }
 
   async function run(): Promise<boolean> {
-    if (await isOffBefore(orderAtMs)) return true
+    if (await (shortMs === undefined ? isOffBefore(orderAtMs) : isOffBeforeShortTurn())) return true
     const reasons: string[] = []
     for (const [nth, one] of switches.entries()) {
       const leftMs = endMs - clock.nowMs()

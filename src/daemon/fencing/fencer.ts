@@ -9,16 +9,21 @@ import type { Heard } from '../../membership/membership.ts'
 import type { FenceStatus, NodeStatus, StatusProblem } from '../../protocol/status.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import { type Attempt, type FoundOff, startAttempt, watchLateNodes, watchReboots } from './attempt.ts'
-import { openFencePrograms, sayDevice } from './fenceProgram.ts'
+import { openFencePrograms } from './fenceProgram.ts'
 import {
+  nextOff,
   openPowerSwitch,
   openProvenFile,
   type PowerSwitchTools,
   type Proof,
   type ProofProgress,
   type ProvenFile,
+  proofKey,
+  provenPath,
+  sayLines,
 } from './powerSwitch.ts'
 import { startPowerTests } from './powerTests.ts'
+import { type Measured, turnAdvice, turnNotShared, turnTooShort } from './turnAdvice.ts'
 
 export interface Fencer {
   /**
@@ -28,8 +33,9 @@ export interface Fencer {
   /**
    * Starts an attempt to switch off a dead node after `holdOffMs`. The call is repeated until the node is fenced. A repeated call
    * replaces the running attempt, unless both would send "off" at about the same time, or that attempt comes from `switchOff`.
+   * @param shortMs the length of the turn, if it is a short one.
    */
-  fence(node: NodeId, holdOffMs: number): void
+  fence(node: NodeId, holdOffMs: number, shortMs?: number): void
   /**
    * Call this for each heartbeat. If the sender is off according to its power switch, the switch was wrong, and an error is
    * reported.
@@ -45,6 +51,8 @@ export interface Fencer {
   proofOf(node: NodeId): Proof
   /** How long the power switches of the node took to answer in their last test (`ask`), or to switch it off; undefined: not known. */
   tookMs(node: string, step: 'ask' | 'off'): number | undefined
+  /** Which `fence_turn` suits the power switches of the node. Undefined: that is not known, or the nodes take no turns. */
+  adviceOn(node: NodeId): string | undefined
   saveProof(node: NodeId, proof: Proof): Promise<void>
   /** The runs of `tandem fence prove` that have begun and not ended, each with the tested node and the step that it has reached. */
   unfinished(): Promise<readonly (readonly [NodeId, ProofProgress])[]>
@@ -82,6 +90,7 @@ interface Target {
   readonly isOrdered?: true
   /** When the attempt begins to send "off" to the power switches. */
   readonly orderAtMs: number
+  readonly shortMs?: number | undefined
   why?: string
 }
 
@@ -100,7 +109,7 @@ export function openFencer(options: FencerOptions): Fencer {
   /** The nodes that are off according to their power switch: since when, and whether they were heard after that. */
   const saidOff = new Map<NodeId, { readonly atMs: number; isHeard?: true }>()
   let peers: Cluster['members']['peers'] = new Map()
-  let keepaliveMs = 0
+  let state: Cluster | undefined
   let proven: ProvenFile | undefined
   void tools.proven.then(file => {
     proven = file
@@ -112,12 +121,24 @@ export function openFencer(options: FencerOptions): Fencer {
     targets.delete(node)
   }
 
-  const linesOf = (node: NodeId): readonly string[] =>
-    (fences.get(node) ?? []).map(way => way.map(sayDevice).join(' + '))
-  const keyOf = (node: NodeId): string => [node, ...linesOf(node)].join(' | ')
+  const linesOf = (node: NodeId): readonly string[] => sayLines(fences.get(node))
+  const keyOf = (node: NodeId): string => proofKey(node, fences.get(node))
   const proofOf = (node: NodeId): Proof => proven?.proofOf(keyOf(node)) ?? {}
   const saveProof = async (node: NodeId, proof: Proof): Promise<void> => proven?.saveProof(keyOf(node), proof)
-  const proved = (node: NodeId, tookMs: number): Promise<void> => saveProof(node, { off: { atMs: Date.now(), tookMs } })
+  const proved = (node: NodeId, tookMs: number): Promise<void> =>
+    saveProof(node, { off: nextOff(proofOf(node), Date.now(), tookMs) })
+  const measured = (node: NodeId, { config: { timing, fenceTurnMs } }: Cluster): Measured => ({
+    node,
+    proof: proofOf(node),
+    lines: linesOf(node).length,
+    keepaliveMs: timing.keepaliveMs,
+    fenceTurnMs,
+  })
+  /** They are not among the problems of a node, which say that its power switch does not work. */
+  const turnProblems = (c: Cluster): readonly StatusProblem[] =>
+    c.config.fenceTurnMs === undefined
+      ? []
+      : [...turnNotShared(c), ...[...fences.keys()].flatMap(node => turnTooShort(measured(node, c)))]
 
   function problemsOf(node: NodeId): readonly StatusProblem[] {
     const problem = (text: string, fix?: string): StatusProblem => ({
@@ -146,7 +167,7 @@ export function openFencer(options: FencerOptions): Fencer {
         if (peer.fenced?.by !== 'switch') saidOff.delete(peer.node)
         else if (!saidOff.has(peer.node)) saidOff.set(peer.node, { atMs: clock.nowMs() })
       reboots.look(c)
-      keepaliveMs = c.config.timing.keepaliveMs
+      state = c
       for (const [node, { isOrdered }] of targets) {
         const peer = peers.get(node)
         if (!isOrdered && (peer === undefined || !mayFence(c, peer))) end(node) // rule: attempt-ends-with-its-reason
@@ -165,19 +186,22 @@ export function openFencer(options: FencerOptions): Fencer {
       say('ERROR', `${liedText(from)}; ${liedFix(from)}`)
       void saveProof(from, { why: liedText(from) })
     },
-    fence(node, turnInMs) {
-      const holdOffMs = reboots.isSpared(node) ? Number.POSITIVE_INFINITY : turnInMs
+    fence(node, turnInMs, turnMs) {
+      const [holdOffMs, shortMs] = reboots.isSpared(node) ? [Number.POSITIVE_INFINITY] : [turnInMs, turnMs]
       const before = targets.get(node)
       if (before?.isOrdered) return
       const orderAtMs = clock.nowMs() + holdOffMs
       const isSame = orderAtMs === before?.orderAtMs // both can be Infinity
-      if (before !== undefined && (isSame || Math.abs(orderAtMs - before.orderAtMs) < sameMs)) return
+      const isNear = before !== undefined && Math.abs(orderAtMs - before.orderAtMs) < sameMs
+      if ((isSame || isNear) && shortMs === before?.shortMs) return
       end(node)
+      const ownKeepaliveMs = state?.config.timing.keepaliveMs ?? 0
       const attempt = startAttempt({
         switches: switches.get(node) ?? [],
         boot: peers.get(node)?.boot ?? '',
         holdOffMs,
-        skewMs: keepaliveMs,
+        skewMs: Math.max(ownKeepaliveMs, peers.get(node)?.keepaliveMs ?? 0),
+        shortMs,
         clock,
         confirmed(tookMs) {
           targets.delete(node)
@@ -189,7 +213,7 @@ export function openFencer(options: FencerOptions): Fencer {
           if (why !== before?.why) say('ERROR', `${failedText(node, why)}; ${confirmText(node)}`)
         },
       })
-      const target: Target = { attempt, orderAtMs, ...(before?.why !== undefined && { why: before.why }) }
+      const target: Target = { attempt, orderAtMs, shortMs, ...(before?.why !== undefined && { why: before.why }) }
       targets.set(node, target)
     },
     switchOff(node, cancel) {
@@ -229,6 +253,7 @@ export function openFencer(options: FencerOptions): Fencer {
       const times = answered.map(({ devices }) => devices.reduce((sum, { tookMs }) => sum + tookMs, 0))
       return times.length === 0 ? undefined : Math.min(...times)
     },
+    adviceOn: node => (state?.config.nodes.length === 2 ? turnAdvice(measured(node, state)) : undefined),
     saveProof,
     async unfinished() {
       await tools.proven
@@ -237,7 +262,7 @@ export function openFencer(options: FencerOptions): Fencer {
         return unfinished === undefined ? [] : [[node, unfinished] as const]
       })
     },
-    problems: () => [...fences.keys()].flatMap(problemsOf),
+    problems: () => [...[...fences.keys()].flatMap(problemsOf), ...(state ? turnProblems(state) : [])],
     withTest(node) {
       const name = node.name as NodeId
       if (!fences.has(name)) return node
@@ -271,7 +296,7 @@ export function openFencer(options: FencerOptions): Fencer {
 
 const realTools = ({ dirs, say }: FencerOptions): PowerSwitchTools => ({
   call: openFencePrograms(join(dirs.runDir, 'fencing'), monotonicClock),
-  proven: openProvenFile(join(dirs.stateDir, 'fencing.json'), text => say('WARN', text)),
+  proven: openProvenFile(provenPath(dirs.stateDir), text => say('WARN', text)),
   clock: monotonicClock,
 })
 

@@ -7,6 +7,7 @@ import type { Cluster } from '../../core/state.ts'
 import type { FenceRequest, Outcome } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
 import { isServing } from '../../views/verdicts.ts'
+import { nextOff } from './powerSwitch.ts'
 import { openProofs, type ProofOptions, type Tell, whyUnhealthy } from './proofs.ts'
 
 export interface OperatorFencing {
@@ -43,7 +44,7 @@ export function openOperatorFencing(options: OperatorFencingOptions): OperatorFe
       const then = `once you have switched ${name} off in another way, type: tandem fence confirm ${name} --reason WHY`
       return { code: 1, text: `${why}; ${then}` }
     }
-    if (tookMs !== undefined) void fencer.saveProof(name, { off: { atMs: Date.now(), tookMs } })
+    if (tookMs !== undefined) void fencer.saveProof(name, { off: nextOff(fencer.proofOf(name), Date.now(), tookMs) })
     const isTakenOver = await until(takeoverMs, () => {
       for (const group of node().quickStatus().groups)
         if (isServing(group) && !group.on.includes(name) && open.delete(group.name))

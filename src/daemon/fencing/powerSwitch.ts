@@ -2,6 +2,8 @@
  * Operates the devices of one `fence` line of ha.cf: asks them whether the node is on, and switches it off or on. Their "off" is
  * believed only if they have said "on" since the node started, because a device with a wrong plug number might always say "off".
  */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import * as v from 'valibot'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import type { FenceDevice, FenceWay } from '../../config/settings.ts'
@@ -129,12 +131,31 @@ function whyNot(node: NodeId, power: Power, devices: readonly DeviceAnswer[]): s
 
 /** The evidence on whether the present `fence` lines of a node really switch it off. */
 export interface Proof {
-  /** When this host last switched the node off, in milliseconds since 1970, and how long that took. */
-  readonly off?: { readonly atMs: number; readonly tookMs: number } | undefined
+  /** When this host last switched the node off, in milliseconds since 1970, and how long that and the earlier times took. */
+  readonly off?:
+    | { readonly atMs: number; readonly tookMs: number; readonly earlierMs?: readonly number[] | undefined }
+    | undefined
   /** Why the last `tandem fence prove` has failed. */
   readonly why?: string | undefined
   readonly unfinished?: ProofProgress | undefined
 }
+
+/** How many times of a real "off" are kept. So one that was slow for a reason that is gone does not count for ever. */
+const keptOffs = 10
+
+/** The field `off` of a proof, after the node has been switched off once more. */
+export const nextOff = ({ off }: Proof, atMs: number, tookMs: number): Proof['off'] => ({
+  atMs,
+  tookMs,
+  ...(off && { earlierMs: [off.tookMs, ...(off.earlierMs ?? [])].slice(0, keptOffs - 1) }),
+})
+
+/** The fence lines of a node, without passwords. */
+export const sayLines = (ways: readonly FenceWay[] = []): readonly string[] =>
+  ways.map(way => way.map(sayDevice).join(' + '))
+
+/** The key for `proofOf`. */
+export const proofKey = (node: NodeId, ways?: readonly FenceWay[]): string => [node, ...sayLines(ways)].join(' | ')
 
 /**
  * The step that a `tandem fence prove` has reached. It is saved so that a restarted tandemd can switch the tested node on again.
@@ -172,7 +193,7 @@ export interface ProvenFile {
 }
 
 const StoredProof = v.object({
-  off: v.optional(v.object({ atMs: v.number(), tookMs: v.number() })),
+  off: v.optional(v.object({ atMs: v.number(), tookMs: v.number(), earlierMs: v.optional(v.array(v.number())) })),
   why: v.optional(v.string()),
   unfinished: v.optional(
     v.object({
@@ -189,6 +210,14 @@ const Stored = v.object({
   off: v.optional(v.record(v.string(), v.string()), {}),
   proofs: v.optional(v.record(v.string(), StoredProof), {}),
 })
+
+export const provenPath = (stateDir: string): string => join(stateDir, 'fencing.json')
+
+/** The proofs by `proofKey`, for a command that must change nothing. A file that it cannot read has none. */
+export const readProofs = (stateDir: string): Promise<Readonly<Record<string, Proof>>> =>
+  readFile(provenPath(stateDir), 'utf8')
+    .then(text => v.parse(Stored, JSON.parse(text)).proofs)
+    .catch(() => ({}))
 
 /** A missing or damaged file means that no power switch has ever said "on". */
 export async function openProvenFile(path: string, say: (text: string) => void): Promise<ProvenFile> {

@@ -15,7 +15,7 @@ import { type Clock, type Clocks, pause } from '../../system/clock.ts'
 import { isServing, isWell } from '../../views/verdicts.ts'
 import type { Result } from '../control/orders.ts'
 import type { Fencer } from './fencer.ts'
-import type { Proof, ProofProgress } from './powerSwitch.ts'
+import { nextOff, type Proof, type ProofProgress } from './powerSwitch.ts'
 
 /** The methods of the running daemon that the fence commands need: to read the cluster state, and to give or try out orders. */
 export interface OrderTarget {
@@ -209,8 +209,11 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     const { why, isWrong, tookMs } = await switchOff(name, tell)
     await (why === undefined ? confirm(name) : until(isWrong ? 0 : lateMs, () => healthOf(name) === 'dead'))
     const isProven = why === undefined && tookMs !== undefined
-    await save(name, { why, unfinished: at('on'), ...(isProven && { off: { atMs: clocks().wallMs, tookMs } }) })
+    const proven = isProven && { off: nextOff(fencer.proofOf(name), clocks().wallMs, tookMs) }
+    await save(name, { why, unfinished: at('on'), ...proven })
     const left = await restore(name, at('on'), tell)
+    const advice = isProven ? fencer.adviceOn(name) : undefined
+    if (advice !== undefined) tell(advice)
     const result = why ?? `fencing of ${name} is proven: off after ${tenths((tookMs ?? 0) / 1000)}`
     return { code: why === undefined && left === undefined ? 0 : 1, text: sentence(result, left) }
   }

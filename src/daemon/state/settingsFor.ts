@@ -13,6 +13,7 @@ export const coreConfig = (settings: Settings, oldFiles = false): ClusterConfig 
   groups: settings.groups,
   autoFailback: settings.autoFailback,
   fencing: settings.fences.size > 0,
+  ...(settings.fenceTurnMs !== undefined && { fenceTurnMs: settings.fenceTurnMs }),
   ...(settings.reversed && { reversed: true }),
   splitPolicy: settings.splitPolicy,
   unfencedTakeover: settings.unfencedTakeover !== false,

@@ -14,9 +14,10 @@ import {
 } from '../../common/types.ts'
 import { flagsHere } from '../../core/claims.ts'
 import { pingsReachedBy } from '../../core/connectivity.ts'
+import { turnBeginsMs } from '../../core/fenceTurn.ts'
 import { firstTurn } from '../../core/fencing.ts'
 import { policyTowards } from '../../core/silence.ts'
-import { type Cluster, fenceAgainMs } from '../../core/state.ts'
+import type { Cluster } from '../../core/state.ts'
 import { byMajority, isPair, majorityOf } from '../../core/votes.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { hasData, safetyClass } from '../../resources/safetyClass.ts'
@@ -132,11 +133,12 @@ function withFencing({ c, from, to, fences }: Case): Outlook {
   const { self, timing } = c.config
   const askMs = fences.tookMs(from, 'ask') ?? fences.tookMs(to, 'ask') ?? usualCallMs
   const offMs = fences.tookMs(from, 'off') ?? fences.tookMs(to, 'off') ?? 2 * askMs
-  const ours = byMajority(c) ? 0 : Math.min(3, firstTurn(c, c.members.peers.get(to === self ? from : to)!))
+  const peer = c.members.peers.get(to === self ? from : to)!
+  const ours = byMajority(c) ? 0 : Math.min(3, firstTurn(c, peer))
   // The two nodes have the turns 0 and 1, or else 2 and 3.
   const turn = byMajority(c) || to === self ? ours : ours ^ 1
   const s = (ms: number): number => Math.round((timing.deadtimeMs + ms) / 1000)
-  const [afterS, offS] = [s(turn * fenceAgainMs + askMs + offMs), s(askMs)]
+  const [afterS, offS] = [s(turnBeginsMs(c, peer, turn) + askMs + offMs), s(askMs)]
   const sooner = offS < afterS ? `; ${offS} s or less if the power switch finds it off` : ''
   return { afterS, remark: ` (with fencing${sooner})` }
 }

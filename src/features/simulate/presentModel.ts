@@ -4,6 +4,7 @@ import type { Claim, Group, NodeFlag, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import { type Measurements, toModel } from '../../config/toModel.ts'
 import { claimOf } from '../../core/claims.ts'
+import { turnInForce } from '../../core/fenceTurn.ts'
 import type { Cluster } from '../../core/state.ts'
 import { flagsOf } from '../../daemon/status/outlook.ts'
 import type { NodeStatus, Status } from '../../protocol/status.ts'
@@ -23,7 +24,9 @@ export function presentModel(settings: Settings, c: Cluster, status: Status, mea
     const states = peer?.state === 'up' ? statesOn(peer, device) : []
     return states.length === 0 ? undefined : states.some(state => state !== 'unseen')
   }
-  const model = toModel(settings, { ...measured, isOnNetwork })
+  const stated = toModel(settings, { ...measured, isOnNetwork })
+  const { fenceTurnMs: _, ...withUsualTurn } = stated
+  const model: Model = turnInForce(c).why === undefined ? stated : withUsualTurn
   const names = (which: (node: NodeStatus) => boolean | undefined): string[] =>
     status.nodes.filter(which).map(({ name }) => name)
   const isAlive = ({ name }: NodeStatus): boolean => signsOfLife.includes(c.standing.silences.get(name as NodeId))

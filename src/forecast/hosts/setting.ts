@@ -14,6 +14,8 @@ export interface Files {
   readonly pings: readonly string[]
   /** ha.cf has `fence` lines. */
   readonly fencing: boolean
+  /** The short turn of `fence_turn`. */
+  readonly fenceTurnMs?: number | undefined
 }
 
 /** The files that all nodes have at the beginning, and the settings that never change. */
@@ -33,7 +35,16 @@ export interface Setting extends Files {
   readonly slowestAgentMs: number
 }
 
-export const filesOf = ({ nodes, witness, timing, groups, splitPolicy, pings, fencing }: Files): Files => ({
+export const filesOf = ({
+  nodes,
+  witness,
+  timing,
+  groups,
+  splitPolicy,
+  pings,
+  fencing,
+  fenceTurnMs,
+}: Files): Files => ({
   nodes,
   ...(witness && { witness }),
   timing,
@@ -41,6 +52,7 @@ export const filesOf = ({ nodes, witness, timing, groups, splitPolicy, pings, fe
   splitPolicy,
   pings,
   fencing,
+  ...(fenceTurnMs !== undefined && { fenceTurnMs }),
 })
 
 /** The configuration files as that node has them: a witness (a node that only votes) has no groups. */

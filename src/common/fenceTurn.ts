@@ -1,0 +1,24 @@
+/** The arithmetic of the turns in which two nodes that have lost contact may switch each other off. */
+
+export const usualTurnMs = 30_000
+
+/** A working power switch carries out an order within this time, even if its program has been ended. */
+const switchMs = 1_000
+/** Fence programs get their time limits in whole seconds, so each fence line may lose this much of its share of a turn. */
+const roundingMs = 1_000
+const leastAdvisedMs = 5_000
+
+/** For how long from the beginning of a short turn a node may send "off". The other node may begin its turn a keepalive early. */
+export const ordersWithinMs = (turnMs: number, keepaliveMs: number): number => turnMs - keepaliveMs - switchMs
+
+/**
+ * The shortest turn, in whole seconds, for a power switch that needs `offMs` to switch off. A node may notice the death a keepalive
+ * after its turn has begun. Then it asks for the state, which is no slower than an "off", and tries each of `lines` fence lines.
+ */
+export function neededTurnMs(offMs: number, lines: number, keepaliveMs: number): number {
+  const ms = keepaliveMs + offMs + lines * (offMs + roundingMs) + keepaliveMs + switchMs
+  return Math.min(usualTurnMs, Math.ceil(ms / 1_000) * 1_000)
+}
+
+export const advisedTurnMs = (offMs: number, lines: number, keepaliveMs: number): number =>
+  Math.max(leastAdvisedMs, neededTurnMs(offMs, lines, keepaliveMs))

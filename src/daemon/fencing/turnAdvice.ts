@@ -1,0 +1,67 @@
+/** What the measured times of a power switch mean for `fence_turn`: the advice of `tandem fence prove`, and the warnings. */
+import { sayDuration, tenths } from '../../common/duration.ts'
+import { advisedTurnMs, neededTurnMs, usualTurnMs } from '../../common/fenceTurn.ts'
+import type { NodeId } from '../../common/types.ts'
+import type { Settings } from '../../config/settings.ts'
+import { sharesTurn, turnInForce } from '../../core/fenceTurn.ts'
+import type { Cluster } from '../../core/state.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
+import { type Proof, proofKey, readProofs } from './powerSwitch.ts'
+
+export interface Measured {
+  readonly node: NodeId
+  readonly proof: Proof
+  /** The number of its fence lines. */
+  readonly lines: number
+  readonly keepaliveMs: number
+  readonly fenceTurnMs: number | undefined
+}
+
+const slowestMs = ({ off }: Proof): number | undefined => off && Math.max(off.tookMs, ...(off.earlierMs ?? []))
+
+const inFile = (ms: number): string => `"fence_turn ${ms / 1_000}"`
+
+/** Undefined if the node was never switched off. */
+export function turnAdvice({ node, proof, lines, keepaliveMs, fenceTurnMs }: Measured): string | undefined {
+  const offMs = slowestMs(proof)
+  if (offMs === undefined) return undefined
+  const turnMs = advisedTurnMs(offMs, lines, keepaliveMs)
+  const slowest = `the slowest "off" of ${node} took ${tenths(offMs / 1_000)}`
+  if (turnMs === usualTurnMs)
+    return `${slowest}, so it needs the whole turn of ${sayDuration(usualTurnMs)}: ${fenceTurnMs === undefined ? 'write no' : 'remove'} fence_turn`
+  const advice = `${slowest}, so ${inFile(turnMs)} is long enough for it`
+  if (fenceTurnMs !== undefined && fenceTurnMs >= turnMs) return `${advice}; ha.cf has ${sayDuration(fenceTurnMs)}`
+  return `${advice}; prove both nodes, and write the longer advice into ha.cf on both`
+}
+
+/** A warning if the turn is too short for the power switch of that node. */
+export function turnTooShort({ node, proof, lines, keepaliveMs, fenceTurnMs }: Measured): StatusProblem[] {
+  const offMs = slowestMs(proof)
+  if (offMs === undefined || fenceTurnMs === undefined) return []
+  if (fenceTurnMs >= neededTurnMs(offMs, lines, keepaliveMs)) return []
+  const turnMs = advisedTurnMs(offMs, lines, keepaliveMs)
+  const text = `a fence_turn of ${sayDuration(fenceTurnMs)} is too short for the power switch of ${node}, which has needed ${tenths(offMs / 1_000)} for an "off": if the links fail, both nodes may be switched off`
+  const fix = `in ha.cf of both nodes, ${turnMs === usualTurnMs ? 'remove fence_turn' : `write ${inFile(turnMs)}`}; then type: tandem reload`
+  return [{ level: 'warning', code: 'FENCE_TURN', text, fix }]
+}
+
+/** For `tandem check --live`: the same warnings, for files that need not be in force yet. */
+export async function shortTurnProblems(
+  { fences, timing: { keepaliveMs }, fenceTurnMs }: Settings,
+  stateDir: string,
+): Promise<readonly StatusProblem[]> {
+  const proofs = await readProofs(stateDir)
+  return [...fences].flatMap(([node, ways]) =>
+    turnTooShort({ node, proof: proofs[proofKey(node, ways)] ?? {}, lines: ways.length, keepaliveMs, fenceTurnMs }),
+  )
+}
+
+/** A warning if the living peer does not state the turn of this node. */
+export function turnNotShared(c: Cluster): StatusProblem[] {
+  const { ms, why } = turnInForce(c)
+  const isUp = [...c.members.peers.values()].every(({ health }) => health === 'up')
+  if (why === undefined || !isUp || sharesTurn(c)) return []
+  const text = `fence_turn is not in force, so a turn lasts ${sayDuration(ms)}: ${why}`
+  const fix = 'run the same version of Tandem on both nodes, with the same fence_turn in ha.cf'
+  return [{ level: 'warning', code: 'FENCE_TURN', text, fix }]
+}
