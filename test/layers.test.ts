@@ -170,7 +170,7 @@ test('the command starts without the heavy packages', async () => {
 })
 
 test('only the commands that need them load the XML parser and the simulator', async () => {
-  const programs = ['src/programs/tandem.ts', 'src/programs/tandemd.ts', 'src/beat/main.ts']
+  const programs = ['src/programs/tandem.ts', 'src/programs/commands.ts', 'src/programs/tandemd.ts', 'src/beat/main.ts']
   const { metafile } = await bundle(programs, { packages: 'external' })
   const loadedBy = (file: string): Set<string> => {
     const loaded = new Set([file])

@@ -147,7 +147,7 @@ export async function plantMistakes(guests, { check, commands: [install] }) {
     const answers = [
       [/^Service address/, ['10.77.0.1OO', '10.77.0.100']],
       [/^Services/, ['ngnix', 'nginx']],
-      [/^Ping node|^Power switch/, ''],
+      [/^Data of the services|^Ping node|^Power switch/, ''],
       [/Go on\?/, 'y'],
     ]
     const typed = await typeOnAlpha(guests, 'tandem setup 10.77.0.2', [...answers, ...loginAnswers])

@@ -26,6 +26,7 @@ const answers = [
   ...loginAnswers,
   [/^Service address/, '10.77.0.100'],
   [/^Services/, 'nginx'],
+  [/^Data of the services \[yes\]/, ''],
   [/^Ping node \[10\.77\.0\.254\]/, ''],
   [/^Power switch of alpha/, '10.77.0.201'],
   [/^Power switch of beta/, '10.77.0.202'],

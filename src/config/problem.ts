@@ -231,6 +231,7 @@ export const codes = {
   HA161: 'split_policy ask without ping nodes',
   HA162: 'split_policy with three or more nodes',
   HA163: 'data that no fencing protects',
+  HA164: 'deadtime too short for a group with data',
   HA170: 'respawn line',
   HA171: 'ipfail without ping nodes',
   HA172: 'fence line for an unknown node',

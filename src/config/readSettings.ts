@@ -30,6 +30,7 @@ import {
 } from './problem.ts'
 import { isUnfenced, type Keys, type Settings } from './settings.ts'
 import { shortNamesOf } from './shortNames.ts'
+import { checkShortTimes } from './shortTimes.ts'
 import { checkLineLengths } from './text.ts'
 
 export interface Reading {
@@ -86,6 +87,7 @@ function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
         : [],
     ) ?? []
   if (haCf !== undefined) check('haCf', of => checkProtection(haCf, groups, of))
+  if (haCf !== undefined) check('haCf', of => checkShortTimes(haCf.timing, groups, of))
   const keys = given ?? check('authKeys', of => readKeys(files.authKeys, haCf, of))
   const agentsIni = isWitness ? undefined : files.agentsIni
   if (agentsIni?.unreadable) reportUnreadable(agentsIni.unreadable, diagnostics.agentsIni)

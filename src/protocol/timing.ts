@@ -7,6 +7,8 @@ export interface Need {
   readonly deadtimeS: number
   /** With `stop`: the group that stops most slowly. */
   readonly group?: string
+  /** With `lease`: the limit is that of the exact lease. */
+  readonly isExact?: boolean
 }
 
 export interface PeerTiming {

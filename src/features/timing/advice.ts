@@ -1,6 +1,8 @@
 /** Computes from the measurements of this node which deadtime is safe: the answer of `tandem timing`. Pure. */
-import type { Group } from '../../common/types.ts'
+import { leaseFor, shortestDeadtimeMs } from '../../common/lease.ts'
+import { type Group, isHealthCheck } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
+import { deadtimeForData } from '../../config/shortTimes.ts'
 import {
   deadtimeForDelay,
   deadtimeForLease,
@@ -17,8 +19,19 @@ export const enoughS = 3_600
 const reserve = { warntime: 1.5, deadtime: 2 } as const
 
 const s = (ms: number): number => Math.round(ms) / 1000
-const wholeS = (ms: number): number => Math.ceil(ms / 1000)
+const roundUp = (ms: number, stepMs: number): number => Math.ceil(Math.round(ms) / stepMs) * stepMs
 const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0)
+
+type Lease = 'lifetime' | 'exact'
+
+/** The shortest deadtime with which a lease outlasts twice a delay of tandemd, which renews it. */
+const leaseNeeds: Readonly<Record<Lease, (keepaliveMs: number, delayMs: number) => number>> = {
+  lifetime: (keepaliveMs, delayMs) =>
+    Math.max(5 * keepaliveMs, deadtimeForLease(keepaliveMs)) + reserve.deadtime * delayMs,
+  // It counts from the last heartbeat, keeps a margin, and is renewed when a third of it is over.
+  exact: (keepaliveMs, delayMs) =>
+    Math.max(shortestDeadtimeMs('exact', keepaliveMs), 3 * keepaliveMs + 100 + 1.5 * reserve.deadtime * delayMs),
+}
 
 /** @param stopMs how long the group took to stop on this node; undefined: it was never stopped here. */
 export function timingReport(
@@ -39,17 +52,17 @@ export function timingReport(
   const gapMs = 1000 * Math.max(0, ...peers.map(({ longest }) => longest?.gapS ?? 0))
   const beatMs = Math.max(0, ...days.map(day => day.beatDelayMs))
   const managerMs = Math.max(0, ...days.map(day => day.managerDelayMs))
-  // With three keepalives, one lost heartbeat causes no warning.
-  const warntimeS = wholeS(Math.max(reserve.warntime * gapMs, 3 * keepaliveMs))
 
   const stopsAlone = mustStopWhenIsolated(nodes, pings.length > 0) && self !== witness
   const stops = (stopsAlone ? groups : [])
     .filter(({ homes }) => homes.includes(self))
+    // The exact lease silences the addresses in time, however long their removal takes.
+    .filter(({ resources }) => !(timing.exactLease && resources.every(one => one.address || isHealthCheck(one))))
     .map(group => ({ group: group.name, ms: stopMs(group) }))
   const [slowest] = stops.toSorted((a, b) => (b.ms ?? 0) - (a.ms ?? 0))
   const unmeasuredGroups = stops.flatMap(({ group, ms }) => (ms === undefined ? group : []))
 
-  const needsWith = (warntimeMs: number): readonly Need[] => {
+  const needsWith = (warntimeMs: number, lease: Lease): readonly Need[] => {
     const need = (code: Need['code'], ms: number, neededMs: number) => ({
       code,
       measuredS: s(ms),
@@ -60,21 +73,41 @@ export function timingReport(
     return [
       need('gap', gapMs, reserve.deadtime * gapMs),
       need('beat-delay', beatMs, deadtimeForDelay(keepaliveMs, beatMs)),
-      need('lease', managerMs, Math.max(5 * keepaliveMs, deadtimeForLease(keepaliveMs)) + reserve.deadtime * managerMs),
+      {
+        ...need('lease', managerMs, leaseNeeds[lease](keepaliveMs, managerMs)),
+        ...(lease === 'exact' && { isExact: true }),
+      },
       ...(slowest === undefined ? [] : [{ ...stop(slowest.ms), group: slowest.group }]),
     ]
   }
-  const most = (needs: readonly Need[]): number => Math.max(...needs.map(({ deadtimeS }) => deadtimeS))
+  const mostMs = (needs: readonly Need[]): number => 1000 * Math.max(...needs.map(({ deadtimeS }) => deadtimeS))
   const present = { keepaliveS: s(keepaliveMs), warntimeS: s(timing.warntimeMs), deadtimeS: s(timing.deadtimeMs) }
+  const presentNeeds = needsWith(timing.warntimeMs, timing.exactLease ? 'exact' : 'lifetime')
   // A node that hears no other one may stop its groups after warntime. Then no gap may reach warntime either.
-  const isShort = most(needsWith(timing.warntimeMs)) > present.deadtimeS || (stopsAlone && gapMs >= timing.warntimeMs)
+  const isShort = Math.round(mostMs(presentNeeds)) > timing.deadtimeMs || (stopsAlone && gapMs >= timing.warntimeMs)
   const isEnough = measuredS >= enoughS && unmeasuredGroups.length === 0
   const verdict = isShort ? 'too-short' : isEnough ? 'safe' : 'unknown'
-  // Few measurements can show that a time is too short, but never that a shorter one is safe.
-  const advisedWarntimeS = isEnough ? warntimeS : Math.max(warntimeS, present.warntimeS)
-  const needs = needsWith(verdict === 'unknown' ? timing.warntimeMs : advisedWarntimeS * 1000)
-  const deadtimeS = Math.ceil(Math.max(most(needs), advisedWarntimeS + 1, isEnough ? 0 : present.deadtimeS))
-  const advice = verdict === 'unknown' ? {} : { advice: { warntimeS: advisedWarntimeS, deadtimeS } }
+
+  const shortestWith = (lease: Lease) => {
+    const stepMs = lease === 'exact' ? 100 : 1000
+    // Few measurements can show that a time is too short, but never that a shorter one is safe.
+    const least = isEnough ? { warntimeMs: 0, deadtimeMs: 0 } : timing
+    // With three keepalives, one lost heartbeat causes no warning.
+    const warntimeMs = Math.max(roundUp(Math.max(reserve.warntime * gapMs, 3 * keepaliveMs), stepMs), least.warntimeMs)
+    const needs = needsWith(warntimeMs, lease)
+    const forCheck = [
+      stopsAlone ? deadtimeForStop({ keepaliveMs, warntimeMs }, deletionMs + 1) : 0,
+      Math.min(deadtimeForData(groups, timing), timing.deadtimeMs),
+    ]
+    const deadtimeMs = roundUp(Math.max(mostMs(needs), warntimeMs + stepMs, least.deadtimeMs, ...forCheck), stepMs)
+    return { needs, warntimeMs, deadtimeMs }
+  }
+  // Only a node that has the exact lease knows that it works. It has it no longer once deadtime suffices for the other one.
+  const exact = timing.exactLease && shortestWith('exact')
+  const best = exact && leaseFor({ keepaliveMs, ...exact }, true) === 'exact' ? exact : shortestWith('lifetime')
+  const needs = verdict === 'unknown' ? presentNeeds : best.needs
+  const advice =
+    verdict === 'unknown' ? {} : { advice: { warntimeS: s(best.warntimeMs), deadtimeS: s(best.deadtimeMs) } }
   return {
     schema: 'tandem/timing/v1',
     node: self,

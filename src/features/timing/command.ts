@@ -50,7 +50,10 @@ const atLeast = (seconds: number): string => tenths(Math.ceil(seconds * 10 - 1e-
 const needWords: Readonly<Record<Need['code'], (need: Need) => readonly [what: string, why: string]>> = {
   gap: () => ['longest gap', 'twice the gap'],
   'beat-delay': () => ['delay of tandem-beat', '5 times the delay, plus keepalive'],
-  lease: () => ['delay of tandemd', 'so that addresses can have a lease'],
+  lease: ({ isExact }) => [
+    'delay of tandemd',
+    isExact ? 'so that the exact lease is renewed in time' : 'so that addresses can have a lease',
+  ],
   stop: ({ group }) => [`stop of ${group}`, 'warntime, 2 keepalives and the stop'],
 }
 

@@ -2,16 +2,20 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { isMine } from '../../common/hostNetwork.ts'
+import { readCheck } from '../../config/check.ts'
 import { usualKeyFile } from '../../config/fencePrograms.ts'
 import { askPassword, askText } from '../../remote/questions.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { type Pair, readServiceAddress, type ServiceAddress, sayNetwork, sharedNetworks } from './networks.ts'
 import { whyNoPing, whyNotUnused } from './probes.ts'
-import { findInstalled, readServices, type Services, suggestServices } from './services.ts'
+import { findInstalled, isService, readServices, type Services, suggestServices } from './services.ts'
+import type { Wishes } from './texts.ts'
 
 export interface AnswerFlags {
   readonly address?: string
   readonly service: readonly string[]
+  readonly check?: string
+  readonly data?: string
   readonly name?: string
   readonly ping?: string
   readonly fence: readonly string[]
@@ -30,6 +34,9 @@ export interface Answers {
   readonly address: ServiceAddress
   readonly services: Services
   readonly group: string
+  readonly check?: Wishes['check']
+  /** The operator has declared that the services have no data. */
+  readonly hasNoData?: boolean
   readonly ping: string | undefined
   readonly fencing: Fencing
 }
@@ -84,14 +91,22 @@ export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: T
   })
   if (typeof address === 'string') return address
   const services = await ask<Services>({
-    about: 'Name the systemd services that move with the address, in the order of their start.',
+    about:
+      'Name the systemd services that move with the address, in the order of their start.\nIf the service is to run on both machines all the time, as a proxy can, write none.',
     text: 'Services',
     option: '--service NAME',
     given: flags.service.join(' ') || undefined,
-    usual: suggestServices(installed[0]!),
+    // A check without services is that of a service which runs on both machines.
+    usual: (flags.check ?? 'none') === 'none' ? suggestServices(installed[0]!) : 'none',
     read: text => readServices(text, pair, installed),
   })
   if (typeof services === 'string') return services
+  const group =
+    flags.name ?? (services.units.some(unit => /^(apache2|httpd|nginx|haproxy)$/.test(unit)) ? 'web' : 'main')
+  const health = await askCheck(services.words, group, flags.check, ask)
+  if (typeof health === 'string') return health
+  const data = await askData(services.words, flags.data, ask)
+  if (typeof data === 'string') return data
   const ping = await ask<{ address?: string }>({
     about:
       'A node that reaches neither the other node nor the ping node is cut off, and stops its services.\nName a router that is always up, or none.',
@@ -104,10 +119,51 @@ export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: T
   if (typeof ping === 'string') return ping
   const fencing = await askFencing(pair, flags, ask, terminal)
   if (typeof fencing === 'string') return fencing
-  const group =
-    flags.name ?? (services.units.some(unit => /^(apache2|httpd|nginx|haproxy)$/.test(unit)) ? 'web' : 'main')
-  return { address, services, group, ping: ping.address, fencing }
+  return { address, services, group, ...health, ...data, ping: ping.address, fencing }
 }
+
+const aboutCheck = `A health check keeps the address on a machine where the service works. Write tcp://127.0.0.1:80,
+http://127.0.0.1/health, command PROGRAM ARGUMENTS, or none.`
+
+/** The check belongs to the `healthy::` among the words, or else to the last service. Without either it gets a `healthy::`. */
+async function askCheck(
+  words: readonly string[],
+  group: string,
+  given: string | undefined,
+  ask: Ask,
+): Promise<Pick<Answers, 'check'> | string> {
+  const [named, second] = words.filter(word => word.startsWith('healthy::'))
+  if (second !== undefined)
+    return `this command writes one health check; leave out ${second}, and add it to haresources and agents.ini later`
+  const service = named === undefined ? words.findLast(isService) : undefined
+  const resource = named ?? service ?? `healthy::${group}`
+  return ask<Pick<Answers, 'check'>>({
+    about: aboutCheck,
+    text: 'Health check',
+    option: '--check CHECK',
+    given: given ?? (service && 'none'),
+    ...(named === undefined && { usual: 'none' }),
+    read(text) {
+      if (text === 'none') return named === undefined ? {} : `${named} needs a check`
+      const read = readCheck(text)
+      if ('bad' in read) return `${read.bad.text}: ${read.bad.why}; ${read.bad.fix.replaceAll('check = ', '')}`
+      return /[\r\n]/.test(text) ? 'a check is one line' : { check: { resource, text } }
+    },
+  })
+}
+
+const aboutData = `Services without data, such as a proxy, can be taken over sooner, and start on a machine that boots
+alone. Write none only if they write nothing that the other machine would miss; otherwise yes.`
+
+const askData = (words: readonly string[], given: string | undefined, ask: Ask) =>
+  ask<Pick<Answers, 'hasNoData'>>({
+    about: aboutData,
+    text: 'Data of the services',
+    option: '--data none',
+    given: given ?? (words.some(isService) ? undefined : 'yes'),
+    usual: 'yes',
+    read: text => (/^(none|no|n|yes|y)$/i.test(text) ? { hasNoData: /^n/i.test(text) } : 'write none or yes'),
+  })
 
 async function readPing(text: string, pair: Pair): Promise<{ address?: string } | string> {
   if (text === 'none') return {}

@@ -14,7 +14,11 @@ The command asks for what the options do not say, checks both machines, and show
 do. Then it installs the missing packages, writes the files, and starts Tandem. If a step fails,
 it undoes all steps. On a pair that is set up already, it changes nothing.
 
+The other node takes over after 1 s if the group has only an address and a check, there is a ping
+node, and nftables works on both machines; after 4 s with --data none; otherwise after 10 s.
+
   tandem setup beta
+  tandem setup beta --yes --address 10.0.0.100 --check http://127.0.0.1:8080/health
   tandem setup anna@10.0.0.2 --address 10.0.0.100 --service nginx --dry-run
   tandem setup beta --yes --address 10.0.0.100 --service nginx --ping 10.0.0.254 \\
       --fence alpha=10.1.0.11 --fence beta=10.1.0.12 --fence-user ha --fence-password-file pw
@@ -28,6 +32,14 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
     .argument('<node>', 'the name or address of the other machine, as ssh takes it')
     .option('--address <address>', 'the service address: an unused address in the network of the clients')
     .option('--service <name>', 'a service that moves with the address, or none; can be repeated', repeatable, [])
+    .option(
+      '--check <check>',
+      'a health check: tcp://HOST:PORT, a URL, "command PROGRAM ARGUMENTS", or none. Without --service, the address follows a service that runs on both machines; otherwise it checks the last service',
+    )
+    .option(
+      '--data <none|yes>',
+      'none declares that the services have no data, which allows shorter times; default: yes',
+    )
     .option('--name <name>', 'the name of the group; default: web for a web server, otherwise main')
     .option('--ping <address>', 'the ping node, or none; default: the router of both machines')
     .option(

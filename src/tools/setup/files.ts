@@ -8,25 +8,40 @@ import type { Answers } from './answers.ts'
 import type { Network, Pair } from './networks.ts'
 import type { NewFile, Problem } from './steps.ts'
 import { textsFor } from './texts.ts'
+import type { Pace } from './times.ts'
 
 const { configDir } = usualFolders
+const agentsIniPath = `${configDir}/agents.ini`
 
-/** ha.cf, haresources and authkeys, then the password of the power switches if there is one. */
-export function filesFor(pair: Pair, answers: Answers, links: readonly Network[], key: Buffer): NewFile[] {
-  const { address, services, group, ping, fencing } = answers
-  const { haCf, haResources } = textsFor({
+/** ha.cf, haresources and authkeys; then agents.ini with a check, and the password of the power switches if there is one. */
+export function filesFor(
+  pair: Pair,
+  answers: Answers,
+  links: readonly Network[],
+  key: Buffer,
+  pace: Pace = 'usual',
+): NewFile[] {
+  const { address, services, group, check, ping, fencing } = answers
+  const { haCf, haResources, agentsIni } = textsFor({
     nodes: pair.map(({ name }) => name),
     links,
     ping,
     fences: fencing.devices,
     group,
-    resources: [address.word, ...services.words],
-    pace: 'usual',
+    resources: [
+      address.word,
+      ...services.words,
+      ...(check && !services.words.includes(check.resource) ? [check.resource] : []),
+    ],
+    check,
+    pace,
   })
+  const hasPassword = /:\/\/[^/]*@/.test(check?.text ?? '')
   return [
     { path: `${configDir}/ha.cf`, text: haCf, mode: '644' },
     { path: `${configDir}/haresources`, text: haResources, mode: '644' },
     { path: `${configDir}/authkeys`, text: `auth 1\n1 sha256 ${key.toString('hex')}\n`, mode: '600' },
+    ...(agentsIni === undefined ? [] : [{ path: agentsIniPath, text: agentsIni, mode: hasPassword ? '600' : '644' }]),
     ...(fencing.password === undefined ? [] : [{ path: usualKeyFile, text: `${fencing.password}\n`, mode: '600' }]),
   ]
 }
@@ -38,7 +53,7 @@ export function mistakesIn(files: readonly NewFile[], nodeName: string): Problem
     haCf: source(0),
     haResources: source(1),
     authKeys: source(2),
-    agentsIni: { name: `${configDir}/agents.ini`, text: undefined },
+    agentsIni: { name: agentsIniPath, text: files.find(({ path }) => path === agentsIniPath)?.text },
   }
   const errors = readSettings(sources, { nodeName, hasScript: () => true, ...agentFacts }).problems.filter(
     one => one.level === 'error',

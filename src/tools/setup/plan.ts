@@ -9,11 +9,12 @@ import { filesFor, mistakesIn } from './files.ts'
 import { hostsSteps } from './hosts.ts'
 import type { Machine } from './machine.ts'
 import { heartbeatNetworks, type Network, type Pair } from './networks.ts'
+import { choosePace, planLease, wantsExactLease } from './pace.ts'
 import { type PrepareFlags, planInstall } from './prepare.ts'
 import { whyNoHeartbeats } from './probes.ts'
 import { handOverStep } from './services.ts'
 import { checkStep, fenceTestStep, startStep, waitStep } from './start.ts'
-import { type NewFile, readTexts, type Step, writeStep } from './steps.ts'
+import { type NewFile, type Problem, readTexts, type Step, writeStep } from './steps.ts'
 
 export interface PlanFlags extends PrepareFlags {
   readonly interface: readonly string[]
@@ -22,6 +23,8 @@ export interface PlanFlags extends PrepareFlags {
 export interface Plan {
   readonly files: readonly NewFile[]
   readonly steps: readonly Step[]
+  /** Says which times the files have, and why. */
+  readonly aboutTimes: string
 }
 
 /** Returns the plan, or the problem. `warn` is also called while the steps run. */
@@ -35,7 +38,20 @@ export async function makePlan(
   const { address, services, fencing, group } = answers
   const links = await findLinks(pair, address.network, flags.interface, warn)
   if (typeof links === 'string') return links
-  const files = filesFor(pair, answers, links, randomBytes(32))
+  let whyNoLease: Problem
+  let isPlanned = false
+  const leaseFailed = (why: string): void => {
+    if (whyNoLease === undefined && isPlanned) warn(choosePace(answers, why).says)
+    whyNoLease ??= why
+  }
+  const key = randomBytes(32)
+  // The times still change if a step installs nftables, and its trial then fails.
+  const filesNow = (): NewFile[] => filesFor(pair, answers, links, key, choosePace(answers, whyNoLease).pace)
+  const leases = await Promise.all(
+    pair.map(machine => (wantsExactLease(answers) ? planLease(machine, flags.dryRun === true, leaseFailed) : [])),
+  )
+  isPlanned = true
+  const files = filesNow()
   const mistakes = mistakesIn(files, here.name)
   if (mistakes !== undefined) return mistakes
   const installs = await Promise.all(
@@ -44,13 +60,14 @@ export async function makePlan(
       return planInstall(here, machine, flags, packages)
     }),
   )
-  const writes = await Promise.all(pair.map(machine => filesStep(machine, files)))
+  const writes = await Promise.all(pair.map(machine => filesStep(machine, filesNow)))
   const problem = [...installs, ...writes].find(one => typeof one === 'string')
   if (problem !== undefined) return problem
   // The machine that may serve clients already is this one, so each change reaches it last.
   const onBoth = (steps: (machine: Machine, at: number) => Step | Step[]): Step[] => pair.map(steps).reverse().flat()
   const steps = [
     ...onBoth((_, at) => installs[at] as Step[]),
+    ...onBoth((_, at) => (whyNoLease === undefined ? leases[at]! : [])),
     ...onBoth((_, at) => writes[at] as Step),
     ...onBoth((machine, at) => hostsSteps(machine, pair[1 - at]!.name, address.network[1 - at]!.address)),
     ...onBoth(machine => (services.units.length === 0 ? [] : handOverStep(machine, services.units))),
@@ -60,11 +77,12 @@ export async function makePlan(
     ...onBoth(({ remote }) => (fencing.devices.length === 0 ? [] : fenceTestStep(remote))),
     waitStep(here.remote, group),
   ]
-  return { files, steps }
+  return { files, steps, aboutTimes: choosePace(answers, whyNoLease).says }
 }
 
 /** A file that is replaced, such as a haresources without ha.cf, is kept beside the new one. */
-async function filesStep({ remote }: Machine, files: readonly NewFile[]): Promise<Step | string> {
+async function filesStep({ remote }: Machine, filesNow: () => readonly NewFile[]): Promise<Step | string> {
+  const files = filesNow()
   const texts = await readTexts(
     remote,
     files.map(({ path }) => path),
@@ -75,7 +93,7 @@ async function filesStep({ remote }: Machine, files: readonly NewFile[]): Promis
   )
   const names = (some: readonly NewFile[]): string => listed(some.map(({ path }) => basename(path)))
   const keeps = kept.length === 0 ? '' : `; keep what is there as ${names(kept)}`
-  return writeStep(remote, `write ${names(files)} in ${usualFolders.configDir}${keeps}`, [...kept, ...files])
+  return writeStep(remote, `write ${names(files)} in ${usualFolders.configDir}${keeps}`, () => [...kept, ...filesNow()])
 }
 
 /** The networks that pass heartbeats. Another network than that of the clients is left out if it fails, unless it was named. */

@@ -9,11 +9,11 @@ import { confirm } from '../../remote/questions.ts'
 import { thisHost } from '../../remote/remote.ts'
 import { failOn, type Terminal, wrap } from '../../system/terminal.ts'
 import { type AnswerFlags, type Answers, collectAnswers } from './answers.ts'
-import { inspect, whyNotFree } from './machine.ts'
+import { inspect, type Machine, whyNotFree } from './machine.ts'
 import { type Pair, sayNoNetwork, sharedNetworks } from './networks.ts'
 import { makePlan, type Plan, type PlanFlags } from './plan.ts'
 import { whyUnfit } from './prepare.ts'
-import { carryOut, renderSteps } from './steps.ts'
+import { carryOut, type Problem, readTexts, renderSteps } from './steps.ts'
 
 export interface SetupFlags extends RemoteFlags, AnswerFlags, PlanFlags {
   readonly color: boolean
@@ -68,15 +68,16 @@ async function makePair(pair: Pair, flags: SetupFlags, terminal: Terminal): Prom
   if (problem !== undefined) return failOn(terminal)(exit.failed, problem)
   const next = answers.fencing.devices.length > 0 ? 'tandem fence prove\n  tandem drill node' : 'tandem drill'
   terminal.out(`\nThe pair runs. To see that a fail-over works, type:\n  ${next}\n\n`)
-  return showStatus(flags, terminal)
+  await showStatus(flags, terminal)
+  return exit.done
 }
 
-function renderPlan({ files, steps }: Plan, { fencing }: Answers): string {
+function renderPlan({ files, steps, aboutTimes }: Plan, { fencing }: Answers): string {
   const shown = files.filter(({ mode }) => mode === '644')
   const texts = shown.map(({ path, text }) => `${path}\n${withoutKeys(text).replace(/^(?=.)/gm, '    ')}`)
   const risk =
     fencing.devices.length > 0 ? '' : 'Without fencing, do not add a shared disk or a database to this pair.\n\n'
-  return `\n${texts.join('')}\n${renderSteps(steps)}\n${risk}`
+  return `\n${texts.join('')}\n${wrap(aboutTimes, 96).join('\n')}\n\n${renderSteps(steps)}\n${risk}`
 }
 
 const showStatus = ({ color }: SetupFlags, terminal: Terminal): Promise<number> =>
@@ -97,9 +98,9 @@ async function again(pair: Pair, flags: SetupFlags, terminal: Terminal): Promise
     return refuse(`${already}, but their files differ\nOn the node with the right files, type: tandem push`)
   const present = here.configuration.replace(/#.*/g, '').split(/[\s/=]+/)
   const given = [flags.address, flags.ping, flags.name, ...flags.service, ...flags.interface, ...flags.fence]
-  const other = given
-    .flatMap(text => text?.split(/[\s,/=]+/) ?? [])
-    .find(word => word !== 'none' && !present.includes(word))
+  const other =
+    given.flatMap(text => text?.split(/[\s,/=]+/) ?? []).find(word => word !== 'none' && !present.includes(word)) ??
+    (await missingWish(here, flags))
   if (other !== undefined)
     return refuse(
       `${already}, and their files do not have "${other}"\nEdit the files in ${usualFolders.configDir}, then type: tandem push`,
@@ -109,4 +110,14 @@ async function again(pair: Pair, flags: SetupFlags, terminal: Terminal): Promise
     return refuse(`${already}, but tandemd does not run on ${idle.name}\nType there: systemctl enable --now tandemd`)
   terminal.out(`${already}, with equal files. Nothing was changed.\n\n`)
   return showStatus(flags, terminal)
+}
+
+/** What `--check` or `--data` asks for, if the files lack it. */
+async function missingWish({ remote, configuration }: Machine, { check = 'none', data }: SetupFlags): Promise<Problem> {
+  // With the shortest times, the word is not written.
+  const isDeclared = /\sdata=none\s/.test(configuration) || /^deadtime 1\s/m.test(configuration)
+  if (data !== undefined && /^n/i.test(data) && !isDeclared) return 'data=none'
+  if (check === 'none') return undefined
+  const [agentsIni] = await readTexts(remote, [`${usualFolders.configDir}/agents.ini`])
+  return agentsIni?.includes(check) ? undefined : `check = ${check}`
 }

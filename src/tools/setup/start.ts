@@ -4,12 +4,19 @@ import type { Finding } from '../../cli/check/differences.ts'
 import { usualFolders } from '../../common/folders.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
+import { isWell } from '../../views/verdicts.ts'
 import { type Problem, type Step, script } from './steps.ts'
 
 /** The part of `tandem check --live --format json` that is used here. */
 interface Checked {
   readonly problems: readonly (Finding & { readonly why: string; readonly fix: string })[]
-  readonly live?: { readonly resources: readonly { readonly findings: Finding[] }[]; readonly host: Finding[] }
+  readonly live?: { readonly resources: readonly CheckedResource[]; readonly host: Finding[] }
+}
+
+interface CheckedResource {
+  readonly resource: string
+  readonly check?: 'passes' | 'fails'
+  readonly findings: Finding[]
 }
 
 async function askJson<T>(remote: Remote, words: readonly string[]): Promise<T | string> {
@@ -34,7 +41,14 @@ export const checkStep = (remote: Remote, warn: (text: string) => void): Step =>
     ]
     const texts = (level: Finding['level']): string[] => findings.flatMap(one => (one.level === level ? one.text : []))
     for (const text of texts('warning')) warn(text)
-    return texts('error').join('\n') || undefined
+    // On a sick node, the pair would never be all well.
+    const sick = checked.live?.resources.find(
+      ({ resource, check }) => resource.startsWith('healthy::') && check === 'fails',
+    )
+    const remedy = sick
+      ? ['the health check fails; start the service on both machines first, or correct the check']
+      : []
+    return [...texts('error'), ...remedy].join('\n') || undefined
   },
 })
 
@@ -58,6 +72,10 @@ export function startStep(remote: Remote): Step {
 
 const settleMs = 150_000
 
+/** With short times, one delay during the start causes a warning for an hour. That is no reason to undo everything. */
+const isSettled = ({ state, groups, problems }: Status): boolean =>
+  state === 'ok' || (groups.every(isWell) && problems.length > 0 && problems.every(({ code }) => code === 'LATE'))
+
 export const waitStep = (remote: Remote, group: string): Step => ({
   node: remote.name,
   says: `wait until ${group} runs, and the other node can take it over`,
@@ -65,7 +83,7 @@ export const waitStep = (remote: Remote, group: string): Step => ({
     const end = performance.now() + settleMs
     for (;;) {
       const status = await askJson<Status>(remote, ['status', '--json'])
-      if (typeof status !== 'string' && status.state === 'ok') return undefined
+      if (typeof status !== 'string' && isSettled(status)) return undefined
       if (performance.now() > end)
         return typeof status === 'string'
           ? status

@@ -95,12 +95,14 @@ function write(remote: Remote, files: readonly NewFile[]): Promise<Problem> {
 }
 
 /** Writes files to disk. The undo brings back the files that were there. */
-export function writeStep(remote: Remote, says: string, files: readonly NewFile[]): Step {
+export function writeStep(remote: Remote, says: string, filesNow: () => readonly NewFile[]): Step {
+  let files: readonly NewFile[] = []
   let before: readonly (string | undefined)[] | undefined
   return {
     node: remote.name,
     says,
     async run() {
+      files = filesNow()
       const texts = await readTexts(
         remote,
         files.map(({ path }) => path),

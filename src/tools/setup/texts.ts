@@ -58,7 +58,7 @@ function haCf({ nodes, links, ping, fences = [], pace }: Wishes): string {
 
 /** Only `healthy::` is asked twice a second, and only if that starts no process. Other resources keep their usual interval. */
 function agentsIni({ resource, text }: NonNullable<Wishes['check']>): string {
-  const interval = text.startsWith('command') ? '1s' : '500ms'
+  const interval = /^command/i.test(text) ? '1s' : '500ms'
   const often = resource.startsWith('healthy::') ? [`monitor_interval = ${interval}`] : []
   return `${[`[${resource}]`, `check = ${text}`, ...often, 'fall = 2'].join('\n')}\n`
 }

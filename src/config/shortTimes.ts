@@ -1,0 +1,39 @@
+/** Warns about groups that may have data, beside times that suit only groups without. */
+import { sayDuration as say } from '../common/duration.ts'
+import { type Group, isHealthCheck, type Timing } from '../common/types.ts'
+import { listed } from '../common/words.ts'
+import { isFreeOfData, isStorage } from '../resources/safetyClass.ts'
+import { noDataWord } from './noData.ts'
+import { type Diagnostics, wholeFile } from './problem.ts'
+
+const leastForDataMs = 5_000
+
+const holdsData = ({ resources }: Group): boolean => resources.some(one => isStorage(one) || one.agent === 'keep')
+
+/**
+ * Tandem cannot know whether a service has data. So a service counts only if the times seem to be chosen for groups without: they
+ * have the exact lease, or the files have such a group.
+ */
+function groupsWithData(groups: readonly Group[], { exactLease }: Timing): readonly Group[] {
+  const isMeantForNoData = exactLease || groups.some(({ noData, resources }) => noData || resources.some(isHealthCheck))
+  return groups.filter(
+    group => group.homes.length > 1 && (holdsData(group) || (isMeantForNoData && !isFreeOfData(group))),
+  )
+}
+
+/** The shortest deadtime that causes no warning about these groups. */
+export const deadtimeForData = (groups: readonly Group[], timing: Timing): number =>
+  groupsWithData(groups, timing).length > 0 ? leastForDataMs : 0
+
+export function checkShortTimes(timing: Timing, groups: readonly Group[], diagnostics: Diagnostics): void {
+  const { deadtimeMs } = timing
+  const open = deadtimeMs < leastForDataMs ? groupsWithData(groups, timing) : []
+  if (open.length === 0) return
+  const isCertain = open.every(holdsData)
+  const have = isCertain ? (open.length === 1 ? 'has' : 'have') : 'may have'
+  diagnostics.warning('HA164', wholeFile, {
+    text: `deadtime ${say(deadtimeMs)} is short for ${listed(open.map(({ name }) => name))}, which ${have} data`,
+    why: 'a node that only pauses for this long loses its groups while it still writes, and a service has little time to stop',
+    fix: `write keepalive 1, warntime 3 and deadtime 10${isCertain ? '' : `; or write ${noDataWord} in haresources for a group that has no data`}`,
+  })
+}

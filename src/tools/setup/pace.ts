@@ -1,0 +1,67 @@
+/** Chooses the times for the answers, and tries the exact lease, which the shortest ones need. */
+import { errorIn, exactLeaseTrial } from '../../agents/address/gateRules.ts'
+import { sayDuration } from '../../common/duration.ts'
+import { failureOf } from '../../remote/remote.ts'
+import type { Answers } from './answers.ts'
+import { installSteps } from './install.ts'
+import type { Machine } from './machine.ts'
+import { isService } from './services.ts'
+import type { Problem, Step } from './steps.ts'
+import { type Pace, timesOf } from './times.ts'
+
+export interface Choice {
+  readonly pace: Pace
+  /** A sentence about the times and their reason. */
+  readonly says: string
+}
+
+type Known = Pick<Answers, 'services' | 'ping' | 'hasNoData'>
+
+export const wantsExactLease = ({ services, ping }: Known): boolean =>
+  !services.words.some(isService) && ping !== undefined
+
+/** @param whyNoLease why the exact lease has failed its trial on a machine. */
+export function choosePace(answers: Known, whyNoLease: Problem): Choice {
+  const choice = (pace: Pace, why: string): Choice => ({
+    pace,
+    says: `Times: the other node takes over after ${sayDuration(timesOf[pace].deadtimeMs)} of silence, because ${why}.`,
+  })
+  const [fastest, faster] = [timesOf.addresses, timesOf.withoutData].map(({ deadtimeMs }) => sayDuration(deadtimeMs))
+  if (answers.services.words.some(isService))
+    return answers.hasNoData
+      ? choice('withoutData', 'you have declared that the services have no data')
+      : choice('usual', `the services may have data. If they have none, --data none gives ${faster}`)
+  if (wantsExactLease(answers) && whyNoLease === undefined)
+    return choice('addresses', 'the group has only addresses and checks, and there is a ping node')
+  const lack = `${fastest} would need ${answers.ping === undefined ? 'a ping node' : `the exact lease, but ${whyNoLease}`}`
+  return answers.hasNoData ? choice('withoutData', lack) : choice('usual', `${lack}. --data none gives ${faster}`)
+}
+
+async function tryLease({ remote }: Machine): Promise<Problem> {
+  const { args, input } = exactLeaseTrial()
+  const result = await remote.run(['nft', ...args], { input })
+  return result.code === 0
+    ? undefined
+    : `nftables does not work on ${remote.name} (${errorIn(result.stderr) ?? failureOf(result).split('\n')[0]})`
+}
+
+/**
+ * Tries the exact lease, and calls `failed` if it does not work. A machine that lacks nftables gets a step instead, which installs it
+ * and makes the trial. That step does not fail: the pair can do with longer times.
+ */
+export async function planLease(machine: Machine, isDryRun: boolean, failed: (why: string) => void): Promise<Step[]> {
+  const { remote, installer, name } = machine
+  const report = (why: Problem): undefined => void (why !== undefined && failed(why))
+  const hasNft = (await remote.run(['sh', '-c', 'command -v nft'])).code === 0
+  const steps = hasNft ? [] : await installSteps(machine, { own: undefined, others: ['nftables'] }, isDryRun)
+  const cannotInstall = `${installer} cannot install nftables on ${name}`
+  if (hasNft || typeof steps === 'string') {
+    report(hasNft ? await tryLease(machine) : cannotInstall)
+    return []
+  }
+  return steps.map(step => ({
+    ...step,
+    says: `${step.says}, and try the exact lease; if that fails, write longer times`,
+    run: async () => report((await step.run()) === undefined ? await tryLease(machine) : cannotInstall),
+  }))
+}

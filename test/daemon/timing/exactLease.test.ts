@@ -1,0 +1,48 @@
+/** The advice of `tandem timing` on a node that has the exact lease. */
+import { expect, test } from 'vitest'
+import { timingReport } from '../../../src/features/timing/advice.ts'
+import { renderTiming } from '../../../src/features/timing/command.ts'
+import { read, settingsOf } from '../../config/reading.ts'
+
+const rest = 'bcast eth0 eth1\nnode alpha beta\nauto_failback off\nping 10.0.0.254\n'
+const address = 'alpha 10.0.0.100/24/eth0\n'
+const withNftables = { whyNoExactLease: (): string | undefined => undefined }
+
+function report({
+  gapMs = 110,
+  managerDelayMs = 20,
+  times = 'deadtime 1',
+  haResources = address,
+  host = withNftables,
+}) {
+  const beta = { measuredMs: 3_600_000, counts: { [gapMs]: 36_000 }, outages: 0, longestOutageMs: 0, links: {} }
+  const day = { day: '2026-11-21', keepaliveMs: 100, peers: { beta }, beatDelayMs: 5, managerDelayMs }
+  return timingReport(settingsOf({ haCf: `keepalive 100ms\n${times}\n${rest}`, haResources }, host), [day], () => 400)
+}
+
+test('deadtime 1 is safe, also if the address is removed slowly', () => {
+  expect(report({})).toMatchObject({ verdict: 'safe', advice: { warntimeS: 0.3, deadtimeS: 1 } })
+  expect(renderTiming(report({}), 100)).toMatch(/exact lease is renewed in time.*deadtime 1 s is safe here; keep it/s)
+})
+
+test('without nftables it is too short', () =>
+  expect(report({ host: { whyNoExactLease: () => 'nft is missing' } })).toMatchObject({
+    verdict: 'too-short',
+    advice: { deadtimeS: 4 },
+  }))
+
+test.each([
+  [{ managerDelayMs: 300 }, { warntimeS: 0.3, deadtimeS: 1.3 }],
+  [{ gapMs: 600 }, { warntimeS: 0.9, deadtimeS: 1.4 }],
+  // These times have the lease by lifetime, which needs more.
+  [{ managerDelayMs: 900 }, { warntimeS: 1, deadtimeS: 5 }],
+])('%j is too much; the advice %j passes tandem check', (measured, advice) => {
+  expect(report(measured)).toMatchObject({ verdict: 'too-short', advice })
+  const haCf = `keepalive 100ms\nwarntime ${advice.warntimeS * 1000}ms\ndeadtime ${advice.deadtimeS * 1000}ms\n${rest}`
+  expect(read({ haCf, haResources: address }, withNftables).problems).toEqual([])
+})
+
+test('a group with data is not advised times of which tandem check would warn', () => {
+  const advised = (haResources: string) => report({ times: 'deadtime 10', haResources }).advice?.deadtimeS
+  expect([advised(address), advised('alpha Filesystem::/dev/sdb::/srv::ext4\n')]).toEqual([4, 5])
+})
