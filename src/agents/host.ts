@@ -1,6 +1,7 @@
 /** Creates the `Host` through which agents work on this machine. The manager and commands such as `tandem agent test` use it. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Timing } from '../common/types.ts'
 import { type Clock, monotonicClock } from '../system/clock.ts'
 import { keepUnsaved, textFiles } from '../system/durableFiles.ts'
 import { keepLogsShort } from '../system/logs.ts'
@@ -10,6 +11,7 @@ import { readIfThere } from '../system/optionalFiles.ts'
 import { filesHere } from '../system/program.ts'
 import { runner } from '../system/runner.ts'
 import { announcer, frameSender } from './address/announcer.ts'
+import { type Gate, openGate } from './address/gate.ts'
 import { isAboutInterface } from './address/ipOutput.ts'
 import { addressKeeper } from './address/keeper.ts'
 import type { AddressReport, Sysctl } from './address/keeperState.ts'
@@ -24,6 +26,8 @@ export interface HostOptions {
   readonly stateDir?: string
   /** The kernel removes a service address that is not renewed within this time; 0: it never does. See src/common/lease.ts. */
   readonly leaseSeconds: number
+  /** Set to the times of ha.cf if the addresses have an exact lease too. */
+  readonly exactLease?: Timing | undefined
   readonly report: (report: AddressReport) => void
   /** Called with each line of `ip -o monitor address link`, and with undefined when that program has ended. */
   readonly onMonitor?: (line: string | undefined) => void
@@ -99,8 +103,24 @@ function toolBox(): { take<T extends object>(tool: Tool<T>, host: Host): T; clos
   }
 }
 
+function createGate(timing: Timing, clock: Clock, spawnChild: SpawnChild, note: (text: string) => void): Gate {
+  // A complaint must arrive before the end of its answer, so both use one pipe. Without HOME, nft would save its history in `/`.
+  const args = ['-c', 'HOME=/nonexistent exec nft --interactive 2>&1']
+  const inShell: SpawnChild = (_file, _args, events) => spawnChild('sh', args, events)
+  const nft = longLived({ file: 'nft', args: [], clock, replaceAfter: 2_000, spawnChild: inShell })
+  return openGate({ clock, timing, nft, note })
+}
+
 function createKeeper(
-  { leaseSeconds, report, onMonitor, onHandicap = () => {}, sysctl = hostSysctl, spawnChild = realChild }: HostOptions,
+  {
+    leaseSeconds,
+    exactLease,
+    report,
+    onMonitor,
+    onHandicap = () => {},
+    sysctl = hostSysctl,
+    spawnChild = realChild,
+  }: HostOptions,
   clock: Clock,
   arping: (address: string, device: string) => void,
 ) {
@@ -112,6 +132,7 @@ function createKeeper(
   const keeper = addressKeeper({
     clock,
     leaseSeconds,
+    gate: exactLease && createGate(exactLease, clock, spawnChild, text => report({ type: 'note', text })),
     report,
     sysctl,
     timeouts: defaultTimeouts,

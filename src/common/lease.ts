@@ -81,7 +81,7 @@ export function renewEveryMs(timing: Timing): number {
 
 /**
  * The times that a node with an exact lease announces before a restart or a reload of its manager. Its peers then wait longer, and
- * its addresses can do with a lifetime of 8 s until the next manager renews them.
+ * its addresses can do with a lifetime of about 7 s until the next manager renews them.
  */
 export function bridgingTimes({ keepaliveMs, initdeadMs }: Timing): Timing {
   const deadtimeMs = 10_000 + 4 * keepaliveMs

@@ -48,6 +48,18 @@ export function takenAtMs(c: Cluster): number | undefined {
   return Number.isFinite(atMs) ? atMs : undefined
 }
 
+/**
+ * This node has announced a longer deadtime since `toldAtMs`. Returns the time at which another node may then take its addresses;
+ * undefined until every peer that is not dead has acknowledged that, or if the present lease is over.
+ */
+export function bridgedUntilMs(c: Cluster, longer: Timing, toldAtMs: number, nowMs: number): number | undefined {
+  const { peers, traces } = c.members
+  const knows = ({ node, health }: Peer): boolean => health === 'dead' || traces.get(node)!.countedAtMs > toldAtMs
+  if (![...peers.values()].every(knows)) return undefined // rule: longer-deadtime-must-be-known
+  const untilMs = heldUntilMs(c)
+  return untilMs > nowMs && !c.standing.isolated ? untilMs + longer.deadtimeMs - c.config.timing.deadtimeMs : undefined
+}
+
 /** The groups in maintenance, and until when this node may keep their addresses. Undefined if no longer than other addresses. */
 export function heldLonger(c: Cluster): { untilMs: number; groups: readonly GroupName[] } | undefined {
   const groups = [...c.standing.maintained].filter(group => c.groups.has(group) && isInMaintenance(c, group))
@@ -71,7 +83,7 @@ function byContact(c: Cluster): number {
   return holdUntil(contacts, timing, beatAtMs, obeysPings(c) ? pingedAtMs(c) : undefined)
 }
 
-const holdsAddress = (c: Cluster): boolean => c.config.groups.some(group => holdsAddressOf(c, group))
+export const holdsAddress = (c: Cluster): boolean => c.config.groups.some(group => holdsAddressOf(c, group))
 
 function holdsAddressOf(c: Cluster, { name, resources }: Group): boolean {
   const { live } = c.groups.get(name)!.run

@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConfigFiles } from '../config/inputs.ts'
 import type { ConfigProblem } from '../config/problem.ts'
 import type { Settings } from '../config/settings.ts'
-import { notCopiedText, type ReadFiles } from '../files/configuration.ts'
+import { lineOf, notCopiedText, type ReadFiles } from '../files/configuration.ts'
+import type { StatusProblem } from '../protocol/status.ts'
 import { clocks, monotonicClock } from '../system/clock.ts'
 import { runner } from '../system/runner.ts'
 import { ownAnswers, responder } from './answers.ts'
@@ -12,12 +13,14 @@ import { openControl } from './control/sockets.ts'
 import type { Daemon, Feature } from './feature.ts'
 import { fail } from './host/fatal.ts'
 import { keepHeldFile } from './host/held.ts'
+import { leaseLine, lostLeaseProblem, raisePriority, withoutExactLease } from './host/leaseInUse.ts'
 import { version } from './host/options.ts'
 import { keepRespawning } from './host/respawn.ts'
 import { dropInFolder, orderAtShutdown, type Service } from './host/service.ts'
 import { startNode } from './node.ts'
 import type { NodeOptions } from './nodeParts.ts'
 import { daemonOf, type Present } from './present.ts'
+import type { Bridged } from './reload/bridging.ts'
 import { type FileWarnings, newFileWarnings } from './reload/fileWarnings.ts'
 import { savedForNext, untilSaved } from './reload/reload.ts'
 import { watchChanges } from './reload/watchChanges.ts'
@@ -51,7 +54,7 @@ export async function openManager(
   milestone('manager-started', `tandemd started on ${initial.settings.self} (version ${version})`)
   if (initial.from === 'old') milestone('old-files', present.notInForce!.text)
 
-  const { reload, applyChanged } = newReloader(startup, present, replaceNode)
+  const { reload, applyChanged, isReloading } = newReloader(startup, present, replaceNode)
   const respond = responder(present, ownAnswers(present, daemon, reload), features)
   const sockets = await openControl(dirs.runDir, respond).catch((error: Error) => fail(error.message, 1))
   const heldFile = keepHeldFile(dirs.runDir)
@@ -67,9 +70,13 @@ export async function openManager(
   })
   const groupHistory = newGroupHistory()
   const watchService = ({ timing }: Settings): void => service.watch(timing.deadtimeMs, () => present.node?.poke())
+  let lostLease: StatusProblem | undefined
 
-  function runNode(fileWarnings: FileWarnings, was: Settings, oldFiles: boolean): void {
+  function runNode(fileWarnings: FileWarnings, was: Settings, oldFiles: boolean, bridged?: Bridged): void {
     const { settings } = present
+    if (settings.timing.exactLease) raisePriority()
+    const aboutLease = leaseLine(settings, fileWarnings.list())
+    if (aboutLease !== undefined) journal.say(...aboutLease)
     present.fileWarnings = fileWarnings
     respawned.use(settings.respawn)
     sockets.letRead(settings.statusGroup).catch((error: Error) => {
@@ -78,15 +85,22 @@ export async function openManager(
     present.node = startNode(startup, {
       settings,
       oldFiles,
-      saved: savedForNext(savedOf(stateFile.kept, clocks()), was, settings),
+      saved: {
+        ...savedForNext(savedOf(stateFile.kept, clocks()), was, settings),
+        ...(bridged && { known: bridged.known }),
+      },
       features,
       groupHistory,
       notInForce: () => present.notInForce,
       otherProblems: () => [
         ...[...features, changes].flatMap(one => one.problems?.() ?? []),
         ...present.fileWarnings!.list().map(({ level, code, text, fix }) => ({ level, code, text, fix })),
+        ...(lostLease === undefined ? [] : [lostLease]),
       ],
-      onRound: service.alive,
+      onRound() {
+        service.alive()
+        if (present.node?.whyLeaseFails() !== undefined) setImmediate(giveUpExactLease)
+      },
       onHeldGroups: heldFile.tell,
       onSystemdUnits,
       onExit: exit,
@@ -95,7 +109,20 @@ export async function openManager(
     watchService(settings)
   }
 
-  function replaceNode(next: Settings, { problems, files }: ReadFiles): void {
+  /** An address without a lease is better than none. A reload tries nftables again. */
+  function giveUpExactLease(): void {
+    const { node, settings } = present
+    const why = node!.whyLeaseFails()
+    if (why === undefined || isReloading() || present.isEnding || node!.state().leaving) return
+    lostLease = lostLeaseProblem(why)
+    journal.say(...lineOf(lostLease))
+    node!.detach()
+    present.settings = withoutExactLease(settings)
+    runNode(present.fileWarnings!, settings, node!.state().config.oldFiles === true)
+  }
+
+  function replaceNode(next: Settings, { problems, files }: ReadFiles, bridged: Bridged | undefined): void {
+    lostLease = undefined
     const was = present.settings
     watchService(next) // gives the following work more time
     present.node!.detach()
@@ -104,7 +131,7 @@ export async function openManager(
     journal.use(next.logging)
     inform('configuration reloaded')
     milestone('reloaded', 'the configuration was reloaded')
-    runNode(warningsOf(startup, problems, files), was, false)
+    runNode(warningsOf(startup, problems, files), was, false, bridged)
     keepCopy(files)
   }
 
@@ -114,11 +141,11 @@ export async function openManager(
     copy.save(files, present.settings).catch((error: Error) => journal.say('WARN', notCopiedText(copy.folder, error)))
   }
 
-  function exit(): void {
+  function exit(bridged?: Bridged): void {
     present.isEnding = true
     respawned.stop()
     const closed = Promise.all(features.map(feature => feature.close?.()))
-    heldFile.close()
+    heldFile.close(bridged?.timing)
     sockets.close()
     journal.close()
     void Promise.race([closed, sleep(1_000)]).then(() => process.exit())
@@ -137,10 +164,15 @@ export async function openManager(
       present.node!.leave()
     },
     async endForRestart() {
+      if (present.isEnding) return
+      present.isEnding = true
+      await present.node!.bridging.begin()
       await untilSaved(present.node!)
+      const bridged = await present.node!.bridging.finish()
       inform('tandemd ends for a restart; all resources keep running')
       present.node!.detach()
-      exit()
+      if (bridged !== undefined) await stateFile.save({ known: bridged.known }, 1_000).catch(() => undefined)
+      exit(bridged)
     },
   }
 }

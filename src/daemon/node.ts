@@ -15,6 +15,7 @@ import { watchHeldGroups } from './host/held.ts'
 import { type NodeOrders, nodeOrders } from './nodeOrders.ts'
 import { type NodeOptions, type NodeParts, openParts } from './nodeParts.ts'
 import { nodeStatus } from './nodeStatus.ts'
+import { type Bridging, bridging } from './reload/bridging.ts'
 import { type ReloadableNode, stopRemoved } from './reload/reload.ts'
 import { peersLostBy } from './reload/trial.ts'
 import { startPeriodicChecks } from './resources/periodicChecks.ts'
@@ -29,6 +30,9 @@ export interface Node extends ReloadableNode, RunningNode, NodeOrders {
   /** Carries out `tandem fence test`, `off` and `prove`. */
   readonly fence: OperatorFencing['answer']
   leave(): void
+  readonly bridging: Bridging
+  /** Why the exact lease has been failing for seconds; undefined if it works, or if there is none. */
+  whyLeaseFails(): string | undefined
   /** Runs the core once although nothing has happened. This shows the watchdog of systemd that the process still works. */
   poke(): void
   /** Stops this object, for a reload or a restart. The resources and the heartbeat process keep running for the next one. */
@@ -129,7 +133,9 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     missingScripts: resources.missingScripts,
     peersLostBy: next => peersLostBy(next, heartbeat, state),
     endTrial: heartbeat.restore,
-    stopRemoved: next => stopRemoved(next, resources, loop, text => journal.say('info', text)),
+    stopRemoved: next => stopRemoved(next, resources, loop, text => journal.say('info', text), node.bridging),
+    bridging: bridging(heartbeat, resources.leases, state),
+    whyLeaseFails: resources.leases.whyLeaseFails,
     leave: () => post({ type: 'leave' }),
     poke: () => post({ type: 'tick' }),
     detach,

@@ -8,6 +8,7 @@ import type { Settings } from '../config/settings.ts'
 import { changedFilesProblem, oldFilesProblem, problemLine, type ReadFiles } from '../files/configuration.ts'
 import type { Outcome } from '../protocol/requests.ts'
 import type { Present } from './present.ts'
+import type { Bridged } from './reload/bridging.ts'
 import { untilLeasesAreWhole, untilSettled, whyNotNow, whyTooLarge } from './reload/reload.ts'
 import type { Startup } from './startup.ts'
 
@@ -19,6 +20,7 @@ export interface Reloader {
    * reloads. So an operator cannot bypass the safety checks of a reload by restarting tandemd.
    */
   applyChanged(): Promise<void>
+  isReloading(): boolean
 }
 
 interface Reloaded extends Outcome {
@@ -29,7 +31,7 @@ interface Reloaded extends Outcome {
 export function newReloader(
   { journal, stateFile, read }: Startup,
   present: Present,
-  replace: (next: Settings, found: ReadFiles) => void,
+  replace: (next: Settings, found: ReadFiles, bridged: Bridged | undefined) => void,
 ): Reloader {
   let reloading = false
   /** The reloads read the files one after the other, so that the last one has the newest files. */
@@ -41,6 +43,7 @@ export function newReloader(
     return { code, text, problems }
   }
   const underWay = () => refusal(4, 'another reload is under way; when it is over, type "tandem reload" again')
+  const ending = () => refusal(4, 'tandemd is ending; its next start reads the files')
 
   /** Undefined: the previous reload is still under way. Most reloads end at once after their reading. */
   async function readForReload(isStrict: boolean) {
@@ -60,7 +63,7 @@ export function newReloader(
     const [old, was] = [present.node!, present.settings]
     const problems = 'failure' in found ? [] : found.problems
     const refuse = (code: number, why: string) => refusal(code, `${why}; the old settings stay`, problems)
-    if (present.isEnding) return refusal(4, 'tandemd is ending; its next start reads the files')
+    if (present.isEnding) return ending()
     if ('failure' in found) return refuse(1, found.failure)
     const next = found.settings
     if (next === undefined) {
@@ -68,15 +71,18 @@ export function newReloader(
       return refuse(1, 'the files have errors')
     }
     reloading = true
+    let bridged: Bridged | undefined
     try {
       const why = whyTooLarge(was, next) ?? (await whyNotNow(old, stateFile, was, next, tell))
       if (why !== undefined) return refuse(4, why)
       const trouble = await old.stopRemoved(next)
       if (trouble !== undefined) return refuse(1, trouble)
+      if (!present.isEnding) bridged = await old.bridging.finish()
+      if (present.isEnding) return ending()
     } finally {
       reloading = false
     }
-    replace(next, found)
+    replace(next, found, bridged)
     return { code: 0, text: 'reloaded', problems }
   }
 
@@ -89,5 +95,5 @@ export function newReloader(
     if (code !== 0) present.notInForce = changedFilesProblem(text)
   }
 
-  return { reload, applyChanged }
+  return { reload, applyChanged, isReloading: () => reloading }
 }

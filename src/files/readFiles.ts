@@ -2,6 +2,7 @@
 import { lstatSync, readFileSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
+import { whyNoExactLease } from '../agents/address/gateRules.ts'
 import { isProblem } from '../agents/base/results.ts'
 import { agentFacts, builtin } from '../agents/builtins.ts'
 import { earlyContext, isReplaced, resolve, scriptFault } from '../agents/resolve.ts'
@@ -33,6 +34,9 @@ export function readFiles(configDir: string): ConfigFiles {
   }
 }
 
+/** One trial serves the whole process. tandemd reads changed files in a new one. */
+const leaseTrial = once(() => ({ why: whyNoExactLease() }))
+
 /** The node name is `nodeName` (`--node`), else the first line of `nodeinfo` in the config folder, else `uname -n`. */
 export function hostFacts(configDir: string, hasScript: HostFacts['hasScript'], nodeName?: string): HostFacts {
   const name = nodeName ?? readNodeInfo(configDir) ?? hostname()
@@ -54,6 +58,7 @@ export function hostFacts(configDir: string, hasScript: HostFacts['hasScript'], 
     },
     fileAt: ownedOf,
     watchdog: device => watchdogFacts(device),
+    whyNoExactLease: () => leaseTrial().why,
     interfaces: interfaceNames(),
     ...linkFacts(showInterfaces),
     isExecutable,

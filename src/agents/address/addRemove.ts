@@ -6,7 +6,7 @@ import type { ServiceAddress } from '../base/addresses.ts'
 import { done, failed, isProblem, type ResourceProblem } from '../base/results.ts'
 import { type Footing, footingOf, hostAddresses, type Surroundings } from './footing.ts'
 import { changeAndShow, deleteLine, showWithRoutes } from './ipBatch.ts'
-import { type KeeperState, keepSecondaries, reasonOf, write } from './keeperState.ts'
+import { type KeeperState, keepSecondaries, reasonOf, unguard, write } from './keeperState.ts'
 import type { InTurn } from './patientIp.ts'
 import { find, findAnywhere, ownAddressText, type PlacedAddress, place } from './serviceAddress.ts'
 
@@ -49,10 +49,16 @@ export async function addNow(
     for (const { address } of newOnes) state.unannounced.add(address)
     return after
   }
-  if ('tooLate' in after)
+  if ('tooLate' in after) {
+    const missing = wanted.filter(one => findAnywhere(one, interfaces).length === 0)
+    unguard(
+      state,
+      missing.map(({ address }) => address),
+    )
     return failed(
       'the address was not added, because another node might soon take over its group; check the heartbeat links with tandem status',
     )
+  }
   state.remember(after.interfaces)
   const added = wanted.filter((one, i) => {
     const shown = find(placed[i]!, after.interfaces)[0]
@@ -64,6 +70,10 @@ export async function addNow(
   state.announcer.repeat(added.map(({ address }) => address))
   if (added.length === wanted.length) return done
   const names = wanted.filter(one => !added.includes(one)).map(({ address }) => address)
+  unguard(
+    state,
+    names.filter(address => findAnywhere({ address }, after.interfaces).length === 0),
+  )
   return failed(`${names.join(', ')} could not be added: ${await reasonOf(state, after.complaints)}`)
 }
 
@@ -153,6 +163,7 @@ export async function removeNow(state: KeeperState, wanted: readonly ServiceAddr
   state.announcer.forget([...names])
   const mayReturn = [...state.lateOrders].some(late => late.some(({ address }) => names.has(address)))
   const outcome = await deleteNow(state, wanted)
+  if (!('noAnswer' in outcome) && outcome.ok) unguard(state, [...names])
   if (!mayReturn || 'noAnswer' in outcome) return outcome
   return { noAnswer: 'an ip process that was told to add the address has been killed, but has not ended' }
 }

@@ -9,6 +9,7 @@ import type { NoAnswer } from '../../system/longLived.ts'
 import type { AddressKeeper, ServiceAddress } from '../base/addresses.ts'
 import { failed, isProblem, type Seen } from '../base/results.ts'
 import { addTogether, planFor, removeNow } from './addRemove.ts'
+import { adoptLeases, bridgeNow } from './exactLease.ts'
 import { footingOf, type Surroundings } from './footing.ts'
 import { changeAndShow, replaceLine, showWithRoutes } from './ipBatch.ts'
 import { isHere, type KeeperOptions, type KeeperState, keepSecondaries, newKeeperState } from './keeperState.ts'
@@ -25,7 +26,7 @@ export interface MonitorListener {
 export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorListener {
   const state = newKeeperState(options)
   const { held } = state
-  const { timeouts } = options
+  const { timeouts, gate } = options
   const { inTurn } = state.ip
   const watching = watchAddresses(state)
   const addInTurn = addTogether(state, inTurn)
@@ -62,7 +63,8 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
   }
 
   const remaining = (address: string): number | undefined => {
-    const untilMs = held.get(address)?.validUntilMs
+    const isGuarded = held.has(address) && gate?.knows(address)
+    const untilMs = isGuarded ? gate!.answersUntilMs(address) : held.get(address)?.validUntilMs
     return untilMs === undefined ? undefined : Math.max(0, Math.round((untilMs - state.clock.nowMs()) / 100) / 10)
   }
   return {
@@ -105,8 +107,13 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
     async renew(holdUntilMs, mayRestore = () => true, longer) {
       state.allowUntil(holdUntilMs, longer)
       state.mayRestore = mayRestore
+      if (gate && !state.isBridged) await gate.sync() // not in turn: the exact lease must not wait for `ip`
       await renewInTurn()
     },
+    async bridge(goneByMs) {
+      if (gate) await inTurn(() => bridgeNow(state, gate, goneByMs))
+    },
+    whyLeaseFails: () => gate?.whyBroken(),
     look: async wanted => judgeAll(wanted, await lookAround([])),
     announce(addresses = [...held.keys()]) {
       state.announcer.announce(addresses.filter(address => isHere(held.get(address))))
@@ -132,6 +139,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       held.clear()
       watching.close()
       state.ip.close()
+      gate?.close()
       options.monitor.close()
       state.announcer.close()
     },
@@ -176,7 +184,9 @@ async function shortenNow(
   wanted: readonly ServiceAddress[],
   seconds: number | undefined,
 ): Promise<object> {
-  const around = await aroundNow(state, [])
+  const before = await aroundNow(state, [])
+  if ('noAnswer' in before) return before
+  const around = state.gate ? await adoptLeases(state, state.gate, wanted, before.interfaces) : before
   if ('noAnswer' in around) return around
   const lines = wanted
     .flatMap(one => findAnywhere(one, around.interfaces))

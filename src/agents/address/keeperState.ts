@@ -6,6 +6,7 @@ import type { LongLived, NoAnswer } from '../../system/longLived.ts'
 import type { LongerHold, ServiceAddress } from '../base/addresses.ts'
 import type { Announcer } from './announcer.ts'
 import type { Footing } from './footing.ts'
+import type { Gate } from './gate.ts'
 import { changeAndShow, type Ip, replaceLine, type ShownInterfaces } from './ipBatch.ts'
 import { type PatientIp, patientIp } from './patientIp.ts'
 import { find, type PlacedAddress } from './serviceAddress.ts'
@@ -20,6 +21,8 @@ export interface KeeperOptions {
   readonly clock: Clock
   /** The longest lifetime that an address gets in the kernel, in whole seconds; 0: addresses never expire. */
   readonly leaseSeconds: number
+  /** Set if the addresses have an exact lease. */
+  readonly gate?: Gate | undefined
   /** The child process that executes commands: `ip -force -j -batch -`. */
   readonly ip: LongLived
   /** The child process that reports changes: `ip -o monitor address link route`. Its output goes to `monitorLine` in keeper.ts. */
@@ -66,7 +69,7 @@ export interface Handicap {
 export const isHere = (one: Held | undefined): boolean => one !== undefined && one.gone === undefined
 
 export interface KeeperState
-  extends Pick<KeeperOptions, 'clock' | 'leaseSeconds' | 'sysctl' | 'report' | 'isManaged' | 'onHandicap'> {
+  extends Pick<KeeperOptions, 'clock' | 'leaseSeconds' | 'gate' | 'sysctl' | 'report' | 'isManaged' | 'onHandicap'> {
   readonly ip: PatientIp
   readonly handicaps: Map<string, Handicap & { readonly of: Held }>
   /** For a service address, the host's own address that it was last added anew for. */
@@ -92,6 +95,8 @@ export interface KeeperState
   readonly unannounced: Set<string>
   /** True if `ip` failed to answer, so that `held` might be wrong. The next renewal then first checks which addresses exist. */
   unconfirmed: boolean
+  /** The addresses have got a longer lifetime for the next manager, which a renewal would cut. */
+  isBridged: boolean
   note(text: string): void
   /** Stores what `ip` has shown of these interfaces, and returns its argument. */
   remember(interfaces: readonly Interface[]): readonly Interface[]
@@ -112,7 +117,7 @@ export interface KeeperState
 }
 
 export function newKeeperState(options: KeeperOptions): KeeperState {
-  const { clock, leaseSeconds, sysctl, report, isManaged, onHandicap } = options
+  const { clock, leaseSeconds, gate, sysctl, report, isManaged, onHandicap } = options
   const handicaps: KeeperState['handicaps'] = new Map()
   const held = new Map<string, Held>()
   const interfaces = new Map<string, Interface>()
@@ -146,6 +151,8 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
       held.has(address) || coming?.has(address) === true || shown.some(one => addressesOn(one, address)[0]?.marked),
     isLeased: ({ validUntilMs }) => leaseSeconds > 0 && (validUntilMs !== undefined || latestHoldMs !== undefined),
     leaseSeconds,
+    gate,
+    isBridged: false,
     sysctl,
     report,
     held,
@@ -159,7 +166,8 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
       const coming = beingAdded.get(address)
       if (coming) return placeOf(coming, interfaces)
       const one = held.get(address)
-      return one && isHere(one) ? whereItIs(one, interfaces.values()) : undefined
+      const isSilent = gate?.knows(address) && gate.answersUntilMs(address) <= clock.nowMs()
+      return one && isHere(one) && !isSilent ? whereItIs(one, interfaces.values()) : undefined
     }),
     note: text => report({ type: 'note', text }),
     remember(shown) {
@@ -187,9 +195,14 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
     allowUntil(holdUntilMs, longer) {
       latestHoldMs = holdUntilMs
       latestLonger = longer
+      gate?.allow(holdUntilMs, longer)
     },
     leaseSecondsNow(address, lateMs = 0) {
       if (latestHoldMs === undefined) return undefined
+      if (gate) {
+        const isGuarded = address !== undefined && gate.knows(address)
+        return (isGuarded ? gate.answersUntilMs(address) > clock.nowMs() : gate.mayOpen()) ? leaseSeconds : 0
+      }
       const covered = address !== undefined && latestLonger?.covers(address) === true
       const untilMs = covered ? Math.max(latestHoldMs, latestLonger!.untilMs) : latestHoldMs
       return Math.min(leaseSeconds, Math.floor((untilMs - lateMs - clock.nowMs()) / 1_000))
@@ -214,7 +227,7 @@ export function whereItIs({ placed }: Pick<Held, 'placed'>, interfaces: Iterable
 
 /**
  * Sends commands that add these addresses or extend their lifetime. The lifetime must end at a fixed deadline, even if `ip` uses up
- * its time limit. So the limit is at most what that deadline can spare.
+ * its time limit. So the limit is at most what that deadline can spare. An exact lease does not depend on `ip`.
  */
 export function order<T extends object>(
   state: KeeperState,
@@ -223,7 +236,7 @@ export function order<T extends object>(
   send: (ip: Ip, lateMs: number) => Promise<T | NoAnswer>,
 ): Promise<T | NoAnswer> {
   const seconds = Math.max(state.leaseSecondsNow() ?? 0, 1)
-  const lateMs = Math.min(state.ip.lateMs(), leased ? 1_000 * (seconds - 1) : Number.POSITIVE_INFINITY)
+  const lateMs = Math.min(state.ip.lateMs(), leased && !state.gate ? 1_000 * (seconds - 1) : Number.POSITIVE_INFINITY)
   const allowed = (address: string, afterMs = 0): number => state.leaseSecondsNow(address, afterMs) ?? 0
   const given = placed.map(({ address }) => allowed(address, lateMs))
   return send(state.ip.lateBy(lateMs), lateMs).then(answer => {
@@ -237,17 +250,34 @@ export function order<T extends object>(
   })
 }
 
-/** Adds the addresses, or extends their lifetime if they exist. Returns `tooLate` if less than a second is left for a lease. */
+/** Adds the addresses, or extends their lifetime if they exist. Returns `tooLate` if too little time is left for a lease. */
 export async function write(
   state: KeeperState,
   placed: readonly PlacedAddress[],
   leased: boolean,
   lines = (seconds: number | undefined): string => placed.map(one => replaceLine(one, seconds)).join(''),
 ): Promise<ShownInterfaces | NoAnswer | { readonly tooLate: true }> {
+  const { gate } = state
+  if (leased && gate?.mayOpen()) {
+    const addresses = placed.flatMap(({ address, lasts }) => (lasts ? [] : address))
+    for (const address of addresses.filter(gate.isClosed)) state.unannounced.add(address)
+    gate.open(addresses)
+    const failure = await gate.sync() // rule: no-address-before-its-rules
+    if (failure !== undefined) return failure
+  } else if (leased && gate) return { tooLate: true }
   return order<ShownInterfaces | { readonly tooLate: true }>(state, placed, leased, async (ip, lateMs) => {
     const seconds = leased ? (state.leaseSecondsNow(undefined, lateMs) ?? 0) : undefined
     return seconds !== undefined && seconds < 1 ? { tooLate: true } : changeAndShow(ip, lines(seconds))
   })
+}
+
+/** Called for addresses that are on no interface. They need no rules of the exact lease, unless a killed `ip` may yet add them. */
+export function unguard({ gate, lateOrders }: KeeperState, addresses: readonly string[]): void {
+  if (gate === undefined) return
+  const late = new Set([...lateOrders].flat().map(({ address }) => address))
+  const gone = addresses.filter(address => gate.knows(address) && !late.has(address))
+  gate.forget(gone)
+  if (gone.length > 0) void gate.sync()
 }
 
 /**

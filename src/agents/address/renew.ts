@@ -2,9 +2,10 @@ import { spanText } from '../../common/duration.ts'
 import { type Interface, interfaceNamed } from '../../common/hostNetwork.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
 import { addNow } from './addRemove.ts'
+import { removeEnded } from './exactLease.ts'
 import { hostAddresses } from './footing.ts'
 import { changeAndShow, changeAndShowOnly, deleteLine, replaceLine } from './ipBatch.ts'
-import { type Held, isHere, type KeeperState, keepSecondaries, order, whereItIs } from './keeperState.ts'
+import { type Held, isHere, type KeeperState, keepSecondaries, order, unguard, whereItIs } from './keeperState.ts'
 import { findAnywhere, otherInterfaceText, type PlacedAddress } from './serviceAddress.ts'
 
 /** The longest time limit for `ip` in a renewal, and in the checks that delay one. It leaves time for another attempt within a lease. */
@@ -14,7 +15,8 @@ export const renewalLimitMs = ({ leaseSeconds }: KeeperState): number =>
 /** Extends the lifetime of this node's service addresses in the kernel, but not beyond the deadline set with `allowUntil`. */
 export async function renewNow(state: KeeperState): Promise<void> {
   const { clock, held, interfaces, leaseSeconds } = state
-  if (held.size === 0 || leaseSeconds === 0) return
+  if (held.size === 0 || leaseSeconds === 0 || state.isBridged) return
+  if (state.gate && (await removeEnded(state, state.gate))) state.unconfirmed = true
   const nowMs = clock.nowMs()
   const perhapsGone = [...held.values()].some(
     one => !isHere(one) || (one.validUntilMs ?? nowMs) < nowMs || !interfaces.get(one.placed.device)?.carrier,
@@ -68,6 +70,11 @@ export async function checkNow(state: KeeperState, addresses: Iterable<string>):
     else reportGone(state, one, looked.interfaces)
     return !shown
   })
+  const nowhere = gone.filter(({ placed }) => findAnywhere(placed, looked.interfaces).length === 0)
+  unguard(
+    state,
+    nowhere.map(({ placed }) => placed.address),
+  )
   const ready = gone.filter(one => state.mayRestore(one.placed.address) && !waits(state, one, looked.interfaces))
   for (const leased of [true, false])
     await restore(
@@ -129,14 +136,15 @@ export async function correctLateOrder(
 /** The kernel's timers are coarse, so it can remove an address a little before `validUntilMs`. */
 const earlyMs = 250
 
-function reportGone({ held, clock, report }: KeeperState, one: Held, interfaces: readonly Interface[]): void {
+function reportGone({ held, clock, gate, report }: KeeperState, one: Held, interfaces: readonly Interface[]): void {
   const { address, device } = one.placed
   const expired = one.validUntilMs !== undefined && clock.nowMs() >= one.validUntilMs - earlyMs
   const elsewhere = findAnywhere(one.placed, interfaces)[0]
+  const what = gate ? `${address} has stopped answering on ${device}` : `the kernel removed ${address} from ${device}`
   const text = elsewhere
     ? otherInterfaceText(address, elsewhere.device, device)
     : expired
-      ? `the kernel removed ${address} from ${device}, because Tandem did not renew its lease in time`
+      ? `${what}, because Tandem did not renew its lease in time`
       : `${address} was removed from ${device} by another program`
   const nowMs = clock.nowMs()
   // An expired address has been missing since it expired. That can be long before now if the manager was hanging.

@@ -47,7 +47,7 @@ export interface AddressKeeper {
   adopt(wanted: readonly ServiceAddress[]): Promise<readonly Seen[]>
   /**
    * Extends the lifetime of this node's service addresses, but not beyond `holdUntilMs` (monotonic clock). An address that has
-   * disappeared is added again if `mayRestore` allows it and that deadline is at least a second away.
+   * disappeared is added again if `mayRestore` allows it and that deadline is not too close.
    */
   renew(holdUntilMs: number, mayRestore?: (address: string) => boolean, longer?: LongerHold): Promise<void>
   /**
@@ -55,6 +55,13 @@ export interface AddressKeeper {
    * Resolves when that is done, or after `limitMs`.
    */
   shorten(wanted: readonly ServiceAddress[], seconds: number | undefined, limitMs: number): Promise<void>
+  /**
+   * For a restart or a reload: replaces the exact lease by a lifetime that is surely over at `goneByMs`. This keeper renews nothing
+   * afterwards.
+   */
+  bridge(goneByMs: number): Promise<void>
+  /** Why the exact lease has been failing for seconds; undefined if it works, or if there is none. */
+  whyLeaseFails(): string | undefined
   /** The interface to which a start would add the address, or why it would fail. Changes nothing. */
   destination(wanted: ServiceAddress): Promise<Interface | ResourceProblem | NoAnswer>
   /** Calls back when the interfaces, the host's addresses or the routes to this address change. Returns a function that ends this. */

@@ -10,7 +10,7 @@ import {
 } from '../../beat/lines.ts'
 import { readFromBeat } from '../../beat/readLine.ts'
 import { tenths } from '../../common/duration.ts'
-import type { NodeId, Report } from '../../common/types.ts'
+import type { NodeId, Report, Timing } from '../../common/types.ts'
 import type { Keys, Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
 import { watchLinks } from '../../files/linkPlaces.ts'
@@ -82,6 +82,8 @@ export interface HeartbeatClient {
    * the next call, so that the peers have time to be heard again.
    */
   restore(how?: { readonly keepsPause: boolean }): void
+  /** Makes the heartbeats announce these times. Resolves with the time from which they do; undefined if that is not confirmed. */
+  announce(timing: Timing): Promise<number | undefined>
   /** Makes the heartbeat process send its last heartbeats and exit. Calls back when it has exited, or after a time limit. */
   end(then: () => void): void
   /** Disconnects; the heartbeat process goes on. */
@@ -318,6 +320,14 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       return nowMs()
     },
     restore,
+    async announce(timing) {
+      if (!ready || inForce === undefined) return undefined
+      inForce = { ...inForce, timing }
+      send({ type: 'settings', settings: inForce })
+      const sentAtMs = nowMs()
+      await refresh()
+      return heard !== undefined && heard.atMs > sentAtMs ? nowMs() : undefined
+    },
     end(then) {
       let called = false
       ended = () => {

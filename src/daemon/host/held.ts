@@ -80,8 +80,8 @@ export function holdLimit(c: Cluster): HoldLimit {
 /** Whether a previous manager has left resources running on this node. */
 export const holdsResources = (runDir: string): boolean => existsSync(join(runDir, 'held'))
 
-/** Keeps the file `held` up to date. */
-export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; close(): void } {
+/** Keeps the file `held` up to date. `close` gets the times that this node has announced, if they are not those of ha.cf. */
+export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; close(timing?: Timing): void } {
   const path = join(runDir, 'held')
   let told: string | undefined
   let latest: HeldGroups | undefined
@@ -109,8 +109,9 @@ export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; cl
       latest = { ...held, beatPid }
       timer ??= setTimeout(write, gatherMs)
     },
-    close() {
+    close(timing) {
       clearTimeout(timer)
+      if (latest !== undefined && timing !== undefined) latest = { ...latest, timing }
       write()
     },
   }

@@ -17,6 +17,7 @@ import type { LocalResources } from '../resources/localResources.ts'
 import type { Loop } from '../state/loop.ts'
 import { storedHalts } from '../state/savedState.ts'
 import type { StateFile } from '../state/stateFile.ts'
+import type { Bridging } from './bridging.ts'
 import { untilRenewed } from './trial.ts'
 
 /** What a reload needs of the running node. */
@@ -32,6 +33,7 @@ export interface ReloadableNode {
   endTrial(): void
   /** Stops the resources that the new configuration files remove from running groups; see the function `stopRemoved`. */
   stopRemoved(next: Settings): Promise<string | undefined>
+  readonly bridging?: Bridging
 }
 
 /**
@@ -204,15 +206,18 @@ const overlapKeys =
  * Stops resources that the new configuration files no longer list. Until the new files are in force, nothing else starts or stops
  * in their groups. Returns an error text if a stop failed, or if the reload has become impossible meanwhile. The old settings then
  * stay in force, and this node checks again which resources of these groups are running.
+ *
+ * @param bridging begins after the stops, which can take long, and before the last check.
  */
 export async function stopRemoved(
   next: Settings,
   { perform }: Pick<LocalResources, 'perform'>,
   { state, post }: Pick<Loop, 'state' | 'post'>,
   say?: (text: string) => void,
+  bridging?: Bridging,
 ): Promise<string | undefined> {
   const wanted = removals(state(), next.groups)
-  if (wanted.length === 0) return undefined
+  if (wanted.length === 0 && !bridging?.isNeeded()) return undefined
   for (const { group } of wanted) post({ type: 'removing', group })
   const jobs = wanted.map(({ group }) => state().groups.get(group)!.run.job!)
   const others = { state: () => withJobsEnded(state(), jobs), missingScripts: () => [] }
@@ -229,9 +234,12 @@ export async function stopRemoved(
     return undefined
   }
 
-  const why = (await stop()) ?? (await whyRefusedWhenIdle(others, next))
-  if (why !== undefined)
-    for (const job of jobs) void perform(job).then(outcome => post({ type: 'done', job: job.id, outcome }))
+  const trouble = await stop()
+  if (trouble === undefined) await bridging?.begin()
+  const why = trouble ?? (await whyRefusedWhenIdle(others, next))
+  if (why === undefined) return undefined
+  await bridging?.cancel()
+  for (const job of jobs) void perform(job).then(outcome => post({ type: 'done', job: job.id, outcome }))
   return why
 }
 

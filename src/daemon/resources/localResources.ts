@@ -1,5 +1,6 @@
 /** Starts, stops and checks the resources of this node, each through its agent (the code that handles that kind of resource). */
 import type { AddressReport } from '../../agents/address/keeperState.ts'
+import type { AddressKeeper } from '../../agents/base/addresses.ts'
 import type { Bound, DataReport, GroupPresence, LastStop, NoAgent } from '../../agents/base/agent.ts'
 import { type Copies, joinCopies } from '../../agents/base/copies.ts'
 import type { Host } from '../../agents/base/host.ts'
@@ -45,8 +46,10 @@ export interface LocalResources {
    * unless it is shorter than the one that they know.
    */
   shortenLeases(knownDeadtimeMs: number | undefined): Promise<void>
+  /** See `AddressKeeper`. */
+  readonly leases: Pick<AddressKeeper, 'bridge' | 'whyLeaseFails'>
   announce(group: GroupName): void
-  /** Seconds until the kernel removes this service address unless it is renewed; undefined: it is not here, or does not expire. */
+  /** Seconds until the lease of this service address ends unless it is renewed; undefined: it is not here, or does not expire. */
   leaseS(resource: string): number | undefined
   lowestLeaseS(): number | undefined
   /** This node's copies of the replicated devices that the resources use. */
@@ -100,6 +103,7 @@ export function openLocalResources(
   const host = createHost({
     ...dirs,
     leaseSeconds: seconds,
+    exactLease: settings.timing.exactLease && settings.timing,
     report: passOn,
     onHandicap,
     cutOff: () => cutOff.signal,
@@ -225,6 +229,7 @@ export function openLocalResources(
       const done = host.addresses.shorten(wanted, leaseLeftAtMost(settings.timing), knownDeadtimeMs)
       if (knownDeadtimeMs > settings.timing.deadtimeMs) await done
     },
+    leases: host.addresses,
     announce(group) {
       const own = addressesOf(bounds.get(group))
       if (own.length > 0) host.addresses.announce(own)

@@ -1,0 +1,245 @@
+/**
+ * The exact lease with the real kernel and the real nft: a server and a client, each a network namespace. The lease is long here, so
+ * that a busy machine does not lose it. An address that is silent while it is still on its interface was silenced by nftables.
+ */
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { exactLeaseTrial } from '../../src/agents/address/gateRules.ts'
+import { createHost } from '../../src/agents/host.ts'
+import { lateEndMs, leaseMs, leaseSeconds } from '../../src/common/lease.ts'
+import { nowMs } from '../../src/system/clock.ts'
+import { realChild } from '../../src/system/longLived.ts'
+import { inNetwork, newPlace } from '../hosts/place.ts'
+import { patienceMs, run, sleep, until } from '../hosts/shell.ts'
+
+const timing = {
+  keepaliveMs: 1_000,
+  warntimeMs: 3_000,
+  deadtimeMs: 6_000,
+  initdeadMs: 20_000,
+  exactLease: true,
+} as const
+const v4 = { family: 4, address: '10.9.0.9', prefix: 24, device: 'eth0' } as const
+const v6 = { family: 6, address: 'fd09::9', prefix: 64, device: 'eth0' } as const
+const other = { ...v4, address: '10.9.0.10' }
+
+let server: Awaited<ReturnType<typeof newPlace>>
+let client: typeof server
+let dir: string
+let host: ReturnType<typeof createHost>
+let reports: { type: string; text: string }[]
+/** While this is set, the renewals for nft are kept here in place of being sent. */
+let heldBack: string[] | undefined
+
+const onServer = (script: string) => run(inNetwork(server, ['sh', '-ec', script]))
+const onClient = (script: string) => run(inNetwork(client, ['sh', '-ec', script]))
+const now = (script: string) =>
+  execFileSync('nsenter', [`--net=${server.netns}`, 'sh', '-c', script], { encoding: 'utf8' })
+
+function newManager(): void {
+  host?.close()
+  host = createHost({
+    runDir: dir,
+    leaseSeconds: leaseSeconds(timing),
+    exactLease: timing,
+    report: report => void reports.push(report),
+    spawnChild(file, args, events) {
+      const child = realChild('nsenter', [`--net=${server.netns}`, file, ...args], events)
+      return {
+        ...child,
+        write: text => (heldBack && text.startsWith('flush set') ? void heldBack.push(text) : child.write(text)),
+      }
+    },
+    sysctl: {
+      read: path => now(`cat /proc/sys/net/${path}`),
+      write: (path, value) => void now(`echo ${value} >/proc/sys/net/${path}`),
+    },
+  })
+}
+
+beforeEach(async () => {
+  dir = mkdtempSync(join(tmpdir(), 'tandem-exact-'))
+  reports = []
+  heldBack = undefined
+  server = await newPlace()
+  client = await newPlace()
+  const up = (n: number) =>
+    `ip addr add 10.9.0.${n}/24 dev eth0; ip addr add fd09::${n}/64 dev eth0 nodad; ip link set eth0 up`
+  await onServer(`ip link add eth0 type veth peer name eth0 netns ${client.pid}; ${up(1)}`)
+  await onClient(up(2))
+  await expect.poll(() => pings('fd09::1')).toBe(true)
+  newManager()
+})
+afterEach(async () => {
+  host.close()
+  await Promise.all([server.close(), client.close()])
+  rmSync(dir, { recursive: true, force: true })
+})
+
+const succeeds = (script: string) =>
+  onClient(script).then(
+    () => true,
+    () => false,
+  )
+const pings = (address: string) => succeeds(`ping -c 1 -W 0.5 ${address}`)
+const answers = (address: string) => until(`an answer of ${address}`, patienceMs, () => pings(address))
+const isThere = async (address: string) => (await onServer('ip -o addr')).includes(` ${address}/`)
+const whole = () => nowMs() + leaseMs(timing)
+const past = (untilMs: number) => sleep(untilMs + lateEndMs(timing) - nowMs())
+const changes = () => reports.flatMap(({ type }) => (type === 'note' ? [] : type))
+
+/** Starts the addresses with a lease of 2 s, much less than their lifetime. Returns when it ends. */
+async function startBriefly(...addresses: Parameters<typeof host.addresses.add>[0]): Promise<number> {
+  const untilMs = nowMs() + 2_000
+  expect(await host.addresses.add(addresses, untilMs)).toEqual({ ok: true })
+  return untilMs
+}
+
+function keepRenewing(): void {
+  const timer = setInterval(() => void host.addresses.renew(whole()), 300)
+  onTestFinished(() => clearInterval(timer))
+}
+
+/** Whether the server tells the client the hardware address: by ARP, or by neighbour discovery. */
+async function resolves(address: string): Promise<boolean> {
+  await onClient(`ip neigh flush to ${address}`)
+  await pings(address)
+  return (await onClient(`ip neigh show to ${address}`)).includes('lladdr')
+}
+
+test('silences IPv4, IPv6, ARP and neighbour discovery at its end, and leaves the host alone', async () => {
+  const untilMs = await startBriefly(v4, v6)
+  const both = (ask: typeof pings) => Promise.all([ask(v4.address), ask(v6.address)])
+  expect(await both(resolves)).toEqual([true, true])
+  expect(await both(pings)).toEqual([true, true])
+  host.close()
+  await past(untilMs)
+  expect(await both(pings)).toEqual([false, false])
+  expect(await both(resolves)).toEqual([false, false])
+  expect([await isThere(v4.address), await isThere(v6.address)]).toEqual([true, true])
+  expect([await pings('10.9.0.1'), await pings('fd09::1')]).toEqual([true, true])
+})
+
+test('silences traffic that the firewall forwards to another host', async () => {
+  const behind = await newPlace()
+  onTestFinished(behind.close)
+  await onServer(`ip link add eth1 type veth peer name eth0 netns ${behind.pid}; ip addr add 10.8.0.1/24 dev eth1; ip link set eth1 up
+    echo 1 >/proc/sys/net/ipv4/ip_forward
+    nft 'add table ip nat; add chain ip nat in { type nat hook prerouting priority -100; }; add rule ip nat in ip daddr ${v4.address} dnat to 10.8.0.2'`)
+  await run(
+    inNetwork(behind, [
+      'sh',
+      '-ec',
+      'ip addr add 10.8.0.2/24 dev eth0; ip link set eth0 up; ip route add default via 10.8.0.1',
+    ]),
+  )
+  await onServer('echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all') // so an answer comes from the other host
+  const untilMs = await startBriefly(v4)
+  await answers(v4.address)
+  await past(untilMs)
+  expect(await pings(v4.address)).toBe(false)
+  expect(await isThere(v4.address)).toBe(true)
+})
+
+test('a renewal that reaches the kernel late revives nothing', async () => {
+  const untilMs = await startBriefly(v4)
+  const late: string[] = []
+  heldBack = late
+  void host.addresses.renew(whole())
+  await until('a renewal for nft', patienceMs, () => late.length > 0)
+  host.close()
+  await past(untilMs)
+  await expect(run(inNetwork(server, ['nft', '-f', '-']), late[0])).rejects.toThrow('No such file')
+  expect(await pings(v4.address)).toBe(false)
+  expect(await isThere(v4.address)).toBe(true)
+})
+
+test('an address whose lease has ended comes back only if the core allows that, whatever the lease of others', async () => {
+  await past(await startBriefly(v4))
+  expect(await host.addresses.add([other], whole())).toEqual({ ok: true })
+  await answers(other.address)
+  expect(await pings(v4.address)).toBe(false)
+  await host.addresses.renew(whole(), () => false)
+  await expect.poll(changes).toEqual(['expired'])
+  expect(await isThere(v4.address)).toBe(false)
+  keepRenewing()
+  await answers(v4.address)
+  expect(changes()).toEqual(['expired', 'restored'])
+})
+
+test('in maintenance an address has the longer lease, and the others do not', async () => {
+  const untilMs = await startBriefly(v4, other)
+  await host.addresses.renew(untilMs, () => false, { untilMs: whole(), covers: address => address === other.address })
+  await past(untilMs)
+  expect(await Promise.all([pings(v4.address), pings(other.address)])).toEqual([false, true])
+})
+
+test('a new manager continues a running lease, and removes an address whose lease has ended', async () => {
+  const untilMs = await startBriefly(v4, v6)
+  const takeOn = async () => {
+    newManager()
+    await host.addresses.shorten([v4, v6], leaseSeconds(timing), patienceMs)
+    return (await host.addresses.adopt([v4, v6])).map(({ status }) => status)
+  }
+  expect(await takeOn()).toEqual(['running', 'running'])
+  await past(untilMs)
+  expect([await pings(v4.address), await isThere(v4.address)]).toEqual([false, true])
+  expect(await takeOn()).toEqual(['stopped', 'stopped'])
+  await expect.poll(() => onServer('nft list ruleset')).toBe('')
+})
+
+test('a bridge replaces the tables by a lifetime, and the next manager goes back to the exact lease', async () => {
+  await startBriefly(v4)
+  await host.addresses.bridge(nowMs() + 30_000)
+  await host.addresses.renew(whole())
+  expect(await onServer('nft list ruleset')).toBe('')
+  expect(await onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft 2\dsec/)
+  newManager()
+  await host.addresses.shorten([v4], leaseSeconds(timing), patienceMs)
+  expect(await onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft [1-5]sec/)
+  expect(await onServer('nft list ruleset')).toContain(`${v4.address} : goto leased`)
+  await answers(v4.address)
+})
+
+test('touches no other table, survives a flush and a saved ruleset, and leaves nothing after a stop', async () => {
+  const foreign = 'table inet filter {\n\tchain input {\n\t\ttcp dport 23 drop\n\t}\n}\n'
+  await run(inNetwork(server, ['nft', '-f', '-']), foreign)
+  const { args, input } = exactLeaseTrial()
+  await run(inNetwork(server, ['nft', ...args]), input)
+  expect(await onServer('nft list ruleset')).toBe(foreign)
+  expect(await host.addresses.add([v4, v6], whole())).toEqual({ ok: true })
+  const saved = await onServer('nft list ruleset')
+  for (const ruleset of [foreign, saved]) {
+    await run(inNetwork(server, ['nft', '-f', '-']), `flush ruleset\n${ruleset}`)
+    await host.addresses.renew(whole())
+    const rules = await onServer('nft list ruleset')
+    expect(rules.match(/ : goto leased/g)).toHaveLength(3)
+    expect(rules.match(/0x00000002 timeout/g)).toHaveLength(2)
+  }
+  expect(await host.addresses.remove([v4, v6])).toEqual({ ok: true })
+  await expect.poll(() => onServer('nft list ruleset')).toBe(foreign)
+  expect(changes()).toEqual([])
+})
+
+test('tables that are left behind do not silence an address that is added by hand', async () => {
+  await startBriefly(v4)
+  host.close()
+  await until('the end of the lifetime', patienceMs, async () => !(await isThere(v4.address)))
+  await onServer(`ip addr add ${v4.address}/24 dev eth0`)
+  await answers(v4.address)
+  expect(await onServer('nft list tables')).toContain('tandem')
+})
+
+test('300 addresses have one lease', async () => {
+  const many = Array.from({ length: 300 }, (_, at) => ({ ...v4, prefix: 32, address: `10.7.${at >> 8}.${at % 256}` }))
+  await onClient('ip route add 10.7.0.0/16 dev eth0')
+  const untilMs = nowMs() + 3_000
+  expect(await host.addresses.add(many, untilMs)).toEqual({ ok: true })
+  const ends = () => Promise.all([pings('10.7.0.1'), pings('10.7.1.43')])
+  expect(await ends()).toEqual([true, true])
+  await past(untilMs)
+  expect(await ends()).toEqual([false, false])
+})

@@ -1,0 +1,131 @@
+/** The exact lease of whole nodes across reloads and restarts, and when the manager, nft or the peer fails. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { expect, onTestFinished, test } from 'vitest'
+import { inNetwork } from '../hosts/place.ts'
+import { peek, run, signal } from '../hosts/shell.ts'
+import { isLong } from '../size.ts'
+import {
+  configure,
+  ended,
+  hasAddress,
+  ip,
+  log,
+  logMark,
+  patienceMs,
+  pidOf,
+  powerLoss,
+  runIn,
+  runs,
+  sleep,
+  startDaemon,
+  startNodes,
+  type,
+  until,
+  untilStatus,
+  well,
+} from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
+
+useNodes({ eachTest: 'new hosts' })
+
+const vip = '10.78.0.100'
+/** The short form has nearly the longest deadtime that needs the exact lease, so that a busy machine loses none. */
+const deadtimeMs = isLong ? 1_000 : 2_800
+const exact = `keepalive 100ms\ndeadtime ${deadtimeMs}ms\n`
+const filesWith = (times: string) => ({
+  haCf: `${times}initdead 30\nbcast eth0\nping 10.78.0.254\nauto_failback off\nnode alpha beta\n`,
+  haresources: `alpha name=lb ${vip}/24/eth1\n`,
+})
+
+async function startPair(): Promise<void> {
+  await lab.gateway()
+  await startNodes(lab, [alpha, beta], filesWith(exact), status => well(status) && runs('lb', 'alpha')(status))
+}
+
+const tables = () => run(inNetwork(alpha.host.place, ['nft', 'list', 'tables']))
+
+/** Pings the address from the switch. The result ends that, and returns the numbers of the requests that were skipped. */
+function watchAnswers(): () => Promise<number[]> {
+  const [file, ...args] = inNetwork(lab.lan, ['ping', '-n', '-i', '0.02', vip])
+  const ping = spawn(file!, args)
+  onTestFinished(() => void ping.kill())
+  let output = ''
+  ping.stdout.on('data', chunk => {
+    output += chunk
+  })
+  const answered = () => [...output.matchAll(/bytes from .* icmp_seq=(\d+)/g)].map(([, seq]) => Number(seq))
+  return async () => {
+    const before = answered().length
+    await until('more answers', patienceMs, () => answered().length > before + 5)
+    ping.kill()
+    await once(ping, 'close')
+    const all = new Set(answered())
+    return Array.from({ length: Math.max(...all) }, (_, at) => at + 1).filter(seq => !all.has(seq))
+  }
+}
+
+const nftOfAlpha = (): number | undefined => {
+  const pid = pidOf(alpha, 'tandemd')
+  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').map(Number)
+  return children.find(child => peek(`/proc/${child}/comm`) === 'nft\n')
+}
+
+test('reloads between both kinds of lease, a slow restart, a frozen nft and the death of the peer cost no packet', async () => {
+  await startPair()
+  expect(log(alpha)).toContain('service addresses have an exact lease of')
+  const [lost, ofBeta] = [watchAnswers(), logMark(beta)]
+  for (const times of [exact, 'keepalive 1\ndeadtime 10\n', exact]) {
+    for (const node of [alpha, beta]) {
+      configure(node, filesWith(times))
+      expect((await type(node, 'reload')).code).toBe(0)
+    }
+    await untilStatus(alpha, 'all is well', well)
+    await sleep(deadtimeMs)
+    expect((await tables()).includes('tandem')).toBe(times === exact)
+  }
+  signal(pidOf(alpha, 'tandemd')!, 'SIGUSR2')
+  await ended(alpha.daemon!)
+  await sleep(deadtimeMs)
+  startDaemon(lab, alpha)
+  await untilStatus(alpha, 'all is well', well)
+  expect(await ip(alpha, `-o addr show to ${vip}`)).toMatch(/valid_lft [0-3]sec/)
+  signal(nftOfAlpha()!, 'SIGSTOP')
+  await sleep(deadtimeMs)
+  expect(ofBeta()).not.toMatch(/is dead|Running IPaddr2/)
+  await powerLoss(lab, beta)
+  await until('beta counts as dead', patienceMs, () => /beta.* is dead/.test(log(alpha)))
+  await sleep(deadtimeMs)
+  expect(await lost(), log(alpha)).toEqual([])
+})
+
+test('the peer takes the address when only the manager is killed', async () => {
+  await startPair()
+  signal(pidOf(alpha, 'tandemd')!, 'SIGKILL')
+  await untilStatus(beta, 'the address on beta', runs('lb', 'beta'), 40_000)
+  expect(await hasAddress(alpha, vip)).toBe(false)
+  const since = logMark(beta)
+  startDaemon(lab, alpha)
+  await untilStatus(alpha, 'all is well', status => well(status) && runs('lb', 'beta')(status))
+  expect(since()).not.toContain('too')
+  expect(await hasAddress(alpha, vip)).toBe(false)
+})
+
+test('if nft fails for good, the address does without a lease, and status says so until a reload finds nft working', async () => {
+  await startPair()
+  await runIn(alpha.host, ['sh', '-c', 'mount --bind /bin/false "$(command -v nft)"'])
+  signal(nftOfAlpha()!, 'SIGKILL')
+  await untilStatus(alpha, 'the warning', ({ problems }) => problems.some(({ code }) => code === 'LEASE'))
+  await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toContain('valid_lft forever')
+  await untilStatus(alpha, 'the address on alpha', runs('lb', 'alpha'))
+  expect((await type(alpha, 'reload')).code).toBe(0)
+  await expect
+    .poll(() => log(alpha))
+    .toMatch(/HA125.*the exact lease would prevent that, but nft fails \(exit code 1\)/)
+  await runIn(alpha.host, ['sh', '-c', 'umount "$(command -v nft)"'])
+  expect((await type(alpha, 'reload')).code).toBe(0)
+  await untilStatus(alpha, 'no warning', ({ problems }) => problems.length === 0)
+  await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toMatch(/valid_lft [0-3]sec/)
+  expect(await hasAddress(beta, vip)).toBe(false)
+})
