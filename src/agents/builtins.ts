@@ -12,7 +12,7 @@ import { mysqlwait } from './mysql/mysqlwait.ts'
 import { nagios } from './nagios/nagios.ts'
 import { webui } from './webui/webui.ts'
 
-export const builtins: readonly Agent[] = [ipaddr, healthy, drbd, filesystem, keep, nagios, webui, mysqlrole, mysqlwait]
+export const builtins: readonly Agent[] = [ipaddr, drbd, filesystem, keep, nagios, webui, mysqlrole, mysqlwait, healthy]
 
 /** Finds a built-in agent by its name or an alias. */
 export function builtin(name: string): Agent | undefined {

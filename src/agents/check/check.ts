@@ -4,7 +4,7 @@ import type { Outcome } from '../../common/types.ts'
 import { clean, withoutKeys } from '../../common/untrustedText.ts'
 import type { Check } from '../../config/check.ts'
 import type { Operations } from '../../config/operations.ts'
-import { pause } from '../../system/clock.ts'
+import type { Clock } from '../../system/clock.ts'
 import { explain } from '../../system/ran.ts'
 import type { Bound } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
@@ -72,8 +72,7 @@ export async function untilWorks(
   if (check === undefined) return done
   const { clock } = host
   const limitMs = bound.timeouts.startMs
-  // The default interval of 10 s would keep clients waiting.
-  const everyMs = Math.min(monitorIntervalMs === 'off' ? 1_000 : monitorIntervalMs, 1_000)
+  const everyMs = monitorIntervalMs === 'off' ? 1_000 : monitorIntervalMs
   let askedAtMs = clock.nowMs()
   for (let passes = 0; ; ) {
     const why = await runCheck(check, bound.resource, host, unwanted)
@@ -89,8 +88,20 @@ export async function untilWorks(
       if (status === 'stopped' && !blind) return failed(`it stopped before its check had passed: ${why}`)
       askedAtMs = clock.nowMs()
     }
-    // Most services answer soon after their start, so the first attempts follow quickly.
-    const waitMs = why === undefined ? everyMs : Math.min(everyMs, Math.max(100, tookMs / 10))
-    await pause(clock, Math.min(waitMs, limitMs - tookMs))
+    // Clients wait, and most services answer soon after their start. So a failed attempt is repeated quickly.
+    const waitMs = why === undefined ? everyMs : Math.min(everyMs, 1_000, Math.max(100, tookMs / 10))
+    await rest(clock, Math.min(waitMs, limitMs - tookMs), unwanted)
+    if (unwanted?.aborted) return done
   }
 }
+
+const rest = (clock: Clock, ms: number, unwanted: AbortSignal | undefined): Promise<void> =>
+  new Promise(resolve => {
+    function end(): void {
+      cancel()
+      unwanted?.removeEventListener('abort', end)
+      resolve()
+    }
+    const cancel = clock.after(unwanted?.aborted ? 0 : ms, end)
+    unwanted?.addEventListener('abort', end)
+  })

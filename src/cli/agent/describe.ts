@@ -209,6 +209,7 @@ const safetyTexts: Readonly<Record<Description['safety'], string>> = {
   'at-most-one': 'at-most-one: running on two nodes at once could destroy data',
 }
 const lead = 10
+const checkNames = checkKeys.map(({ name }) => name)
 
 function renderDescription(agent: Description, { width, color }: Layout): string {
   const c = createColors(color)
@@ -222,6 +223,8 @@ function renderDescription(agent: Description, { width, color }: Layout): string
     ...(agent.aliases.length > 0 ? ([['aliases', agent.aliases.join(', ')]] as const) : []),
     ['safety', safetyTexts[agent.safety]],
   ]
+  const isOnlyCheck = agent.kind === 'built in' && isHealthCheck({ agent: agent.name })
+  const isListed = ({ name }: Description['keys'][number]): boolean => isOnlyCheck || !checkNames.includes(name)
   const lines = [
     ...wrap(`${agent.name}${agent.summary ? `: ${agent.summary}` : ''}`, width).map((line, i) =>
       i === 0 ? c.bold(line) : line,
@@ -233,7 +236,10 @@ function renderDescription(agent: Description, { width, color }: Layout): string
     ...parameterLines(agent, width, c),
     '',
     ...dimly(`keys for agents.ini, section [${agent.section}], with their defaults`, width, c),
-    ...keyLines(agent.keys, width),
+    ...keyLines(agent.keys.filter(isListed), width),
+    ...(isOnlyCheck
+      ? []
+      : dimly(`for a check by TCP, HTTP or a command, see man agents.ini: ${checkNames.join(', ')}`, width, c)),
   ]
   return `${lines.join('\n')}\n`
 }
