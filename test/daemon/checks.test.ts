@@ -1,0 +1,134 @@
+/** How the daemon counts `rise` and `fall`, and what it tells the core. */
+import { describe, expect, test } from 'vitest'
+import { operationsWith } from '../../src/config/operations.ts'
+import type { Event } from '../../src/core/events.ts'
+import { startChecks } from '../../src/daemon/resources/checks.ts'
+import { fakeClock } from '../agents/fakes.ts'
+import { db, groups, web, wellCore } from './cores.ts'
+
+const healthy = (name: string) => ({ name: `healthy::${name}`, agent: 'healthy', args: [name], address: false })
+const withHealth = [
+  { ...groups[0]!, resources: [healthy('a')] },
+  { ...groups[1]!, resources: [healthy('a'), healthy('b')] },
+]
+
+function lab(own = groups, keys = {}, memory = new Map()) {
+  const core = wellCore()
+  const clock = fakeClock(0)
+  const values = { check: 'tcp://web:1', monitor_interval: 1_000, rise: 2, fall: 3, ...keys }
+  const operations = operationsWith(new Map(Object.entries(values)), [])
+  const failing = new Set<string>()
+  const [asked, posted]: [string[], Event[]] = [[], []]
+  const slow = { ms: 0 }
+  const checks = startChecks({
+    groups: own,
+    operations: new Map(['web', 'db', 'healthy::a', 'healthy::b'].map(name => [name, operations])),
+    clock,
+    memory,
+    state: core.cluster,
+    async run(_, resource) {
+      asked.push(resource)
+      if (slow.ms > 0) await new Promise<void>(resolve => clock.after(slow.ms, resolve))
+      return failing.has(resource) ? 'down' : undefined
+    },
+    post: event => posted.push(event),
+    say: () => {},
+  })
+  /** Lets time pass, and returns what the core was told. */
+  const pass = (ms: number) => clock.advance(ms).then(() => posted.splice(0))
+  return { core, failing, asked, slow, checks, memory, pass }
+}
+
+describe('the check of a resource', () => {
+  test('runs only where the resource does, and reports it after `fall` failures in a row', async () => {
+    const { failing, asked, pass, checks } = lab()
+    failing.add('web')
+    expect(await pass(2_000)).toEqual([])
+    expect(checks.results()).toMatchObject([{ resource: 'web', isHealthCheck: false, why: 'down' }])
+    failing.clear()
+    await pass(1_000)
+    failing.add('web')
+    expect(await pass(2_000)).toEqual([])
+    const why = 'its check failed 3 times in a row: down'
+    expect(await pass(1_000)).toEqual([{ type: 'resource-failed', group: web, at: 1, why }])
+    expect(new Set(asked)).toEqual(new Set(['web']))
+  })
+
+  test('counts anew after a restart, and ignores a result from before it', async () => {
+    const { core, failing, slow, pass } = lab()
+    failing.add('web')
+    await pass(2_000)
+    slow.ms = 500
+    await pass(1_200)
+    core.post({ type: 'resource-failed', group: web, at: 0, why: 'gone' })
+    core.obey()
+    expect(await pass(3_000)).toEqual([])
+    expect(await pass(500)).toHaveLength(1)
+  })
+
+  test('rests during maintenance', async () => {
+    const { core, asked, pass } = lab()
+    core.order({ verb: 'maintenance-on', forMs: 600_000 })
+    await pass(5_000)
+    expect(asked).toEqual([])
+  })
+})
+
+describe('healthy::', () => {
+  const verdicts = (events: Event[]) => Object.fromEntries(events.map(one => [(one as never)['group'], one]))
+  const health = (group: string, why?: string) => ({ type: 'health', group, why })
+
+  test('runs once for all groups, also those of another node, and the first pass is a verdict', async () => {
+    const { asked, pass } = lab(withHealth)
+    expect(verdicts(await pass(0))).toEqual({ web: health(web), db: health(db) })
+    expect(await pass(2_000)).toEqual([])
+    expect(asked.filter(name => name === 'healthy::a')).toHaveLength(3)
+  })
+
+  test('is sick after `fall` failures, and healthy after `rise` passes', async () => {
+    const { failing, pass, checks } = lab(withHealth)
+    await pass(0)
+    failing.add('healthy::b')
+    expect(await pass(2_000)).toEqual([])
+    expect(verdicts(await pass(1_000))).toEqual({ web: health(web), db: health(db, 'healthy::b: down') })
+    failing.clear()
+    expect(await pass(1_000)).toEqual([])
+    expect(checks.results().at(-1)).toMatchObject({ group: db, isHealthCheck: true, passes: false, why: 'down' })
+    expect(verdicts(await pass(1_000)).db).toEqual(health(db))
+  })
+
+  test('gives no verdict before `fall` failures, which come quickly at a long interval', async () => {
+    const { failing, pass } = lab(withHealth, { monitor_interval: 60_000 })
+    failing.add('healthy::b')
+    expect(verdicts(await pass(1_999))).toEqual({ web: health(web) })
+    expect(verdicts(await pass(1)).db).toEqual(health(db, 'healthy::b: down'))
+  })
+
+  test('notices a frozen service within `fall` × (interval + time limit)', async () => {
+    const { failing, slow, pass } = lab(withHealth)
+    await pass(0)
+    failing.add('healthy::a')
+    slow.ms = 2_000
+    expect(verdicts(await pass(3 * (1_000 + 2_000))).web).toEqual(health(web, 'healthy::a: down'))
+  })
+
+  test('keeps its verdict over a reload, unless the check is another one', async () => {
+    const first = lab(withHealth)
+    first.failing.add('healthy::a')
+    await first.pass(5_000)
+    first.checks.end()
+    const second = lab(withHealth, {}, first.memory)
+    expect(verdicts(await second.pass(0)).web).toEqual(health(web, 'healthy::a: down'))
+    second.checks.end()
+    const third = lab(withHealth, { check: 'tcp://web:2' }, first.memory)
+    expect((await third.pass(0)).filter(one => 'why' in one && one.why)).toEqual([])
+  })
+
+  test('says nothing after its end', async () => {
+    const { slow, checks, asked, pass } = lab(withHealth)
+    slow.ms = 500
+    await pass(100)
+    checks.end()
+    expect([await pass(5_000), asked.length]).toEqual([[], 2])
+  })
+})

@@ -1,0 +1,90 @@
+/** Real daemons with the checks of agents.ini, against a web server that can be frozen. */
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { spawnIn } from '../hosts/host.ts'
+import {
+  calls,
+  configure,
+  hasAddress,
+  leased,
+  log,
+  logMark,
+  restartManager,
+  runIn,
+  runs,
+  sleep,
+  startNodes,
+  type TestNode,
+  type,
+  until,
+  untilStatus,
+} from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
+
+useNodes({ eachTest: 'clean hosts' })
+
+const haCf = 'keepalive 500ms\ndeadtime 30\ninitdead 120\nbcast eth0\nauto_failback off\nnode alpha beta\n'
+const file = (node: TestNode, name: string) => join(node.host.dir, 'svc', name)
+
+/** Starts a web server that notes each request. Returns a function that sends it a signal. */
+async function serve(node: TestNode, port: number) {
+  const script = `http.createServer((_, r) => { fs.appendFileSync('${file(node, 'asked')}', '.'); r.end() })
+    .listen(${port}, () => fs.writeFileSync('${file(node, 'pid')}', process.pid + '\\n'))`
+  spawnIn(node.host, [process.execPath, '-e', script], 'server.log')
+  await until('the server', 60_000, () => existsSync(file(node, 'pid')))
+  return (name: string) => runIn(node.host, ['sh', '-c', `kill -${name} $(cat ${file(node, 'pid')})`])
+}
+const asked = (node: TestNode) => (existsSync(file(node, 'asked')) ? readFileSync(file(node, 'asked')).length : 0)
+
+test('a start waits for its check; a restart or a wrong check changes nothing; a frozen service is stopped and moves', async () => {
+  const haresources = 'alpha name=g svc::web svc::extra\n'
+  const agentsIni =
+    '[svc::web]\ncheck = http://127.0.0.1:81/\nmonitor_interval = 200ms\nretries = 0\ncheck_timeout = 2s\n'
+  const other = await serve(beta, 81)
+  await startNodes(lab, [alpha, beta], { haCf, haresources, agentsIni }, () => calls(alpha).length > 0)
+  await sleep(500)
+  expect(calls(alpha)).toEqual(['start web'])
+  const server = await serve(alpha, 81)
+  await untilStatus(alpha, 'the start', runs('g', 'alpha'))
+
+  await restartManager(lab, alpha)
+  await untilStatus(alpha, 'the new manager', runs('g', 'alpha'))
+  configure(alpha, { agentsIni: agentsIni.replace('http://', 'htp://') })
+  expect(await type(alpha, 'reload')).toMatchObject({ code: 1 })
+  expect([calls(alpha), asked(beta)]).toEqual([['start web', 'start extra'], 0])
+
+  await server('STOP')
+  await untilStatus(beta, 'the move', runs('g', 'beta'), 60_000)
+  expect(calls(alpha).slice(2)).toEqual(['stop extra', 'stop web'])
+  expect(log(alpha)).toContain('its check failed 2 times in a row: http://127.0.0.1:81/: no answer within 2 s')
+  await Promise.all([server('KILL'), other('KILL')])
+})
+
+test('an address keeps its lease while its start waits, and a stop does not wait for the check', async () => {
+  const haresources = 'alpha name=g 10.77.0.100/24/eth0\n'
+  const agentsIni = '[10.77.0.100]\ncheck = tcp://10.77.0.100:82\nstart_timeout = 10m\n'
+  const own = `${leased.replace('8s', '60s')}bcast eth0\nauto_failback off\nnode alpha beta\n`
+  await startNodes(lab, [alpha, beta], { haCf: own, haresources, agentsIni }, () => true)
+  await until('the address', 60_000, () => hasAddress(alpha, '10.77.0.100'))
+  await sleep(4_000)
+  expect(await hasAddress(alpha, '10.77.0.100')).toBe(true)
+  expect(await type(alpha, 'stop', 'g')).toMatchObject({ code: 0 })
+  expect(await hasAddress(alpha, '10.77.0.100')).toBe(false)
+})
+
+test('healthy:: keeps a starting group from a sick home, and follows the health', async () => {
+  const files = {
+    haCf,
+    haresources: 'alpha name=g healthy::proxy 10.77.0.100/24/eth0\n',
+    agentsIni: '[healthy::proxy]\ncheck = command test -e /run/well\nmonitor_interval = 1s\n',
+  }
+  const touch = (node: TestNode) => runIn(node.host, ['touch', '/run/well'])
+  await touch(beta)
+  const logged = logMark(alpha)
+  await startNodes(lab, [alpha, beta], files, runs('g', 'beta'))
+  expect(logged()).not.toContain('10.77.0.100/24/eth0 start')
+  await touch(alpha)
+  await runIn(beta.host, ['rm', '/run/well'])
+  await untilStatus(alpha, 'the move', runs('g', 'alpha'), 60_000)
+})
