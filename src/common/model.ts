@@ -2,7 +2,14 @@
  * The model of a cluster: what the simulator must know to forecast its behaviour. It is plain JSON without any secret, because
  * users without privileges and the browser read it. All times are in milliseconds.
  */
-import { type FailureLimits, type Resource, type SplitPolicy, type Timing, typeOf } from './types.ts'
+import {
+  type FailureLimits,
+  type Resource,
+  type ResourceFacts,
+  type SplitPolicy,
+  type Timing,
+  typeOf,
+} from './types.ts'
 
 export interface Model {
   readonly schema: 'tandem/model/v1'
@@ -66,10 +73,12 @@ export interface ModelGroup {
   /** The nodes that may run the group, in the order of preference. */
   readonly homes: readonly string[]
   readonly resources: readonly ModelResource[]
+  /** The line has the word `data=none`. */
+  readonly noData?: true
 }
 
 export interface ModelResource {
-  /** As in haresources, with passwords hidden. Unique in the model. */
+  /** As in haresources, with passwords hidden. Unique in the model, except for `healthy::` checks. */
   readonly name: string
   readonly agent: string
   /** Only for the agent `ocf`: the provider and the type, such as `heartbeat:Filesystem`. */
@@ -83,16 +92,24 @@ export interface ModelResource {
   readonly stop: Duration
   /** The expected time from a failure until Tandem notices it. Missing: the resource is not checked. */
   readonly noticeMs?: number
+  /** Only for a `healthy::` check: the expected time from a repair until it passes. */
+  readonly recoverMs?: number
   readonly failureLimits?: FailureLimits
 }
 
 /** A resource of the model as the core sees it. */
-export function resourceIn({ name, agent, ocfType, network, failureLimits, holdsData }: ModelResource): Resource {
+export function resourceIn(one: ModelResource): Resource {
+  const { name, agent, ocfType, network, failureLimits, holdsData } = one
   const resource = { name, agent, args: ocfType === undefined ? [] : [ocfType], address: network !== undefined }
   // The format tandem/model/v1 has no mark for the data of this agent.
   const isData = holdsData || typeOf(resource) === 'mysqlrole'
-  return { ...resource, ...(failureLimits && { failureLimits }), ...(isData && { facts: { holdsData: true } }) }
+  const isReplaced = agent === 'healthy' && !isCheck(one)
+  const facts: ResourceFacts | false = isData ? { holdsData: true } : isReplaced && { isReplaced }
+  return { ...resource, ...(failureLimits && { failureLimits }), ...(facts && { facts }) }
 }
+
+/** Is it a `healthy::` check? */
+export const isCheck = ({ recoverMs }: ModelResource): boolean => recoverMs !== undefined
 
 /** The state of the running cluster, as one node sees it. Nodes and groups without an entry are well, and on their home. */
 export interface Present {
@@ -134,4 +151,8 @@ export interface PresentGroup {
   readonly unreadyOn: readonly string[]
   readonly outdatedOn: readonly string[]
   readonly noCarrierOn: readonly string[]
+  /** The nodes on which a `healthy::` check of the group fails. Missing: none. */
+  readonly sickOn?: readonly string[]
+  /** The line has `data=none`, but not on all nodes, so the word does not count. */
+  readonly mayHaveData?: true
 }

@@ -7,7 +7,7 @@ import {
   type ModelResource,
   resourceIn,
 } from '../common/model.ts'
-import type { Resource } from '../common/types.ts'
+import { isHealthCheck, type Resource } from '../common/types.ts'
 import { withoutPasswords } from '../common/untrustedText.ts'
 import { isStorage } from '../resources/safetyClass.ts'
 import { isForBoard } from './fencePrograms.ts'
@@ -36,10 +36,13 @@ const duration = (ms: number | undefined, otherwiseMs: number): Duration => ({
 export function toModel(settings: Settings, measured: Measurements = {}): Model {
   const { nodes, witness, timing, deadpingMs, ipfail, autoFailback, splitPolicy } = settings
   const [groupName, resourceName] = [uniqueNames(), uniqueNames()]
-  const groups = settings.groups.map(({ name, homes, resources }) => ({
+  const groups = settings.groups.map(({ name, homes, resources, noData }) => ({
     name: groupName(name),
     homes,
-    resources: resources.map(one => resourceOf(settings, one, resourceName(one.name), measured)),
+    resources: resources.map(one =>
+      resourceOf(settings, one, isHealthCheck(one) ? withoutPasswords(one.name) : resourceName(one.name), measured),
+    ),
+    ...(noData && { noData }),
   }))
   const served = groups.flatMap(({ resources }) => resources.flatMap(({ network }) => network ?? []))
   return {
@@ -84,15 +87,19 @@ function uniqueNames(): (name: string) => string {
 
 function resourceOf(settings: Settings, resource: Resource, shownName: string, measured: Measurements): ModelResource {
   const { name, agent, args, address, failureLimits, facts = {} } = resource
-  const { monitorIntervalMs } = settings.operations.get(name) ?? usualOperations
+  const { monitorIntervalMs, check } = settings.operations.get(name) ?? usualOperations
   const time = (op: 'start' | 'stop'): Duration =>
-    duration(measured.jobMs?.(name, op), address ? assumedMs.address : assumedMs.resource)
-  const noticeMs = monitorIntervalMs === 'off' ? undefined : facts.noticesAtOnce ? 0 : monitorIntervalMs / 2
+    duration(isHealthCheck(resource) ? 0 : measured.jobMs?.(name, op), address ? assumedMs.address : assumedMs.resource)
+  /** The first of several checks in a row comes after half an interval, on average. */
+  const afterMs = (checks = 1): number | undefined =>
+    monitorIntervalMs === 'off' ? undefined : (checks - 0.5) * monitorIntervalMs
+  const noticeMs = isHealthCheck(resource) ? afterMs(check?.fall) : facts.noticesAtOnce && afterMs() ? 0 : afterMs()
   const described: ModelResource = {
     name: shownName,
     agent,
     ...(agent === 'ocf' && { ocfType: args[0] ?? '' }),
     ...(address ? { network: deviceOf(settings, resource, measured) } : noticeMs !== undefined && { noticeMs }),
+    ...(isHealthCheck(resource) && { recoverMs: afterMs(check?.rise) ?? 0 }),
     ...(facts.replicates && { drbd: true }),
     start: time('start'),
     stop: time('stop'),

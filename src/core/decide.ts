@@ -148,7 +148,7 @@ function askedAbout(c: Cluster, node: NodeId): readonly GroupName[] {
 }
 
 /**
- * True if the start of the group waits until a peer acknowledges one of our heartbeats. `decide` must then run at each heartbeat,
+ * True if the start of the group waits until a peer acknowledges one of our heartbeats, or has been up for some time. `decide` must then run at each heartbeat,
  * even if nothing else has changed.
  */
 const awaitsEcho = (c: Cluster, group: Group): boolean => {
@@ -157,7 +157,7 @@ const awaitsEcho = (c: Cluster, group: Group): boolean => {
     assignment.owner === c.config.self &&
     run.job === undefined &&
     run.up < group.resources.length &&
-    obstacles(c, group).some(({ code }) => code === 'deaf' || code === 'promised')
+    obstacles(c, group).some(({ code }) => code === 'deaf' || code === 'promised' || code === 'unchecked')
   )
 }
 

@@ -29,5 +29,8 @@ export const isKnownWell = (c: Cluster, group: Group, node: NodeId): boolean =>
   !hasChecks(group) || isHealthy(c, group, node)
 
 /** Words that follow the name of a sick node. Only that node knows what its check has found. */
-export const sickText = (c: Cluster, { name }: Group, node: NodeId): string =>
-  `is sick: ${(node === c.config.self ? c.verdicts.get(name)?.why : undefined) ?? 'a health check of the group fails there'}`
+export function sickText(c: Cluster, { name, resources }: Group, node: NodeId): string {
+  const found = node === c.config.self ? c.verdicts.get(name)?.why : undefined
+  const checks = resources.filter(isHealthCheck).map(check => check.name)
+  return `is sick: ${found ?? `${checks.join(' or ') || 'a health check'} fails there`}`
+}

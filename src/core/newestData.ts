@@ -30,9 +30,8 @@ const withData = (c: Facts): readonly Group[] =>
 /** At its very first start a node has only its files to go by. A word that is added later waits for the other nodes. */
 export function noDataAtStart({ groups }: ClusterConfig, saved: Saved): Cluster['noData'] {
   const isFirstStart = saved.epochCeiling === 0
-  return new Set(
-    groupNames(groups.filter(({ name, noData }) => noData && (isFirstStart || saved.noData?.includes(name)))),
-  ) // rule: no-data-is-remembered
+  const wasAgreed = ({ name }: Group): boolean => isFirstStart || saved.noData?.includes(name) === true // rule: no-data-is-remembered
+  return new Set(groupNames(groups.filter(group => group.noData && wasAgreed(group))))
 }
 
 /** Compares the word `data=none` with the reports of the other nodes. */

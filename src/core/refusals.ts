@@ -82,7 +82,7 @@ export function unreadyText(c: Cluster, group: Group, to: NodeId, accept: Risk |
 export function whyNotToSick(c: Cluster, group: Group, to: NodeId): string | undefined {
   const hasChoice = group.homes.some(node => isHealthy(c, group, node) && canRun(c, group, node))
   if (!isUnhealthy(c, group, to) || !hasChoice || holders(c, group).length === 0) return undefined // rule: no-order-to-sick-node
-  const told = to === c.config.self ? '' : ` ("tandem status" on ${to} shows what it found)`
+  const told = to === c.config.self ? '' : ` ("tandem status" on ${to} says why)`
   return `${group.name} cannot go to ${to}, which ${sickText(c, group, to)}${told}; repair that first, or stop the group: tandem stop ${shellWord(group.name)}`
 }
 

@@ -12,7 +12,7 @@ import { sameEpoch } from '../resources/epoch.ts'
 import { hasOtherFiles, isOnUnlistedNode, mayUnlistedStop, otherFilesText } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
 import type { Risk } from './events.ts'
-import { isUnchecked } from './health.ts'
+import { hasChecks, isUnchecked, isUnhealthy } from './health.ts'
 import { canRun, whyUnable } from './hosting.ts'
 import { mayHaveData, startsThereFirst } from './newestData.ts'
 import { silenceFor, silences, type Text } from './silence.ts'
@@ -158,7 +158,8 @@ const constraints: readonly Constraint[] = [
     code: 'unchecked',
     of: 'alive',
     when: ({ c, group, peer }) => awaitsVerdict(c, group, peer),
-    says: (_, node) => `waits for the first result of its health checks: if one fails, the group may go to ${node}`,
+    says: (c, node, group) =>
+      `waits for the first result of the health checks ${isUnchecked(c, group, c.config.self) ? 'here' : `on ${node}`}`,
     passes: true,
   },
 ]
@@ -215,10 +216,17 @@ function isAgreed(c: Cluster, { name }: Group, claim: Claim | undefined): boolea
   return sameEpoch(theirs.epoch, ours.epoch) && theirs.owner === ours.owner
 }
 
-/** Without a verdict of its checks, this node begins no start that it might have to undo in favour of that peer. */
-function awaitsVerdict(c: Cluster, group: Group, { node }: Peer): boolean {
-  if (!isUnchecked(c, group, c.config.self) || c.groups.get(group.name)!.run.live > 0) return false // rule: start-waits-for-verdict
-  return group.homes.includes(node) && canRun(c, group, node)
+/**
+ * This node begins no start that a verdict of the checks may undo at once: it waits for its own first verdict, and if it is sick, for
+ * that of a peer that has just come up. The second wait is limited, because a node of an older release reports no verdict.
+ */
+function awaitsVerdict(c: Cluster, group: Group, peer: Peer): boolean {
+  const { self, timing } = c.config
+  if (!hasChecks(group) || c.groups.get(group.name)!.run.live > 0) return false
+  if (!group.homes.includes(peer.node) || !canRun(c, group, peer.node)) return false
+  if (isUnchecked(c, group, self)) return true // rule: start-waits-for-verdict
+  const isNew = c.members.turnAtMs - peer.upSinceMs < timing.deadtimeMs
+  return isNew && isUnhealthy(c, group, self) && isUnchecked(c, group, peer.node) // rule: sick-node-waits-for-peer
 }
 
 /** Might the peer have newer data? After both nodes of a pair were off, the peer may be the one that ran last. */

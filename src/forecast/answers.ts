@@ -1,11 +1,13 @@
 /** Says in one sentence what becomes of each group, and what the operator should then do. */
 import { seconds } from '../common/duration.ts'
-import type { ModelGroup } from '../common/model.ts'
+import { isCheck, type ModelGroup } from '../common/model.ts'
 import { becauseOf } from '../common/reasons.ts'
 import type { GroupName } from '../common/types.ts'
 import { listed } from '../common/words.ts'
+import { whyStaysSick } from '../core/moves.ts'
 import { groupStatus } from '../views/groupStatus.ts'
-import { runsWhole } from './frames.ts'
+import { failingCheck } from './hosts/checks.ts'
+import { isStarted } from './parts.ts'
 import type { Recording } from './recording.ts'
 import { standbyOf } from './standby.ts'
 import type { Answer, Frame } from './types.ts'
@@ -30,7 +32,9 @@ export function answersOf(world: ForecastWorld, { frames, moves }: Recording, si
       )
   return world.model.groups.map((group, at) => {
     const [before, last] = [frames[first]!.groups[at]!, frames.at(-1)!.groups[at]!]
-    const nodes = last.on.filter(one => runsWhole(one) && !world.wiring.isFrozen(one.node)).map(({ node }) => node)
+    const nodes = last.on
+      .filter(one => isStarted(group, one) && !world.wiring.isFrozen(one.node))
+      .map(({ node }) => node)
     const isServed = last.servedBy.length > 0
     const statuses = statusesOf(world, group)
     const outcome = outcomeOf(
@@ -76,7 +80,10 @@ function runsTwice({ nodes, groups }: Frame, { resources }: ModelGroup, at: numb
     nodes.some(({ name, state }) => name === node && state !== 'frozen'),
   )
   return resources.some(
-    ({ network }, nth) => network === undefined && awake.filter(one => one.resources[nth] !== 'stopped').length > 1,
+    (resource, nth) =>
+      resource.network === undefined &&
+      !isCheck(resource) &&
+      awake.filter(one => one.resources[nth] !== 'stopped').length > 1,
   )
 }
 
@@ -120,7 +127,8 @@ function adviceOf(
       world.model.pings.length === 0 ? 'A ping line or fence lines in ha.cf protect' : 'Fence lines in ha.cf protect'
     return `Type on one of the nodes: systemctl stop tandemd; then repair the heartbeat links. ${cure} against this.`
   }
-  if (outcome === 'out' && active !== undefined) return `It runs on ${active}, but clients cannot reach ${active}.`
+  if (outcome === 'out' && active !== undefined)
+    return sickHolderText(world, group, active) ?? `It runs on ${active}, but clients cannot reach ${active}.`
   if (statuses.length === 0) return outcome === 'out' ? 'No node that may run it is up.' : undefined
   const fix = statuses.find(one => one.fix !== undefined)?.fix
   if (active !== undefined && (standby !== undefined || group.homes.length === 1)) return fix && sentence(fix)
@@ -133,6 +141,14 @@ function adviceOf(
   if (teller !== undefined) return `${teller.node} says: ${teller.why}${fix === undefined ? '' : `; ${fix}`}`
   if (outcome !== 'out') return undefined
   return fix ? sentence(fix) : 'Tandem does not notice this, because no check finds the failure.'
+}
+
+/** Says why the group stays on that node although it is sick; undefined: it is not sick. */
+function sickHolderText(world: ForecastWorld, { name }: ModelGroup, node: string): string | undefined {
+  const [group, host] = [world.groupOf(name), world.host(node)]
+  const check = failingCheck(host, group)
+  const why = host.manager && whyStaysSick(host.manager.cluster, group)
+  return check && `It is on ${node}, where ${check.name} fails.${why ? ` It stays there, because ${why}.` : ''}`
 }
 
 /** Begins a piece of advice with a capital letter. It gets no full stop, because it ends with a command. */

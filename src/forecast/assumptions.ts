@@ -2,6 +2,7 @@
 import { seconds } from '../common/duration.ts'
 import type { Model, ModelResource } from '../common/model.ts'
 import { listed } from '../common/words.ts'
+import { isStarted } from './parts.ts'
 import type { Action, Frame } from './types.ts'
 
 /** From the moment at which a host is switched on until Tandem starts there. */
@@ -18,6 +19,8 @@ export function assumptionsOf(model: Model, actions: readonly Action[], first: F
     ...differencesOf(model, first),
     ...timesOf(resources),
     does('fail', 'break', 'hang') && 'A check finds a failed resource after half its monitor_interval, the average.',
+    does('sicken') &&
+      'A health check fails at once, and not at its time limit; the first one comes after half its monitor_interval.',
     does('break', 'hang', 'stop-fails') && 'A start or stop that fails takes as long as one that succeeds.',
     untimed.length > 0 &&
       `No switch-off of ${listed(untimed.map(({ node }) => node))} is on record here, so each counts as ${seconds(untimed[0]!.off.ms)}.`,
@@ -35,10 +38,11 @@ export function assumptionsOf(model: Model, actions: readonly Action[], first: F
 }
 
 /** Says where the first frame differs from the present state. That happens if the cluster is just changing. */
-function differencesOf({ present }: Model, { groups }: Frame): readonly string[] {
+function differencesOf({ present, groups: lines }: Model, { groups }: Frame): readonly string[] {
   return (present?.groups ?? []).flatMap(({ name, owner, runs }) => {
+    const line = lines.find(group => group.name === name)!
     const { on } = groups.find(group => group.name === name)!
-    const nodes = on.filter(({ resources }) => resources.every(state => state === 'running')).map(({ node }) => node)
+    const nodes = on.filter(one => isStarted(line, one)).map(({ node }) => node)
     if (runs ? nodes.includes(owner) : nodes.length === 0) return []
     const [now, here] = [
       runs ? `runs on ${owner}` : 'does not run',

@@ -1,9 +1,9 @@
 /** The actions that are possible in a cluster, and their names. This file does not load the core, so a page can use it. */
-import type { Model } from '../common/model.ts'
+import { isCheck, type Model } from '../common/model.ts'
 import { groupWith, networkLabel, partId, partsOf } from './parts.ts'
 import type { Action, Choice, Frame, Part } from './types.ts'
 
-/** For each verb: its kind, the text of its button, and its title. In the texts, `%` is the part and `@` is the node of a move. */
+/** For each verb: its kind, the text of its button, and its title. In the texts, `%` is the part and `@` is the node of a move or check. */
 const words: Readonly<Record<Action['verb'], readonly [Choice['kind'], label: string, title: string]>> = {
   off: ['failure', 'Cut the power', '% loses power'],
   on: ['repair', 'Switch it on', '% is switched on'],
@@ -29,6 +29,8 @@ const words: Readonly<Record<Action['verb'], readonly [Choice['kind'], label: st
   hang: ['failure', 'Let it hang', '% fails and does not stop'],
   'stop-fails': ['failure', 'Let its next stop fail', '% can no longer be stopped'],
   repair: ['repair', 'Repair it', 'you repair %'],
+  sicken: ['failure', 'Let it fail on @', '% fails on @'],
+  recover: ['repair', 'Let it pass on @', '% passes on @ again'],
   move: ['order', 'Move it to @', 'you move % to @'],
   clear: ['order', 'tandem clear', 'you clear the failures of %'],
   'maintenance-on': ['order', 'tandem maintenance on', 'you begin maintenance of %'],
@@ -147,10 +149,25 @@ function resourceOffers(
 ): readonly Offer[] {
   const { name, resources } = groupWith(model, resource)!
   const at = resources.findIndex(one => one.name === resource)
+  if (isCheck(resources[at]!)) return checkOffers(model, resource, frame)
   const runs = frame?.groups.find(one => one.name === name)?.on.some(one => one.resources[at] === 'running')
   if (resources[at]!.network !== undefined) return [[{ verb: 'fail', resource }, runs]] // an address can only be removed
   return [
     ...(['fail', 'break', 'hang', 'stop-fails'] as const).map((verb): Offer => [{ verb, resource }, runs]),
     [{ verb: 'repair', resource }, isBroken],
   ]
+}
+
+function checkOffers({ groups }: Model, resource: string, frame: Frame | undefined): readonly Offer[] {
+  const places = groups.flatMap(({ homes, resources }, nth) => {
+    const at = resources.findIndex(({ name }) => name === resource)
+    return at < 0 ? [] : homes.map((node, place) => [node, frame?.groups[nth]?.on[place]?.resources[at]] as const)
+  })
+  return [...new Map(places)].flatMap(([node, state]): readonly Offer[] => {
+    const isOn = frame?.nodes.some(one => one.name === node && one.state !== 'off' && one.state !== 'booting')
+    return [
+      [{ verb: 'sicken', resource, node }, isOn && state !== 'failed'],
+      [{ verb: 'recover', resource, node }, state === 'failed'],
+    ]
+  })
 }

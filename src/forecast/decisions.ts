@@ -63,6 +63,10 @@ function wordsOf(node: string, note: Note): Words | undefined {
       return [`${note.group} is stopped on ${node}`, '']
     case 'resource-failed':
       return [`${node} notices that ${note.resource} has failed`]
+    case 'unhealthy':
+      return [`${node} is sick for ${note.group}`, note.why]
+    case 'healthy':
+      return [`${node} is healthy again for ${note.group}`, '']
     case 'job-failed':
       return [`${node} cannot ${note.job.op} ${note.resources.join(', ')}`, note.why]
     case 'group-failed':

@@ -3,6 +3,7 @@ import type { ModelGroup } from '../common/model.ts'
 import type { GroupName } from '../common/types.ts'
 import { claimHere } from '../core/claims.ts'
 import { compareEpochs } from '../resources/epoch.ts'
+import { failingCheck } from './hosts/checks.ts'
 import type { Host } from './hosts/types.ts'
 import { partId } from './parts.ts'
 import { standbyOf } from './standby.ts'
@@ -20,7 +21,7 @@ export function frameOf(world: ForecastWorld, timeOf: (ms: number) => number): O
 }
 
 /** True if every resource of the group works on that node. Clients might still be unable to reach the node. */
-export const runsWhole = ({ resources }: GroupOnNode): boolean => resources.every(state => state === 'running')
+const runsWhole = ({ resources }: GroupOnNode): boolean => resources.every(state => state === 'running')
 
 function nodeFrame({ booting, wiring }: ForecastWorld, host: Host, timeOf: (ms: number) => number): NodeFrame {
   const { node: name, powered, manager, disk } = host
@@ -43,7 +44,14 @@ function groupFrame(world: ForecastWorld, group: ModelGroup): GroupFrame {
     const host = world.host(node)
     const claim = host.manager && claimHere(host.manager.cluster, world.groupOf(name))
     const state = claim?.state ?? (host.powered ? 'unknown' : 'stopped')
-    return { node, state, failed: claim?.failed === true, resources: world.services.statesOn(host, name) }
+    const isSick = host.powered && failingCheck(host, world.groupOf(name)) !== undefined
+    return {
+      node,
+      state,
+      failed: claim?.failed === true,
+      ...(isSick && { sick: true }),
+      resources: world.services.statesOn(host, name),
+    }
   })
   const servedBy = on.filter(one => runsWhole(one) && world.wiring.reachesClients(one.node, group)).map(one => one.node)
   const clusters = world.working.map(({ manager }) => manager!.cluster)

@@ -1,6 +1,6 @@
 /** The parts of a cluster that can fail, with their stable identifiers. This file does not load the core, so a page can use it. */
-import type { Model, ModelGroup, ModelNetwork } from '../common/model.ts'
-import type { Part } from './types.ts'
+import { isCheck, type Model, type ModelGroup, type ModelNetwork } from '../common/model.ts'
+import type { GroupOnNode, Part } from './types.ts'
 
 /** The identifiers of parts, such as `cable:eth0:alpha`. */
 export const partId = {
@@ -19,6 +19,10 @@ export const isDirectCable = ({ nodes, clients }: ModelNetwork): boolean => node
 /** The group that contains this resource. */
 export const groupWith = ({ groups }: Model, resource: string): ModelGroup | undefined =>
   groups.find(({ resources }) => resources.some(({ name }) => name === resource))
+
+/** Does the whole group run on that node, whatever its `healthy::` checks say? */
+export const isStarted = ({ resources }: ModelGroup, on: GroupOnNode): boolean =>
+  on.resources.includes('running') && on.resources.every((state, at) => state === 'running' || isCheck(resources[at]!))
 
 /** Names a network or, with `node`, the cable of that node. */
 export function networkLabel({ networks }: Model, network: string, node?: string): string {
@@ -45,11 +49,12 @@ export function partsOf(model: Model): readonly Part[] {
     })
     return [...cables, { ...whole, kind: 'switch' }]
   }
+  // A check that several groups list is one part.
   const ofGroup = ({ name: group, resources }: ModelGroup): readonly Part[] => [
     { id: partId.group(group), label: group, kind: 'group', group },
-    ...resources.map(
-      ({ name }): Part => ({ id: partId.resource(name), label: name, kind: 'resource', group, resource: name }),
-    ),
+    ...resources
+      .filter(one => !isCheck(one) || groupWith(model, one.name)!.name === group)
+      .map(({ name }): Part => ({ id: partId.resource(name), label: name, kind: 'resource', group, resource: name })),
   ]
   return [
     ...nodes.map((node): Part => ({ id: partId.node(node), label: node, kind: 'node', node })),

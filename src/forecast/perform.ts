@@ -16,7 +16,8 @@ export function order(hosts: readonly Host[], order: Order): void {
 
 export function perform(world: ForecastWorld, action: Action): void {
   const { wiring } = world
-  if ('resource' in action) world.services.perform(action)
+  if ('resource' in action && 'node' in action) world.services.setCheck(action)
+  else if ('resource' in action) world.services.perform(action)
   else if ('group' in action) performOnGroup(world, action)
   else if ('network' in action) wiring.setBroken(partId.network(action.network, action.node), action.verb === 'cut')
   else if ('ping' in action) wiring.setBroken(partId.ping(action.ping), action.verb === 'ping-off')

@@ -1,7 +1,8 @@
 /** The resources of a forecast: how long their starts and stops take, how they fail, and when Tandem notices that. */
 import type { Model } from '../common/model.ts'
-import type { GroupName, Job } from '../common/types.ts'
+import { type GroupName, isHealthCheck, type Job, type NodeId } from '../common/types.ts'
 import { isInMaintenance } from '../core/suspension.ts'
+import { judgeLater } from './hosts/checks.ts'
 import { end, type Instance, instancesOf, isLive } from './hosts/machine.ts'
 import type { Host, World } from './hosts/types.ts'
 import { groupWith } from './parts.ts'
@@ -9,7 +10,8 @@ import type { Action, ResourceState } from './types.ts'
 
 /** dead: the resource has stopped working, and no stop has succeeded since. */
 type Fault = 'dead' | 'start-fails' | 'stop-fails'
-export type ResourceAction = Extract<Action, { resource: string }>
+type CheckAction = Extract<Action, { resource: string; node: string }>
+export type ResourceAction = Exclude<Extract<Action, { resource: string }>, CheckAction>
 
 const faultsOf: Readonly<Record<Exclude<ResourceAction['verb'], 'repair'>, readonly Fault[]>> = {
   fail: ['dead'],
@@ -82,6 +84,20 @@ export class Services {
     this.changed()
   }
 
+  /** Lets a `healthy::` check fail or pass on one node. The manager learns of it after `fall` or `rise` checks. */
+  setCheck({ verb, resource, node }: CheckAction): void {
+    const host = this.world.host(node as NodeId)
+    host.agents.sick[verb === 'sicken' ? 'add' : 'delete'](resource)
+    for (const { name, resources } of this.world.model.groups) {
+      const check = resources.find(one => one.name === resource)
+      const afterMs = verb === 'sicken' ? check?.noticeMs : check?.recoverMs
+      if (afterMs === undefined) continue
+      this.unnoticed++
+      this.world.after(afterMs, () => this.unnoticed--)
+      judgeLater(host, this.world.groupOf(name as GroupName), afterMs)
+    }
+  }
+
   addFaults({ node }: Host, resource: string, faults: readonly Fault[]): void {
     const nodes = this.faults.get(resource) ?? new Map<string, Set<Fault>>()
     this.faults.set(resource, nodes.set(node, new Set([...(nodes.get(node) ?? []), ...faults])))
@@ -93,6 +109,12 @@ export class Services {
     const job = host.agents.jobs.get(name)
     const run = host.manager?.cluster.groups.get(name)?.run
     const stateOf = (instance: Instance, at: number): ResourceState => {
+      if (isHealthCheck(group.resources[at]!)) {
+        if (host.powered && host.agents.sick.has(group.resources[at]!.name)) return 'failed'
+        return (group.resources.every(isHealthCheck) ? (run?.up ?? 0) > at : isLive(instance, this.world.nowMs))
+          ? 'running'
+          : 'stopped'
+      }
       if (job !== undefined && job.op !== 'probe' && at >= job.first && at <= job.last)
         return job.op === 'start' ? 'starting' : 'stopping'
       const isDead = this.faultsOn(host, group.resources[at]!.name)?.has('dead')

@@ -1,5 +1,5 @@
 /** Brings a simulated cluster into the state of the model: all is well, or the present state of the running cluster. */
-import type { Model, Present } from '../common/model.ts'
+import { isCheck, type Model, type Present, type PresentGroup } from '../common/model.ts'
 import type { GroupName, NodeId } from '../common/types.ts'
 import type { GroupFailures } from '../core/events.ts'
 import { nothingSaved } from '../core/state.ts'
@@ -18,6 +18,7 @@ export function setUp(model: Model): ForecastWorld {
   const { present, timing } = model
   world.wiring.connect()
   if (present !== undefined) fillDisks(world, present)
+  for (const group of present?.groups ?? []) sicken(world, group)
   for (const host of world.hosts) host.powerOn()
   if (present !== undefined) {
     world.run(2 * timing.keepaliveMs + 500)
@@ -37,19 +38,32 @@ function fillDisks(world: ForecastWorld, { groups, standby }: Present): void {
   for (const host of world.hosts) {
     const failures = new Map<GroupName, GroupFailures>()
     for (const { name, owner, runs, failedOn, blockedOn, outdatedOn, unreadyOn } of groups) {
+      const { resources } = world.model.groups.find(group => group.name === name)!
+      const last = resources.findLast(one => !isCheck(one)) ?? resources[0]!
       const failed = failedOn.includes(host.node) ? 'it has failed there before' : undefined
       const blocked = blockedOn.includes(host.node) ? 'its stop has failed there' : undefined
       if (failed ?? blocked) failures.set(name as GroupName, { failed, blocked, givenUp: undefined, failures: [] })
       // The model does not say which resource would fail to start. Take DRBD, which refuses outdated data, or else the last one.
       if ((failed && !runs) || [...outdatedOn, ...unreadyOn].includes(host.node)) {
-        const { resources } = world.model.groups.find(group => group.name === name)!
-        world.services.addFaults(host, (resources.find(({ drbd }) => drbd) ?? resources.at(-1)!).name, ['start-fails'])
+        world.services.addFaults(host, (resources.find(({ drbd }) => drbd) ?? last).name, ['start-fails'])
       }
       // Tandem repeats the stop. The forecast must not promise that it succeeds.
-      if (blocked) world.services.addFaults(host, world.groupOf(name).resources.at(-1)!.name, ['stop-fails'])
+      if (blocked) world.services.addFaults(host, last.name, ['stop-fails'])
       if (runs && owner === host.node) for (const one of instancesOf(host.machine, world.groupOf(name))) begin(one, 0)
     }
     host.disk.saved = { ...nothingSaved, standby: standby.includes(host.node), failures }
+  }
+}
+
+/** The model does not say which check fails. Take one that no group lists that is well on that node. */
+function sicken(world: ForecastWorld, { name, sickOn = [] }: PresentGroup): void {
+  const { groups, present } = world.model
+  const checksOf = (group: string): readonly string[] =>
+    groups.flatMap(one => (one.name === group ? one.resources.filter(isCheck).map(check => check.name) : []))
+  for (const node of sickOn) {
+    const passing = present!.groups.flatMap(group => (group.sickOn?.includes(node) ? [] : checksOf(group.name)))
+    const [check] = [...checksOf(name).filter(one => !passing.includes(one)), ...checksOf(name)]
+    if (check !== undefined) world.host(node).agents.sick.add(check)
   }
 }
 

@@ -3,6 +3,7 @@ import type { ModelGroup } from '../common/model.ts'
 import { claimOf } from '../core/claims.ts'
 import { successors, whyUnable } from '../core/hosting.ts'
 import { isPair, majorityOf } from '../core/votes.ts'
+import { failingCheck } from './hosts/checks.ts'
 import type { ForecastWorld } from './world.ts'
 
 /** `why` is missing if tandemd does not run on the active node, or an operator has suspended fail-over. */
@@ -21,6 +22,7 @@ export function standbyOf(world: ForecastWorld, group: ModelGroup, active: strin
     let why: string | undefined
     if (isUnheard) why = `${active} does not hear ${node}`
     else if (!isUp || !able.includes(node)) why = `${node} ${whyUnable(c, line, node, false) ?? 'does not answer'}`
+    else if (failingCheck(world.host(node), line)) why = `${node} is sick`
     else if (claim?.outdated || claim?.unready)
       why = `${node} ${claim.outdated ? 'has outdated data' : 'could not start it'}`
     else why = whyNot(world, group, active, node)

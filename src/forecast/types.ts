@@ -25,6 +25,8 @@ export type Action =
    * hang: it stops working, and its stop fails. stop-fails: it works, but its next stop fails. repair: undoes all that on all nodes.
    */
   | { readonly verb: 'fail' | 'break' | 'hang' | 'stop-fails' | 'repair'; readonly resource: string }
+  /** A `healthy::` check begins to fail on that node, or passes there again. */
+  | { readonly verb: 'sicken' | 'recover'; readonly resource: string; readonly node: string }
   | { readonly verb: 'move'; readonly group: string; readonly node: string }
   /** clear: `tandem clear` on every node that answers. Maintenance lasts an hour. */
   | { readonly verb: 'clear' | 'maintenance-on' | 'maintenance-off'; readonly group: string }
@@ -101,7 +103,9 @@ export interface GroupOnNode {
   readonly state: ClaimState
   /** The group has failed there, and waits for `tandem clear`. */
   readonly failed: boolean
-  /** The true state of each resource. */
+  /** A `healthy::` check of the group fails there. */
+  readonly sick?: true
+  /** The true state of each resource. A `healthy::` check that fails is `failed` also on a node where the group does not run. */
   readonly resources: readonly ResourceState[]
 }
 

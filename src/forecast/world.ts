@@ -126,7 +126,8 @@ export class ForecastWorld extends VirtualTime implements World {
   }
 
   private stepped(host: Host, before: Cluster, after: Cluster): void {
-    const isSame = before.groups === after.groups && before.standing === after.standing
+    const isSame =
+      before.groups === after.groups && before.standing === after.standing && before.verdicts === after.verdicts
     if (!isSame || before.members.peers !== after.members.peers) this.watcher.changed()
     this.tellUnreplicated(host, after)
     // A node that shuts down switches itself off when tandemd has ended.
@@ -161,10 +162,11 @@ const settingOf = (model: Model): Setting => ({
   nodes: model.nodes as readonly NodeId[],
   ...(model.witness !== undefined && { witness: model.witness as NodeId }),
   timing: model.timing,
-  groups: model.groups.map(({ name, homes, resources }) => ({
+  groups: model.groups.map(({ name, homes, resources, noData }) => ({
     name: name as GroupName,
     homes: homes as readonly NodeId[],
     resources: resources.map(resourceIn),
+    ...(noData && !model.present?.groups.find(group => group.name === name)?.mayHaveData && { noData }),
   })),
   links: model.networks.filter(({ heartbeats }) => heartbeats).map(({ name }) => name),
   splitPolicy: model.splitPolicy,

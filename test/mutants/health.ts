@@ -24,7 +24,12 @@ export const healthMutants: readonly Mutant[] = [
   {
     name: 'a group starts before the first verdict',
     rule: 'start-waits-for-verdict',
-    becomes: 'if (true) return false',
+    becomes: '',
+  },
+  {
+    name: 'a sick node starts a group before its peer has a verdict',
+    rule: 'sick-node-waits-for-peer',
+    becomes: 'return false',
   },
   {
     name: 'a check at the beginning of a line counts as a running group',

@@ -5,6 +5,7 @@ import type { Setting } from '../../src/forecast/hosts/setting.ts'
 import type { Fault } from './faults.ts'
 import { withTimeToStop } from './randomSetting.ts'
 import { shuffled } from './shuffled.ts'
+import { withChecks } from './sickness.ts'
 
 /** The first seed of each family. */
 export const families = {
@@ -20,6 +21,8 @@ export const families = {
   mishaps: 4e6,
   /** A second machine has the name and the state folder of a running node. */
   copy: 5e6,
+  /** Any faults, and `healthy::` checks that fail; some groups have `data=none`, and some clusters a witness. */
+  health: 8e6,
   /** Any faults, without fencing and with `unfenced_takeover no`. */
   unfenced: 9e6,
 } as const
@@ -56,6 +59,7 @@ export function adaptedSetting(random: Setting): Setting {
   const family = familyOf(setting.seed)
   if (family === 'any' || family === 'mishaps' || family === 'copy') return setting
   if (family === 'witness') return withWitness(setting)
+  if (family === 'health') return withChecks(setting.seed % 5 === 0 ? withWitness(setting) : setting)
   const plain = { ...setting, fencing: false }
   if (family === 'unfenced') return { ...plain, unfencedTakeover: false, groups: setting.groups.map(withStorage) }
   if (family === 'unheard' || editOf(setting) !== 'add') return plain

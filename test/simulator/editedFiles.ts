@@ -26,12 +26,19 @@ function change(files: Files, what: string, to: string): Files {
       return { ...files, pings: to === 'none' ? [] : to.split(',') }
     case 'fencing':
       return { ...files, fencing: to === 'on' }
+    case 'data':
+      return {
+        ...files,
+        groups: files.groups.map(({ noData: _, ...group }) => (to === 'none' ? { ...group, noData: true } : group)),
+      }
     case 'move': {
       const [name = '', line = ''] = to.split('>')
       return { ...files, groups: moved(files.groups, name, line) }
     }
     default:
-      throw new Error(`"${what}=${to}": write keepalive, warntime, deadtime, nodes, policy, pings, fencing or move`)
+      throw new Error(
+        `"${what}=${to}": write keepalive, warntime, deadtime, nodes, policy, pings, fencing, data or move`,
+      )
   }
 }
 

@@ -1,6 +1,6 @@
 /** The faults and operator commands (orders) that a simulation can perform. Each is a line of text such as `cut alpha beta`. */
 
-import type { GroupName, NodeId } from '../../src/common/types.ts'
+import { type GroupName, isHealthCheck, type NodeId } from '../../src/common/types.ts'
 import { damages, type Order, type Scope, type SuspensionOrder } from '../../src/core/events.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { feed } from '../../src/forecast/hosts/manager.ts'
@@ -18,6 +18,7 @@ import {
   setTools,
   unplug,
 } from './hostFaults.ts'
+import { setChecks } from './sickness.ts'
 import type { SimulatedWorld } from './world.ts'
 
 /** A fault or an operator command. It happens at a fixed time, or `afterMs` after the nth log event with the code `note`. */
@@ -181,12 +182,22 @@ const actions: Readonly<Record<string, Action>> = {
     const host = world.host(name as NodeId)
     const at = Number(nth)
     const resource = host.groupOf(group as GroupName).resources[at]
+    if (resource !== undefined && isHealthCheck(resource)) return false
     if (resource === undefined || resource.address) return false // not a failure: the manager adds a missing address again
     world.resourcesFailed = true
     return failResource(host, group as GroupName, at, how.includes('good'))
   },
   well(world, [name]) {
     for (const { agents } of hostsOf(world, name)) agents.failing.clear()
+    return true
+  },
+  /** `sick NODE [CHECK]`: that `healthy::` check fails on the node, or all do. `healthy NODE [CHECK]`: it passes again. */
+  sick(world, [name, check]) {
+    for (const host of hostsOf(world, name)) setChecks(host, true, check)
+    return true
+  },
+  healthy(world, [name, check]) {
+    for (const host of hostsOf(world, name)) setChecks(host, false, check)
     return true
   },
   order(world, [name, verb, what, ...more]) {

@@ -1,6 +1,6 @@
 /** Faults that a schedule does to the resources, the processes, the disk and the cables of one simulated host. */
 
-import type { Group, GroupName, NodeId } from '../../src/common/types.ts'
+import { type Group, type GroupName, isHealthCheck, type NodeId } from '../../src/common/types.ts'
 import { whyRefused } from '../../src/core/newFiles.ts'
 import { afterBoot } from '../../src/forecast/hosts/disk.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
@@ -12,7 +12,7 @@ import type { Host, World } from '../../src/forecast/hosts/types.ts'
 /** Removes the pid files of the services of that group. Returns false if none of them runs. */
 export function losePidFiles({ machine, world }: Host, group: Group): boolean {
   const running = instancesOf(machine, group).filter(
-    (one, at) => !group.resources[at]!.address && isHeld(one, world.nowMs),
+    (one, at) => !group.resources[at]!.address && !isHealthCheck(group.resources[at]!) && isHeld(one, world.nowMs),
   )
   for (const instance of running) instance.lostPid = true
   return running.length > 0

@@ -1,6 +1,6 @@
 /** Checks the safety rules after every event, based on the actual state of the hosts and not on what the nodes report. */
 
-import { type GroupName, type Job, type NodeId, wasKilled } from '../../src/common/types.ts'
+import { type GroupName, isHealthCheck, type Job, type NodeId, wasKilled } from '../../src/common/types.ts'
 import type { Answer, Event } from '../../src/core/events.ts'
 import type { Note } from '../../src/core/note.ts'
 import { isStoppedByOperator } from '../../src/core/operatorStops.ts'
@@ -30,13 +30,14 @@ export class Law extends OneHolderRule {
       'S3',
       () => `${host.node} begins to ${job.op} ${job.group} while another job of this group runs`,
     )
-    if (job.op === 'probe') return
+    const isCheck = (at: number): boolean => isHealthCheck(host.groupOf(job.group).resources[at]!)
+    if (job.op === 'probe' || (job.op === 'stop' && isCheck(job.first))) return
     const instances = instancesOf(host.machine, host.groupOf(job.group))
     const liveAt = (at: number): boolean => isLive(instances[at]!, nowMs) && !instances[at]!.misreported
     if (job.op === 'stop') {
       for (let at = job.last + 1; at < instances.length; at++) {
         this.check(
-          !liveAt(at),
+          !liveAt(at) || isCheck(at),
           'S3',
           () => `${host.node} stops resource ${job.last} of ${job.group} before resource ${at}, which still runs`,
         )
@@ -284,6 +285,7 @@ export class Law extends OneHolderRule {
   private assigned(host: Host, note: Extract<Note, { code: 'assigned' }>): void {
     if (!note.mintedHere) return
     this.checkHandOver(host, note)
+    if (note.now.because === 'unhealthy') this.count('moved unhealthy')
     const { autoFailback, fencing } = this.world.setting
     const { now, was, group } = note
     if (now.because === 'failback') {

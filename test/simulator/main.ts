@@ -79,11 +79,17 @@ export function storyOfFailure(seed: number): string {
 
 export { retell, scheduleOf }
 
-/** The families (kinds of fault schedules) from which a mixed run picks. Repeated entries are picked more often. */
-const mixture = [...Object.values(families), families.mishaps, families.mishaps, families.files]
+/** The families (kinds of fault schedules) from which a mixed run picks. Repeated entries are picked more often. Every eighth seed has health checks instead. */
+const mixture = [
+  ...Object.values(families).filter(first => first !== families.health),
+  families.mishaps,
+  families.mishaps,
+  families.files,
+]
 
 /** The nth seed of a run that mixes all families of schedules. `nth` must be below a million, the size of a family's seed range. */
-export const mixedSeed = (nth: number): number => pick(randomFor(nth, 'family'), mixture) + nth
+export const mixedSeed = (nth: number): number =>
+  (nth % 8 === 3 ? families.health : pick(randomFor(nth, 'family'), mixture)) + nth
 
 /** Returns the code of the violated rule: `S1 lease` for `63.782 S1 lease: ...`. */
 export const ruleOf = (violation: string | undefined): string | undefined =>
@@ -120,6 +126,7 @@ const repairs: ReadonlySet<string> = new Set([
   'tools there',
   'fence back',
   'well',
+  'healthy',
 ])
 
 interface Played {
@@ -255,6 +262,8 @@ export const mixedKinds = [
   'clone',
   'reload',
   'deaf',
+  'sick',
+  'moved unhealthy',
 ]
 
 /** Returns the kind of an action, which is its text without names and numbers. */

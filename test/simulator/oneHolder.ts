@@ -122,6 +122,7 @@ class ColdStartRules extends StopOrderRules {
     const hosts = this.world.hosts.filter(({ node }) => node !== host.files.witness)
     const group = host.groupOf(name)
     if (hosts.length !== 2 || safetyClass(group) !== 'at-most-one') return
+    if (hosts.every(one => one.groupOf(name).noData)) return
     const other = hosts.find(one => one !== host)!
     const [mine, theirs] = [this.recordOf(host), this.recordOf(other)]
     const { members, groups } = host.manager!.cluster

@@ -54,7 +54,7 @@ const allowed: readonly Outage[] = [
   {
     endedBy: 'person',
     reason: 'The other node has newer data. A start here would lose them.',
-    when: x => hasObstacle(x, 'newest-data'),
+    when: x => hasObstacle(x, 'newest-data') && !isFreeOfData(x),
   },
   {
     endedBy: 'person',
@@ -154,7 +154,7 @@ const allowed: readonly Outage[] = [
   {
     endedBy: 'fault',
     reason: 'The other node has not been heard since the start, and may have newer data.',
-    when: x => hasObstacle(x, 'stale'),
+    when: x => hasObstacle(x, 'stale') && !isFreeOfData(x),
   },
   {
     endedBy: 'fault',
@@ -240,6 +240,10 @@ const canStop = (host: SimulatedHost): boolean =>
   works(host) && host.agents.behaviour === 'well' && ![...host.machine.instances.values()].some(one => one.lostPid)
 
 const hasObstacle = ({ c, group }: Case, code: string): boolean => obstacles(c, group).some(one => one.code === code)
+
+/** Have all nodes that may run the group the word `data=none`? */
+const isFreeOfData = ({ world, group }: Case): boolean =>
+  group.homes.every(node => world.host(node).groupOf(group.name).noData)
 
 /** A pause excuses an outage only until it ends, and only if it is not longer than the manual says. */
 function pauses(host: SimulatedHost, name: GroupName): boolean {

@@ -5,6 +5,7 @@
  */
 
 import type { Group, NodeId } from '../../src/common/types.ts'
+import { hasChecks } from '../../src/core/health.ts'
 import { longestPauseMs } from '../../src/core/retries.ts'
 import { obstacles } from '../../src/core/starting.ts'
 import type { Cluster } from '../../src/core/state.ts'
@@ -16,6 +17,7 @@ import type { Run } from '../../src/resources/run.ts'
 import { act } from './faults.ts'
 import { heal, repairPidFiles, setCondition } from './hostFaults.ts'
 import { isUnderWay, obliged, suspendedUntilMs } from './outages.ts'
+import { checkFollowsHealth } from './sickness.ts'
 import type { SimulatedWorld } from './world.ts'
 
 /** Ends all faults and starts all nodes. */
@@ -29,6 +31,9 @@ function endAllFaults(world: SimulatedWorld): void {
     repairPidFiles(host)
     host.agents.behaviour = 'well'
     host.agents.failing.clear()
+    for (const name of clusterOf(host)?.outdated ?? [])
+      if (hasChecks(world.groupOf(name))) act(world, `outdated ${host.node} ${name} no`)
+    if (host.agents.sick.size > 0) act(world, `healthy ${host.node}`)
     setCondition(host, 'ok')
     host.configDiffers = false
     for (const name of clusterOf(host)?.unready ?? []) act(world, `unready ${host.node} ${name} no`)
@@ -122,6 +127,7 @@ export function checkRecovery(world: SimulatedWorld): void {
   }
   checkAgreement(world)
   if (world.setting.seed % 4 === 0) checkHandOver(world) // this check is slow: it takes a quarter of the time of a schedule
+  checkFollowsHealth(world)
 }
 
 /**

@@ -9,6 +9,7 @@ import { absencesOf, adaptedSetting, changesOf, familyOf, hasOutage } from './ch
 import type { Fault } from './faults.ts'
 import { anyNode, copyOfNode, type IncidentKind, kinds, mishaps, round, span, suspensions } from './incidents.ts'
 import { randomSetting } from './randomSetting.ts'
+import { sicknessesOf } from './sickness.ts'
 
 export interface Schedule {
   readonly setting: Setting
@@ -32,6 +33,7 @@ export function scheduleOf(seed: number): Schedule {
       ...haltsOf(setting),
       ...longCutsOf(setting),
       ...absencesOf(setting),
+      ...(familyOf(seed) === 'health' ? sicknessesOf(setting) : []),
       ...(familyOf(seed) === 'mishaps' ? someOf(mishaps, randomFor(seed, 'mishaps'), setting) : []),
     ],
   }
@@ -103,7 +105,9 @@ function faultsOf(setting: Setting): readonly Fault[] {
     words: `start ${node}`,
   }))
   // Among many other faults, a group seldom gets as far as its second attempt.
-  const count = hasOutage(setting.seed) && setting.seed % 3 > 0 ? 1 : whole(random, 4, 14)
+  // And a sick node is seldom left alone for long enough to see whether its groups leave.
+  const count =
+    (hasOutage(setting.seed) || familyOf(setting.seed) === 'health') && setting.seed % 3 > 0 ? 1 : whole(random, 4, 14)
   let atMs = between(random, 3_000, 15_000)
   for (let n = 0; n < count; n++) {
     const actions = kinds[pick(random, usedKinds)]!(random, setting)

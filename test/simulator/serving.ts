@@ -11,18 +11,21 @@ import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import { isUnderWay, obliged } from './outages.ts'
 import { faultsEndMs } from './schedule.ts'
+import { watchSickHolders } from './sickness.ts'
 import type { SimulatedWorld } from './world.ts'
 
 const checkEveryMs = 500
 
 export function watchServing(world: SimulatedWorld): void {
   const ranAtMs = new Map<GroupName, number>()
+  const checkSickHolders = watchSickHolders(world)
   const checkAll = (): void => {
     if (world.nowMs >= faultsEndMs) return
     for (const { name } of world.files.groups)
       if (world.hosts.some(host => runs(host, name, world.nowMs)) || isUnderWay(world, name))
         ranAtMs.set(name, world.nowMs)
     if (world.nowMs - world.lastActionMs >= limitMs(world)) checkServing(world, ranAtMs)
+    checkSickHolders()
     world.after(checkEveryMs, checkAll)
   }
   world.after(checkEveryMs, checkAll)

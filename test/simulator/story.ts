@@ -136,7 +136,7 @@ function arbitrationOf(words: ReadonlyMap<string, string>): Partial<Pick<Setting
   }
 }
 
-/** Reads a group: `web:10.0.0.9,disk::r0` prefers the first node, and `db@beta:disk::r1` prefers beta. */
+/** Reads a group: `web:10.0.0.9,disk::r0` prefers the first node, and `db@beta:disk::r1` prefers beta. `no-data` stands for `data=none`. */
 function readGroup(text: string, nodes: readonly NodeId[], _index: number): Group {
   const [title = '', ...list] = text.split(':')
   const [name, home] = title.split('@')
@@ -144,11 +144,17 @@ function readGroup(text: string, nodes: readonly NodeId[], _index: number): Grou
   const resources = list
     .join(':')
     .split(',')
+    .filter(word => word !== 'no-data')
     .map(resource => {
       const address = /^[\d.]+$/.test(resource)
       return { name: resource, agent: address ? 'IPaddr2' : resource.split(':')[0]!, args: [], address }
     })
-  return { name: name as GroupName, homes: [first, ...nodes.filter(node => node !== first)], resources }
+  return {
+    name: name as GroupName,
+    homes: [first, ...nodes.filter(node => node !== first)],
+    resources,
+    ...(text.includes(',no-data') && { noData: true }),
+  }
 }
 
 /** Reads `retries=1 limit=3 forget=3600` and applies it to all resources. */

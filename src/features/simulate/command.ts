@@ -16,6 +16,7 @@ measured. The output says which times are only assumed.
   tandem simulate --cut alpha:eth0          alpha loses one cable
   tandem simulate --cut eth1 --kill alpha   both happen at the same time
   tandem simulate --fail nginx              nginx fails once, for good, or also fails to stop
+  tandem simulate --sick alpha              the healthy:: checks fail on alpha
   tandem simulate --matrix --degraded       every failure, and every second failure after it
 
 Exit codes: 0 the answer was printed, whatever it says; 1 the files have errors; 2 wrong usage.`
@@ -41,6 +42,7 @@ export function addSimulate(program: Command, terminal: Terminal, finish: (code:
     .addOption(
       new Option('--how <how>', 'with --fail: show only this way to fail').choices(['once', 'for-good', 'hangs']),
     )
+    .option('--sick <node>', 'the healthy:: checks fail on the node', each)
     .option('--break-fence <node>', 'the power switch of the node does not answer', each)
     .addOption(
       new Option('--matrix', 'list every single failure with its result').conflicts([
@@ -48,6 +50,7 @@ export function addSimulate(program: Command, terminal: Terminal, finish: (code:
         'freeze',
         'cut',
         'fail',
+        'sick',
         'breakFence',
       ]),
     )
@@ -58,11 +61,11 @@ export function addSimulate(program: Command, terminal: Terminal, finish: (code:
     .option('--no-state', 'begin with a cluster in which all is well, and not in the present state')
     .addHelpText('after', about)
     .action(async (flags: SimulateFlags, command: Command) => {
-      const { kill, freeze, cut, fail, breakFence, matrix, degraded, how } = flags
+      const { kill, freeze, cut, fail, sick, breakFence, matrix, degraded, how } = flags
       if (degraded && !matrix)
         command.error('error: --degraded requires --matrix; type: tandem simulate --matrix --degraded')
       if (how && !fail) command.error('error: --how requires --fail, as in: --fail nginx --how for-good')
-      if (!(kill ?? freeze ?? cut ?? fail ?? breakFence ?? matrix))
+      if (!(kill ?? freeze ?? cut ?? fail ?? sick ?? breakFence ?? matrix))
         command.error(
           'error: name a failure, such as --kill NODE, --cut or --fail RESOURCE; to list all, type: tandem simulate --matrix',
         )

@@ -1,10 +1,10 @@
 /** Turns the options of `tandem simulate` into actions, and says what is wrong with a name that the cluster does not have. */
-import type { Model } from '../../common/model.ts'
+import { isCheck, type Model } from '../../common/model.ts'
 import { withoutPasswords } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { groupsMeant, wordsOf } from '../../config/groupNames.ts'
 import { closestWord } from '../../config/problem.ts'
-import { isDirectCable } from '../../forecast/parts.ts'
+import { groupWith, isDirectCable } from '../../forecast/parts.ts'
 import type { Action } from '../../forecast/types.ts'
 
 /** The values of `--how`, with their actions. */
@@ -16,6 +16,7 @@ export interface FailureFlags {
   /** An empty word stands for `--cut` without a value. */
   readonly cut?: readonly string[]
   readonly fail?: readonly string[]
+  readonly sick?: readonly string[]
   readonly how?: keyof typeof ways
   readonly breakFence?: readonly string[]
 }
@@ -25,11 +26,12 @@ type Read = Action | string
 
 /** Returns the actions, or the message about the first mistake. */
 export function failuresOf(model: Model, flags: FailureFlags): readonly Action[] | string {
-  const { kill = [], freeze = [], cut = [], fail = [], breakFence = [], how = 'once' } = flags
+  const { kill = [], freeze = [], cut = [], fail = [], sick = [], breakFence = [], how = 'once' } = flags
   const all = [
     ...breakFence.map(word => fenceOf(model, word)),
     ...cut.map(word => cutOf(model, word)),
     ...fail.map(word => resourceOf(model, word, ways[how])),
+    ...sick.flatMap(word => sicknessOf(model, word)),
     ...freeze.map(word => onNode(model, word, node => ({ verb: 'freeze', node }))),
     ...kill.map(word => onNode(model, word, node => ({ verb: 'off', node }))),
   ]
@@ -47,8 +49,11 @@ const nodeCalled = ({ nodes }: Model, word: string): string | undefined =>
 
 function onNode(model: Model, word: string, read: (node: string) => Read): Read {
   const node = nodeCalled(model, word)
-  return node === undefined ? unknown('node', word, model.nodes, `the nodes are ${listed(model.nodes)}`) : read(node)
+  return node === undefined ? noNode(model, word) : read(node)
 }
+
+const noNode = ({ nodes }: Model, word: string): string =>
+  unknown('node', word, nodes, `the nodes are ${listed(nodes)}`)
 
 const fenceOf = (model: Model, word: string): Read =>
   onNode(model, word, node =>
@@ -56,6 +61,15 @@ const fenceOf = (model: Model, word: string): Read =>
       ? { verb: 'break-fence', node }
       : `ha.cf has no fence line for ${node}`,
   )
+
+/** All `healthy::` checks of that node fail. */
+function sicknessOf(model: Model, word: string): readonly Read[] {
+  const node = nodeCalled(model, word)
+  if (node === undefined) return [noNode(model, word)]
+  const checks = model.groups.flatMap(({ homes, resources }) => (homes.includes(node) ? resources.filter(isCheck) : []))
+  if (checks.length === 0) return [`no group that ${node} may run has a healthy:: check in haresources`]
+  return [...new Set(checks.map(({ name }) => name))].map(resource => ({ verb: 'sicken', resource, node }))
+}
 
 function cutOf(model: Model, word: string): Read {
   const { nodes, networks, pings } = model
@@ -85,14 +99,16 @@ function cutOf(model: Model, word: string): Read {
 }
 
 /** Accepts the name of a resource, a word of it that no other resource has, or a group with only one resource besides addresses. */
-function resourceOf({ groups }: Model, typed: string, verb: (typeof ways)[keyof typeof ways]): Read {
+function resourceOf(model: Model, typed: string, verb: (typeof ways)[keyof typeof ways]): Read {
+  const { groups, present } = model
   const word = withoutPasswords(typed)
-  const all = groups.flatMap(({ resources }) => resources)
+  const all = [...new Map(groups.flatMap(({ resources }) => resources.map(one => [one.name, one]))).values()]
   const ofGroup = groupsMeant(word, groups).flatMap(({ resources }) => resources)
   const meant = [
     all.filter(({ name }) => name === word),
     all.filter(({ name }) => wordsOf(name).includes(word)),
-    ofGroup.filter(({ network }) => network === undefined),
+    ofGroup.filter(one => one.network === undefined && !isCheck(one)),
+    ofGroup.filter(isCheck),
     ofGroup,
   ].find(found => found.length > 0)
   const names = (meant ?? all).map(({ name }) => name)
@@ -101,5 +117,12 @@ function resourceOf({ groups }: Model, typed: string, verb: (typeof ways)[keyof 
   if (meant.length > 1) return `"${word}" can mean several resources; write one of ${names.join(', ')}`
   if (meant[0]!.network !== undefined && verb !== 'fail')
     return `${names[0]} is an address, which can only be removed once; leave out --how`
-  return { verb, resource: names[0]! }
+  if (!isCheck(meant[0]!)) return { verb, resource: names[0]! }
+  if (verb !== 'fail') return `${names[0]} is a check, which only passes or fails; leave out --how`
+  const { name, homes } = groupWith(model, names[0]!)!
+  return {
+    verb: 'sicken',
+    resource: names[0]!,
+    node: present?.groups.find(one => one.name === name)?.owner ?? homes[0]!,
+  }
 }

@@ -5,6 +5,7 @@ import type { Settings } from '../../config/settings.ts'
 import { type Measurements, toModel } from '../../config/toModel.ts'
 import { claimOf } from '../../core/claims.ts'
 import { turnInForce } from '../../core/fenceTurn.ts'
+import { countsAsNoData } from '../../core/newestData.ts'
 import type { Cluster } from '../../core/state.ts'
 import { flagsOf } from '../../daemon/status/outlook.ts'
 import type { NodeStatus, Status } from '../../protocol/status.ts'
@@ -74,6 +75,7 @@ function stateOf(c: Cluster, { groups, suspended }: Status, group: Group): Omit<
       const claim = claimOf(c, group, node)
       return claim !== undefined && holds(claim)
     })
+  const sickOn = where(({ unhealthy }) => unhealthy)
   const isOnSilentNode = signsOfLife.includes(c.standing.silences.get(status.owner as NodeId))
   return {
     owner: status.owner,
@@ -86,5 +88,7 @@ function stateOf(c: Cluster, { groups, suspended }: Status, group: Group): Omit<
     unreadyOn: where(({ unready }) => unready),
     outdatedOn: status.outdatedOn,
     noCarrierOn: where(({ noCarrier }) => noCarrier),
+    ...(sickOn.length > 0 && { sickOn }),
+    ...(group.noData && !countsAsNoData(c, group) && { mayHaveData: true }),
   }
 }

@@ -65,9 +65,9 @@ function caseOf(model: Model, failures: readonly Action[]) {
 function variantsOf(model: Model, failures: readonly Action[]): readonly MatrixRow[] {
   const possible = new Set(choicesOf(model).map(({ id }) => id))
   return [ways['for-good'], ways.hangs].flatMap(verb => {
-    const changed = failures.map(action => ('resource' in action ? { ...action, verb } : action))
+    const changed = failures.map(action => (action.verb === 'fail' ? { ...action, verb } : action))
     const isPossible = changed.every(action => possible.has(choiceOf(model, action).id))
-    if (!isPossible || !failures.some(action => 'resource' in action)) return []
+    if (!isPossible || !failures.some(action => action.verb === 'fail')) return []
     const { id, title, actions, answers } = caseOf(model, changed)
     return { id, title, actions, answers }
   })

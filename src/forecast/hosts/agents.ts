@@ -3,7 +3,7 @@
  * they are killed, or report a wrong result.
  */
 import { leaseSeconds } from '../../common/lease.ts'
-import { type Group, type Job, killedText, type Outcome, type Status } from '../../common/types.ts'
+import { type Group, isHealthCheck, type Job, killedText, type Outcome, type Status } from '../../common/types.ts'
 import { begin, end, type Instance, instancesOf, isHeld, isLive, lease } from './machine.ts'
 import { chance } from './random.ts'
 import type { AgentBehaviour, Host, Manager } from './types.ts'
@@ -29,6 +29,7 @@ export function runJob(host: Host, manager: Manager, job: Job): void {
       agents.jobs.delete(job.group)
       host.feed({ type: 'done', job: job.id, outcome })
     })
+  if (job.op !== 'probe' && resources.every(isHealthCheck)) return finish(1, () => ({ ok: true }))
   switch (job.op) {
     case 'probe':
       return finish(tookMs, () => probe(host, group, instances, behaviour))
@@ -84,6 +85,7 @@ function stop({ world }: Host, instances: readonly Instance[], behaviour: AgentB
 function probe(host: Host, group: Group, instances: readonly Instance[], behaviour: AgentBehaviour): Outcome {
   if (behaviour === 'probe-fails') return failed('the monitor cannot be run')
   const statuses = instances.map((instance, at): Status => {
+    if (isHealthCheck(group.resources[at]!)) return 'stopped'
     if (behaviour === 'probe-unknown' && chance(host.random, 0.7)) return 'unknown'
     if (instance.lostPid) {
       // Without its pid file, the running service is reported as stopped. The manager can know that this is wrong only if it has
@@ -107,6 +109,7 @@ export function killAgents(host: Host): void {
   const { agents, machine, random } = host
   for (const job of agents.jobs.values()) {
     const group = host.groupOf(job.group)
+    if (isHealthCheck(group.resources[job.first]!)) continue
     for (const instance of instancesOf(machine, group).slice(job.first, job.last + 1)) {
       if (job.op === 'probe' || !chance(random, 0.5)) continue
       if (job.op === 'stop' || !group.resources[job.first]!.address) end(instance)

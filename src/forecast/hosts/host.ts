@@ -5,6 +5,7 @@ import { boot } from '../../core/step.ts'
 import { type BeatConfig, newBeat } from '../../membership/beatState.ts'
 import { killAgents } from './agents.ts'
 import { codebookOf, resumeBeat, sendToBeat } from './beat.ts'
+import { beginChecks } from './checks.ts'
 import { afterBoot, savedState } from './disk.ts'
 import { endAll, newMachine, shortenLeases } from './machine.ts'
 import { feed } from './manager.ts'
@@ -19,7 +20,13 @@ export class SimulatedHost implements Host {
   readonly label: NodeId
   readonly random: Random
   readonly machine = newMachine()
-  readonly agents: AgentState = { behaviour: 'well', only: undefined, failing: new Set(), jobs: new Map() }
+  readonly agents: AgentState = {
+    behaviour: 'well',
+    only: undefined,
+    failing: new Set(),
+    sick: new Set(),
+    jobs: new Map(),
+  }
   readonly disk: Disk = { saved: undefined, gen: 0, writable: true, unwritableSinceMs: 0 }
   powered = false
   restarts = true
@@ -149,6 +156,7 @@ export class SimulatedHost implements Host {
     }
     world.rules.managerStarted(this)
     serviceNetwork.managerStarted(this)
+    beginChecks(this)
     this.connect()
     this.feed({ type: 'tick' })
   }

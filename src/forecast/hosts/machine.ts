@@ -1,6 +1,6 @@
 /** Models which resources actually run on a host, and when its addresses expire. The manager's view may differ from this. */
 import { leaseLeftAtMost, leaseSeconds } from '../../common/lease.ts'
-import type { Group, NodeId, Timing } from '../../common/types.ts'
+import { type Group, isHealthCheck, type NodeId, type Timing } from '../../common/types.ts'
 import { chance, type Random } from './random.ts'
 
 /** The actual state of one resource on one host. */
@@ -43,9 +43,13 @@ const notLive = (): Instance => ({
   unheardPeers: new Set(),
 })
 
-/** Returns one instance for each resource of a group, in the same order. */
+/**
+ * Returns one instance for each resource of a group, in the same order. A `healthy::` check is nothing that could run, so it gets the
+ * instance of the first real resource.
+ */
 export function instancesOf({ instances }: Machine, { resources }: Group): readonly Instance[] {
-  return resources.map(({ name }) => {
+  return resources.map(resource => {
+    const { name } = isHealthCheck(resource) ? (resources.find(one => !isHealthCheck(one)) ?? resource) : resource
     const instance = instances.get(name) ?? notLive()
     instances.set(name, instance)
     return instance

@@ -12,8 +12,8 @@ export function feed(host: Host, event: Event): void {
   const { manager } = host
   if (manager === undefined) return
   if (manager.paused) {
-    // Results of the manager's own jobs and disk writes are never lost. Other events are dropped if the pipe to it is full.
-    const isOwn = event.type === 'done' || event.type === 'saved' || event.type === 'not-saved'
+    // Results of the manager's own jobs, checks and disk writes are never lost. Other events are dropped if the pipe to it is full.
+    const isOwn = ['done', 'health', 'saved', 'not-saved'].includes(event.type)
     if (isOwn || manager.unread.length < pipeLimit) manager.unread.push(event)
     else manager.disconnected = true
     return

@@ -148,6 +148,8 @@ export interface AgentState {
   only: string | undefined
   /** Resources that fail repeatedly while they run, as `group/index`. */
   readonly failing: Set<string>
+  /** The `healthy::` checks that fail on this host, by name. */
+  readonly sick: Set<string>
   /** The running jobs: starts, stops and status checks of resources. */
   readonly jobs: Map<GroupName, Job>
 }
