@@ -12,13 +12,14 @@ const leastAdvisedMs = 5_000
 export const ordersWithinMs = (turnMs: number, keepaliveMs: number): number => turnMs - keepaliveMs - switchMs
 
 /**
- * The shortest turn, in whole seconds, for a power switch that needs `offMs` to switch off. A node may notice the death a keepalive
- * after its turn has begun. Then it asks for the state, which is no slower than an "off", and tries each of `lines` fence lines.
+ * The shortest turn for a power switch that needs `offMs` to switch off and to confirm that. A node may notice the death a keepalive
+ * after its turn has begun, and tries each of `lines` fence lines.
  */
-export function neededTurnMs(offMs: number, lines: number, keepaliveMs: number): number {
-  const ms = keepaliveMs + offMs + lines * (offMs + roundingMs) + keepaliveMs + switchMs
-  return Math.min(usualTurnMs, Math.ceil(ms / 1_000) * 1_000)
-}
+export const neededTurnMs = (offMs: number, lines: number, keepaliveMs: number): number =>
+  keepaliveMs + lines * (offMs + roundingMs) + keepaliveMs + switchMs
 
-export const advisedTurnMs = (offMs: number, lines: number, keepaliveMs: number): number =>
-  Math.max(leastAdvisedMs, neededTurnMs(offMs, lines, keepaliveMs))
+/** In whole seconds, and with room for an "off" that takes twice as long. */
+export function advisedTurnMs(offMs: number, lines: number, keepaliveMs: number): number {
+  const ms = Math.ceil((neededTurnMs(offMs, lines, keepaliveMs) + offMs) / 1_000) * 1_000
+  return Math.min(usualTurnMs, Math.max(leastAdvisedMs, ms))
+}

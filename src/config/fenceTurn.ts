@@ -33,11 +33,12 @@ export function readFenceTurn(
     return undefined
   }
   const lines = Math.max(1, ...[...fences.values()].map(ways => ways.length))
-  if (turnMs < neededTurnMs(1, lines, timing.keepaliveMs))
+  if (turnMs === usualTurnMs) return undefined
+  if (turnMs < neededTurnMs(0, lines, timing.keepaliveMs))
     diagnostics.warning('HA186', at, {
       text: `fence_turn ${at.text} leaves too little time to switch a node off, with a keepalive of ${sayDuration(timing.keepaliveMs)}`,
       why: `a take-over may still wait ${sayDuration(usualTurnMs)}, and after a failure of the links the node with the groups may be switched off`,
       fix: advice,
     })
-  return turnMs < usualTurnMs ? turnMs : undefined
+  return turnMs
 }

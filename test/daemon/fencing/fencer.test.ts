@@ -54,10 +54,19 @@ interface World {
 /**
  * @param ways the fence lines of beta: the names of their plugs.
  * @param isFirst false: only beta holds a group, so it may give orders for the first 30 s, then alpha, and so on.
+ * @param fenceTurnMs the short turn of both nodes.
  */
-async function newWorld(ways: readonly (readonly string[])[] = [['b']], isFirst = true): Promise<World> {
+async function newWorld(
+  ways: readonly (readonly string[])[] = [['b']],
+  isFirst = true,
+  fenceTurnMs?: number,
+): Promise<World> {
   const clock = fakeClock(100_000)
-  const core = newCore([], { fencing: true, ...(!isFirst && { groups: groups.filter(({ name }) => name === db) }) })
+  const core = newCore([], {
+    fencing: true,
+    fenceTurnMs,
+    ...(!isFirst && { groups: groups.filter(({ name }) => name === db) }),
+  })
   const plugs: Record<string, Plug> = Object.fromEntries(ways.flat().map(name => [name, { is: 'on' }]))
   const startMs = clock.nowMs()
   const events: string[] = []
@@ -128,7 +137,7 @@ async function newWorld(ways: readonly (readonly string[])[] = [['b']], isFirst 
     events,
     log,
     view: c => c,
-    hear: seconds => pass(seconds * 1000, () => core.hear()),
+    hear: seconds => pass(seconds * 1000, () => core.hear({}, { fenceTurnMs, sharesTurn: fenceTurnMs !== undefined })),
     silence: seconds =>
       pass(seconds * 1000, () => {
         core.silence(1000)
@@ -139,7 +148,7 @@ async function newWorld(ways: readonly (readonly string[])[] = [['b']], isFirst 
     for (const untilMs = clock.nowMs() + ms; clock.nowMs() < untilMs; ) {
       act()
       for (const effect of core.effects.slice(done))
-        if (effect.type === 'fence') fencer.fence(effect.node, effect.holdOffMs)
+        if (effect.type === 'fence') fencer.fence(effect.node, effect.holdOffMs, effect.shortMs)
       done = core.effects.length
       fencer.look(world.view(core.cluster()))
       await clock.advance(1000)
@@ -436,4 +445,23 @@ test('a restarted manager switches a booting node off again if a group waits for
   const world = await restartedWorld(true)
   await world.silence(deadS + 5)
   expect(world.events).toEqual([expect.stringMatching(/off b$/), expect.stringMatching(/beta is fenced$/)])
+})
+
+test('with a short turn, the order is given when that turn begins', async () => {
+  const world = await newWorld([['b']], false, 8_000)
+  await world.hear(5)
+  await world.silence(deadS + 15)
+  expect(world.events).toEqual([`${4 + deadS + 8} off b`, `${4 + deadS + 9} beta is fenced`])
+})
+
+test('an order that does not fit into a short turn is ended and does not count, and the usual turn follows', async () => {
+  const world = await newWorld([['b']], false, 8_000)
+  await world.hear(5)
+  world.plugs['b']!.takes = 7
+  await world.silence(deadS + 29)
+  expect(world.events).toEqual([expect.stringMatching(/^2[2-4] off b$/)])
+  expect(texts(world)).toEqual([expect.stringContaining('beta could not be switched off: b: still running')])
+  await world.silence(30)
+  expect(world.events.slice(1)).toEqual([expect.stringMatching(/off b$/), expect.stringMatching(/beta is fenced$/)])
+  expect(texts(world)).toEqual([expect.stringContaining('warning: a fence_turn of 8 s is too short')])
 })
