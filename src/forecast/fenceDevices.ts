@@ -24,7 +24,7 @@ interface Attempt {
   /** When the turn of `by` begins. Infinity: it only asks. */
   orderAtMs: number
   /** The length of that turn, if it is a short one. */
-  shortMs: number | undefined
+  readonly shortMs: number | undefined
   /** Set for `failed_stop fence`: the node is switched off although it sends heartbeats. */
   readonly isOrdered?: true
   state: FencingFrame['state']
@@ -72,8 +72,8 @@ export class FenceDevices {
   fence(by: Host, node: NodeId, holdOffMs: number, shortMs?: number, isOrdered?: true): void {
     const orderAtMs = this.world.nowMs + holdOffMs
     const before = this.attempts.get(`${by.node} ${node}`)
-    if (before !== undefined && this.goesOn(before)) {
-      Object.assign(before, { orderAtMs, shortMs })
+    if (before !== undefined && this.goesOn(before) && before.shortMs === shortMs) {
+      before.orderAtMs = orderAtMs
       return
     }
     const attempt: Attempt = {
