@@ -15,6 +15,7 @@ import { installed, protect } from './protection.ts'
 import { recipeScenarios } from './recipe.ts'
 import { type FencingScenario, openRounds, repeatRounds } from './rounds.ts'
 import { diskScenarios } from './scenes.ts'
+import { shortTurnScenarios } from './shortTurn.ts'
 import { fencingTableOf, tableOf } from './table.ts'
 import { ensureOnce, startWatch } from './watch.ts'
 import { watchdogScenarios } from './watchdog.ts'
@@ -29,7 +30,7 @@ const scenarios = [
   ...diskScenarios,
   ...recipeScenarios(root),
 ]
-const withFencing = [...powerScenarios, ...watchdogScenarios(root)]
+const withFencing = [...powerScenarios, ...shortTurnScenarios, ...watchdogScenarios(root)]
 const names = ['deaths', 'scenes', ...[...scenarios, ...withFencing].map(({ name }) => name)]
 for (const text of only ?? [])
   if (!names.some(name => name.includes(text))) throw new Error(`--only ${text}: no scenario has this in its name`)

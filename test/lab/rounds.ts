@@ -24,6 +24,10 @@ export interface FencingScenario {
   readonly isSpread?: true
   /** It takes so long that it runs only if `--only` has the beginning of its name. */
   readonly isLong?: true
+  /** Runs before each round. */
+  prepare?(pair: Pair): Promise<void>
+  /** The most time from the fault until the other node has the address. */
+  movedWithinMs?(): number
   /** Causes the fault. Returns the node that must be switched off or reset; undefined: none may be, and nothing may move. */
   fail(scene: Scene): Promise<GuestName | undefined>
   /** Repairs the fault, after the check that one node runs everything. */
@@ -131,6 +135,7 @@ async function untilProtected(pair: Pair, protection: Protection): Promise<void>
 async function runRound(pair: Pair, writer: Writer, watch: Watch, scenario: FencingScenario): Promise<Round> {
   const { lab } = pair
   const recordsBefore = writer.acknowledged.size
+  await scenario.prepare?.(pair)
   const before = await untilWell(pair)
   const active = scenario.isSpread ? 'n2' : before
   await place(pair, group, active)
@@ -171,6 +176,12 @@ async function runRound(pair: Pair, writer: Writer, watch: Watch, scenario: Fenc
       : await until('the address in a sample', 30_000, async () => watch.startedAt(survivor))
   if (startAt !== undefined)
     ensure(startAt > offAt!, `${survivor} started the group ${offAt! - startAt} ms before ${victim} was off or reset`)
+  const limitMs = scenario.movedWithinMs?.()
+  if (limitMs !== undefined)
+    ensure(
+      startAt! - failedAt <= limitMs,
+      `the address moved after ${startAt! - failedAt} ms, not within ${limitMs} ms`,
+    )
   await checkJournal(pair, survivor, [...writer.acknowledged.keys()])
   await scenario.repair?.(scene)
   if (victim !== undefined && (await lab.isOff(victim))) await lab.control('start', victim)
