@@ -204,6 +204,16 @@ export const StatusSchema = v.object({
   problems: list(problem),
   timing: object({ keepaliveS: number(), warntimeS: number(), deadtimeS: number(), initdeadS: number() }),
   autoFailback: flag(),
+  fenceTurn: optional(
+    object(
+      {
+        seconds: number('The turn in force.'),
+        statedS: optional(number('The value of fence_turn in ha.cf.')),
+        why: optional(text('Why that value is not in force.')),
+      },
+      'How long one node of a pair may switch the other one off, before it is the turn of that one. Absent without turns.',
+    ),
+  ),
   nodes: list(node),
   groups: list(group),
   suspended: optional(

@@ -132,7 +132,7 @@ function measuredWords({ drills, time }: Status, node: string, groups: readonly 
 }
 
 /** Only about the other nodes, because a node cannot prove that it can switch itself off. */
-function fencingAnswer({ nodes, time }: Status): Answer {
+function fencingAnswer({ nodes, time, fenceTurn }: Status): Answer {
   const question = 'fencing:'
   const others = nodes.filter(({ here, fence }) => !here && fence !== undefined)
   if (others.length === 0) return { question, answer: 'none', detail: '(ha.cf names no power switch)' }
@@ -143,10 +143,17 @@ function fencingAnswer({ nodes, time }: Status): Answer {
   if (off.length > 0) return { question, answer: `${names(off)} ${off.length > 1 ? 'are' : 'is'} off`, detail: '' }
   const ages = others.flatMap(({ state, fenceTestedS }) => (state === 'up' ? (fenceTestedS ?? []) : []))
   const tested = ages.length === others.length ? `, tested ${span(Math.max(...ages))} ago` : ''
+  const more = `${tested}${turnWords(fenceTurn)}`
   const unproven = others.filter(({ fence }) => fence!.proven === undefined)
-  if (unproven.length > 0) return { question, answer: 'never proven', detail: `for ${names(unproven)}${tested}` }
+  if (unproven.length > 0) return { question, answer: 'never proven', detail: `for ${names(unproven)}${more}` }
   const [oldest] = others.map(({ fence }) => fence!.proven!.time).sort()
-  return { question, answer: `proven on ${shortDay(oldest!, time)}`, detail: `for ${names(others)}${tested}` }
+  return { question, answer: `proven on ${shortDay(oldest!, time)}`, detail: `for ${names(others)}${more}` }
+}
+
+/** Only if ha.cf states a turn. A warning of the status says why that one is not in force. */
+function turnWords(turn: Status['fenceTurn']): string {
+  if (turn?.statedS === undefined) return ''
+  return `; turn ${turn.seconds} s${turn.why === undefined ? '' : `, not ${turn.statedS} s`}`
 }
 
 /** Such as `3 Nov 02:14`, in local time. */

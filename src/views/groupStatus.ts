@@ -14,7 +14,7 @@ import { obstacles, obstacleText, whyNotTaken } from '../core/starting.ts'
 import type { Cluster } from '../core/state.ts'
 import type { CheckStatus, GroupStatus, ResourceStatus } from '../protocol/status.ts'
 import { failureLimitsOf, recentFailures } from '../resources/run.ts'
-import { failingText, healthOf, isSickFor, whyUnproven } from './sickness.ts'
+import { healthOf, isSickFor, whyUnproven } from './sickness.ts'
 import { disarmedMeaning, maintenanceMeaning } from './suspended.ts'
 
 /** What the checks of a silent node would find: the time until the take-over, or why none would come. */
@@ -165,18 +165,15 @@ function suspendedText(c: Cluster, { name }: Group): string | undefined {
   return c.standing.disarmed ? disarmedMeaning(c) : undefined
 }
 
-/** For a group that runs on a sick node: what fails, and what happens next. */
+/** For a group that runs on a sick node: what happens next. The problem of that node says which check fails. */
 function whySick(c: Cluster, group: Group, state: GroupStatus['state'], on: readonly NodeId[]): string | undefined {
   const holder = state === 'running' || state === 'alone' ? on.find(node => isSickFor(c, group, node)) : undefined
   if (holder === undefined) return undefined
-  const sick = `${holder} is sick (${failingText(c, group, holder)})`
-  if (c.standing.maintained.has(group.name)) return `${sick}; ${maintenanceMeaning(c, [group.name])}`
+  if (c.standing.maintained.has(group.name)) return `${holder} is sick; ${maintenanceMeaning(c, [group.name])}`
   const areAllSick = group.homes.length > 1 && group.homes.every(node => isSickFor(c, group, node))
-  if (areAllSick) return `${sick}; all nodes are sick, so ${group.name} stays there until one is healthy`
+  if (areAllSick) return `all nodes are sick, so ${group.name} stays on ${holder} until one is healthy`
   const stays = whyStaysSick(c, group)
-  return stays === undefined
-    ? `${sick}; ${group.name} goes to a healthy node`
-    : `${sick}; it stays there, because ${stays}`
+  return `${holder} is sick; ${group.name} ${stays === undefined ? 'goes to a healthy node' : `stays there, because ${stays}`}`
 }
 
 function whyGroup(

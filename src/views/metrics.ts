@@ -72,6 +72,19 @@ export const metrics: readonly Metric[] = [
       ),
   },
   {
+    name: 'tandem_fence_turn_seconds',
+    type: 'gauge',
+    help: 'The length of the fencing turn in force. Only a pair with power switches has one.',
+    samples: ({ node, fenceTurn }) => (fenceTurn ? [{ labels: { node }, value: fenceTurn.seconds }] : []),
+  },
+  {
+    name: 'tandem_lease_seconds',
+    type: 'gauge',
+    help: 'How long a service address answers without renewal; 0: for ever. The label "kind" is lifetime, exact or none.',
+    samples: ({ node, lease: { kind, seconds, exactMs } }) =>
+      kind ? [{ labels: { node, kind }, value: exactMs === undefined ? seconds : exactMs / 1000 }] : [],
+  },
+  {
     name: 'tandem_group_active',
     type: 'gauge',
     help: 'Whether the node in the label "node" runs the whole group. A group that an operator has stopped has no value.',

@@ -40,7 +40,7 @@ export function whyUnproven(c: Cluster, group: Group, node: NodeId): string | un
 }
 
 /** Which check of the group fails on a sick node. On this node, also what it has found. */
-export function failingText(c: Cluster, group: Group, node: NodeId): string {
+function failingText(c: Cluster, group: Group, node: NodeId): string {
   const why = node === c.config.self ? c.verdicts.get(group.name)?.why : undefined
   if (why !== undefined) return why
   const checks = checksOf(group)

@@ -45,7 +45,8 @@ describe('the metrics', () => {
     const groups = status.groups
       .filter(({ name }) => name !== 'db')
       .map(one => (one.name === 'mail' ? { ...one, healthyOn: ['alpha', 'beta'], sickOn: [], checks } : one))
-    const text = metricsText({ ...status, nodes, drills, groups: groups })
+    const lease = { seconds: 1, kind: 'exact', exactMs: 850 } as const
+    const text = metricsText({ ...status, nodes, drills, groups, lease, fenceTurn: { seconds: 8 } })
     expect(text.replace(/^#.*\n/gm, '')).toBe(`tandem_build_info{cluster="shop",node="alpha",version="0.1.0"} 1
 tandem_updated_timestamp_seconds{cluster="shop",node="alpha"} 1795179731.204
 tandem_node_heard{cluster="shop",node="beta"} 1
@@ -53,6 +54,8 @@ tandem_link_up{cluster="shop",node="beta",link="eth0"} 1
 tandem_link_up{cluster="shop",node="beta",link="eth1"} 1
 tandem_power_switch_works{cluster="shop",node="beta"} 1
 tandem_fencing_proven_timestamp_seconds{cluster="shop",node="beta"} 1795132800
+tandem_fence_turn_seconds{cluster="shop",node="alpha"} 8
+tandem_lease_seconds{cluster="shop",node="alpha",kind="exact"} 0.85
 tandem_group_active{cluster="shop",group="10.0.0.9/24/eth0",node="alpha"} 1
 tandem_group_active{cluster="shop",group="10.0.0.9/24/eth0",node="beta"} 0
 tandem_group_active{cluster="shop",group="mail",node="alpha"} 0
@@ -72,6 +75,11 @@ tandem_maintenance{cluster="shop",group="mail"} 0
 tandem_files_equal{cluster="shop"} 1
 `)
     for (const { name } of metrics) expect(text).toContain(`# HELP ${name} `)
+  })
+
+  test('are all listed in the manual', () => {
+    const manual = readFileSync(new URL('../../docs/monitoring.md', import.meta.url), 'utf8')
+    expect(manual.match(/(?<=^\| `)tandem_\w+/gm)).toEqual(metrics.map(({ name }) => name))
   })
 
   test('of a dead node and a group that is down', () => {

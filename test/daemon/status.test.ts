@@ -1,6 +1,7 @@
 import * as v from 'valibot'
 import { describe, expect, test } from 'vitest'
 import { pluginOutput } from '../../src/cli/status/plugin.ts'
+import { renderStatus } from '../../src/cli/status/renderStatus.ts'
 import { contentsOf } from '../../src/common/digest.ts'
 import type { LinkName } from '../../src/common/types.ts'
 import { newGroupHistory } from '../../src/daemon/status/groupHistory.ts'
@@ -428,6 +429,28 @@ test('different files are a problem with what to do, and with the groups that di
     code: 'DIFFERS',
     text: 'beta and this node use different versions of haresources (web): make the files equal if necessary, then type on both nodes: tandem reload',
   })
+})
+
+test('the fencing turn is 30 s until the other node has confirmed the stated one', () => {
+  expect(statusFrom(wellCore())).not.toHaveProperty('fenceTurn')
+  const core = newCore([], { fencing: true, fenceTurnMs: 8_000 })
+  core.hear({}, { fences: true })
+  expect(statusFrom(core).fenceTurn).toEqual({ seconds: 30, statedS: 8, why: expect.stringContaining('beta') })
+  for (let i = 0; i < 5; i++) core.hear({}, { fences: true, fenceTurnMs: 8_000, sharesTurn: true })
+  expect(statusFrom(core).fenceTurn).toEqual({ seconds: 8, statedS: 8 })
+})
+
+test('the status names the kind of lease, and calls an exact one late only below a third of it', () => {
+  const short = { keepaliveMs: 100, warntimeMs: 500, deadtimeMs: 1_000, initdeadMs: 60_000 }
+  expect(statusFrom(wellCore()).lease).toEqual({ seconds: 7, kind: 'lifetime' })
+  expect(statusFrom(newCore([], { timing: short })).lease).toEqual({ seconds: 0, kind: 'none' })
+  const core = newCore([], { timing: { ...short, exactLease: true } })
+  expect(statusFrom(core).lease).toEqual({ seconds: 1, kind: 'exact', exactMs: 850 })
+  const textWith = (lowestLeaseS: number) =>
+    renderStatus(statusFrom(core, { lowestLeaseS }), { width: 200, height: 99, color: false })
+  expect(textWith(0.4)).toContain('exact address lease of 850 ms')
+  expect(textWith(0.4)).not.toContain('renewed late')
+  expect(textWith(0.2)).toContain('renewed late: without renewal, they stop answering in 0.2 s')
 })
 
 describe('history', () => {

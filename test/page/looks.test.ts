@@ -106,6 +106,36 @@ describe.skipIf(!hasChromium)('the status view', () => {
     expect(await tab.page.title()).toBe('All well – </title><i>')
   })
 
+  test('sick nodes; what a check has printed is never read as HTML', async () => {
+    const text = 'beta is sick: healthy::proxy: exit code 1, it said: <img/src=x/onerror=alert(1)>'
+    const sickOn = (...names: string[]): Status => ({
+      ...well,
+      state: 'degraded',
+      headline: 'DEGRADED: beta is sick',
+      problems: [{ level: 'error', code: 'SICK', text, fix: 'repair the service on beta' }],
+      lease: { seconds: 1, kind: 'exact', exactMs: 850 },
+      nodes: well.nodes.map(node => (names.includes(node.name) ? { ...node, sickFor: ['lb'] } : node)),
+      groups: [
+        {
+          ...well.groups[0]!,
+          name: 'lb',
+          state: 'alone',
+          line: ['10.0.0.9/24/eth0', 'healthy::proxy'],
+          resources: [],
+          dataNone: 'counts',
+          sickOn: names,
+          healthyOn: names.includes('alpha') ? [] : ['alpha'],
+          ifDies: 'if alpha dies now: lb would start on beta, but might NOT work (beta is sick)',
+        },
+      ],
+    })
+    await show(sickOn('beta'), 'beta is sick')
+    expect(await textOf(tab.page, '.board')).toMatch(/lb data=none.*healthy::proxy\s+passes\s+fails.*exact, 850 ms/s)
+    expect(await textOf(tab.page, '.band code')).toBe('<img/src=x/onerror=alert(1)>')
+    await show(sickOn('alpha', 'beta'), 'lb runs on a sick node')
+    await expectGoodLooks(tab.page, 'all-sick')
+  })
+
   test('a failed stop and DRBD; on paper the page is light and has no buttons', async () => {
     const peers = [{ name: 'peer', connection: 'Connected', role: 'Secondary', disk: 'Inconsistent' }]
     const copy = {

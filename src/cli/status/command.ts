@@ -12,19 +12,22 @@ Exit codes of "tandem status":
   6  the cluster is degraded or down
 
 Exit codes of "tandem status GROUP":
-  0  the group runs, and another node can take it over
+  0  the group runs, and a healthy node can take it over
   3  the daemon is not running
-  6  the group has a problem, or no other node can take it over
+  6  the group has a problem, or no healthy node can take it over
 
 Exit codes of "tandem status --plugin":
   0  OK
   1  WARNING: the cluster is degraded
-  2  CRITICAL: a group is down, or the daemon does not answer
+  2  CRITICAL: a group is down or runs on a sick node, or the daemon does not answer
   3  UNKNOWN: there is no such group, or this user has no permission to read the status
 
 The kernel removes the service addresses of this node if the daemon does not renew them in
 time, for example because it hangs. The "address lease" in the output is the time that is
-left until then.`
+left until then. An "exact address lease" ends within milliseconds of its time, because
+nftables silences the address.
+
+A node is "sick" if a healthy:: check fails there. The status on that node says why.`
 
 interface StatusFlags {
   readonly json: boolean

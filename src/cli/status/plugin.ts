@@ -52,7 +52,7 @@ export function pluginOutput(status: Status, word?: string): [State, string] {
   if (typeof only === 'string') return ['UNKNOWN', firstLine('UNKNOWN', only)]
   const shown = only === undefined ? status : { ...status, groups: [only] }
   const state = stateOf[only === undefined ? status.state : verdictOf(only)]
-  const sentence = only === undefined ? clusterSentence(status) : groupSentences(shown)
+  const sentence = withFailingChecks(only === undefined ? clusterSentence(status) : groupSentences(shown), shown)
   const page = renderStatus(status, { width: 100, height: 24, color: false, group: only?.name })
   return [state, within(longestOutput, firstLine(state, sentence, performanceData(shown)), page)]
 }
@@ -60,12 +60,18 @@ export function pluginOutput(status: Status, word?: string): [State, string] {
 function clusterSentence(status: Status): string {
   if (status.state === 'down')
     return groupSentences({ ...status, groups: status.groups.filter(group => verdictOf(group) === 'down') })
-  if (status.state === 'degraded') {
-    const headline = status.headline.replace(/^[A-Z]+: /, '')
-    // The headline names only the sick node. Its problem also says which check fails.
-    return status.problems.find(({ code, text }) => code === 'SICK' && text.startsWith(headline))?.text ?? headline
-  }
+  if (status.state === 'degraded') return status.headline.replace(/^[A-Z]+: /, '')
   return ['all well', ...(status.groups.length > 0 ? [groupSentences(status)] : [])].join(': ')
+}
+
+/** Adds which checks fail on the sick nodes, because a notification often has only the first line. */
+function withFailingChecks(sentence: string, { groups, problems }: Status): string {
+  const sick = groups.flatMap(({ sickOn = [] }) => sickOn)
+  return problems.reduce((soFar, { code, text }) => {
+    const start = code === 'SICK' && sick.map(node => `${node} is sick`).find(words => text.startsWith(words))
+    if (!start) return soFar
+    return soFar.endsWith(start) ? `${soFar}${text.slice(start.length)}` : `${soFar}; ${text}`
+  }, sentence)
 }
 
 /** A sentence about each group, the worst group first. */

@@ -7,13 +7,14 @@ import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { type ShortNames, withShortNames } from '../../config/shortNames.ts'
 import { deadtimeForDelay } from '../../config/timing.ts'
 import { otherLines } from '../../core/changedFiles.ts'
+import { turnInForce } from '../../core/fenceTurn.ts'
 import { shortagesOf } from '../../core/hosting.ts'
 import { differing } from '../../core/learn.ts'
 import { differsText, pushAdvice } from '../../core/noteText.ts'
 import { stoppedText } from '../../core/operatorStops.ts'
 import type { Cluster } from '../../core/state.ts'
 import { disarmText } from '../../core/suspensionOrders.ts'
-import { isExempt } from '../../core/votes.ts'
+import { byMajority, isExempt } from '../../core/votes.ts'
 import type { Hearing } from '../../membership/beatStats.ts'
 import type { Peer } from '../../membership/membership.ts'
 import type {
@@ -114,6 +115,7 @@ export function statusOf(c: Cluster, around: Surroundings): Status {
       initdeadS: s(initdeadMs),
     },
     autoFailback: c.config.autoFailback,
+    ...(c.config.fencing && !byMajority(c) && { fenceTurn: fenceTurnOf(c) }),
     nodes,
     groups,
     ...(suspended && { suspended }),
@@ -128,6 +130,11 @@ export function statusOf(c: Cluster, around: Surroundings): Status {
       ...(around.lowestLeaseS === undefined ? {} : { remainingS: around.lowestLeaseS }),
     },
   }
+}
+
+function fenceTurnOf(c: Cluster): NonNullable<Status['fenceTurn']> {
+  const { ms, statedMs, why } = turnInForce(c)
+  return { seconds: ms / 1000, ...(statedMs && { statedS: statedMs / 1000 }), ...(why && { why }) }
 }
 
 function withSickness(c: Cluster, node: NodeStatus): NodeStatus {

@@ -29,6 +29,15 @@ test.each<[Partial<NodeStatus>, string]>([
 })
 
 test.each([
+  [{ seconds: 30 }, 'never proven for beta'],
+  [{ seconds: 8, statedS: 8 }, 'never proven for beta; turn 8 s'],
+  [{ seconds: 30, statedS: 8, why: 'beta has not confirmed it yet' }, 'never proven for beta; turn 30 s, not 8 s'],
+])('the fencing turn (%#)', (fenceTurn, text) => {
+  const nodes = well.nodes.map(node => ({ ...node, fence }))
+  expect(line({ ...well, nodes, fenceTurn }, 'fencing')).toBe(`fencing: ${text}`)
+})
+
+test.each([
   [{ tookS: 10.9 }, '3 Nov 02:14 (beta died; web and db ran again after 10.9 s)'],
   [{ earlier: true }, 'before 3 Nov 02:14 (beta died; web and db had to move)'],
 ] as const)('the last fail-over (%#)', (more, text) => {
