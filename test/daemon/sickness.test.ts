@@ -197,7 +197,7 @@ describe('the waiting node is sick', () => {
       `"TANDEM WARNING - beta is sick: healthy::proxy fails there | nodes_heard=2;2:;;0;2 groups_up=1;1:;;0;1 groups_with_takeover=0;1:;;0;1 heartbeat_age=0s;3;10;0 nodes_sick=1;0;;0;2"`,
     )
     expect(pluginLine(pair, 'web')).toMatchInlineSnapshot(
-      `"TANDEM WARNING - web is alone: no healthy node could take it: beta is sick | nodes_heard=2;2:;;0;2 groups_up=1;1:;;0;1 groups_with_takeover=0;1:;;0;1 heartbeat_age=0s;3;10;0 nodes_sick=1;0;;0;2"`,
+      `"TANDEM WARNING - web is alone: no healthy node could take it: beta is sick: healthy::proxy fails there | nodes_heard=2;2:;;0;2 groups_up=1;1:;;0;1 groups_with_takeover=0;1:;;0;1 heartbeat_age=0s;3;10;0 nodes_sick=1;0;;0;2"`,
     )
     expect(metricsOf(pair)).toMatchInlineSnapshot(`
       [
@@ -297,13 +297,12 @@ describe('the active node is sick', () => {
       beta   sick   a health check of web fails
 
       group  state  on     for
-      web    alone  alpha  -    alpha is sick (healthy::proxy: http://127.0.0.1:8080/health: connection refused); all nodes are sick, so
-                                web stays there until one is healthy
+      web    alone  alpha  -    all nodes are sick, so web stays on alpha until one is healthy
                                 IPaddr::10.0.0.9, healthy::proxy FAILED
       "
     `)
     expect(pluginLine(pair)).toMatchInlineSnapshot(
-      `"TANDEM CRITICAL - web does not work: alpha is sick (healthy::proxy: http://127.0.0.1:8080/health: connection refused); all nodes are sick, so web stays there until one is healthy | nodes_heard=2;2:;;0;2 groups_up=1;1:;;0;1 groups_with_takeover=0;1:;;0;1 heartbeat_age=0s;3;10;0 nodes_sick=2;0;;0;2"`,
+      `"TANDEM CRITICAL - web does not work: all nodes are sick, so web stays on alpha until one is healthy; alpha is sick: healthy::proxy: http://127.0.0.1:8080/health: connection refused; beta is sick: healthy::proxy fails there | nodes_heard=2;2:;;0;2 groups_up=1;1:;;0;1 groups_with_takeover=0;1:;;0;1 heartbeat_age=0s;3;10;0 nodes_sick=2;0;;0;2"`,
     )
     expect(pluginLine(pair, 'web')).toBe(pluginLine(pair))
     expect(metricsText(pair.status())).toContain('tandem_group_active{cluster="lab",group="web",node="alpha"} 1')
@@ -318,7 +317,7 @@ describe('the active node is sick', () => {
 
   test('and the healthy one is in standby', () => {
     const [group] = pairWith('sick', 'healthy', { report: { standby: true } }).status().groups
-    expect(group!.why).toBe(`alpha is sick (healthy::proxy: ${refused}); it stays there, because beta is in standby`)
+    expect(group!.why).toBe('alpha is sick; web stays there, because beta is in standby')
   })
 
   test('what a check has printed cannot steer a terminal, or pass for performance data', () => {
@@ -387,6 +386,16 @@ describe('alerts', () => {
       told.push(...pair.pass(60_000))
     }
     expect(told).toEqual(['alpha: web runs on a sick node'])
+  })
+
+  test('a waiting node that is never sick for long causes one message too, and a single restart of its service none', () => {
+    const pair = newPair()
+    const rounds = (count: number) =>
+      Array.from({ length: count }).flatMap(() =>
+        (['sick', 'healthy'] as const).flatMap(there => Object.assign(pair, { there }).pass(6_000)),
+      )
+    expect([...rounds(1), ...pair.pass(60_000), ...rounds(1), ...pair.pass(60_000)]).toEqual([])
+    expect(rounds(40)).toEqual(['beta: beta is sick'])
   })
 
   test('planned work causes none: the node is in standby, or the group is in maintenance', () => {

@@ -61,7 +61,12 @@ export function follow(
   // When one problem has been gone for `calmMs`, the same message also reports the end of those gone for half that time.
   const over = absent.some(isAbsentFor(calmMs)) ? absent.filter(isAbsentFor(calmMs / 2)) : []
   const ended = over.map(([, incident]) => incident)
+  const paused = [...before].filter(
+    ([key, { by, seenMs, condition }]) =>
+      !present.has(key) && by === undefined && nowMs - seenMs < (condition.gapMs ?? 0),
+  )
   const incidents = new Map([
+    ...paused,
     ...absent.filter(entry => !over.includes(entry)),
     ...[...present].map(([key, one]) => [key, begun.includes(one) ? { ...one, by: begunBy } : one] as const),
   ])

@@ -36,6 +36,8 @@ export interface Condition {
   readonly fix?: string
   /** The condition is reported after it has lasted for this time. */
   readonly forMs: number
+  /** An absence shorter than this does not begin that time anew. */
+  readonly gapMs?: number
   /** The node that has to report the condition. Undefined: the first node that can send messages. */
   readonly by?: NodeId
 }
@@ -94,19 +96,22 @@ function groupCondition(c: Cluster, { nodes }: Status, group: GroupStatus): read
 /** During planned work a failing check begins no incident. One that has begun before goes on, so that its end is reported. */
 const neverMs = Number.POSITIVE_INFINITY
 
-/** The sick node sends this message and the next one, because only it knows what the check has found. */
+/** The sick node sends the messages about it, because only it knows what the check has found. */
 function failingCondition(c: Cluster, { name: about, on, sickOn, why }: GroupStatus): Condition {
   const by = on.find(node => sickOn?.includes(node)) as NodeId
   const forMs = isSetAside(c, about as GroupName, by) ? neverMs : 10_000
   return { kind: 'failing', about, text: 'runs on a sick node', ...(why && { why }), forMs, by }
 }
 
-/** It waits longer than the restart of a service usually takes. */
+/** Longer than the restart of a service usually takes. */
+const sickMs = 30_000
+
 function sickCondition(c: Cluster, node: NodeId): readonly Condition[] {
   const found = sicknessOf(c, node)
   if (found === undefined) return []
   const { why, fix, isPlanned } = found
-  return [{ kind: 'sick', about: node, text: 'is sick', why, fix, forMs: isPlanned ? neverMs : 30_000, by: node }]
+  const forMs = isPlanned ? neverMs : sickMs
+  return [{ kind: 'sick', about: node, text: 'is sick', why, fix, forMs, gapMs: sickMs, by: node }]
 }
 
 function nodeConditions({ config, standing }: Cluster, node: NodeStatus): readonly Condition[] {
@@ -249,8 +254,8 @@ const linesMax = 20
 export function begunText(conditions: readonly Condition[], status: Status, when: string): Text {
   const [first] = conditions as [Condition, ...Condition[]]
   const dead = conditions.find(({ kind }) => kind === 'dead')
-  // If a group is down or ran on two nodes, add the dead node to the subject as the cause. The text of a move names it already.
-  const cause = dead !== undefined && (first.kind === 'down' || first.kind === 'twice') ? ` (${sentence([dead])})` : ''
+  // If a group is down, does not work or ran on two nodes, add the dead node to the subject as the cause. The text of a move names it already.
+  const cause = dead !== undefined && ['down', 'failing', 'twice'].includes(first.kind) ? ` (${sentence([dead])})` : ''
   const alike = conditions.filter(({ kind, text }) => kind === first.kind && text === first.text)
   const fixes = conditions.flatMap(({ fix }) => fix ?? [])
   const happened = conditions.map(one => `${sentence([one])}${one.why === undefined ? '' : `: ${one.why}`}`)
