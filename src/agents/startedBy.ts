@@ -138,7 +138,10 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
       return failed(`${outcome.why}; ${remedy}`)
     },
     monitor,
-    troubles: () => [...((!isProblem(first) && first.troubles?.()) || []), ...ofScript.troubles()],
+    troubles: () => [
+      ...((!isProblem(first) && first.troubles?.()) || []),
+      ...(context.operations?.check ? [] : ofScript.troubles()), // a check monitors what the script cannot
+    ],
     async ready() {
       const agent = find()
       return isMissing(agent) ? [] : ((await agent.ready?.(host)) ?? [])

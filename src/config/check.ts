@@ -1,4 +1,5 @@
 /** The value of `check` in agents.ini: a TCP port, a URL or a command that shows whether a resource works. */
+import { withoutPasswords } from '../common/untrustedText.ts'
 import { closestWord, type ProblemText } from './problem.ts'
 
 /** `shown` stands for the check in the status and the log. It has no password, query or argument, which might be secret. */
@@ -51,7 +52,7 @@ function notACheck(text: string): Read {
       : `${meant}${meant === 'command' ? ' ' : '://'}${rest}`
   const isRight = guess !== text && 'value' in readCheck(guess)
   const why = 'a check begins with tcp://, http://, https:// or the word command'
-  return bad('not a valid check', why, isRight ? `write check = ${guess}` : `write ${checkForms}`)
+  return bad('not a valid check', why, isRight ? `write check = ${withoutPasswords(guess)}` : `write ${checkForms}`)
 }
 
 function readAddress(text: string, scheme: string): Read {

@@ -9,6 +9,7 @@ import { tryContract } from '../../src/agents/contract.ts'
 import { lacksStatus, lsb } from '../../src/agents/scripts/scripts.ts'
 import { bindHere } from '../../src/agents/startedBy.ts'
 import type { GroupName, NodeId } from '../../src/common/types.ts'
+import { operationsWith } from '../../src/config/operations.ts'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { textFiles } from '../../src/system/durableFiles.ts'
 import { filesHere } from '../../src/system/program.ts'
@@ -100,6 +101,15 @@ describe('a script without status', () => {
     expect(await statusOf(bind())).toBe('unknown')
     rmSync(file!)
     expect(await statusOf(bind())).toBe('stopped')
+  })
+
+  test('gives no warning if agents.ini has a check for it', async () => {
+    install(withoutStatus)
+    const operations = operationsWith(new Map([['check', 'tcp://127.0.0.1:80']]), [])
+    const resource = { name: 'mytask', agent: 'mytask', args: [], address: false }
+    const bound = bindHere(resource, { ...context(), operations }, here())
+    await start(bound)
+    expect([await statusOf(bound), bound.troubles?.()]).toEqual(['running', []])
   })
 
   test('is found by the test of the agent, which does not start it', async () => {

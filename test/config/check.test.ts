@@ -38,6 +38,7 @@ describe('a check', () => {
   test.each([
     ['127.0.0.1:80', 'write check = tcp://127.0.0.1:80'],
     ['htp://web/up', 'write check = http://web/up'],
+    ['htp://u:secret@web/', 'write check = http://u:***@web/'],
     ['tcp:/web:80', 'write check = tcp://web:80'],
     ['/bin/x -q', 'write check = command /bin/x -q'],
     ['comand /bin/x', 'write check = command /bin/x'],

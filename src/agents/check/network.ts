@@ -1,5 +1,7 @@
 /** Asks a server over TCP or HTTP, without a process and without a proxy. */
 import type { ClientRequest } from 'node:http'
+import type * as https from 'node:https'
+import { createRequire } from 'node:module'
 import { connect } from 'node:net'
 import { exactSeconds } from '../../common/duration.ts'
 import type { Tool } from '../base/host.ts'
@@ -34,10 +36,13 @@ const anyFamily = { autoSelectFamily: true }
 
 const noAnswer = (timeoutMs: number): string => `no answer within ${exactSeconds(timeoutMs)}`
 
+/** Loads the module at its first use, because most nodes never need it. In Node.js 22, `import()` would load all of undici too. */
+const clientFor = ({ protocol }: URL): Pick<typeof https, 'request'> =>
+  createRequire(process.execPath)(protocol === 'https:' ? 'node:https' : 'node:http')
+
 /** Sends one request, with one time limit for the whole answer. */
-export const askWeb: AskWeb = async ({ url, timeoutMs, cancel, certificate, certificateKey = 'certificate' }) => {
-  // Most nodes never need these modules.
-  const { request } = url.protocol === 'https:' ? await import('node:https') : await import('node:http')
+export const askWeb: AskWeb = ({ url, timeoutMs, cancel, certificate, certificateKey = 'certificate' }) => {
+  const { request } = clientFor(url)
   const headers = { 'user-agent': 'tandem', connection: 'close' }
   const options = { ...anyFamily, headers, agent: false, rejectUnauthorized: certificate }
   const ask = (ended: AbortSignal): Promise<WebAnswer> => answerTo(request(url, options), ended, certificateKey)
