@@ -39,7 +39,8 @@ const mutants: readonly Mutant[] = [
   {
     name: 'orders begin before the short turn',
     rule: 'orders-wait-for-short-turn',
-    becomes: '',
+    part: 'isOffBeforeShortTurn()',
+    becomes: 'isOff(endMs)',
   },
 ]
 

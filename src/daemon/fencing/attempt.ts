@@ -102,7 +102,7 @@ export function startAttempt(options: AttemptOptions): Attempt {
       isLast = spareMs <= askAgainMs
       await pause(clock, Math.min(askAgainMs, spareMs))
     }
-    await pause(clock, Math.max(0, orderAtMs - clock.nowMs())) // rule: orders-wait-for-short-turn
+    await pause(clock, Math.max(0, orderAtMs - clock.nowMs()))
     return false
   }
 
@@ -126,7 +126,8 @@ export function startAttempt(options: AttemptOptions): Attempt {
   }
 
   async function run(): Promise<boolean> {
-    if (await (shortMs === undefined ? isOffBefore(orderAtMs) : isOffBeforeShortTurn())) return true
+    const isOffAlready = shortMs === undefined ? isOffBefore(orderAtMs) : isOffBeforeShortTurn() // rule: orders-wait-for-short-turn
+    if (await isOffAlready) return true
     const reasons: string[] = []
     for (const [nth, one] of switches.entries()) {
       const leftMs = endMs - clock.nowMs()
