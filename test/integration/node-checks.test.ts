@@ -77,7 +77,7 @@ test('healthy:: keeps a starting group from a sick home, and follows the health'
   const files = {
     haCf,
     haresources: 'alpha name=g healthy::proxy 10.77.0.100/24/eth0\n',
-    agentsIni: '[healthy::proxy]\ncheck = command test -e /run/well\nmonitor_interval = 1s\n',
+    agentsIni: '[healthy::proxy]\ncheck = command test -e /run/well\nmonitor_interval = 1s\ncheck_timeout = 20s\n',
   }
   const touch = (node: TestNode) => runIn(node.host, ['touch', '/run/well'])
   await touch(beta)

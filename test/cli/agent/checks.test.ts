@@ -24,9 +24,13 @@ beforeEach(() => {
   write('authkeys', goodKeys, 0o600)
   write('nodeinfo', 'alpha\n')
   write('haresources', 'alpha name=lb web healthy::proxy\n')
-  const check = `check = command test -e ${dir}/well\n`
-  write('agents.ini', `[healthy::proxy]\n${check}[web]\n${check}start_timeout = 2s\n`)
+  writeIni('')
 })
+
+function writeIni(forWeb: string) {
+  const check = `check = command test -e ${dir}/well\ncheck_timeout = 20s\n`
+  write('agents.ini', `[healthy::proxy]\n${check}[web]\n${check}${forWeb}`)
+}
 afterEach(() => rmSync(dir, { recursive: true }))
 
 const isUser = process.getuid?.() !== 0 // only root may test agents, and own their scripts
@@ -44,9 +48,11 @@ describe.skipIf(isUser)('commands', { timeout: 60_000 }, () => {
 
   test('agent test waits for the check after the start, and stops the resource if it fails', async () => {
     const tried = async () => JSON.parse((await tandem('agent', 'test', 'web', '--accept-two-holders', '--json')).out)
+    writeIni('start_timeout = 3s\n')
     const broken = await tried()
     expect(broken).toMatchObject({ keeps: false, left: 'stopped' })
     expect(broken.steps[2]).toMatchObject({ action: 'check', breach: { rule: 'check-passes' } })
+    writeIni('')
     write('well', '')
     expect(await tried()).toMatchObject({ keeps: true })
   })
