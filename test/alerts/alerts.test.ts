@@ -94,6 +94,31 @@ const scenarios: Readonly<Record<string, readonly [Events, Firing]>> = {
     { 19: [], 22: ['TandemFilesDiffer'] },
   ],
   'beta is left in standby': [[[300, 'order beta standby']], { 9: [], 12: ['TandemNoTakeover'] }],
+  'beta is sick for ten minutes': [
+    [
+      [300, 'sick beta'],
+      [900, 'healthy beta'],
+    ],
+    { 8: [], 10: ['TandemNodeSick'], 12: ['TandemNodeSick', 'TandemNoTakeover'], 19: [] },
+  ],
+  'a check on beta fails and passes in turns': [
+    Array.from({ length: 20 }, (_, at) => [300 + 60 * at, `${at % 2 === 0 ? 'sick' : 'healthy'} beta`] as const),
+    { 8: [], 12: ['TandemNodeSick'], 13: ['TandemNodeSick'], 23: ['TandemNodeSick'], 28: [] },
+  ],
+  'both nodes are sick': [
+    [
+      [300, 'sick beta'],
+      [330, 'sick alpha'],
+    ],
+    { 5: [], 8: ['TandemGroupSick'], 12: ['TandemGroupSick', 'TandemNodeSick', 'TandemNoTakeover'] },
+  ],
+  'a check fails during maintenance': [
+    [
+      [300, 'order alpha maintenance-on * 3600'],
+      [330, 'sick alpha'],
+    ],
+    { 15: [] },
+  ],
   'maintenance is not ended': [
     [[300, 'order alpha maintenance-on * 80000']],
     { 30: [], 240: [], 247: ['TandemLeftInMaintenance'] },

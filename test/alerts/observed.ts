@@ -16,7 +16,11 @@ import { SimulatedWorld } from '../simulator/world.ts'
 const [alpha, beta] = ['alpha', 'beta'] as [string, string] as [NodeId, NodeId]
 const resource = (name: string, address = false) => ({ name, agent: name, args: [], address })
 const groups: readonly Group[] = [
-  { name: 'web' as GroupName, homes: [alpha, beta], resources: [resource('10.0.0.9', true), resource('apache2')] },
+  {
+    name: 'web' as GroupName,
+    homes: [alpha, beta],
+    resources: [resource('10.0.0.9', true), resource('apache2'), { ...resource('healthy::web'), agent: 'healthy' }],
+  },
   { name: 'db' as GroupName, homes: [beta, alpha], resources: [resource('mariadb')] },
 ]
 const setting: Setting = {
