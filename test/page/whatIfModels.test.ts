@@ -9,7 +9,7 @@ import { forecast } from '../../src/forecast/forecast.ts'
 import { modelFromText } from '../../src/forecast/modelFromText.ts'
 import { isLong } from '../size.ts'
 import { expectAccessible, hasChromium, looks, useChromium } from './chromium.ts'
-import { answered, seek, textOf, useModelServer } from './whatIf.ts'
+import { answered, seek, seekEnd, textOf, useModelServer } from './whatIf.ts'
 
 const examples = readdirSync('etc-examples', { recursive: true, encoding: 'utf8' })
   .filter(path => path.endsWith('ha.cf'))
@@ -76,6 +76,23 @@ describe.skipIf(!hasChromium)('the view shows what the simulator says', () => {
   test.each(isLong ? hard : hard.slice(1, 2))('%s', { timeout: 180_000 }, async (name, model) => {
     const page = await expectForecast(model)
     await expectAccessible(page, name, isLong ? looks : [looks[2]!])
+    await page.close()
+  })
+
+  test('a node whose health check fails is shown as sick, not as failed', async () => {
+    const files = {
+      haCf: `node alpha beta\n${times}\nbcast eth0`,
+      haResources: 'alpha name=lb 10.0.0.100/24/eth0 healthy::proxy',
+      agentsIni: '[healthy::proxy]\ncheck = tcp://127.0.0.1:80',
+    }
+    const url = serve(modelFromText(files, {}, agentFacts.factsOf))
+    const { page } = await open(`${url}#what-if/sicken-healthy::proxy-alpha+sicken-healthy::proxy-beta`)
+    await answered(page, 'healthy::proxy fails on beta')
+    await seekEnd(page)
+    await expect
+      .poll(() => page.locator('.host .block').allTextContents())
+      .toEqual(['lb on alpha: sick', 'lb on beta: runs here, sick'])
+    if (isLong) await expectAccessible(page, 'sick-nodes')
     await page.close()
   })
 

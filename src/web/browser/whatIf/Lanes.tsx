@@ -74,7 +74,7 @@ function nodeBar({ nodes, groups }: Frame, name: string): Bar {
   if (names.length > 0) return ['run', names.length > 3 ? `${names.length} groups` : names.join(', ')]
   const isBlocked = here.some(one => one.state === 'blocked')
   if (here.some(({ resources }) => resources.some(one => one !== 'stopped')))
-    return ['partly', isBlocked ? 'blocked' : '']
+    return ['partly', isBlocked ? 'blocked' : here.some(one => one.sick) ? 'sick' : '']
   return ['', '']
 }
 

@@ -1,4 +1,5 @@
 /** One node: its state, its groups, how long it has not heard its peers, and its power switch. */
+import { isCheck } from '../../../common/model.ts'
 import type { FencingFrame, GroupFrame, GroupOnNode, NodeFrame } from '../../../forecast/types.ts'
 import { classes, isBroken, type Moment, partOf, percent } from './moment.ts'
 import { PartButton } from './PartButton.tsx'
@@ -53,7 +54,10 @@ function GroupBlock({ moment, node, group }: Props & { readonly group: GroupFram
   if (here === undefined) return null
   const { resources } = moment.model.groups.find(({ name }) => name === group.name)!
   const changing = resources[here.resources.findIndex(state => state !== 'running' && state !== 'stopped')]
-  const [text, look] = blockOf(node, group, here, group.standby === node.name || willRun(moment, group, node))
+  const isNext = group.standby === node.name || willRun(moment, group, node)
+  // A failing check says nothing about whether the group runs here.
+  const started = here.resources.filter((state, at) => state !== 'failed' || !isCheck(resources[at]!))
+  const [text, look] = blockOf(node, group, { ...here, resources: started }, isNext)
   return (
     <PartButton moment={moment} part={partOf(moment, 'group', { group: group.name })} class={`block ${look}`}>
       <b>{group.name}</b> <span class="unseen">on {node.name}: </span>
@@ -92,6 +96,7 @@ function blockOf(
   if (has('starting') || here.state === 'starting') return ['starting', 'dashed']
   if (has('stopping') || here.state === 'stopping') return ['stopping', 'solid']
   if (isActive && group.maintenance) return ['maintenance', 'solid']
+  if (here.sick) return [isActive || here.state === 'running' ? 'runs here, sick' : 'sick', 'wrong']
   if (isActive) return [group.servedBy.includes(node.name) ? 'runs here' : 'no service', 'solid']
   if (here.failed) return ['failed here', 'absent']
   if (group.owner === node.name && !node.isolated) return ['waits', 'dashed']
