@@ -3,7 +3,7 @@
  * after warntime, and another node starts them after deadtime. If the stop is not finished by then, the group runs on two nodes.
  */
 import { exactSeconds } from '../../common/duration.ts'
-import type { Group } from '../../common/types.ts'
+import { type Group, isHealthCheck, type Timing } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import { lateStop, mustStopWhenIsolated } from '../../config/timing.ts'
 import type { HistoryRecord, RecordQuery } from '../../protocol/record.ts'
@@ -43,6 +43,7 @@ export function newStopTimes(): StopTimes {
     problems({ groups, nodes, pings, timing }) {
       if (!mustStopWhenIsolated(nodes, pings.length > 0)) return []
       return groups.flatMap(group => {
+        if (endsWithLease(group, timing)) return []
         const [name, stopMs] = [group.name, knownMs(group)]
         const late = lateStop(timing, stopMs)
         if (late === undefined) return []
@@ -52,5 +53,9 @@ export function newStopTimes(): StopTimes {
     },
   }
 }
+
+/** Whether the stop time does not count: the exact lease silences addresses in time, however long their removal takes. */
+export const endsWithLease = ({ resources }: Group, { exactLease }: Timing): boolean =>
+  exactLease === true && resources.every(one => one.address !== undefined || isHealthCheck(one))
 
 const seconds = (ms: number): string => exactSeconds(Math.ceil(ms / 100) * 100)

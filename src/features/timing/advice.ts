@@ -1,6 +1,6 @@
 /** Computes from the measurements of this node which deadtime is safe: the answer of `tandem timing`. Pure. */
 import { leaseFor, shortestDeadtimeMs } from '../../common/lease.ts'
-import { type Group, isHealthCheck } from '../../common/types.ts'
+import type { Group } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import { deadtimeForData } from '../../config/shortTimes.ts'
 import {
@@ -10,6 +10,7 @@ import {
   deletionMs,
   mustStopWhenIsolated,
 } from '../../config/timing.ts'
+import { endsWithLease } from '../../daemon/resources/stopTimes.ts'
 import type { Need, PeerTiming, TimingReport } from '../../protocol/timing.ts'
 import type { Day } from './gaps.ts'
 
@@ -55,9 +56,7 @@ export function timingReport(
 
   const stopsAlone = mustStopWhenIsolated(nodes, pings.length > 0) && self !== witness
   const stops = (stopsAlone ? groups : [])
-    .filter(({ homes }) => homes.includes(self))
-    // The exact lease silences the addresses in time, however long their removal takes.
-    .filter(({ resources }) => !(timing.exactLease && resources.every(one => one.address || isHealthCheck(one))))
+    .filter(group => group.homes.includes(self) && !endsWithLease(group, timing))
     .map(group => ({ group: group.name, ms: stopMs(group) }))
   const [slowest] = stops.toSorted((a, b) => (b.ms ?? 0) - (a.ms ?? 0))
   const unmeasuredGroups = stops.flatMap(({ group, ms }) => (ms === undefined ? group : []))

@@ -1,5 +1,6 @@
 /** The advice of `tandem timing` on a node that has the exact lease. */
 import { expect, test } from 'vitest'
+import { newStopTimes } from '../../../src/daemon/resources/stopTimes.ts'
 import { timingReport } from '../../../src/features/timing/advice.ts'
 import { renderTiming } from '../../../src/features/timing/command.ts'
 import { read, settingsOf } from '../../config/reading.ts'
@@ -23,6 +24,17 @@ function report({
 test('deadtime 1 is safe, also if the address is removed slowly', () => {
   expect(report({})).toMatchObject({ verdict: 'safe', advice: { warntimeS: 0.3, deadtimeS: 1 } })
   expect(renderTiming(report({}), 100)).toMatch(/exact lease is renewed in time.*deadtime 1 s is safe here; keep it/s)
+})
+
+test('the status warns of a slow stop only if the lease does not end the group', () => {
+  const codes = (haResources: string) => {
+    const settings = settingsOf({ haCf: `keepalive 100ms\ndeadtime 1\n${rest}`, haResources }, withNftables)
+    const resources = settings.groups[0]!.resources.map(({ name }) => name)
+    const times = newStopTimes()
+    times.add({ atMs: 400, job: { op: 'stop', resources, beganAtMs: 0, ok: true } } as never)
+    return times.problems(settings).map(({ code }) => code)
+  }
+  expect([codes(address), codes('alpha data=none 10.0.0.100/24/eth0 nginx\n')]).toEqual([[], ['SLOW-STOP']])
 })
 
 test('without nftables it is too short', () =>
