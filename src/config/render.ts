@@ -6,7 +6,7 @@ import { jsonText } from '../common/jsonText.ts'
 import { isPasswordName, printable, withoutKeys } from '../common/untrustedText.ts'
 import { methods } from './authKeys.ts'
 import type { ConfigFiles, SourceFile } from './inputs.ts'
-import { operationKeys } from './operations.ts'
+import { checkKeys, operationKeys } from './operations.ts'
 import { type ConfigNote, type ConfigProblem, closestWord, type TextRange } from './problem.ts'
 import { linesOf } from './text.ts'
 
@@ -150,7 +150,7 @@ function coverValue(line: string, { column }: TextRange): string {
   const common =
     closestWord(
       key,
-      operationKeys.map(({ name }) => name),
+      [...operationKeys, ...checkKeys.slice(1)].map(({ name }) => name), // not `check`, which may have a password
     ) !== undefined
   if (common || column > valueAt) return line
   const from = valueAt < line.length ? valueAt : section.length
