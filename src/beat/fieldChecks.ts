@@ -97,6 +97,11 @@ const isClaim = hasFields<Claim>({
   assignment: isAssignment,
   state: isOneOf(claimStates),
   ...areFlags(claimFlags),
+  // After an upgrade, the other process of this node may still be of a version without these flags.
+  unhealthy: isMissingOr(isBoolean),
+  healthy: isMissingOr(isBoolean),
+  noData: isMissingOr(isBoolean),
+  wavering: isMissingOr(isBoolean),
   halts: isCounter,
   contents: isMissingOr(isDigest),
 })

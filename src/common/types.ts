@@ -159,6 +159,8 @@ export const claimFlags = [
   'healthy',
   /** haresources of this node has the word `data=none` for the group. */
   'noData',
+  /** The node is still healthy, but the latest run of a check has failed. */
+  'wavering',
 ] as const
 export type ClaimFlags = Readonly<Record<(typeof claimFlags)[number], boolean>>
 

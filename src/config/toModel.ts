@@ -100,6 +100,7 @@ function resourceOf(settings: Settings, resource: Resource, shownName: string, m
     ...(agent === 'ocf' && { ocfType: args[0] ?? '' }),
     ...(address ? { network: deviceOf(settings, resource, measured) } : noticeMs !== undefined && { noticeMs }),
     ...(isHealthCheck(resource) && { recoverMs: afterMs(check?.rise) ?? 0 }),
+    ...(isHealthCheck(resource) && check?.fall !== 1 && { waverMs: afterMs() ?? 0 }),
     ...(facts.replicates && { drbd: true }),
     start: time('start'),
     stop: time('stop'),

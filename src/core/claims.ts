@@ -41,6 +41,7 @@ export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim
     unhealthy: verdict?.why !== undefined,
     healthy: verdict !== undefined && verdict.why === undefined,
     noData: noData === true,
+    wavering: verdict?.wavers === true,
     halts: halt.count,
   }
 }

@@ -204,8 +204,9 @@ export type Event =
   /**
    * The verdict of the `healthy::` checks of the group on this node. `why`: the check that fails, and what it found; undefined: all
    * pass. A new core knows no verdict, and needs the first one soon: it may put off the start of the group until then.
+   * `wavers`: all count as passing, but one has just failed, fewer than `fall` times.
    */
-  | { readonly type: 'health'; readonly group: GroupName; readonly why: string | undefined }
+  | { readonly type: 'health'; readonly group: GroupName; readonly why: string | undefined; readonly wavers?: boolean }
   /** Whether a running group lacks one of its addresses, because this node did not renew it in time or an operator removed it. */
   | { readonly type: 'lapsed'; readonly group: GroupName; readonly is: boolean }
   /** All flags that the daemon measures, such as `lowDisk`. */

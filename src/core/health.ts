@@ -5,10 +5,13 @@ import type { Effect, Event } from './events.ts'
 import { type Cluster, note } from './state.ts'
 
 /** Stores the verdict of the checks on this node. Only a change between passing and failing is told. */
-export function learnVerdict(c: Cluster, { group, why }: Extract<Event, { type: 'health' }>): Next<Cluster, Effect> {
+export function learnVerdict(
+  c: Cluster,
+  { group, why, wavers = false }: Extract<Event, { type: 'health' }>,
+): Next<Cluster, Effect> {
   const before = c.verdicts.get(group)
-  if (!c.groups.has(group) || (before !== undefined && before.why === why)) return [c, []]
-  const next = { ...c, verdicts: new Map(c.verdicts).set(group, { why }) }
+  if (!c.groups.has(group) || (before?.wavers === wavers && before.why === why)) return [c, []]
+  const next = { ...c, verdicts: new Map(c.verdicts).set(group, { why, wavers }) }
   if ((before?.why === undefined) === (why === undefined)) return [next, []]
   return [next, [note(why === undefined ? { code: 'healthy', group } : { code: 'unhealthy', group, why })]]
 }

@@ -247,6 +247,8 @@ function whyNoRefuge(c: Cluster, group: Group, node: NodeId): string | undefined
   const claim = claimOf(c, group, node)
   if (claim?.unhealthy) return sickText(c, group, node)
   if (!isHealthy(c, group, node)) return 'reports no result of its health checks' // rule: refuge-must-be-healthy
+  // If what all nodes need has failed, one of them is always the first to notice.
+  if (claim?.wavering) return 'has just failed a health check too' // rule: refuge-must-not-waver
   if (peer !== undefined && peer.health !== 'up') return 'is late with its heartbeats'
   if (claim?.unready) return 'could not start it' // rule: refuge-must-be-ready
   if (claim?.outdated) return 'has an outdated copy of the data'

@@ -5,10 +5,12 @@ import type { Group, GroupName, Next, NodeId } from '../common/types.ts'
 import { listed } from '../common/words.ts'
 import { closestWord } from '../config/problem.ts'
 import { afterClear, claimState, forgetFailures, holds } from '../resources/run.ts'
+import { holders } from './claims.ts'
 import { movesBetween } from './decision.ts'
 import type { Effect, Order, Scope, SuspensionOrder } from './events.ts'
 import { confirmFenced } from './fencing.ts'
-import { successors, whyNotOrdered, whyUnable } from './hosting.ts'
+import { isHealthy, isUnhealthy, sickText } from './health.ts'
+import { canRun, successors, whyNotOrdered, whyUnable } from './hosting.ts'
 import { startsHereFirst } from './newestData.ts'
 import type { Note } from './note.ts'
 import { isStoppedByOperator, start, stop } from './operatorStops.ts'
@@ -21,7 +23,6 @@ import {
   unreadyText,
   type Verdict,
   whyBlocked,
-  whyNotToSick,
   whyOtherFiles,
   whyOtherLine,
 } from './refusals.ts'
@@ -174,6 +175,14 @@ function giveAway(c: Cluster, scope: Scope): Verdict {
     next = given
   }
   return [next, { ok: true, groups: mine.map(group => group.name) }]
+}
+
+/** Why a running group is not moved to a sick node while a healthy one can run it. Nothing overrides that: it would leave at once. */
+function whyNotToSick(c: Cluster, group: Group, to: NodeId): string | undefined {
+  const hasChoice = group.homes.some(node => isHealthy(c, group, node) && canRun(c, group, node))
+  if (!isUnhealthy(c, group, to) || !hasChoice || holders(c, group).length === 0) return undefined // rule: no-order-to-sick-node
+  const told = to === c.config.self ? '' : ` ("tandem status" on ${to} says why)`
+  return `${group.name} cannot go to ${to}, which ${sickText(c, group, to)}${told}; repair that first, or stop the group: tandem stop ${shellWord(group.name)}`
 }
 
 const unfitText = (c: Cluster, group: Group, to: NodeId): string | undefined =>

@@ -6,8 +6,6 @@ import { closestWord } from '../config/problem.ts'
 import { describesOtherwise, hasOtherFiles, otherFilesText } from './changedFiles.ts'
 import { claimOf, holders } from './claims.ts'
 import type { Answer, Risk } from './events.ts'
-import { isHealthy, isUnhealthy, sickText } from './health.ts'
-import { canRun } from './hosting.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
 
 export type Verdict = readonly [Cluster, Answer]
@@ -76,14 +74,6 @@ export function unreadyText(c: Cluster, group: Group, to: NodeId, accept: Risk |
   if (accept === 'outage' || !claimOf(c, group, to)?.unready || holders(c, group).length === 0) return undefined // rule: no-order-to-unready-node
   const told = `"tandem status"${to === self ? '' : ` on ${to}`} shows what is missing`
   return `${group.name} runs on ${holders(c, group).join(' and ')}, and ${to} could not start it (${told}); to try it anyway, type: tandem move ${shellWord(group.name)} --to ${to} --accept-outage --reason WHY`
-}
-
-/** Why a running group is not moved to a sick node while a healthy one can run it. Nothing overrides that: it would leave at once. */
-export function whyNotToSick(c: Cluster, group: Group, to: NodeId): string | undefined {
-  const hasChoice = group.homes.some(node => isHealthy(c, group, node) && canRun(c, group, node))
-  if (!isUnhealthy(c, group, to) || !hasChoice || holders(c, group).length === 0) return undefined // rule: no-order-to-sick-node
-  const told = to === c.config.self ? '' : ` ("tandem status" on ${to} says why)`
-  return `${group.name} cannot go to ${to}, which ${sickText(c, group, to)}${told}; repair that first, or stop the group: tandem stop ${shellWord(group.name)}`
 }
 
 /** Why this node does not give a group away: it has the newest data, and the group has not started here yet. */

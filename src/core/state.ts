@@ -62,7 +62,7 @@ export interface Cluster {
   /** Groups with outdated data on this node. */
   readonly outdated: ReadonlySet<GroupName>
   /** The verdicts of the `healthy::` checks on this node. `why` is set if one fails. A group without a verdict has no entry. */
-  readonly verdicts: ReadonlyMap<GroupName, { readonly why: string | undefined }>
+  readonly verdicts: ReadonlyMap<GroupName, { readonly why: string | undefined; readonly wavers: boolean }>
   /** Groups that run here without one of their addresses. */
   readonly lapsed: ReadonlySet<GroupName>
   /** Set during a shutdown. `leftAtMs`: when all groups were stopped. `giveUpAtMs`: when to exit even if no peer confirms that. */

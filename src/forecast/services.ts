@@ -2,7 +2,7 @@
 import type { Model } from '../common/model.ts'
 import { type GroupName, isHealthCheck, type Job, type NodeId } from '../common/types.ts'
 import { isInMaintenance } from '../core/suspension.ts'
-import { judgeLater } from './hosts/checks.ts'
+import { judgeLater, waverLater } from './hosts/checks.ts'
 import { end, type Instance, instancesOf, isLive } from './hosts/machine.ts'
 import type { Host, World } from './hosts/types.ts'
 import { groupWith } from './parts.ts'
@@ -73,7 +73,7 @@ export class Services {
       if (verb === 'repair') {
         if (this.faultsOn(host, resource)?.has('dead')) end(instance)
       } else if (this.statesOn(host, group)[at] !== 'running') continue
-      else if (resources[at]!.network !== undefined) this.removeAddress(host, instance, resources[at]!.start.ms)
+      else if (resources[at]!.network !== undefined) this.removeAddress(host, group, at, resources[at]!.start.ms)
       else {
         this.addFaults(host, resource, faultsOf[verb])
         if (verb === 'fail' || verb === 'break') end(instance)
@@ -94,7 +94,9 @@ export class Services {
       if (afterMs === undefined) continue
       this.unnoticed++
       this.world.after(afterMs, () => this.unnoticed--)
-      judgeLater(host, this.world.groupOf(name as GroupName), afterMs)
+      const group = this.world.groupOf(name as GroupName)
+      if (verb === 'sicken' && check?.waverMs !== undefined) waverLater(host, group, check.waverMs)
+      judgeLater(host, group, afterMs)
     }
   }
 
@@ -125,11 +127,19 @@ export class Services {
   }
 
   /** The kernel reports a removed address at once, and the agent adds it again. The core takes no part in that. */
-  private removeAddress({ manager }: Host, instance: Instance, afterMs: number): void {
+  private removeAddress(host: Host, group: GroupName, at: number, afterMs: number): void {
+    const { manager, agents, machine } = host
+    const instance = instancesOf(machine, this.world.groupOf(group))[at]!
     const { untilMs } = instance
+    // An address without a lease is not renewed, so ask the manager whether it still wants it.
+    const isWanted = (): boolean =>
+      untilMs === Number.POSITIVE_INFINITY
+        ? manager!.cluster.groups.get(group)!.run.up > at && agents.jobs.get(group)?.op !== 'stop'
+        : instance.renewed
     instance.untilMs = this.world.nowMs
     this.world.after(afterMs, () => {
-      if (manager?.paused === false && instance.renewed) instance.untilMs = Math.max(instance.untilMs, untilMs)
+      if (host.manager === manager && manager?.paused === false && isWanted())
+        instance.untilMs = Math.max(instance.untilMs, untilMs)
       this.changed()
     })
   }

@@ -89,11 +89,20 @@ describe('healthy::', () => {
     const { failing, pass, checks } = lab(withHealth)
     await pass(0)
     failing.add('healthy::b')
-    expect(await pass(2_000)).toEqual([])
+    expect(verdicts(await pass(2_000))).toEqual({ web: health(web), db: { ...health(db), wavers: true } })
     expect(verdicts(await pass(1_000))).toEqual({ web: health(web), db: health(db, 'healthy::b: down') })
     failing.clear()
     expect(await pass(1_000)).toEqual([])
     expect(checks.results().at(-1)).toMatchObject({ group: db, isHealthCheck: true, passes: false, why: 'down' })
+    expect(verdicts(await pass(1_000)).db).toEqual(health(db))
+  })
+
+  test('wavers only until the next pass', async () => {
+    const { failing, pass } = lab(withHealth)
+    await pass(0)
+    failing.add('healthy::b')
+    expect(verdicts(await pass(1_000)).db).toEqual({ ...health(db), wavers: true })
+    failing.clear()
     expect(verdicts(await pass(1_000)).db).toEqual(health(db))
   })
 

@@ -53,6 +53,7 @@ const report: Report = {
         unhealthy: false,
         healthy: false,
         noData: false,
+        wavering: false,
         halts: 0,
       },
     ],
@@ -142,6 +143,7 @@ describe('encoding', () => {
       unhealthy: halts > 0,
       healthy: false,
       noData: halts > 0,
+      wavering: halts > 0,
       halts,
       contents,
     })

@@ -1,6 +1,7 @@
 import type { Mutant } from './list.ts'
 
 export const healthMutants: readonly Mutant[] = [
+  { name: 'a group moves when all nodes fall sick together', rule: 'refuge-must-not-waver', becomes: '' },
   { name: 'a group stays on a sick node', rule: 'group-leaves-sick-node', becomes: '' },
   { name: 'a group leaves a sick node for one without a verdict', rule: 'refuge-must-be-healthy', becomes: '' },
   { name: 'a group leaves a sick node for one that cannot start it', rule: 'refuge-must-be-ready', becomes: '' },

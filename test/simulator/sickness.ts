@@ -6,7 +6,7 @@
  */
 import { type Group, isHealthCheck, type NodeId } from '../../src/common/types.ts'
 import { hasChecks } from '../../src/core/health.ts'
-import { failingCheck, judgeLater } from '../../src/forecast/hosts/checks.ts'
+import { failingCheck, judgeLater, waverLater } from '../../src/forecast/hosts/checks.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import { between, chance, pick, randomFor, whole } from '../../src/forecast/hosts/random.ts'
 import type { Setting } from '../../src/forecast/hosts/setting.ts'
@@ -16,7 +16,7 @@ import { anyNode, round, span } from './incidents.ts'
 import { obliged } from './outages.ts'
 import type { SimulatedWorld } from './world.ts'
 
-/** The longest time from a change of a check until its verdict. */
+/** The longest time from a change of a check until its verdict: two intervals. */
 const verdictMs = 300
 
 /** Gives the first group and most others a check, anywhere in the line, and some groups the word `data=none`. */
@@ -61,7 +61,10 @@ export function setChecks(host: Host, fails: boolean, name?: string): void {
   for (const group of host.files.groups) {
     const checks = group.resources.filter(one => isHealthCheck(one) && one.name === (name ?? one.name))
     for (const check of checks) host.agents.sick[fails ? 'add' : 'delete'](check.name)
-    if (checks.length > 0) judgeLater(host, group, between(host.random, 10, verdictMs))
+    if (checks.length === 0) continue
+    const firstMs = between(host.random, 10, verdictMs / 2)
+    if (fails) waverLater(host, group, firstMs)
+    judgeLater(host, group, firstMs + verdictMs / 2)
   }
 }
 

@@ -60,6 +60,8 @@ function judged({ rise, fall }: Check, before: Verdict, why: string | undefined)
     : { passes: before.passes, against, why }
 }
 
+const isWavering = ({ passes, against }: Verdict): boolean => passes === true && against > 0
+
 /** A check with the resource that it belongs to. */
 interface Checked {
   readonly resource: Resource
@@ -108,7 +110,9 @@ function watchHealth(options: ChecksOptions, all: ReadonlyMap<Group, readonly Ch
     for (const { group, own } of groups) {
       const failing = own.find(one => verdictOf(one).passes === false)
       if (failing === undefined && own.some(one => verdictOf(one).passes === undefined)) continue
-      options.post({ type: 'health', group, why: failing && `${failing.resource.name}: ${verdictOf(failing).why}` })
+      const wavers = failing === undefined && own.some(one => isWavering(verdictOf(one)))
+      const why = failing && `${failing.resource.name}: ${verdictOf(failing).why}`
+      options.post({ type: 'health', group, why, ...(wavers && { wavers }) })
     }
   }
 
@@ -120,7 +124,12 @@ function watchHealth(options: ChecksOptions, all: ReadonlyMap<Group, readonly Ch
       const before = verdictOf(one)
       const next = judged(one.check, before, why)
       memory.set(key, next)
-      if (next.passes !== before.passes || (next.passes === false && next.why !== before.why)) tell()
+      if (
+        next.passes !== before.passes ||
+        isWavering(next) !== isWavering(before) ||
+        (next.passes === false && next.why !== before.why)
+      )
+        tell()
       return next.passes === undefined ? Math.min(one.everyMs, firstVerdictEveryMs) : one.everyMs
     }),
   )

@@ -161,7 +161,7 @@ function where({ group, now, decision }: Explanation): string {
   switch (now.state) {
     case 'running':
     case 'alone':
-      return `${group} runs on ${on}${since}${now.state === 'alone' ? '; no other node can run it' : ''}`
+      return `${group} runs on ${on}${since}${now.state === 'alone' ? `; no other ${now.sickOn?.length ? 'healthy ' : ''}node can run it` : ''}`
     case 'stopped':
       return `${group} runs on no node${since}; it should run on ${now.owner}`
     case 'halted':

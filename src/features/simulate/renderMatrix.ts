@@ -1,5 +1,5 @@
 /** The text of `tandem simulate --matrix`: one row for each failure, with the outage and the result. */
-import type { Model } from '../../common/model.ts'
+import { isCheck, type Model } from '../../common/model.ts'
 import { listed } from '../../common/words.ts'
 import { briefName, wordsOf } from '../../config/groupNames.ts'
 import { outageText } from '../../forecast/answers.ts'
@@ -19,10 +19,11 @@ const outageWidth = 7
 /** Returns a function that shortens the name of a resource in a title to a word that no other resource has, such as its agent. */
 function shortener({ groups }: Model): (title: string) => string {
   const names = groups.flatMap(({ resources }) => resources.map(({ name }) => name))
+  const checks = groups.flatMap(({ resources }) => resources.filter(isCheck).map(({ name }) => name))
   const isOwn = (word: string): boolean => names.filter(name => wordsOf(name).includes(word)).length === 1
   return title => {
     const [first = '', ...rest] = title.split(' ')
-    const words = names.includes(first) ? wordsOf(first).filter(isOwn) : []
+    const words = names.includes(first) && !checks.includes(first) ? wordsOf(first).filter(isOwn) : []
     // An address says more than the name of its agent.
     const word = words.find(one => /^[\d.]+$/.test(one) && one.includes('.')) ?? words.find(one => !/[:/]/.test(one))
     return [word ?? first, ...rest].join(' ')

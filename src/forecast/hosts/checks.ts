@@ -19,6 +19,16 @@ export function judgeLater(host: Host, group: Group, afterMs: number): void {
   })
 }
 
+/** After that time, tells the present manager of the first failure of a check that has passed until then. */
+export function waverLater(host: Host, group: Group, afterMs: number): void {
+  const { manager } = host
+  host.world.after(afterMs, () => {
+    const isHealthy = host.manager === manager && manager?.cluster.lastReport?.claims.get(group.name)?.healthy
+    if (isHealthy && !manager.paused && failingCheck(host, group))
+      host.feed({ type: 'health', group: group.name, why: undefined, wavers: true })
+  })
+}
+
 export function beginChecks(host: Host): void {
   for (const group of host.files.groups) judgeLater(host, group, firstVerdictMs)
 }

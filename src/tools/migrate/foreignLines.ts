@@ -2,6 +2,7 @@
 import type { Directive } from '../../config/directives.ts'
 import type { ConfigFiles, SourceFile } from '../../config/inputs.ts'
 import { wordsByLine } from '../../config/lines.ts'
+import { noDataWord } from '../../config/noData.ts'
 
 const ownDirectives: readonly string[] = [
   'alert',
@@ -46,6 +47,12 @@ export function unreadableLines({ haCf, haResources, authKeys }: ConfigFiles): r
       haResources,
       words => words.some(word => word.startsWith('name=')),
       '"name="',
+      'remove it until the change is done',
+    ),
+    ...search(
+      haResources,
+      words => words.some(word => word === noDataWord),
+      `"${noDataWord}"`,
       'remove it until the change is done',
     ),
     ...search(
