@@ -23,6 +23,8 @@ export const suites = {
     options: {
       '--failovers COUNT': 'play seeds until so many have happened (3000)',
       '--first N': 'the first seed (1)',
+      '--seeds COUNT': 'play so many seeds instead',
+      '--short-turns': 'give each pair the advised fence_turn',
       '--log N': 'print the log of this seed',
     },
     steps: ({ words }) => [{ name: 'fencing', command: node('scripts/sim-fencing.mjs', ...words) }],
