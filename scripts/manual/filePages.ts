@@ -68,7 +68,7 @@ export function haResourcesPage(version: string, sample: string): string {
       about: 'the resources of the cluster, and the node on which each group normally runs',
       version,
     },
-    section('SYNOPSIS', `${roff('NODE [name=GROUP] RESOURCE ...')}\n`),
+    section('SYNOPSIS', `${roff('NODE [name=GROUP] [data=none] RESOURCE ...')}\n`),
     section(
       'DESCRIPTION',
       paragraph(
@@ -76,6 +76,9 @@ export function haResourcesPage(version: string, sample: string): string {
       ),
       paragraph(
         'Each line defines a group: resources that always run together on one node. They start from left to right, and stop from right to left. NODE is the home of the group: the node on which it normally runs. GROUP is its name in commands and messages; without name=, the group has the name of its first resource. A backslash at the end of a line continues the line.',
+      ),
+      paragraph(
+        'The word data=none says that the group has no data that could be newer on another node. A node that boots alone then starts it after initdead. The word counts only if all nodes have it, and is an error beside storage or keep. A group of only addresses and healthy:: checks does not need it.',
       ),
       paragraph(
         'A resource is an IP address, or the name of an agent with its arguments, separated by "::". An agent is a program that starts and stops a resource. Tandem looks for an agent of that name in this order:',
