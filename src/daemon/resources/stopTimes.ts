@@ -56,6 +56,6 @@ export function newStopTimes(): StopTimes {
 
 /** Whether the stop time does not count: the exact lease silences addresses in time, however long their removal takes. */
 export const endsWithLease = ({ resources }: Group, { exactLease }: Timing): boolean =>
-  exactLease === true && resources.every(one => one.address !== undefined || isHealthCheck(one))
+  exactLease === true && resources.every(one => one.address || isHealthCheck(one))
 
 const seconds = (ms: number): string => exactSeconds(Math.ceil(ms / 100) * 100)
