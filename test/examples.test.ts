@@ -19,6 +19,7 @@ const recipes = [
   'address-only',
   'four-nodes/application',
   'four-nodes/database',
+  'haproxy-pair',
   'monitoring-spare',
   'mysql-pair',
   'naemon-workers',

@@ -31,6 +31,7 @@ const expected: Readonly<Record<string, Groups>> = {
   'etc-examples/demo': [['alpha', 'beta', '10.77.0.100', 'demo-web']],
   'etc-examples/four-nodes/application': [['app1', 'app2', 'apache2', '10.0.0.60']],
   'etc-examples/four-nodes/database': [['db1', 'db2', 'mariadb', '10.0.0.50']],
+  'etc-examples/haproxy-pair': [['lb1', 'lb2', '10.0.0.100']],
   'etc-examples/monitoring-spare': [
     ['alpha', 'gamma', 'nagios-north', '10.0.0.101'],
     ['beta', 'gamma', 'nagios-south', '10.0.0.102'],

@@ -285,11 +285,12 @@ export function pidOf(node: TestNode, name: 'tandemd' | 'beat'): number | undefi
     .concat(node.daemon?.pid === undefined ? [] : childrenOf(node.daemon.pid))
     .find(pid => {
       const words = (peek(`/proc/${pid}/cmdline`) ?? '').split('\0')
-      return (
-        words[0] === program || (words[0] === process.execPath && words.some(word => word.endsWith(`/${program}.cjs`)))
-      )
+      return words[0] === program || (isNode(words[0]) && words.some(word => word.endsWith(`/${program}.cjs`)))
     })
 }
+
+/** The launchers find Node.js in the PATH. */
+const isNode = (word: string | undefined): boolean => word === process.execPath || word === 'node'
 
 function childrenOf(pid: number): number[] {
   const own = (peek(`/proc/${pid}/task/${pid}/children`) ?? '').split(' ').filter(Boolean).map(Number)

@@ -83,7 +83,11 @@ export async function openContainers(tree: string): Promise<Containers> {
         networks.flatMap(k => [`addr add 10.77.${k}.${host[1]}/24 dev eth${k}`, `link set eth${k} up`]),
       )
       const [file, ...args] = withCgroups(bootScript, host, tree, dir, cgroupOf(host), place.netns)
-      const env = { PATH: process.env['PATH'], SYSTEMD_NSPAWN_UNIFIED_HIERARCHY: '1' }
+      const env = {
+        PATH: process.env['PATH'],
+        SYSTEMD_NSPAWN_UNIFIED_HIERARCHY: '1',
+        SYSTEMD_NSPAWN_API_VFS_WRITABLE: 'network', // the settings in /proc/sys/net, which belong to its own network
+      }
       const child = spawn(file!, args, { env, stdio: ['ignore', 'ignore', 'inherit'] })
       running.set(host, child)
       await until(`sshd on ${host}`, limitMs, () => {

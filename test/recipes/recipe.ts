@@ -21,7 +21,7 @@ export interface Recipe {
 
 const adapted = (text: string): string =>
   text
-    .replace(/\b(?:db|nfs)([12])\b/g, 'n$1')
+    .replace(/\b(?:db|lb|nfs)([12])\b/g, 'n$1')
     .replaceAll('10.0.0.', '10.77.0.')
     .replaceAll('10.1.0.', '10.77.1.')
     .replaceAll('/dev/vg0/shared', '/dev/ubdb')

@@ -1,0 +1,96 @@
+/** The recipe haproxy-pair with the real HAProxy. test/recipes/haproxy.test.ts types its README on hosts with systemd. */
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { holdersIn, withTwoHolders } from '../hosts/holders.ts'
+import { nowMs, signal, wake } from '../hosts/shell.ts'
+import { cell, spread } from '../hosts/stats.ts'
+import { servingProxy, startWebServers } from '../hosts/web.ts'
+import { isLong, rounds } from '../size.ts'
+import { ip, patienceMs, sleep, status, type TestNode, type, until } from './nodeLab.ts'
+import { proxyFiles, proxyPids, startProxy } from './proxies.ts'
+import { holders, lacks, otherThan, report, startPair, untilSettled, useWatchedNodes } from './shortTimes.ts'
+import { alpha, beta, lab } from './useNodes.ts'
+
+/** Each fault returns its repair. */
+const faults = {
+  frozen(node: TestNode) {
+    const pids = proxyPids(node)
+    for (const pid of pids) signal(pid, 'SIGSTOP')
+    return () => pids.forEach(wake)
+  },
+  killed(node: TestNode) {
+    for (const pid of proxyPids(node)) signal(pid, 'SIGKILL')
+    return () => startProxy(node)
+  },
+}
+
+async function untilServedBy(node: TestNode): Promise<void> {
+  await holders.untilOnly(node.name, ['IPv4', 'ARP'])
+  await expect.poll(() => servingProxy(lab.lan)).toBe(node.host.address)
+}
+
+const untilCalledSick = (sick: TestNode, by: TestNode): Promise<void> =>
+  until(
+    `${by.name} says that ${sick.name} is sick`,
+    patienceMs,
+    async () => new RegExp(`${sick.name}[^"]* sick`).test(JSON.stringify((await status(by))?.problems)),
+    200,
+  )
+
+describe.skipIf(lacks({ haproxy: 'haproxy', nft: 'nftables' }))(
+  'the recipe haproxy-pair',
+  { timeout: isLong ? 3_600_000 : 180_000 },
+  () => {
+    useWatchedNodes()
+    let endWebServers: () => Promise<void>
+    let active: TestNode
+    beforeEach(async () => {
+      endWebServers = await startWebServers(lab.lan)
+      for (const node of [alpha, beta]) await startProxy(node)
+      startPair(proxyFiles)
+      active = await untilSettled()
+      await untilServedBy(active)
+    })
+    afterEach(() => endWebServers?.())
+
+    test('the address leaves a HAProxy that is frozen or killed, on one node and then on the other, without an order', async () => {
+      const beganMs = nowMs()
+      const movedMs = { frozen: [] as number[], killed: [] as number[] }
+      for (let round = 0; round < rounds({ short: 1, long: 25 }); round++)
+        for (const name of ['frozen', 'frozen', 'killed', 'killed'] as const) {
+          const [from, to] = [active, otherThan(active)]
+          await sleep((round * 137) % 500) // another moment between two checks
+          const faultMs = nowMs()
+          const repair = faults[name](from)
+          await untilServedBy(to)
+          const first = (await holders.since(faultMs)).find(one => holdersIn(one).includes(to.name))!
+          movedMs[name].push(Math.round(first.atMs - faultMs))
+          await repair()
+          active = await untilSettled()
+        }
+      expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
+      for (const [name, times] of Object.entries(movedMs))
+        report(`HAProxy ${name}, ${times.length} times: the other node answers after ${cell(spread(times))} ms`)
+    })
+
+    test('a sick waiting node gets no address; if both are sick it stays, and goes to the first that is healthy again', async () => {
+      const waiting = otherThan(active)
+      const repairWaiting = faults.killed(waiting)
+      await untilCalledSick(waiting, active)
+      const beganMs = await holders.untilOnly(active.name, ['IPv4', 'ARP'])
+      expect((await type(active, 'move', 'lb', '--to', waiting.name)).code).not.toBe(0)
+      faults.frozen(active)
+      await untilCalledSick(active, waiting)
+      await sleep(3_000)
+      const seen = await holders.since(beganMs)
+      expect(seen.filter(round => holdersIn(round).includes(waiting.name))).toEqual([])
+      await holders.untilOnly(active.name, ['IPv4', 'ARP'])
+      await repairWaiting()
+      await untilServedBy(waiting)
+    })
+
+    test('the address leaves a HAProxy that reaches no web server', async () => {
+      for (const last of [11, 12]) await ip(active, `route add unreachable 10.77.0.${last}`)
+      await untilServedBy(otherThan(active))
+    })
+  },
+)

@@ -1,0 +1,86 @@
+/** What the tests at `deadtime 1` share: nodes that run as systemd runs them, an observer of the service address, and nftables. */
+import { cpSync, existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, beforeEach } from 'vitest'
+import { type Holders, service, watchHolders } from '../hosts/holders.ts'
+import { spawnIn } from '../hosts/host.ts'
+import { inNetwork } from '../hosts/place.ts'
+import { run } from '../hosts/shell.ts'
+import { configure, type Files, group, log, type NodeLab, status, type TestNode, until } from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
+
+/** A file of the recipe for HAProxy, with the names and addresses of the lab. */
+export const recipeFile = (name: string): string =>
+  readFileSync(join(import.meta.dirname, '../../etc-examples/haproxy-pair', name), 'utf8')
+    .replaceAll('lb1', 'alpha')
+    .replaceAll('lb2', 'beta')
+    .replaceAll('10.0.0.', '10.77.0.')
+
+export const bothAddresses = `${service.ipv4}/24/eth0 ${service.ipv6}/64/eth0`
+
+/** For `describe.skipIf`: prints what is not tested if one of these programs is missing. Each has a package of the given name. */
+export function lacks(packages: Readonly<Record<string, string>>): boolean {
+  const missing = Object.keys(packages).filter(program => !existsSync(`/usr/sbin/${program}`))
+  for (const program of missing)
+    console.warn(`NOT TESTED: ${program} is missing; type: apt-get install ${packages[program]}`)
+  return missing.length > 0
+}
+
+export let holders: Holders
+
+/** Each test gets new hosts, and `holders` watches them. The switch is the ping node of the recipe. */
+export function useWatchedNodes(): void {
+  useNodes({ eachTest: 'new hosts' })
+  beforeEach(async ({ onTestFailed }) => {
+    cpSync('bin', join(lab.dir, 'bin'), { recursive: true })
+    holders = await watchHolders(lab.lan, { alpha: alpha.host.mac, beta: beta.host.mac })
+    onTestFailed(() => console.error(lastLogs))
+  })
+  let lastLogs = ''
+  afterEach(() => {
+    const started = [alpha, beta].filter(node => existsSync(join(node.host.dir, 'tandemd.log')))
+    lastLogs = started.map(node => `--- ${node.name}\n${log(node).split('\n').slice(-40).join('\n')}`).join('\n')
+    return holders?.close()
+  })
+}
+
+/**
+ * Starts the daemon of these programs with its launcher, and with the priority that tandemd.service gives it. Linux shares the
+ * processors among sessions first, so a session of its own stands for tandem.slice.
+ */
+export function startAsUnit({ dist }: NodeLab, node: TestNode): void {
+  const folders = ['--config-dir', node.configDir, '--state-dir', node.stateDir, '--run-dir', node.runDir]
+  const words = ['setsid', 'nice', '-n', '-10', join(dist, '../bin/tandemd'), ...folders, '--node', node.name]
+  node.daemon = spawnIn(node.host, words, 'tandemd.log')
+}
+
+export function startPair(files: Files, programsOf = (_: TestNode): NodeLab => lab): void {
+  for (const node of [alpha, beta]) configure(node, files)
+  for (const node of [alpha, beta]) startAsUnit(programsOf(node), node)
+}
+
+export const otherThan = (node: TestNode): TestNode => (node === alpha ? beta : alpha)
+
+/** Waits until both nodes say that all is well, and that the group `lb` runs on the same node. Returns that node. */
+export async function untilSettled(): Promise<TestNode> {
+  let said: string[] = []
+  const isSettled = async (): Promise<boolean> => {
+    const all = await Promise.all([alpha, beta].map(status))
+    said = all.map(one =>
+      one?.state === 'ok' && group(one, 'lb').state === 'running'
+        ? group(one, 'lb').on.join()
+        : JSON.stringify(one && [one.problems, one.groups]),
+    )
+    return lab.nodes.has(said[0]!) && said[0] === said[1]
+  }
+  await until('"all well" on both nodes', 60_000, isSettled, 200).catch(error => {
+    throw new Error(`${error.message}: ${said.join('\n')}`)
+  })
+  return lab.node(said[0]!)
+}
+
+export const nft = (node: TestNode, ...words: string[]): Promise<string> =>
+  run(inNetwork(node.host.place, ['nft', ...words]))
+
+/** Prints a figure of a long form at once. */
+export const report = (line: string): boolean => process.stdout.write(`${line}\n`)
