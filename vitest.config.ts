@@ -108,6 +108,7 @@ const projects = [
   { name: 'page', include: ['test/page/*.test.ts'], ...counting, maxWorkers: 1, ...after(2) },
   suite('chaos', 'chaos'),
   suite('pauses', 'chaos'),
+  suite('busy', 'integration'),
   suite('networks', 'networks', { maxConcurrency: JSON.parse(process.env['TANDEM_OPTIONS'] ?? '{}')['at-once'] ?? 10 }),
   suite('mysql', 'mysql'),
   suite('lab', 'lab'),

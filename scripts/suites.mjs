@@ -31,6 +31,18 @@ export const suites = {
   },
   integration: { about: 'the tests with real daemons that npm test runs', needs: 'root' },
   long: { about: 'the other tests with real daemons', needs: 'root', projects: ['long', 'long-npm'] },
+  'short-times': {
+    about: 'the long forms of the tests at deadtime 1: the exact lease, and HAProxy',
+    needs: 'root',
+    projects: ['long'],
+    files: ['node-exact-lease', 'recipe-haproxy'],
+    options: form,
+  },
+  busy: {
+    about: 'a pair at deadtime 1 beside busy loops',
+    needs: 'root',
+    options: { '--minutes COUNT': 'how long (30)', '--loops N': 'the number of busy loops (4)' },
+  },
   monitoring: { about: 'the monitoring recipes', needs: 'root', projects: ['monitoring*'], options: form },
   changes: { about: 'commands that change a running cluster', needs: 'root', projects: ['changes*'], options: form },
   page: { about: 'the web page in Chromium', needs: 'root', options: form },
@@ -41,7 +53,7 @@ export const suites = {
     files: ['pictures'],
     env: { REDRAW: '1', TANDEM_FORM: 'short' },
   },
-  recipes: { about: 'PostgreSQL, NFS and Ansible on machines with the package', needs: 'root', options: form },
+  recipes: { about: 'PostgreSQL, NFS, HAProxy and Ansible on machines with the package', needs: 'root', options: form },
   systemd: { about: 'units as resources, in a virtual machine', needs: 'root', options: form },
   chaos: {
     about: 'random faults on real processes',
@@ -188,7 +200,7 @@ export async function stepsOf(name, typed) {
   const { steps, projects = [name], files = [], env } = suites[name]
   if (steps !== undefined) return steps(typed)
   const { short, rounds } = typed.options
-  const step = testStep(typed.label ?? name, projects, [...files, ...typed.files], {
+  const step = testStep(typed.label ?? name, projects, typed.files.length > 0 ? typed.files : files, {
     TANDEM_OPTIONS: JSON.stringify(typed.options),
     ...(suites[name].options === form && { TANDEM_FORM: short ? 'short' : 'long' }),
     ...(rounds !== undefined && { TANDEM_ROUNDS: String(rounds) }),
