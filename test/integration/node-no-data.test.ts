@@ -21,7 +21,8 @@ import { alpha, beta, lab, useNodes } from './useNodes.ts'
 useNodes()
 
 test('a node that boots alone starts the groups for which both nodes had the word', async () => {
-  const haCf = `${quickPair}ping ${await lab.gateway()}\n`
+  // A node that boots alone needs the address of its peer, to find out that the host is off.
+  const haCf = `${quickPair}ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nping ${await lab.gateway()}\n`
   const lines = (db: string): string => `alpha name=web data=none svc::web\nalpha name=db ${db} svc::db\n`
   // Both have the word for web. Only alpha has it for db.
   configure(alpha, { haCf, haresources: lines('data=none') })
