@@ -254,7 +254,8 @@ const linesMax = 20
 export function begunText(conditions: readonly Condition[], status: Status, when: string): Text {
   const [first] = conditions as [Condition, ...Condition[]]
   const dead = conditions.find(({ kind }) => kind === 'dead')
-  // If a group is down, does not work or ran on two nodes, add the dead node to the subject as the cause. The text of a move names it already.
+  // If a group is down, does not work or ran on two nodes, add the dead node to the subject as the cause. The text of a move
+  // names it already.
   const cause = dead !== undefined && ['down', 'failing', 'twice'].includes(first.kind) ? ` (${sentence([dead])})` : ''
   const alike = conditions.filter(({ kind, text }) => kind === first.kind && text === first.text)
   const fixes = conditions.flatMap(({ fix }) => fix ?? [])
