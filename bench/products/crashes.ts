@@ -14,11 +14,14 @@ export interface CrashPlan {
 
 export interface Outages {
   readonly ms: number[]
+  /** How often the address left its host while the round waited for the crash. */
+  disturbed?: number
   /** Why the contender had no more turns. */
   failure?: string
 }
 
 const limitMs = 120_000
+const mostTries = 5
 /** A host that has just joined must first hear the active one. */
 const settleMs = 1500
 /** A multiple of the heartbeat intervals of keepalived and Tandem, so that each phase is equally likely. */
@@ -36,26 +39,40 @@ async function waitUntilReady(contender: Contender, lab: Lab): Promise<void> {
   })
 }
 
-/** Crashes the active host, and boots it again. Returns the outage in ms. */
-async function crashOnce(root: string, contender: Contender, lab: Lab): Promise<number> {
+/** Crashes the active host, and boots it again. Returns the outage in ms; undefined if the address did not stay until the crash. */
+async function crashOnce(root: string, contender: Contender, lab: Lab): Promise<number | undefined> {
   await waitUntilReady(contender, lab)
+  const { holders, holdings } = lab.observer
+  const [holder] = holders(address)
   forget(lab)
-  const active = hostNamed(lab, lab.observer.holders(address)[0])
   const client = await startClient(root, lab, address)
+  const isDisturbed = (): boolean => holder === undefined || holdings.length > 0
   try {
-    await until(`a page of ${active.name}`, limitMs, () => client.pages.at(-1)?.host === active.name)
+    await until(`a page of ${holder}`, limitMs, () => isDisturbed() || client.pages.at(-1)?.host === holder)
     await sleep(settleMs + Math.random() * phaseMs)
-    if (lab.observer.holdings.length > 0) throw new Error('the address has moved before the crash')
+    if (isDisturbed()) return undefined
+    const active = hostNamed(lab, holder)
     contender.release?.(active)
     await crash(lab, active)
     await until('a page of the other host', limitMs, () => outageMs(client.pages, active.name) !== undefined)
+    await client.close()
+    await reboot(lab, active)
+    await contender.start(active, lab.hosts)
+    await waitUntilReady(contender, lab)
+    return outageMs(client.pages, active.name)
   } finally {
     await client.close()
   }
-  await reboot(lab, active)
-  await contender.start(active, lab.hosts)
-  await waitUntilReady(contender, lab)
-  return outageMs(client.pages, active.name)!
+}
+
+/** On an overloaded machine a product may drop its address without a fault. That is counted, and the round begins again. */
+async function playRound(root: string, contender: Contender, lab: Lab, outages: Outages): Promise<void> {
+  for (let tries = 0; tries < mostTries; tries++) {
+    const ms = await crashOnce(root, contender, lab)
+    if (ms !== undefined) return void outages.ms.push(Math.round(ms))
+    outages.disturbed = (outages.disturbed ?? 0) + 1
+  }
+  throw new Error(`the address left its host without a crash, ${mostTries} times in a row`)
 }
 
 async function startPair(contender: Contender, lab: Lab): Promise<void> {
@@ -100,9 +117,8 @@ export async function crashInTurns(
     for (let round = 1; round <= rounds; round++)
       for (const pair of pairs)
         await attempt(pair, async lab => {
-          const ms = Math.round(await crashOnce(root, pair.contender, lab))
-          pair.outages.ms.push(ms)
-          say(`round ${round}/${rounds}: ${pair.contender.name}: ${ms} ms`)
+          await playRound(root, pair.contender, lab, pair.outages)
+          say(`round ${round}/${rounds}: ${pair.contender.name}: ${pair.outages.ms.at(-1)} ms`)
         })
     return new Map(pairs.map(({ contender, outages }) => [contender, outages]))
   } finally {

@@ -50,6 +50,11 @@ export function duelsText(duels: readonly Duel[], rounds: number): string {
   }
   const note = ({ name, settings, obstacle }: Side): string =>
     obstacle === undefined ? `${name}: ${settings}` : `NOT MEASURED ${name}: ${obstacle}`
+  const warning = ({ name, disturbed }: Side): string[] =>
+    disturbed
+      ? [`WARNING ${name}: the address left its host without a crash (${disturbed} times); is this machine overloaded?`]
+      : []
+  const sides = duels.flatMap(({ other, tandem }) => [other, tandem])
   return [
     `Outage for a client after a crash of the active host, in ms: median [min..max] of ${rounds}.`,
     '',
@@ -57,7 +62,8 @@ export function duelsText(duels: readonly Duel[], rounds: number): string {
     '|---|---|---|---|---|',
     ...duels.map(row),
     '',
-    ...duels.flatMap(({ other, tandem }) => [note(other), note(tandem)]),
+    ...sides.map(note),
+    ...sides.flatMap(warning),
     ...duels.flatMap(failuresOf).map(one => `FAILED ${one}`),
   ].join('\n')
 }

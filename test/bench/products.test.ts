@@ -45,6 +45,11 @@ describe('the report', () => {
     expect(failuresOf(lacking)).toEqual([])
   })
 
+  test('warns of rounds that began again', () => {
+    expect(duelsText([duel({})], 3)).not.toContain('WARNING')
+    expect(duelsText([duel({}, { disturbed: 2 })], 3)).toMatch(/WARNING Tandem: .* \(2 times\)/)
+  })
+
   test('gives no ratio from the rounds before a failure', () => {
     const broken = duel({}, { failure: 'no page' })
     expect(ratioOf(broken)).toBeUndefined()

@@ -14,7 +14,7 @@ import { isLong } from '../size.ts'
 
 const root = process.cwd()
 const oneRound = (contenders: Contender[]) => crashInTurns(contenders, { root, rounds: 1, say: console.log })
-const measured = { ms: [expect.any(Number)] }
+const measured = expect.objectContaining({ ms: [expect.any(Number)] })
 
 test('a contender that cannot start is taken out, and the client of the next one gets its page again', async () => {
   const working = tandemWithService(root)
