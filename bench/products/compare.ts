@@ -1,4 +1,5 @@
 /** `npm run bench -- --peers`: the outage after a crash with Tandem, and with the product that a user might take instead. */
+import { peek } from '../../test/hosts/shell.ts'
 import type { Contender } from './contender.ts'
 import { type CrashPlan, crashInTurns } from './crashes.ts'
 import { keepalived } from './keepalived.ts'
@@ -11,7 +12,11 @@ const cases = [
   { what: 'an address and a service without data', mostRatio: 0.75, other: pacemaker, tandem: tandemWithService },
 ]
 
+/** False in a user namespace that maps only root. Pacemaker has a user of its own, and Tandem wants files that root owns. */
+const hasAllUsers = (): boolean => /^\s*0\s+\d+\s+\d{5,}\s/.test(peek('/proc/self/uid_map') ?? '')
+
 export async function compareProducts(plan: CrashPlan): Promise<Duel[]> {
+  if (!hasAllUsers()) throw new Error('--peers needs more than a user namespace: run it as root')
   const duels = cases.map(one => ({ ...one, other: one.other(plan.root), tandem: one.tandem(plan.root) }))
   const facts = new Map<Contender, { readonly obstacle: string } | { readonly settings: string }>()
   for (const contender of duels.flatMap(({ other, tandem }) => [other, tandem])) {

@@ -1,6 +1,6 @@
 /** Pacemaker on corosync, with a group of an address and a service. All times are their defaults. */
 import { type Host, runIn } from '../../test/hosts/host.ts'
-import { peek, run, until } from '../../test/hosts/shell.ts'
+import { run, until } from '../../test/hosts/shell.ts'
 import { putFile, seal, spawnConfined } from './confinement.ts'
 import { address, type Contender, toInstall, webServer } from './contender.ts'
 
@@ -76,14 +76,10 @@ async function pending(all: readonly Host[], resources: number): Promise<string 
   return undefined
 }
 
-/** False in a user namespace that maps only root. */
-const hasAllUsers = (): boolean => /^\s*0\s+\d+\s+\d{5,}\s/.test(peek('/proc/self/uid_map') ?? '')
-
 export const pacemaker = (root: string): Contender => ({
   name: 'Pacemaker',
   log,
-  obstacle: async () =>
-    (await toInstall(packages)) ?? (hasAllUsers() ? undefined : 'it needs the user hacluster; run the bench as root'),
+  obstacle: () => toInstall(packages),
   async settings() {
     const version = async (argv: string[]): Promise<string | undefined> => /\d+(\.\d+)+/.exec(await run(argv))?.[0]
     const versions = `${await version(['pacemakerd', '--version'])}, corosync ${await version(['corosync', '-v'])}`
