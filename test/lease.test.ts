@@ -1,6 +1,17 @@
 import { fc, test as property } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
-import { holdWhileAwake, leaseLeftAtMost, leaseSeconds } from '../src/common/lease.ts'
+import {
+  bridgingTimes,
+  holdUntil,
+  holdWhileAwake,
+  lateEndMs,
+  leaseFor,
+  leaseKind,
+  leaseLeftAtMost,
+  leaseMs,
+  leaseSeconds,
+  silentAfterMs,
+} from '../src/common/lease.ts'
 
 const timing = (keepaliveMs: number, deadtimeMs: number) => ({
   keepaliveMs,
@@ -53,4 +64,48 @@ describe('leaseSeconds', () => {
       expect(1_125 * seconds + 1_250).toBeLessThanOrEqual(deadtimeMs)
     },
   )
+})
+
+describe('the exact lease', () => {
+  const exact = (keepaliveMs: number, deadtimeMs: number) =>
+    ({ ...timing(keepaliveMs, deadtimeMs), exactLease: true }) as const
+  const anyExact = fc
+    .tuple(fc.integer({ min: 10, max: 2_600 }), fc.integer({ min: 0, max: 2_000 }))
+    .map(([keepaliveMs, moreMs]) => exact(keepaliveMs, Math.max(1_000, 5 * keepaliveMs) + moreMs))
+    .filter(times => leaseFor(times, true) === 'exact')
+
+  test.each([
+    [100, 999, 'none', 'none'],
+    [100, 1_000, 'exact', 'none'],
+    [100, 2_999, 'exact', 'none'],
+    [100, 3_000, 'lifetime', 'lifetime'],
+    [1_000, 4_999, 'none', 'none'],
+    [2_000, 10_000, 'exact', 'none'],
+  ])('keepalive %i, deadtime %i: %s with nftables, %s without', (keepaliveMs, deadtimeMs, withIt, without) => {
+    expect([true, false].map(has => leaseFor({ keepaliveMs, deadtimeMs }, has))).toEqual([withIt, without])
+  })
+
+  test('lasts 850 ms at the short times, and the address gets the shortest lifetime', () => {
+    expect([leaseMs(exact(100, 1_000)), leaseSeconds(exact(100, 1_000))]).toEqual([850, 1])
+  })
+
+  property.prop([anyExact])('is over before a peer that heard the last heartbeat takes over', times => {
+    expect(times.keepaliveMs + leaseMs(times) + lateEndMs(times)).toBeLessThanOrEqual(times.deadtimeMs)
+    expect(1_000 * leaseSeconds(times)).toBeGreaterThanOrEqual(leaseMs(times))
+  })
+
+  property.prop([anyExact])('has 250 ms left when the survivor goes on without its dead peer', times => {
+    const { keepaliveMs, deadtimeMs } = times
+    // The last heartbeat of the peer came at 0, and acknowledged one that was a keepalive old.
+    const peer = { heardAtMs: 0, safeUntilMs: deadtimeMs - keepaliveMs }
+    const lastMs = holdUntil([peer], times, 0, undefined)
+    const noticedMs = silentAfterMs(times) + keepaliveMs
+    expect(lastMs - noticedMs).toBeGreaterThanOrEqual(250)
+    expect(holdUntil([peer], times, noticedMs, undefined)).toBe(noticedMs + leaseMs(times))
+  })
+
+  property.prop([anyExact])('is bridged by times that have a lease by lifetime, and a longer deadtime', times => {
+    expect(leaseKind(bridgingTimes(times))).toBe('lifetime')
+    expect(bridgingTimes(times).deadtimeMs).toBeGreaterThan(times.deadtimeMs + 5_000)
+  })
 })

@@ -57,6 +57,8 @@ const collectEveryMs = 60_000
 const idleForCollectionMs = 50
 /** Before it exits, this process waits at most this long until its final heartbeats have been sent. */
 const farewellMs = 300
+/** How long it waits for `may-end`. systemd kills it after 5 s. */
+const managerLimitMs = 4_000
 
 export const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
 const log = (text: string): void => void process.stderr.write(`tandem-beat: ${text}\n`)
@@ -212,6 +214,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     else if (line.type === 'stats?') tellStats(hearing(state, nowMs()))
     else if (line.type === 'alive') noteManagerAlive(line)
     else if (line.type === 'left') leaveForManager()
+    else if (line.type === 'may-end') post({ type: 'end' })
     else {
       if (line.type === 'end' && active !== undefined) watchdog.tell(undefined, active.settings.timing)
       post(line)
@@ -299,7 +302,13 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     links.idle(closeAll)
   }
 
-  return { end: () => post({ type: 'end' }) }
+  function end(): void {
+    if (!active?.settings.timing.exactLease || !manager.isConnected()) return post({ type: 'end' })
+    tell({ type: 'ending' })
+    setTimeout(() => post({ type: 'end' }), managerLimitMs)
+  }
+
+  return { end }
 }
 
 /** Prepares the settings for use, and tests their signing keys. Returns an error text if the settings cannot be used. */

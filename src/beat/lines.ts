@@ -25,6 +25,8 @@ export type ToBeat =
   | { readonly type: 'left' }
   /** Tells the heartbeat process to send a few final heartbeats, and then to exit with code 0. */
   | { readonly type: 'end' }
+  /** The answer to `ending`. */
+  | { readonly type: 'may-end' }
 
 export interface BeatSettings {
   readonly clusterName: string
@@ -44,6 +46,8 @@ export interface BeatSettings {
 }
 
 export type FromBeat =
+  /** This process got SIGTERM. With an exact lease it waits for `may-end`, so that the addresses can outlast its restart. */
+  | { readonly type: 'ending' }
   /** The first line of each connection. `gen` and `boot` are missing until there are settings. */
   | {
       readonly type: 'hello'

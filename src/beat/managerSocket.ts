@@ -6,6 +6,7 @@ import type { FromBeat } from './lines.ts'
 
 export interface ManagerSocket {
   tell(lines: readonly FromBeat[]): void
+  isConnected(): boolean
   close(): void
 }
 
@@ -52,6 +53,7 @@ export async function listen(runDir: string, listener: ManagerListener): Promise
       manager.write(lines.map(line => `${JSON.stringify(line)}\n`).join(''))
       if (manager.writableLength > longestQueue) manager.destroy()
     },
+    isConnected: () => manager !== undefined,
     close() {
       server.close()
       manager?.destroy()

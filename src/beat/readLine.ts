@@ -65,6 +65,7 @@ function problemToBeat(line: JsonObject): string | undefined {
     case 'stats?':
     case 'left':
     case 'end':
+    case 'may-end':
       return undefined
     default:
       return `unknown type ${JSON.stringify(line['type'])}`
@@ -221,6 +222,7 @@ const fromBeatChecks: { readonly [Type in FromBeat['type']]: FieldChecks<LineOf<
   unproven: { peer: isText, atMs: isInstant, nodes: isList(isText, mostNodes) },
   unreadable: { peer: isText, gen: isCounter, atMs: isInstant },
   twin: { atMs: isInstant },
+  ending: {},
   trouble: {
     code: isText, // a newer heartbeat process may send codes that this version does not know
     text: isMessage,

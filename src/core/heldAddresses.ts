@@ -55,7 +55,7 @@ export function takenAtMs(c: Cluster): number | undefined {
 export function bridgedUntilMs(c: Cluster, longer: Timing, toldAtMs: number, nowMs: number): number | undefined {
   const { peers, traces } = c.members
   const knows = ({ node, health }: Peer): boolean => health === 'dead' || traces.get(node)!.countedAtMs > toldAtMs
-  if (![...peers.values()].every(knows)) return undefined // rule: longer-deadtime-must-be-known
+  if (![...peers.values()].every(knows)) return undefined
   const untilMs = heldUntilMs(c)
   return untilMs > nowMs && !c.standing.isolated ? untilMs + longer.deadtimeMs - c.config.timing.deadtimeMs : undefined
 }

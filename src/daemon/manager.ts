@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConfigFiles } from '../config/inputs.ts'
 import type { ConfigProblem } from '../config/problem.ts'
 import type { Settings } from '../config/settings.ts'
+import type { Known } from '../core/events.ts'
 import { lineOf, notCopiedText, type ReadFiles } from '../files/configuration.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { clocks, monotonicClock } from '../system/clock.ts'
@@ -20,7 +21,6 @@ import { dropInFolder, orderAtShutdown, type Service } from './host/service.ts'
 import { startNode } from './node.ts'
 import type { NodeOptions } from './nodeParts.ts'
 import { daemonOf, type Present } from './present.ts'
-import type { Bridged } from './reload/bridging.ts'
 import { type FileWarnings, newFileWarnings } from './reload/fileWarnings.ts'
 import { savedForNext, untilSaved } from './reload/reload.ts'
 import { watchChanges } from './reload/watchChanges.ts'
@@ -72,7 +72,7 @@ export async function openManager(
   const watchService = ({ timing }: Settings): void => service.watch(timing.deadtimeMs, () => present.node?.poke())
   let lostLease: StatusProblem | undefined
 
-  function runNode(fileWarnings: FileWarnings, was: Settings, oldFiles: boolean, bridged?: Bridged): void {
+  function runNode(fileWarnings: FileWarnings, was: Settings, oldFiles: boolean, bridged?: Known): void {
     const { settings } = present
     if (settings.timing.exactLease) raisePriority()
     const aboutLease = leaseLine(settings, fileWarnings.list())
@@ -87,7 +87,7 @@ export async function openManager(
       oldFiles,
       saved: {
         ...savedForNext(savedOf(stateFile.kept, clocks()), was, settings),
-        ...(bridged && { known: bridged.known }),
+        ...(bridged && { known: bridged }),
       },
       features,
       groupHistory,
@@ -121,7 +121,7 @@ export async function openManager(
     runNode(present.fileWarnings!, settings, node!.state().config.oldFiles === true)
   }
 
-  function replaceNode(next: Settings, { problems, files }: ReadFiles, bridged: Bridged | undefined): void {
+  function replaceNode(next: Settings, { problems, files }: ReadFiles, bridged: Known | undefined): void {
     lostLease = undefined
     const was = present.settings
     watchService(next) // gives the following work more time
@@ -141,11 +141,11 @@ export async function openManager(
     copy.save(files, present.settings).catch((error: Error) => journal.say('WARN', notCopiedText(copy.folder, error)))
   }
 
-  function exit(bridged?: Bridged): void {
+  function exit(): void {
     present.isEnding = true
     respawned.stop()
     const closed = Promise.all(features.map(feature => feature.close?.()))
-    heldFile.close(bridged?.timing)
+    heldFile.close()
     sockets.close()
     journal.close()
     void Promise.race([closed, sleep(1_000)]).then(() => process.exit())
@@ -171,8 +171,8 @@ export async function openManager(
       const bridged = await present.node!.bridging.finish()
       inform('tandemd ends for a restart; all resources keep running')
       present.node!.detach()
-      if (bridged !== undefined) await stateFile.save({ known: bridged.known }, 1_000).catch(() => undefined)
-      exit(bridged)
+      if (bridged !== undefined) await stateFile.save({ known: bridged }, 1_000).catch(() => undefined)
+      exit()
     },
   }
 }

@@ -15,7 +15,7 @@ import { watchHeldGroups } from './host/held.ts'
 import { type NodeOrders, nodeOrders } from './nodeOrders.ts'
 import { type NodeOptions, type NodeParts, openParts } from './nodeParts.ts'
 import { nodeStatus } from './nodeStatus.ts'
-import { type Bridging, bridging } from './reload/bridging.ts'
+import { type Bridging, openBridging } from './reload/bridging.ts'
 import { type ReloadableNode, stopRemoved } from './reload/reload.ts'
 import { peersLostBy } from './reload/trial.ts'
 import { startPeriodicChecks } from './resources/periodicChecks.ts'
@@ -72,7 +72,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     if (settings.fencesFailedStop) parts.fenceFailedStops(c)
     heartbeat.calm(isCalm(c))
     options.onRound()
-    tellHeldGroups(c, heartbeat.pid())
+    tellHeldGroups(c, heartbeat.pid(), heartbeat.timing())
     if (leaving && !exiting) exit() // only now, after the remaining effects, such as the last report to the peers
   }
 
@@ -134,7 +134,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     peersLostBy: next => peersLostBy(next, heartbeat, state),
     endTrial: heartbeat.restore,
     stopRemoved: next => stopRemoved(next, resources, loop, text => journal.say('info', text), node.bridging),
-    bridging: bridging(heartbeat, resources.leases, state),
+    bridging: openBridging(heartbeat, resources, state),
     whyLeaseFails: resources.leases.whyLeaseFails,
     leave: () => post({ type: 'leave' }),
     poke: () => post({ type: 'tick' }),

@@ -5,10 +5,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConfigProblem } from '../config/problem.ts'
 import type { Settings } from '../config/settings.ts'
+import type { Known } from '../core/events.ts'
 import { changedFilesProblem, oldFilesProblem, problemLine, type ReadFiles } from '../files/configuration.ts'
 import type { Outcome } from '../protocol/requests.ts'
 import type { Present } from './present.ts'
-import type { Bridged } from './reload/bridging.ts'
 import { untilLeasesAreWhole, untilSettled, whyNotNow, whyTooLarge } from './reload/reload.ts'
 import type { Startup } from './startup.ts'
 
@@ -27,11 +27,11 @@ interface Reloaded extends Outcome {
   readonly problems: readonly ConfigProblem[]
 }
 
-/** @param replace ends the present node, and starts one with the settings that have passed all checks. */
+/** @param replace ends the present node, and starts one with the settings that have passed all checks. For `bridged` see bridging.ts. */
 export function newReloader(
   { journal, stateFile, read }: Startup,
   present: Present,
-  replace: (next: Settings, found: ReadFiles, bridged: Bridged | undefined) => void,
+  replace: (next: Settings, found: ReadFiles, bridged: Known | undefined) => void,
 ): Reloader {
   let reloading = false
   /** The reloads read the files one after the other, so that the last one has the newest files. */
@@ -71,7 +71,7 @@ export function newReloader(
       return refuse(1, 'the files have errors')
     }
     reloading = true
-    let bridged: Bridged | undefined
+    let bridged: Known | undefined
     try {
       const why = whyTooLarge(was, next) ?? (await whyNotNow(old, stateFile, was, next, tell))
       if (why !== undefined) return refuse(4, why)

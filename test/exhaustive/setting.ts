@@ -59,6 +59,8 @@ const address = resource('10.0.0.9', true)
 const quick: Timing = { keepaliveMs: 1_000, warntimeMs: 2_000, deadtimeMs: 3_000, initdeadMs: 4_000 }
 /** Deadtime is five keepalives, the fewest that give a lease (8 s). */
 const leased: Timing = { keepaliveMs: 2_600, warntimeMs: 5_200, deadtimeMs: 13_000, initdeadMs: 13_000 }
+/** Five keepalives again, but too short for a lease by lifetime. */
+const exact: Timing = { keepaliveMs: 200, warntimeMs: 400, deadtimeMs: 1_000, initdeadMs: 1_000, exactLease: true }
 
 const none: Bounds = {
   crashes: 0,
@@ -112,6 +114,7 @@ export const settings: readonly Setting[] = [
     share: 2,
   },
   { ...lease, name: 'cut and crash', bounds: { ...none, cuts: 1, crashes: 1, losses: 1 }, share: 2 },
+  { ...lease, name: 'exact lease', timing: exact, share: 2 },
 ]
 
 /** The configuration of a node. */

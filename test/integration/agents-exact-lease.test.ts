@@ -191,14 +191,20 @@ test('a new manager continues a running lease, and removes an address whose leas
   await expect.poll(() => onServer('nft list ruleset')).toBe('')
 })
 
-test('a bridge replaces the tables by a lifetime, and the next manager goes back to the exact lease', async () => {
+test('a bridge replaces the tables by a lifetime, and the next manager goes back to the exact lease when it can renew that', async () => {
   await startBriefly(v4)
   await host.addresses.bridge(nowMs() + 30_000)
   await host.addresses.renew(whole())
   expect(await onServer('nft list ruleset')).toBe('')
   expect(await onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft 2\dsec/)
   newManager()
-  await host.addresses.shorten([v4], leaseSeconds(timing), patienceMs)
+  const fits = host.addresses.shorten([v4], leaseSeconds(timing), patienceMs)
+  await host.addresses.adopt([v4])
+  await host.addresses.renew(nowMs() + 1_000) // too little
+  expect(await onServer('nft list ruleset')).toBe('')
+  expect(await onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft \d\dsec/)
+  keepRenewing()
+  await fits
   expect(await onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft [1-5]sec/)
   expect(await onServer('nft list ruleset')).toContain(`${v4.address} : goto leased`)
   await answers(v4.address)

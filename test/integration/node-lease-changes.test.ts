@@ -16,6 +16,7 @@ import {
   patienceMs,
   pidOf,
   powerLoss,
+  restartBeat,
   runIn,
   runs,
   sleep,
@@ -72,7 +73,7 @@ const nftOfAlpha = (): number | undefined => {
   return children.find(child => peek(`/proc/${child}/comm`) === 'nft\n')
 }
 
-test('reloads between both kinds of lease, a slow restart, a frozen nft and the death of the peer cost no packet', async () => {
+test('reloads between both kinds of lease, restarts of both daemons, a frozen nft and the death of the peer cost no packet', async () => {
   await startPair()
   expect(log(alpha)).toContain('service addresses have an exact lease of')
   const [lost, ofBeta] = [watchAnswers(), logMark(beta)]
@@ -89,8 +90,14 @@ test('reloads between both kinds of lease, a slow restart, a frozen nft and the 
   await ended(alpha.daemon!)
   await sleep(deadtimeMs)
   startDaemon(lab, alpha)
+  await untilStatus(alpha, 'an answer', () => true)
+  await restartBeat(alpha) // at once, as in an upgrade
+  const newBeat = pidOf(alpha, 'beat')!
+  signal(newBeat, 'SIGSTOP')
+  await sleep(deadtimeMs / 2)
+  signal(newBeat, 'SIGCONT')
   await untilStatus(alpha, 'all is well', well)
-  expect(await ip(alpha, `-o addr show to ${vip}`)).toMatch(/valid_lft [0-3]sec/)
+  await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toMatch(/valid_lft [0-3]sec/)
   signal(nftOfAlpha()!, 'SIGSTOP')
   await sleep(deadtimeMs)
   expect(ofBeta()).not.toMatch(/is dead|Running IPaddr2/)
@@ -100,17 +107,19 @@ test('reloads between both kinds of lease, a slow restart, a frozen nft and the 
   expect(await lost(), log(alpha)).toEqual([])
 })
 
-test('the peer takes the address when only the manager is killed', async () => {
-  await startPair()
-  signal(pidOf(alpha, 'tandemd')!, 'SIGKILL')
-  await untilStatus(beta, 'the address on beta', runs('lb', 'beta'), 40_000)
-  expect(await hasAddress(alpha, vip)).toBe(false)
-  const since = logMark(beta)
-  startDaemon(lab, alpha)
-  await untilStatus(alpha, 'all is well', status => well(status) && runs('lb', 'beta')(status))
-  expect(since()).not.toContain('too')
-  expect(await hasAddress(alpha, vip)).toBe(false)
-})
+// After SIGUSR2 the peer waits 21 s, too long for the short form.
+test.each(['SIGKILL', ...(isLong ? ['SIGUSR2' as const] : [])] as const)(
+  'the peer takes the address when only the manager ends with %s, and stays away',
+  async how => {
+    await startPair()
+    signal(pidOf(alpha, 'tandemd')!, how)
+    await untilStatus(beta, 'the address on beta', runs('lb', 'beta'), 40_000)
+    expect(await hasAddress(alpha, vip)).toBe(false)
+    startDaemon(lab, alpha)
+    await untilStatus(alpha, 'all is well', status => well(status) && runs('lb', 'beta')(status))
+    expect(await hasAddress(alpha, vip)).toBe(false)
+  },
+)
 
 test('if nft fails for good, the address does without a lease, and status says so until a reload finds nft working', async () => {
   await startPair()

@@ -1,4 +1,4 @@
-/** Mutants of the rules for long leases. */
+/** Mutants of the rules for long leases and for the exact lease. */
 import type { Mutant } from './list.ts'
 
 export const leaseMutants: readonly Mutant[] = [
@@ -7,4 +7,17 @@ export const leaseMutants: readonly Mutant[] = [
     rule: 'old-lease-is-cut-to-new-deadtime',
     becomes: 'return longestLeaseSeconds',
   },
+  {
+    name: 'an exact lease ends only at deadtime',
+    rule: 'exact-lease-has-margin',
+    part: 'exactMarginMs',
+    becomes: '-200',
+  },
+  {
+    name: 'a survivor waits for its dead peer until its exact lease is over',
+    rule: 'survivor-renews-in-time',
+    part: 'Math.min(warntimeMs, (leaseMs(timing) - keepaliveMs) / 2)',
+    becomes: 'deadtimeMs',
+  },
+  { name: 'a node whose exact lease is over still counts as alive', rule: 'silent-without-manager', becomes: '' },
 ]

@@ -96,6 +96,7 @@ export function readSetting(line: string): Setting {
     deadtimeMs,
     warntimeMs: number('warntime', 3) * 1000,
     initdeadMs: number('initdead', (2 * deadtimeMs) / 1000) * 1000,
+    ...(words.get('lease') === 'exact' && { exactLease: true }),
   }
   const groups = (words.get('groups') ?? 'web:10.0.0.9,disk::r0')
     .split(';')

@@ -5,18 +5,22 @@ import type { NoAnswer } from '../../system/longLived.ts'
 import type { ServiceAddress } from '../base/addresses.ts'
 import type { Gate } from './gate.ts'
 import { changeAndShow, deleteLine, replaceLine } from './ipBatch.ts'
-import { type Held, isHere, type KeeperState, keepSecondaries, unguard } from './keeperState.ts'
+import { type Held, isHere, type KeeperState, keepSecondaries, unguard, whereItIs } from './keeperState.ts'
 import { findAnywhere } from './serviceAddress.ts'
 
 const leasedHere = ({ held }: KeeperState): readonly Held[] =>
   [...held.values()].filter(one => isHere(one) && !one.placed.lasts)
 
-/** Gives the lease to addresses that have none yet, and removes those whose lease has ended. Resolves to true if there were such. */
+/**
+ * Gives the exact lease to addresses that have a longer one or none, and removes those whose lease has ended. Resolves to true if
+ * there were such.
+ */
 export async function removeEnded(state: KeeperState, gate: Gate): Promise<boolean> {
   const here = leasedHere(state)
-  const isNew = ({ placed, validUntilMs }: Held): boolean => validUntilMs === undefined && !gate.knows(placed.address)
+  const isNew = ({ placed, validUntilMs = Number.POSITIVE_INFINITY }: Held): boolean =>
+    !gate.knows(placed.address) && validUntilMs > state.clock.nowMs() + 1_000 * state.leaseSeconds
   const fresh = here.filter(isNew).map(({ placed }) => placed.address)
-  if (fresh.length > 0 && gate.mayOpen()) {
+  if (fresh.length > 0 && gate.isAmple()) {
     gate.open(fresh)
     await gate.sync()
   }
@@ -33,34 +37,49 @@ export async function removeEnded(state: KeeperState, gate: Gate): Promise<boole
   return true
 }
 
-/** Continues the leases of an earlier manager. Removes the addresses whose lease has ended, so that they count as stopped. */
+/** The addresses on these interfaces that have a lifetime, and that the gate does not know yet. */
+const unguarded = (gate: Gate, wanted: readonly ServiceAddress[], interfaces: readonly Interface[]) =>
+  wanted
+    .filter(({ address, lasts }) => !lasts && !gate.knows(address))
+    .flatMap(one => findAnywhere(one, interfaces))
+    .flatMap(one => (one.marked && one.validSeconds !== undefined ? { ...one, validSeconds: one.validSeconds } : []))
+
+/**
+ * Continues the leases of an earlier manager. Removes the addresses whose lease has ended, so that they count as stopped.
+ *
+ * @param mostSeconds addresses with a longer lifetime are left as they are.
+ */
 export async function adoptLeases(
   state: KeeperState,
   gate: Gate,
   wanted: readonly ServiceAddress[],
-  interfaces: readonly Interface[],
-): Promise<{ readonly interfaces: readonly Interface[] } | NoAnswer> {
-  const present = wanted
-    .filter(({ lasts }) => !lasts)
-    .flatMap(one => findAnywhere(one, interfaces))
-    .flatMap(one => (one.marked && one.validSeconds !== undefined ? { ...one, validSeconds: one.validSeconds } : []))
+  mostSeconds = Number.POSITIVE_INFINITY,
+): Promise<object | NoAnswer> {
+  const before = await changeAndShow(state.ip, '')
+  if ('noAnswer' in before) return before
+  const present = unguarded(gate, wanted, state.remember(before.interfaces)).filter(
+    one => one.validSeconds <= mostSeconds,
+  )
   const failure = await gate.adopt(present)
-  if (failure !== undefined) return failure
-  const ended = present.filter(({ address }) => gate.isClosed(address))
-  if (ended.length === 0) return { interfaces }
-  for (const one of ended) keepSecondaries(state, one)
-  const after = await changeAndShow(state.ip, ended.map(deleteLine).join(''))
+  const ended = wanted.filter(({ address }) => gate.isClosed(address) && !state.held.has(address))
+  if (ended.length === 0) return failure ?? {}
+  const shown = ended.flatMap(one => findAnywhere(one, before.interfaces)).filter(({ marked }) => marked)
+  for (const one of shown) keepSecondaries(state, one)
+  const after = await changeAndShow(state.ip, shown.map(deleteLine).join(''))
   if ('noAnswer' in after) return after
+  state.remember(after.interfaces)
   unguard(
     state,
-    ended
-      .filter(({ address }) => findAnywhere({ address }, after.interfaces).length === 0)
-      .map(({ address }) => address),
+    ended.filter(one => findAnywhere(one, after.interfaces).length === 0).map(({ address }) => address),
   )
-  return after
+  return failure ?? {}
 }
 
-/** Replaces the exact lease by a lifetime that is over at `goneByMs`, however late the kernel is. Nothing is renewed afterwards. */
+/** Whether an address still has a longer lifetime in place of the exact lease. A renewal changes that as soon as it can. */
+export const hasLongerLease = (state: KeeperState, gate: Gate, wanted: readonly ServiceAddress[]): boolean =>
+  unguarded(gate, wanted, [...state.interfaces.values()]).length > 0
+
+/** Replaces the exact lease by a lifetime that is over at `goneByMs`, however late the kernel is. Nothing is renewed until `shorten`. */
 export async function bridgeNow(state: KeeperState, gate: Gate, goneByMs: number): Promise<void> {
   const nowMs = state.clock.nowMs()
   const seconds = Math.floor((goneByMs - nowMs - leaseMarginMs(0)) / 1_125)
@@ -69,6 +88,11 @@ export async function bridgeNow(state: KeeperState, gate: Gate, goneByMs: number
   const after = await changeAndShow(state.ip, open.map(({ placed }) => replaceLine(placed, seconds)).join(''))
   if ('noAnswer' in after) return
   state.isBridged = true
+  state.remember(after.interfaces)
+  for (const one of open) {
+    const shown = whereItIs(one, after.interfaces)
+    if (shown) state.hold(one.wanted, one.placed, shown, one.footing)
+  }
   gate.forget(open.map(({ placed }) => placed.address))
   await gate.sync()
 }

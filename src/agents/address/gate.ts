@@ -35,6 +35,8 @@ export interface Gate {
   allow(untilMs: number, longer?: LongerHold): void
   /** Whether enough of the lease is left to open an address. */
   mayOpen(): boolean
+  /** Whether the lease is being renewed as usual, so that an address can do without a longer lifetime. */
+  isAmple(): boolean
   open(addresses: readonly string[]): void
   /** The rules no longer apply to these addresses. With the last one, the tables are deleted. */
   forget(addresses: readonly string[]): void
@@ -86,7 +88,8 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
   /** The kernel has added the ticket at some time between the command and its answer, so it expires within this span. */
   let ticket: { readonly id: number; readonly fromMs: number; readonly byMs: number } | undefined
   let lastId = Math.floor(Math.random() * 2 ** 30)
-  let tookMs = 0
+  /** How long the last two commands with a ticket took. One slow command says little about the next. */
+  let tookMs = [0, 0]
   let withinMs = usualAnswerMs
   let failing: { readonly sinceMs: number; readonly why: string } | undefined
   let running: Promise<NoAnswer | undefined> | undefined
@@ -105,8 +108,7 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
       if (answer.ended !== undefined) withinMs = Math.min(longerAnswerMs(withinMs), brokenAfterMs)
       return { noAnswer: answer.noAnswer }
     }
-    tookMs = clock.nowMs() - sentMs
-    if (tookMs < usualAnswerMs / 4) withinMs = usualAnswerMs
+    if (clock.nowMs() - sentMs < usualAnswerMs / 4) withinMs = usualAnswerMs
     return { text: answer.lines.join('\n') }
   }
 
@@ -122,20 +124,22 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
     const id = ++lastId
     const sentMs = clock.nowMs()
     const why = await change(line({ id, lastsMs }))
+    tookMs = [tookMs[1]!, clock.nowMs() - sentMs]
     ticket = why === undefined ? { id, fromMs: sentMs + lastsMs, byMs: clock.nowMs() + lastsMs } : undefined
     return why
   }
 
   /** Each renewal leaves a ticket that expires soon after the next renewal is due. Only a renewal at another time needs a new one. */
   async function renew(): Promise<string | undefined> {
-    const delayMs = Math.min(usualDelayMs + 2 * tookMs, leaseMs(timing) / 2)
-    const fits = ticket && ticket.fromMs - clock.nowMs() > 2 * tookMs && ticket.byMs - clock.nowMs() < 1.5 * delayMs
+    const tripMs = Math.min(...tookMs)
+    const delayMs = Math.min(usualDelayMs + 2 * tripMs, leaseMs(timing) / 2)
+    const fits = ticket && ticket.fromMs - clock.nowMs() > 2 * tripMs && ticket.byMs - clock.nowMs() < 1.5 * delayMs
     const failure = fits ? undefined : await changeWithTicket(delayMs, ticketLine)
-    if (failure !== undefined || builtAtMs === never) return failure // rule: closed-address-stays-closed
+    if (failure !== undefined || builtAtMs === never) return failure
     isRenewalDue = false
     const { id, fromMs, byMs } = ticket!
     const sentMs = clock.nowMs()
-    const left = { lease: allowed.lease - byMs, longer: allowed.longer - byMs } // rule: lease-counts-from-end-of-ticket
+    const left = { lease: allowed.lease - byMs, longer: allowed.longer - byMs }
     const guard = Math.max(allowed.lease, allowed.longer, sentMs) - sentMs + lingersMs
     const lastsMs = renewEveryMs(timing) + usualDelayMs
     const why = await changeWithTicket(lastsMs, next => renewalLine({ ...left, guard }, id, next))
@@ -190,13 +194,14 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
     allow(untilMs, longer) {
       const nowMs = clock.nowMs()
       for (const [address, its] of classes) {
-        const hasEnded = endOf(allowed, its) <= nowMs // rule: ended-lease-is-not-renewed
+        const hasEnded = endOf(allowed, its) <= nowMs
         classify(address, hasEnded ? 'closed' : longer?.covers(address) ? 'maintained' : 'leased')
       }
       const capped = (ms: number): number => Math.min(ms, nowMs + leaseMs(timing))
       allowed = { lease: Math.max(allowed.lease, capped(untilMs)), longer: capped(longer?.untilMs ?? never) }
     },
     mayOpen: () => allowed.lease - clock.nowMs() > 2 * usualDelayMs,
+    isAmple: () => allowed.lease - clock.nowMs() > 0.6 * leaseMs(timing),
     open(addresses) {
       for (const address of addresses) if (classes.get(address) !== 'maintained') classify(address, 'leased')
     },
@@ -214,12 +219,12 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
       const table = readTable(answer.text)
       const leftOf = ({ address, validSeconds }: (typeof present)[number]): number => {
         const its = table.leftMs('guard') > 0 ? table.classes.get(address) : undefined
-        return its === undefined ? 1_000 * validSeconds : its === 'closed' ? 0 : table.leftMs('lease') // rule: new-manager-revives-no-address
+        return its === undefined ? 1_000 * validSeconds : its === 'closed' ? 0 : table.leftMs('lease')
       }
       const left = present.map(leftOf)
       for (const [at, { address }] of present.entries()) classify(address, left[at]! > 0 ? 'leased' : 'closed')
       const lease = sentMs + Math.min(leaseMs(timing), ...left.filter(ms => ms > 0))
-      if (left.some(ms => ms > 0)) allowed = { ...allowed, lease }
+      if (left.some(ms => ms > 0)) allowed = { ...allowed, lease: Math.max(allowed.lease, lease) }
       return sync()
     },
     whyBroken: () => (failing && clock.nowMs() - failing.sinceMs >= brokenAfterMs ? failing.why : undefined),

@@ -111,7 +111,7 @@ export function renewalLine(leftMs: Readonly<Record<Timer, number>>, usedTicket:
   return line([
     ...tables.flatMap(({ name }) => [`flush set ${name} timers`, ...elements(`${name} timers`, list)]),
     addTicket(next),
-    `delete element ${tickets} { ${usedTicket} }`, // rule: late-renewal-fails
+    `delete element ${tickets} { ${usedTicket} }`,
   ])
 }
 

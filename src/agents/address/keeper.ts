@@ -5,12 +5,14 @@
 import { type Interface, interfaceNamed } from '../../common/hostNetwork.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
+import { pause } from '../../system/clock.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
 import type { AddressKeeper, ServiceAddress } from '../base/addresses.ts'
 import { failed, isProblem, type Seen } from '../base/results.ts'
 import { addTogether, planFor, removeNow } from './addRemove.ts'
-import { adoptLeases, bridgeNow } from './exactLease.ts'
+import { adoptLeases, bridgeNow, hasLongerLease } from './exactLease.ts'
 import { footingOf, type Surroundings } from './footing.ts'
+import type { Gate } from './gate.ts'
 import { changeAndShow, replaceLine, showWithRoutes } from './ipBatch.ts'
 import { isHere, type KeeperOptions, type KeeperState, keepSecondaries, newKeeperState } from './keeperState.ts'
 import { renewalLimitMs, renewNow } from './renew.ts'
@@ -31,6 +33,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
   const watching = watchAddresses(state)
   const addInTurn = addTogether(state, inTurn)
   let renewalWaits = false
+  let isClosed = false
   let recent: { readonly shown: ReturnType<typeof lookAround>; atMs: number } | undefined
 
   const persist = <T extends object>(limitMs: number, attempt: () => Promise<T | NoAnswer>): Promise<T | NoAnswer> =>
@@ -48,6 +51,17 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       renewalWaits = false
       await renewNow(state)
     }, renewalLimitMs(state))
+  }
+
+  /** A longer lifetime is not cut at once: the first renewal of a new manager can take longer than an exact lease. */
+  async function returnToExactLease(gate: Gate, wanted: readonly ServiceAddress[], limitMs: number): Promise<void> {
+    const untilMs = state.clock.nowMs() + limitMs
+    const adopt = (mostSeconds?: number) =>
+      persist(limitMs, () => inTurn(() => adoptLeases(state, gate, wanted, mostSeconds)))
+    const isWaiting = (): boolean => !isClosed && hasLongerLease(state, gate, wanted)
+    await adopt(state.leaseSeconds)
+    while (isWaiting() && state.clock.nowMs() < untilMs) await pause(state.clock, 20)
+    if (isWaiting()) await adopt()
   }
 
   /** Readiness checks ask for a thousand addresses in a row. If no route matters, they share one answer. */
@@ -91,7 +105,9 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       return judgeAll(wanted, around)
     },
     async shorten(wanted, seconds, limitMs) {
-      await persist(limitMs, () => inTurn(() => shortenNow(state, wanted, seconds)))
+      state.isBridged = false
+      if (gate) await returnToExactLease(gate, wanted, limitMs)
+      if (!isClosed) await persist(limitMs, () => inTurn(() => shortenNow(state, wanted, seconds)))
     },
     async destination(wanted) {
       const around = await lookRecently(wanted)
@@ -136,6 +152,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       return 'noAnswer' in around ? { problem: around.noAnswer } : around.interfaces.flatMap(one => one.addresses)
     },
     close() {
+      isClosed = true
       held.clear()
       watching.close()
       state.ip.close()
@@ -184,9 +201,7 @@ async function shortenNow(
   wanted: readonly ServiceAddress[],
   seconds: number | undefined,
 ): Promise<object> {
-  const before = await aroundNow(state, [])
-  if ('noAnswer' in before) return before
-  const around = state.gate ? await adoptLeases(state, state.gate, wanted, before.interfaces) : before
+  const around = await aroundNow(state, [])
   if ('noAnswer' in around) return around
   const lines = wanted
     .flatMap(one => findAnywhere(one, around.interfaces))

@@ -262,7 +262,7 @@ export async function write(
     const addresses = placed.flatMap(({ address, lasts }) => (lasts ? [] : address))
     for (const address of addresses.filter(gate.isClosed)) state.unannounced.add(address)
     gate.open(addresses)
-    const failure = await gate.sync() // rule: no-address-before-its-rules
+    const failure = await gate.sync()
     if (failure !== undefined) return failure
   } else if (leased && gate) return { tooLate: true }
   return order<ShownInterfaces | { readonly tooLate: true }>(state, placed, leased, async (ip, lateMs) => {

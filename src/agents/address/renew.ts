@@ -24,7 +24,7 @@ export async function renewNow(state: KeeperState): Promise<void> {
   // Look for missing addresses first. The renewal command would silently add them again, even where that is not allowed.
   if (state.unconfirmed || perhapsGone) await checkNow(state, held.keys())
   if (state.ip.hasMissed()) return
-  const here = [...held.values()].filter(one => isHere(one) && (state.leaseSecondsNow(one.placed.address) ?? 0) >= 1)
+  const here = [...held.values()].filter(one => isHere(one) && mayRenew(state, one))
   if (here.length === 0) return
   const placed = here.map(one => one.placed)
   const answer = await order(state, placed, true, (ip, lateMs) => {
@@ -52,6 +52,10 @@ export async function renewNow(state: KeeperState): Promise<void> {
     missing.map(({ placed }) => placed.address),
   )
 }
+
+/** An address that is still waiting for its exact lease keeps the lifetime that it has. */
+const mayRenew = ({ gate, leaseSecondsNow }: KeeperState, { placed: { address, lasts } }: Held): boolean =>
+  (leaseSecondsNow(address) ?? 0) >= 1 && (gate === undefined || lasts === true || gate.knows(address))
 
 /** Checks that these service addresses are still on their interfaces, and adds missing ones again if this node may have them. */
 export async function checkNow(state: KeeperState, addresses: Iterable<string>): Promise<void> {

@@ -52,12 +52,12 @@ export interface AddressKeeper {
   renew(holdUntilMs: number, mayRestore?: (address: string) => boolean, longer?: LongerHold): Promise<void>
   /**
    * Cuts the lifetime that an earlier manager gave these addresses to `seconds`, or takes the limit away if that is undefined.
-   * Resolves when that is done, or after `limitMs`.
+   * Resolves when that is done, or after `limitMs`. With an exact lease, it first waits that long for a renewal to do it.
    */
   shorten(wanted: readonly ServiceAddress[], seconds: number | undefined, limitMs: number): Promise<void>
   /**
-   * For a restart or a reload: replaces the exact lease by a lifetime that is surely over at `goneByMs`. This keeper renews nothing
-   * afterwards.
+   * For a restart or a reload: replaces the exact lease by a lifetime that is surely over at `goneByMs`. This keeper then renews
+   * nothing until `shorten` is called.
    */
   bridge(goneByMs: number): Promise<void>
   /** Why the exact lease has been failing for seconds; undefined if it works, or if there is none. */

@@ -1,4 +1,5 @@
 /** The connection of tandemd to the heartbeat process. Lines that arrive become events; settings and reports are sent. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import {
   type BeatSettings,
   type BeatStats,
@@ -82,12 +83,26 @@ export interface HeartbeatClient {
    * the next call, so that the peers have time to be heard again.
    */
   restore(how?: { readonly keepsPause: boolean }): void
-  /** Makes the heartbeats announce these times. Resolves with the time from which they do; undefined if that is not confirmed. */
+  /**
+   * Makes the heartbeats announce these times, also those of a later heartbeat process. The caller sees to it that the leases fit
+   * them. Resolves with the time from which they do; undefined if that is not confirmed.
+   */
   announce(timing: Timing): Promise<number | undefined>
+  /** The times that the heartbeats announce. */
+  timing(): Timing
+  readonly leasesFit: Promise<void> | undefined
+  onRestart(listener: RestartListener): void
   /** Makes the heartbeat process send its last heartbeats and exit. Calls back when it has exited, or after a time limit. */
   end(then: () => void): void
   /** Disconnects; the heartbeat process goes on. */
   close(): void
+}
+
+export interface RestartListener {
+  /** The heartbeat process was told to end, and waits a few seconds for the result. Only with an exact lease. */
+  before(): Promise<unknown>
+  /** A new heartbeat process has connected. */
+  after(): void
 }
 
 type Turn = Extract<Event, { type: 'turn' }>
@@ -95,6 +110,7 @@ type Turn = Extract<Event, { type: 'turn' }>
 /** How long tandemd waits for the heartbeat process to send its last heartbeats and exit. */
 const endLimitMs = 1_000
 const refreshLimitMs = 300
+const announceLimitMs = 1_000
 /** How long the data about which node hears which are valid. They contain ages of heartbeats, so they are soon outdated. */
 const hearingLastsMs = 300
 /** How long a new heartbeat process must wait at most for tandemd to save its generation (count of starts) to disk. */
@@ -124,6 +140,8 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   /** The keys in use. If authkeys has errors when a new heartbeat process starts, that process gets these keys. */
   let keysInUse = heartbeatKeys(options.presentKeys)
   let inForce: BeatSettings | undefined
+  let announced: Timing | undefined
+  let restart: RestartListener | undefined
   const troubles = newHeartbeatTroubles(nowMs, is => post({ type: 'wrong-key', is }))
   const readable = readablePeers(stateFile)
   const linkWatch = watchLinks((was, links) => {
@@ -131,6 +149,8 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     inForce = { ...inForce, links }
     send({ type: 'settings', settings: inForce })
   })
+  /** The requests for statistics over this connection. */
+  let questions = { asked: 0, answered: 0 }
   const awaitingStats: (() => void)[] = []
 
   const send = (line: ToBeat): void => connection.send(line)
@@ -162,13 +182,14 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       if (hello !== line) return // the connection was lost meanwhile; the next process sends its own hello
       journal.say('info', `Heartbeat generation: ${stateFile.kept.generation}`)
     } else if (line.gen !== undefined && line.gen > stateFile.kept.generation) saveGeneration(line.gen)
-    await options.leasesFit
+    if (announced === undefined) await options.leasesFit
     if (hello !== line) return
     const all = heartbeatSettings(settings, Math.max(1, line.gen ?? stateFile.kept.generation), guessed)
-    inForce = { ...all, keys: all.keys ?? keysInUse }
+    inForce = { ...all, timing: announced ?? all.timing, keys: all.keys ?? keysInUse }
     send({ type: 'settings', settings: inForce })
     ready = true
     if (report !== undefined) publish(report)
+    if (fresh) restart?.after()
   }
 
   function saveGeneration(generation: number): void {
@@ -217,8 +238,13 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       case 'hello':
         heardOf = newHeard()
         told = undefined
+        questions = { asked: 0, answered: 0 }
         void onHello(line)
         return
+      case 'ending': {
+        const asking = hello
+        return void restart?.before().then(() => hello === asking && send({ type: 'may-end' }))
+      }
       case 'gen':
         return saveGeneration(line.gen)
       case 'heard': {
@@ -240,6 +266,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
         troubles.count(line.stats.refused)
         if (inForce && !trial) linkWatch.see(inForce.links, stats.links)
         if (line.hearing === undefined) return
+        questions.answered += 1
         heard = { hearing: line.hearing, atMs: nowMs() }
         for (const tell of awaitingStats.splice(0)) tell()
         return
@@ -291,6 +318,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       if (!ready) return resolve()
       awaitingStats.push(resolve)
       setTimeout(resolve, refreshLimitMs)
+      questions.asked += 1
       send({ type: 'stats?' })
     })
 
@@ -320,13 +348,21 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       return nowMs()
     },
     restore,
+    timing: () => announced ?? settings.timing,
+    leasesFit: options.leasesFit,
+    onRestart(listener) {
+      restart = listener
+    },
     async announce(timing) {
+      announced = timing
       if (!ready || inForce === undefined) return undefined
       inForce = { ...inForce, timing }
       send({ type: 'settings', settings: inForce })
-      const sentAtMs = nowMs()
-      await refresh()
-      return heard !== undefined && heard.atMs > sentAtMs ? nowMs() : undefined
+      void refresh()
+      // The answer to this very question shows that the heartbeat process has read the settings.
+      const [mine, { asked }, limitMs] = [questions, questions, nowMs() + announceLimitMs]
+      while (mine.answered < asked && nowMs() < limitMs) await sleep(5)
+      return mine.answered < asked ? undefined : nowMs()
     },
     end(then) {
       let called = false

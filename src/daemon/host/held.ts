@@ -41,17 +41,19 @@ const againMs = 500
  * have changed.
  */
 export function watchHeldGroups(
-  { timing, lastStops }: Pick<HeldGroups, 'timing' | 'lastStops'>,
+  { timing: written, lastStops }: Pick<HeldGroups, 'timing' | 'lastStops'>,
   tell: (held: HeldGroups) => void,
-): (c: Cluster, beatPid: number | undefined) => void {
+): (c: Cluster, beatPid: number | undefined, announced?: Timing) => void {
   let seen: Cluster | undefined
   let seenPid: number | undefined
-  return (c, beatPid) => {
+  let seenTiming = written
+  return (c, beatPid, timing = written) => {
     const { maintained } = c.standing
     // While a group is in maintenance, check at every call: its maintenance can end although `maintained` is unchanged, if this
     // node is cut off or another node runs the group too.
     const hasChanged = c.groups !== seen?.groups || maintained !== seen.standing.maintained || maintained.size > 0
-    if (!hasChanged && beatPid === seenPid) return
+    if (!hasChanged && beatPid === seenPid && timing === seenTiming) return
+    seenTiming = timing
     seen = c
     seenPid = beatPid
     const held = [...c.groups].flatMap(([name, { run }]) => (holds(run) ? name : []))
@@ -80,8 +82,8 @@ export function holdLimit(c: Cluster): HoldLimit {
 /** Whether a previous manager has left resources running on this node. */
 export const holdsResources = (runDir: string): boolean => existsSync(join(runDir, 'held'))
 
-/** Keeps the file `held` up to date. `close` gets the times that this node has announced, if they are not those of ha.cf. */
-export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; close(timing?: Timing): void } {
+/** Keeps the file `held` up to date. */
+export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; close(): void } {
   const path = join(runDir, 'held')
   let told: string | undefined
   let latest: HeldGroups | undefined
@@ -104,14 +106,13 @@ export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; cl
       const beatPid = held.beatPid ?? latest?.beatPid
       const key = `${beatPid} ${held.groups.join(' ')} / ${held.untouched.join(' ')} / ${held.progress}`
       // After a reload `lastStops` is another function, and may return other stop commands and time limits.
-      if (key === told && held.lastStops === latest?.lastStops) return
+      if (key === told && held.lastStops === latest?.lastStops && held.timing === latest.timing) return
       told = key
       latest = { ...held, beatPid }
       timer ??= setTimeout(write, gatherMs)
     },
-    close(timing) {
+    close() {
       clearTimeout(timer)
-      if (latest !== undefined && timing !== undefined) latest = { ...latest, timing }
       write()
     },
   }

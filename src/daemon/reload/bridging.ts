@@ -1,7 +1,7 @@
 /**
- * Carries the addresses over a restart or a reload, which can take longer than an exact lease. This node announces a longer deadtime
- * in its heartbeats. When the peers have acknowledged that, the addresses get a lifetime that fits it. To the next manager this looks
- * like a change of ha.cf to a shorter deadtime: it cuts the leases before the peers learn of it.
+ * Carries the addresses over a reload, or a restart of tandemd or tandem-beat, which can take longer than an exact lease. This node
+ * announces a longer deadtime in its heartbeats. When the peers have acknowledged that, the addresses get a lifetime that fits it.
+ * Afterwards the node goes on announcing it until the addresses have their exact lease again.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { bridgingTimes } from '../../common/lease.ts'
@@ -19,57 +19,73 @@ export interface Bridging {
   begin(): Promise<void>
   /** Announces the times of ha.cf again, unless `finish` has relied on the longer ones. */
   cancel(): Promise<void>
-  /** Gives the addresses their longer lifetime. The node must end next. Resolves to what the peers know; undefined: nothing new. */
-  finish(): Promise<Bridged | undefined>
+  /** Gives the addresses their longer lifetime. Resolves to what the peers know, for the next node; undefined: nothing new. */
+  finish(): Promise<Known | undefined>
 }
 
-export interface Bridged {
-  readonly timing: Timing
-  /** For the state with which the next manager starts. */
-  readonly known: Known
-}
-
-export function bridging(
-  heartbeat: Pick<HeartbeatClient, 'announce'>,
-  leases: Pick<LocalResources['leases'], 'bridge'>,
+export function openBridging(
+  heartbeat: Pick<HeartbeatClient, 'announce' | 'leasesFit' | 'onRestart'>,
+  resources: Pick<LocalResources, 'leases' | 'shortenLeases'>,
   state: () => Cluster,
 ): Bridging {
-  const { timing } = state().config
-  const longer = bridgingTimes(timing)
-  let isBegun = false
-  let isFinal = false
+  const { config, known } = state()
+  const { timing } = config
+  // With `exactLease`, the heartbeats still end if no manager comes back.
+  const announced = ({ warntimeMs, deadtimeMs }: Pick<Timing, 'warntimeMs' | 'deadtimeMs'>): Timing => ({
+    ...timing,
+    warntimeMs,
+    deadtimeMs,
+  })
+  const longer = announced(bridgingTimes(timing))
+  let phase: 'usual' | 'begun' | 'bridged' = 'usual'
   let toldAtMs: number | undefined
+  let resumed = Promise.resolve()
+
   const isNeeded = (): boolean => timing.exactLease === true && holdsAddress(state())
   const untilMs = (): number | undefined =>
     toldAtMs === undefined ? undefined : bridgedUntilMs(state(), longer, toldAtMs, nowMs())
 
-  async function cancel(): Promise<void> {
-    if (!isBegun || isFinal) return
-    isBegun = false
+  async function resume(leasesFit: Promise<void> | undefined): Promise<void> {
+    phase = 'usual'
     toldAtMs = undefined
+    await leasesFit
     await heartbeat.announce(timing)
   }
 
-  return {
-    isNeeded,
-    async begin() {
-      if (!isNeeded()) return
-      isBegun = true
-      const atMs = await heartbeat.announce(longer)
-      if (!isBegun) return // a reload that was refused meanwhile has taken it back
-      toldAtMs = atMs
-      const limitMs = nowMs() + timing.deadtimeMs / 2 + timing.keepaliveMs
-      while (toldAtMs !== undefined && untilMs() === undefined && nowMs() < limitMs) await sleep(10)
-      if (untilMs() === undefined) await cancel()
-    },
-    cancel,
-    async finish() {
-      const goneByMs = untilMs()
-      if (goneByMs === undefined) return void (await cancel())
-      isFinal = true
-      await leases.bridge(goneByMs)
-      const { warntimeMs, deadtimeMs } = longer
-      return { timing: longer, known: { ...state().known, warntimeMs, deadtimeMs } }
-    },
+  async function begin(): Promise<void> {
+    await resumed
+    if (!isNeeded() || phase === 'bridged') return
+    phase = 'begun'
+    const atMs = await heartbeat.announce(longer)
+    if (phase !== 'begun') return // a reload that was refused meanwhile has taken it back
+    toldAtMs = atMs
+    const limitMs = nowMs() + timing.deadtimeMs / 2 + timing.keepaliveMs
+    while (toldAtMs !== undefined && untilMs() === undefined && nowMs() < limitMs) await sleep(10)
+    if (untilMs() === undefined) await cancel()
   }
+
+  const cancel = async (): Promise<void> => (phase === 'begun' ? resume(undefined) : undefined)
+
+  async function finish(): Promise<Known | undefined> {
+    const goneByMs = phase === 'begun' ? untilMs() : undefined
+    if (goneByMs !== undefined) {
+      phase = 'bridged'
+      await resources.leases.bridge(goneByMs)
+    }
+    await cancel()
+    const { warntimeMs, deadtimeMs } = longer
+    return phase === 'bridged' ? { ...state().known, warntimeMs, deadtimeMs } : undefined
+  }
+
+  if (timing.exactLease && known.deadtimeMs > timing.deadtimeMs) {
+    void heartbeat.announce(announced(known))
+    resumed = resume(heartbeat.leasesFit)
+  }
+  heartbeat.onRestart({
+    before: () => begin().then(finish),
+    after() {
+      if (phase === 'bridged') resumed = resume(resources.shortenLeases(longer.deadtimeMs))
+    },
+  })
+  return { isNeeded, begin, cancel, finish }
 }

@@ -33,7 +33,6 @@ export interface ReloadableNode {
   endTrial(): void
   /** Stops the resources that the new configuration files remove from running groups; see the function `stopRemoved`. */
   stopRemoved(next: Settings): Promise<string | undefined>
-  readonly bridging?: Bridging
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Finds the model that `tandem simulate` uses: the settings of the files, with the state and the times of the daemon if it runs. */
+import { whyNoExactLease } from '../../agents/address/gateRules.ts'
 import { agentFacts } from '../../agents/builtins.ts'
 import { ask } from '../../cli/frame/client.ts'
 import { exit } from '../../common/exitCodes.ts'
@@ -58,6 +59,7 @@ export async function findModel(options: ModelOptions, color: boolean): Promise<
   const host = {
     nodeName: node ?? firstNodeOf(all.haCf.text ?? ''),
     hasScript: () => undefined,
+    whyNoExactLease: () => (running?.timing.exactLease ? undefined : whyNoExactLease()), // taken for that of all nodes
     ...agentFacts,
   }
   const { settings, problems } = readSettings(files, host, keysAsBefore)

@@ -1,5 +1,6 @@
 /** Models which resources actually run on a host, and when its addresses expire. The manager's view may differ from this. */
-import { leaseLeftAtMost, leaseSeconds } from '../../common/lease.ts'
+
+import { leaseLeftAtMost, leaseMs, leaseSeconds } from '../../common/lease.ts'
 import { type Group, isHealthCheck, type NodeId, type Timing } from '../../common/types.ts'
 import { chance, type Random } from './random.ts'
 
@@ -83,9 +84,9 @@ export function begin(instance: Instance, nowMs: number): void {
 
 /**
  * Adds or renews an address with a lease (limited lifetime), like `ip addr replace ... valid_lft`. A lease lasts whole seconds. The
- * kernel removes an expired address late, by up to 1.25 s plus an eighth of the lease.
+ * kernel removes an expired address late, by up to 1.25 s plus an eighth of the lease. An exact lease is late by milliseconds.
  *
- * The lease must end by `machine.allowedMs`, or by `longerMs` if that is later. If this leaves less than a second, the function
+ * The lease must end by `machine.allowedMs`, or by `longerMs` if that is later. If this leaves too little, the function
  * changes nothing and returns false.
  */
 export function lease(
@@ -96,29 +97,38 @@ export function lease(
   random: Random,
   longerMs = Number.NEGATIVE_INFINITY,
 ): boolean {
-  const longest = leaseSeconds(timing)
-  if (longest === 0) {
+  if (leaseSeconds(timing) === 0) {
     begin(instance, nowMs)
     return true
   }
-  const seconds = Math.min(longest, Math.floor((Math.max(machine.allowedMs, longerMs) - nowMs) / 1_000))
-  if (seconds < 1) return false
-  const maxDelayMs = kernelDelayMs(seconds)
+  const granted = grantedLease(timing, Math.max(machine.allowedMs, longerMs) - nowMs)
+  if (granted === undefined) return false
+  const { lastsMs, maxDelayMs } = granted
   const delayMs = chance(random, 0.3) ? maxDelayMs : random() * maxDelayMs
   if (!isHeld(instance, nowMs)) instance.sinceMs = nowMs
-  instance.untilMs = nowMs + seconds * 1_000 + delayMs
+  instance.untilMs = nowMs + lastsMs + delayMs
   instance.misreported = false
   instance.renewed = true
   instance.unheardPeers = machine.unheardPeers
   return true
 }
 
+/** The lease that the kernel gives if the manager allows `allowedMs`, and how late it can end; undefined: none. */
+export function grantedLease(timing: Timing, allowedMs: number): { lastsMs: number; maxDelayMs: number } | undefined {
+  if (timing.exactLease)
+    return allowedMs < 1 ? undefined : { lastsMs: Math.min(leaseMs(timing), allowedMs), maxDelayMs: exactDelayMs }
+  const seconds = Math.min(leaseSeconds(timing), Math.floor(allowedMs / 1_000))
+  return seconds < 1 ? undefined : { lastsMs: seconds * 1_000, maxDelayMs: kernelDelayMs(seconds) }
+}
+
+const exactDelayMs = 40
 const kernelDelayMs = (seconds: number): number => 1_250 + (seconds * 1_000) / 8
 
 /** Cuts the leases to what these times allow, as a new manager does before the other nodes learn its deadtime. */
 export function shortenLeases({ instances }: Machine, timing: Timing, nowMs: number): void {
   const seconds = leaseLeftAtMost(timing)
   if (seconds === undefined) return
-  const untilMs = nowMs + seconds * 1_000 + kernelDelayMs(seconds)
+  const untilMs =
+    nowMs + (timing.exactLease ? leaseMs(timing) + exactDelayMs : seconds * 1_000 + kernelDelayMs(seconds))
   for (const one of instances.values()) if (Number.isFinite(one.untilMs)) one.untilMs = Math.min(one.untilMs, untilMs)
 }

@@ -1,0 +1,38 @@
+import { expect, test, vi } from 'vitest'
+import { goodHaCf, read } from './reading.ts'
+
+const rest = goodHaCf.replace(/^(keepalive|deadtime) .*\n/gm, '')
+const short = `${rest}keepalive 100ms\ndeadtime 1\n`
+const haResources = 'alpha 10.0.0.100/24/eth0\n'
+const works = { whyNoExactLease: () => undefined }
+const fails = { whyNoExactLease: () => 'nft is not installed' }
+
+test('where nftables works, short times have the exact lease and no warning', () => {
+  const { settings, problems } = read({ haCf: short, haResources }, works)
+  expect([settings?.timing.exactLease, problems]).toEqual([true, []])
+})
+
+test('where it fails, the warning says why, and the nodes still agree on their files', () => {
+  const { settings, problems } = read({ haCf: short, haResources }, fails)
+  expect(settings?.timing).not.toHaveProperty('exactLease')
+  expect(problems).toMatchObject([
+    {
+      code: 'HA125',
+      why: 'if tandemd is killed, two nodes might have the same address; the exact lease would prevent that, but nft is not installed',
+      fix: 'write deadtime 3 or more; or make nftables work, and type: tandem reload',
+    },
+  ])
+  expect(settings?.configDigest).toBe(read({ haCf: short }, works).settings?.configDigest)
+})
+
+test.each(['deadtime 3', 'deadtime 900ms'])('nftables is not tried at %s', deadtime => {
+  const whyNoExactLease = vi.fn(() => undefined)
+  const { settings } = read({ haCf: `${rest}keepalive 100ms\n${deadtime}\n` }, { whyNoExactLease })
+  expect(settings?.timing).not.toHaveProperty('exactLease')
+  expect(whyNoExactLease).not.toHaveBeenCalled()
+})
+
+test('a witness needs no nftables', () => {
+  const { problems } = read({ haCf: `${short}witness gamma\n` }, { ...fails, nodeName: 'gamma' })
+  expect(problems.map(({ code }) => code)).not.toContain('HA125')
+})
