@@ -6,7 +6,7 @@ import { lacksRelease, withRelease } from '../released/releases.ts'
 import { isLong } from '../size.ts'
 import {
   configure,
-  log,
+  logMark,
   patienceMs,
   peer,
   pidOf,
@@ -65,9 +65,9 @@ async function switchOff(node: TestNode): Promise<void> {
   writeFileSync(offOf(node), '')
 }
 
-/** For how many seconds that node says that it waits before it switches the other one off. */
-async function waitOf(node: TestNode): Promise<number> {
-  const found = () => /Resetting node .*?(?:\(in ([\d.]+) s.*)?$/m.exec(log(node))
+/** For how many seconds a node says in its log that it waits before it switches the other one off. */
+async function waitIn(log: () => string): Promise<number> {
+  const found = () => /Resetting node .*?(?:\(in ([\d.]+) s.*)?$/m.exec(log())
   await until('the decision to fence', patienceMs, () => found() !== null)
   return Number(found()![1] ?? 0)
 }
@@ -96,8 +96,9 @@ test('the proof advises a turn; with it, beta takes over from a hanging alpha af
     await untilStatus(node, 'the short turn', found => found.fenceTurn?.seconds === turnS)
   await untilReady()
 
+  const log = logMark(beta)
   for (const name of ['tandemd', 'beat'] as const) process.kill(pidOf(alpha, name)!, 'SIGSTOP')
-  const waitS = await waitOf(beta)
+  const waitS = await waitIn(log)
   expect(waitS).toBeGreaterThan(0)
   expect(waitS).toBeLessThanOrEqual(turnS)
   await until('the order', 2 * patienceMs, () => existsSync(orderOf(alpha)))
@@ -121,9 +122,10 @@ test.skipIf(lacksRelease('d90248b0')).each(isLong ? ['alpha', 'beta'] : ['alpha'
     )
     await sleep(2_000) // until each has acknowledged the other
 
+    const log = logMark(beta)
     await lab.cut('alpha')
     await until('the order of alpha', patienceMs, () => existsSync(orderOf(beta)))
-    expect(await waitOf(beta)).toBeGreaterThan(2 * turnS)
+    expect(await waitIn(log)).toBeGreaterThan(2 * turnS)
     if (isLong) {
       // The power switch of beta does not obey, so beta gets its turn.
       await sleep(20_000)
