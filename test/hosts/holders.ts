@@ -45,6 +45,15 @@ export function unanswered(rounds: readonly Round[], host: string, asked: readon
   return asked.reduce((sum, way) => sum + Math.max(0, counted.length - answersOf(counted, host, way)), 0)
 }
 
+/** The times of day at which this host did not answer, to find them in its log. */
+export function silences(rounds: readonly Round[], host: string): string[] {
+  const isSilent = (round?: Round): boolean => round !== undefined && answersOf([round], host, 'IPv4') === 0
+  const clock = ({ atMs }: Round): string => new Date(Date.now() - nowMs() + atMs).toISOString().slice(11, 23)
+  const firsts = rounds.filter((round, at) => isSilent(round) && !isSilent(rounds[at - 1]))
+  const lasts = rounds.filter((round, at) => isSilent(round) && !isSilent(rounds[at + 1]))
+  return firsts.map((first, at) => `${clock(first)} to ${clock(lasts[at]!)}`)
+}
+
 /** Gives the switch `br0` the addresses 10.77.0.254 and fd77::fe, and asks from there. @param macs of eth0, by host. */
 export async function watchHolders(lan: Place, macs: Readonly<Record<string, string>>): Promise<Holders> {
   const addresses = [`${own.ipv4}/24 dev br0`, `${own.ipv6}/64 dev br0 nodad`].map(one => `addr replace ${one}\n`)

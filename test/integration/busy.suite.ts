@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { loadavg } from 'node:os'
 import { expect, onTestFinished, test } from 'vitest'
-import { holdersIn, service, unanswered, ways } from '../hosts/holders.ts'
+import { holdersIn, service, silences, unanswered, ways } from '../hosts/holders.ts'
 import { nowMs } from '../hosts/shell.ts'
 import { startWebServers } from '../hosts/web.ts'
 import { options } from '../suite.ts'
@@ -47,5 +47,9 @@ test(`${minutes} minutes at deadtime 1 beside ${loops} busy loops: no move, and 
     report(`minute ${minute}, load ${loadavg()[0]!.toFixed(1)}: ${JSON.stringify(await figures())}`)
   }
   for (const log of logs) report(log())
-  expect(await figures()).toMatchObject({ unanswered: 0, answeredByOther: 0, droppedByNftables: 0 })
+  expect(await figures(), silences(await holders.since(beganMs), active.name).join(', ')).toMatchObject({
+    unanswered: 0,
+    answeredByOther: 0,
+    droppedByNftables: 0,
+  })
 })

@@ -3,7 +3,7 @@ import { copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest'
 import { has } from '../../scripts/debSystem.mjs'
-import { type Holders, holdersIn, unanswered, watchHolders, withTwoHolders } from '../hosts/holders.ts'
+import { type Holders, holdersIn, silences, unanswered, watchHolders, withTwoHolders } from '../hosts/holders.ts'
 import { nowMs, sleep } from '../hosts/shell.ts'
 import { servingProxy, startWebServers } from '../hosts/web.ts'
 import { type GuestName, guests, other } from '../lab/laboratory.ts'
@@ -55,7 +55,7 @@ describe.skipIf(whyNoMachines !== undefined || !hasContainers)(
     beforeEach(({ onTestFailed }) =>
       onTestFailed(async () => {
         const command =
-          'tandem status; journalctl -n 60 -o short-precise -u "tandem*" -u haproxy -u nftables | cut -c8-260'
+          'tandem status; journalctl -n 150 -o short-precise -u "tandem*" -u haproxy -u nftables | cut -c8-260'
         for (const guest of guests) report(`--- ${guest}\n${await lab.sh(guest, command)}`)
       }, patienceMs),
     )
@@ -95,7 +95,7 @@ describe.skipIf(whyNoMachines !== undefined || !hasContainers)(
         answeredByOther: rounds.filter(round => holdersIn(round).includes(other(active))).length,
       }
       report(`${command}: ${rounds.length * asked.length} questions, ${JSON.stringify(figures)}`)
-      expect(figures).toEqual({ unanswered: 0, answeredByOther: 0 })
+      expect(figures, silences(rounds, active).join(', ')).toEqual({ unanswered: 0, answeredByOther: 0 })
     })
 
     test.each([
