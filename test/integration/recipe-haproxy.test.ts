@@ -4,8 +4,9 @@ import { holdersIn, withTwoHolders } from '../hosts/holders.ts'
 import { nowMs, signal, wake } from '../hosts/shell.ts'
 import { cell, spread } from '../hosts/stats.ts'
 import { servingProxy, startWebServers } from '../hosts/web.ts'
+import { order } from '../released/scenario.ts'
 import { isLong, rounds } from '../size.ts'
-import { ip, patienceMs, sleep, status, type TestNode, type, until } from './nodeLab.ts'
+import { ip, patienceMs, sleep, status, type TestNode, until } from './nodeLab.ts'
 import { proxyFiles, proxyPids, startProxy } from './proxies.ts'
 import { holders, lacks, otherThan, report, startPair, untilSettled, useWatchedNodes } from './shortTimes.ts'
 import { alpha, beta, lab } from './useNodes.ts'
@@ -77,7 +78,7 @@ describe.skipIf(lacks({ haproxy: 'haproxy', nft: 'nftables' }))(
       const repairWaiting = faults.killed(waiting)
       await untilCalledSick(waiting, active)
       const beganMs = await holders.untilOnly(active.name, ['IPv4', 'ARP'])
-      expect((await type(active, 'move', 'lb', '--to', waiting.name)).code).not.toBe(0)
+      expect(() => order(lab, active, `move lb --to ${waiting.name}`)).toThrow('which is sick')
       faults.frozen(active)
       await untilCalledSick(active, waiting)
       await sleep(3_000)

@@ -18,7 +18,6 @@ import {
   sleep,
   switchOn,
   type TestNode,
-  type,
   untilStatus,
 } from './nodeLab.ts'
 import {
@@ -78,7 +77,7 @@ check = command /bin/true
     misbehave(alpha, 'sick')
     await untilStatus(alpha, 'alpha is sick', ({ problems }) => JSON.stringify(problems).includes('sick'))
     await sleep(3_000)
-    expect((await type(alpha, 'status')).out).toContain('data=none does not count')
+    expect(() => order(lab, alpha, 'status')).toThrow(/data=none\s+does\s+not\s+count/)
     await holders.untilOnly('alpha')
     expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
 

@@ -78,6 +78,7 @@ describe.skipIf(whyNoMachines !== undefined || !hasContainers)(
       'echo "# $(date +%N)" >>/etc/ha.d/ha.cf; tandem reload',
       'systemctl restart tandemd',
       'systemctl restart tandem-beat',
+      'systemctl restart tandemd && systemctl restart tandem-beat',
       'systemctl start nftables; systemctl reload nftables',
       'systemctl reload haproxy',
     ])('"%s" on each node moves nothing, and drops no packet', async command => {
