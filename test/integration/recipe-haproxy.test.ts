@@ -89,9 +89,15 @@ describe.skipIf(lacks({ haproxy: 'haproxy', nft: 'nftables' }))(
       await untilServedBy(waiting)
     })
 
-    test('the address leaves a HAProxy that reaches no web server', async () => {
+    test('the address leaves a node that loses its cable, and a HAProxy that reaches no web server', async () => {
+      const beganMs = nowMs()
+      await lab.cut(active.name)
+      await untilServedBy(otherThan(active))
+      await lab.heal(active.name)
+      active = await untilSettled()
       for (const last of [11, 12]) await ip(active, `route add unreachable 10.77.0.${last}`)
       await untilServedBy(otherThan(active))
+      expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
     })
   },
 )
