@@ -4,6 +4,7 @@
  */
 import { describe, expect, test } from 'vitest'
 import { EventQueue } from '../src/forecast/hosts/virtualTime.ts'
+import { families } from './simulator/changes.ts'
 import { type Fault, readFault, writeFault } from './simulator/faults.ts'
 import { nothing, play, playSeed, ruleOf, shrink } from './simulator/main.ts'
 import { type Schedule, scheduleOf, settingOf } from './simulator/schedule.ts'
@@ -16,6 +17,13 @@ describe('seeds', () => {
     expect(sum.violations).toEqual([])
     expect(sum.fewestFaults).toBeGreaterThanOrEqual(3)
     expect(sum.tally['moves']! / sum.seeds).toBeGreaterThanOrEqual(1)
+  })
+
+  test('with the exact lease violate no rule', () => {
+    const sum = nothing()
+    for (let seed = 1; seed <= 4; seed++) playSeed(families.exact + seed, sum)
+    expect(sum.violations).toEqual([])
+    expect(sum.tally['moves']).toBeGreaterThan(0)
   })
 
   test('give the same events in each run', () => {

@@ -31,6 +31,10 @@ export function leaseFor({ keepaliveMs, deadtimeMs }: Times, hasNftables: boolea
 /** The lease that this node uses. */
 export const leaseKind = (timing: Timing): LeaseKind => (timing.exactLease ? 'exact' : leaseFor(timing, false))
 
+export function withoutExactLease({ exactLease: _, ...timing }: Timing): Timing {
+  return timing
+}
+
 /** The longest lease: how long an address answers without renewal; 0: for ever. */
 export const leaseMs = (timing: Timing): number =>
   timing.exactLease ? holdWhileAwake(timing, 0) : 1_000 * leaseSeconds(timing)
@@ -81,10 +85,10 @@ export function renewEveryMs(timing: Timing): number {
 
 /**
  * The times that a node with an exact lease announces before a restart or a reload of its manager. Its peers then wait longer, and
- * its addresses can do with a lifetime of about 7 s until the next manager renews them.
+ * its addresses can do with a lifetime of about 12 s until the next manager renews them.
  */
 export function bridgingTimes({ keepaliveMs, initdeadMs }: Timing): Timing {
-  const deadtimeMs = 10_000 + 4 * keepaliveMs
+  const deadtimeMs = 15_000 + 4 * keepaliveMs
   return { keepaliveMs, warntimeMs: deadtimeMs / 2, deadtimeMs, initdeadMs }
 }
 

@@ -1,6 +1,7 @@
 /** Reads all configuration files. Begin here to read this folder: `readSettings` calls the other files. */
 import { comparable } from '../common/addresses.ts'
 import { fnv1a } from '../common/digest.ts'
+import { withoutExactLease } from '../common/lease.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group } from '../common/types.ts'
 import { isStorage } from '../resources/safetyClass.ts'
@@ -161,7 +162,9 @@ type OperationsByResource = Settings['operations']
 function settle(haCf: HaCf, groups: readonly Group[], keys: Keys, operations: OperationsByResource): Settings {
   const { allowInsecureAuth: _, ...ofHaCf } = haCf
   const shortNames = shortNamesOf(operations)
-  const rest = { ...ofHaCf, logging: { ...haCf.logging, ...(shortNames.size > 0 && { shortNames }) } }
+  const hasAddress = groups.some(({ resources }) => resources.some(({ address }) => address))
+  const timing = hasAddress ? haCf.timing : withoutExactLease(haCf.timing)
+  const rest = { ...ofHaCf, timing, logging: { ...haCf.logging, ...(shortNames.size > 0 && { shortNames }) } }
   const digests = { configDigest: configDigest(haCf, operations), groupsDigest: groupsDigest(haCf, groups, operations) }
   if (haCf.self === haCf.witness) return { ...rest, fences: new Map(), groups, operations, keys, ...digests }
   return { ...rest, groups: groups.map(group => withLimits(group, operations)), operations, keys, ...digests }

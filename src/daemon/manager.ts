@@ -1,6 +1,7 @@
 /** The parts of tandemd that outlive a reload, and the order of their work at the start, at a reload and at the end. */
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { withoutExactLease } from '../common/lease.ts'
 import type { ConfigFiles } from '../config/inputs.ts'
 import type { ConfigProblem } from '../config/problem.ts'
 import type { Settings } from '../config/settings.ts'
@@ -14,7 +15,7 @@ import { openControl } from './control/sockets.ts'
 import type { Daemon, Feature } from './feature.ts'
 import { fail } from './host/fatal.ts'
 import { keepHeldFile } from './host/held.ts'
-import { leaseLine, lostLeaseProblem, raisePriority, withoutExactLease } from './host/leaseInUse.ts'
+import { leaseLine, lostLeaseProblem, raisePriority } from './host/leaseInUse.ts'
 import { version } from './host/options.ts'
 import { keepRespawning } from './host/respawn.ts'
 import { dropInFolder, orderAtShutdown, type Service } from './host/service.ts'
@@ -117,7 +118,7 @@ export async function openManager(
     lostLease = lostLeaseProblem(why)
     journal.say(...lineOf(lostLease))
     node!.detach()
-    present.settings = withoutExactLease(settings)
+    present.settings = { ...settings, timing: withoutExactLease(settings.timing) }
     runNode(present.fileWarnings!, settings, node!.state().config.oldFiles === true)
   }
 

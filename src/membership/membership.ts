@@ -316,9 +316,12 @@ export const laggingAfterMs = ({ keepaliveMs, deadtimeMs }: Timing): number => k
 export const managerGraceMs = (timing: Timing): number =>
   leaseFor(timing, false) === 'none' ? Number.POSITIVE_INFINITY : graceMs(timing)
 
-const graceMs = ({ deadtimeMs }: Timing): number => Math.min(Math.max(deadtimeMs, 5_000), 60_000)
+const shortestGraceMs = 5_000
+const graceMs = ({ deadtimeMs }: Timing): number => Math.min(Math.max(deadtimeMs, shortestGraceMs), 60_000)
 
 /**
  * The same for this node. Its peers cannot know that it has an exact lease, so its heartbeat process falls silent after this time.
+ * The longer deadtime that it announces for a restart has the time for that restart in it already.
  */
-export const ownGraceMs = (timing: Timing): number => (timing.exactLease ? graceMs(timing) : managerGraceMs(timing))
+export const ownGraceMs = (timing: Timing): number =>
+  timing.exactLease ? (leaseFor(timing, false) === 'none' ? graceMs(timing) : shortestGraceMs) : managerGraceMs(timing)

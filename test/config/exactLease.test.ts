@@ -36,3 +36,7 @@ test('a witness needs no nftables', () => {
   const { problems } = read({ haCf: `${short}witness gamma\n` }, { ...fails, nodeName: 'gamma' })
   expect(problems.map(({ code }) => code)).not.toContain('HA125')
 })
+
+test('a node without addresses has no exact lease', () => {
+  expect(read({ haCf: short, haResources: 'alpha apache2\n' }, works).settings?.timing).not.toHaveProperty('exactLease')
+})

@@ -22,11 +22,11 @@ function bridgeAfter(nodes: number, fault: string | undefined, waitMs: number): 
 test.each([2, 3])('with %i nodes, a longer deadtime counts when the peers have acknowledged it', nodes => {
   expect(bridgeAfter(nodes, undefined, 0)).toBeUndefined()
   expect(bridgeAfter(nodes, 'cut alpha > beta', 300)).toBeUndefined()
-  expect(bridgeAfter(nodes, undefined, 300)).toBeGreaterThan(10_000)
-  expect(bridgeAfter(nodes, undefined, 300)).toBeLessThan(10_400)
+  expect(bridgeAfter(nodes, undefined, 300)).toBeGreaterThan(15_000)
+  expect(bridgeAfter(nodes, undefined, 300)).toBeLessThan(15_400)
 })
 
 test('a dead peer need not acknowledge it, but a node without a majority gets no longer lease', () => {
-  expect(bridgeAfter(2, 'crash beta', 2_000)).toBeGreaterThan(10_000)
+  expect(bridgeAfter(2, 'crash beta', 2_000)).toBeGreaterThan(15_000)
   expect(bridgeAfter(3, 'unplug alpha', 2_000)).toBeUndefined()
 })

@@ -21,3 +21,22 @@ test('a renewal that gave a short lease or none is repeated soon, so an address 
   const seeds = Array.from({ length: 200 }, (_, at) => at + 1)
   expect(seeds.filter(seed => expires('nodes=3 keepalive=0.2 warntime=1.5 deadtime=4', seed, 1_100))).toEqual([])
 })
+
+test.each(['pings=gateway policy=ask', 'policy=take', 'nodes=3'])(
+  'an exact lease outlasts the death of a peer: %s',
+  words => {
+    const lost = Array.from({ length: 10 }, (_, at) => at + 1).filter(seed => {
+      const times = 'keepalive=0.1 warntime=0.5 deadtime=1 lease=exact'
+      const world = new SimulatedWorld(readSetting(`world seed=${seed} ${times} ${words} groups=web:10.0.0.9`))
+      const { instances } = world.hosts[0]!.machine
+      act(world, 'start all')
+      world.run(2_000 + 31 * seed)
+      act(world, 'crash beta')
+      // The real lease is up to 100 ms shorter, for its ticket.
+      for (const endMs = world.nowMs + 2_500; world.nowMs < endMs; world.run(world.nowMs + 10))
+        if (!isLive(instances.get('10.0.0.9')!, world.nowMs + 200)) return true
+      return false
+    })
+    expect(lost).toEqual([])
+  },
+)

@@ -60,7 +60,13 @@ const quick: Timing = { keepaliveMs: 1_000, warntimeMs: 2_000, deadtimeMs: 3_000
 /** Deadtime is five keepalives, the fewest that give a lease (8 s). */
 const leased: Timing = { keepaliveMs: 2_600, warntimeMs: 5_200, deadtimeMs: 13_000, initdeadMs: 13_000 }
 /** Five keepalives again, but too short for a lease by lifetime. */
-const exact: Timing = { keepaliveMs: 200, warntimeMs: 400, deadtimeMs: 1_000, initdeadMs: 1_000, exactLease: true }
+const exact: Timing = {
+  keepaliveMs: 2_000,
+  warntimeMs: 4_000,
+  deadtimeMs: 10_000,
+  initdeadMs: 10_000,
+  exactLease: true,
+}
 
 const none: Bounds = {
   crashes: 0,

@@ -210,6 +210,17 @@ test('a bridge replaces the tables by a lifetime, and the next manager goes back
   await answers(v4.address)
 })
 
+test('a bridged address gets its exact lease back even in the last seconds of its lifetime', async () => {
+  await startBriefly(v4)
+  await host.addresses.bridge(nowMs() + 9_500)
+  const fits = host.addresses.shorten([v4], leaseSeconds(timing), patienceMs)
+  await expect.poll(() => onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft [1-4]sec/)
+  keepRenewing()
+  await fits
+  await answers(v4.address)
+  expect(changes()).toEqual([])
+})
+
 test('touches no other table, survives a flush and a saved ruleset, and leaves nothing after a stop', async () => {
   const foreign = 'table inet filter {\n\tchain input {\n\t\ttcp dport 23 drop\n\t}\n}\n'
   await run(inNetwork(server, ['nft', '-f', '-']), foreign)

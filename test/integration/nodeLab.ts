@@ -47,7 +47,7 @@ export interface TestNode {
 }
 
 export const key = (digit: string): string => `auth 1\n1 sha256 ${digit.repeat(64)}\n`
-/** Short time limits. There is no lease: a lease needs a deadtime above 4 keepalives + 2.6 s. */
+/** Short time limits. Addresses have the exact lease, or none without nftables. */
 export const quick = 'keepalive 100ms\nwarntime 700ms\ndeadtime 1500ms\ninitdead 8s\n'
 /** The same ha.cf with initdead 2s, for tests in which a node starts alone. */
 export const impatient = (haCf: string): string => haCf.replace(/initdead .*/, 'initdead 2s')

@@ -25,6 +25,8 @@ export const families = {
   health: 8e6,
   /** Any faults, without fencing and with `unfenced_takeover no`. */
   unfenced: 9e6,
+  /** Any faults, at times that need the exact lease. */
+  exact: 12e6,
 } as const
 type Family = keyof typeof families
 
@@ -58,6 +60,7 @@ export function adaptedSetting(random: Setting): Setting {
   const setting = hasStorage ? { ...random, groups: random.groups.map(withStorage) } : random
   const family = familyOf(setting.seed)
   if (family === 'any' || family === 'mishaps' || family === 'copy') return setting
+  if (family === 'exact') return withExactLease(setting)
   if (family === 'witness') return withWitness(setting)
   if (family === 'health') return withChecks(setting.seed % 5 === 0 ? withWitness(setting) : setting)
   const plain = { ...setting, fencing: false }
@@ -76,6 +79,25 @@ const withStorage = (group: Group): Group => ({
   ...group,
   resources: group.resources.map(one => (one.agent === 'disk' ? { ...one, agent: 'Filesystem' } : one)),
 })
+
+function withExactLease(setting: Setting): Setting {
+  const random = randomFor(setting.seed, 'exact lease')
+  const [keepaliveMs, deadtimeMs] = pick(random, [
+    [100, 1_000],
+    [100, 1_000],
+    [200, 1_000],
+    [500, 4_000],
+  ] as const)
+  const times = {
+    keepaliveMs,
+    warntimeMs: deadtimeMs / 2,
+    deadtimeMs,
+    initdeadMs: 2 * deadtimeMs,
+    exactLease: true,
+  } as const
+  const timing = withTimeToStop(times, setting.nodes.length > 2 || setting.pings.length > 0)
+  return { ...setting, timing, deadpingMs: deadtimeMs }
+}
 
 function withWitness(setting: Setting): Setting {
   const nodes = ['alpha', 'beta', 'gamma'] as unknown as NodeId[]

@@ -79,9 +79,9 @@ export function storyOfFailure(seed: number): string {
 
 export { retell, scheduleOf }
 
-/** The families (kinds of fault schedules) from which a mixed run picks. Repeated entries are picked more often. Every eighth seed has health checks instead. */
+/** The families (kinds of fault schedules) from which a mixed run picks. Repeated entries are picked more often. Every eighth seed has health checks instead. `exact` is left out: its short keepalive makes a seed five times slower. */
 const mixture = [
-  ...Object.values(families).filter(first => first !== families.health),
+  ...Object.values(families).filter(first => first !== families.health && first !== families.exact),
   families.mishaps,
   families.mishaps,
   families.files,

@@ -17,11 +17,12 @@ const leasedHere = ({ held }: KeeperState): readonly Held[] =>
  */
 export async function removeEnded(state: KeeperState, gate: Gate): Promise<boolean> {
   const here = leasedHere(state)
-  const isNew = ({ placed, validUntilMs = Number.POSITIVE_INFINITY }: Held): boolean =>
-    !gate.knows(placed.address) && validUntilMs > state.clock.nowMs() + 1_000 * state.leaseSeconds
+  const isNew = ({ placed: { address }, validUntilMs }: Held): boolean =>
+    !gate.knows(address) && (validUntilMs === undefined || state.longLeased.has(address))
   const fresh = here.filter(isNew).map(({ placed }) => placed.address)
   if (fresh.length > 0 && gate.isAmple()) {
     gate.open(fresh)
+    for (const address of fresh) state.longLeased.delete(address)
     await gate.sync()
   }
   const ended = here.filter(one => gate.isClosed(one.placed.address) || !(gate.knows(one.placed.address) || isNew(one)))
@@ -57,10 +58,9 @@ export async function adoptLeases(
 ): Promise<object | NoAnswer> {
   const before = await changeAndShow(state.ip, '')
   if ('noAnswer' in before) return before
-  const present = unguarded(gate, wanted, state.remember(before.interfaces)).filter(
-    one => one.validSeconds <= mostSeconds,
-  )
-  const failure = await gate.adopt(present)
+  const present = unguarded(gate, wanted, state.remember(before.interfaces))
+  for (const { address, validSeconds } of present) if (validSeconds > mostSeconds) state.longLeased.add(address)
+  const failure = await gate.adopt(present.filter(({ validSeconds }) => validSeconds <= mostSeconds))
   const ended = wanted.filter(({ address }) => gate.isClosed(address) && !state.held.has(address))
   if (ended.length === 0) return failure ?? {}
   const shown = ended.flatMap(one => findAnywhere(one, before.interfaces)).filter(({ marked }) => marked)
@@ -90,6 +90,7 @@ export async function bridgeNow(state: KeeperState, gate: Gate, goneByMs: number
   state.isBridged = true
   state.remember(after.interfaces)
   for (const one of open) {
+    state.longLeased.add(one.placed.address)
     const shown = whereItIs(one, after.interfaces)
     if (shown) state.hold(one.wanted, one.placed, shown, one.footing)
   }

@@ -97,6 +97,8 @@ export interface KeeperState
   unconfirmed: boolean
   /** The addresses have got a longer lifetime for the next manager, which a renewal would cut. */
   isBridged: boolean
+  /** Addresses that have a longer lifetime in place of their exact lease. */
+  readonly longLeased: Set<string>
   note(text: string): void
   /** Stores what `ip` has shown of these interfaces, and returns its argument. */
   remember(interfaces: readonly Interface[]): readonly Interface[]
@@ -153,6 +155,7 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
     leaseSeconds,
     gate,
     isBridged: false,
+    longLeased: new Set(),
     sysctl,
     report,
     held,
@@ -272,8 +275,9 @@ export async function write(
 }
 
 /** Called for addresses that are on no interface. They need no rules of the exact lease, unless a killed `ip` may yet add them. */
-export function unguard({ gate, lateOrders }: KeeperState, addresses: readonly string[]): void {
+export function unguard({ gate, lateOrders, longLeased }: KeeperState, addresses: readonly string[]): void {
   if (gate === undefined) return
+  for (const address of addresses) longLeased.delete(address)
   const late = new Set([...lateOrders].flat().map(({ address }) => address))
   const gone = addresses.filter(address => gate.knows(address) && !late.has(address))
   gate.forget(gone)

@@ -28,11 +28,6 @@ export const lostLeaseProblem = (why: string): StatusProblem => ({
   fix: 'make nftables work, and type: tandem reload',
 })
 
-export function withoutExactLease(settings: Settings): Settings {
-  const { exactLease: _, ...timing } = settings.timing
-  return { ...settings, timing }
-}
-
 /** As in tandemd.service. */
 const niceness = -10
 
