@@ -38,6 +38,15 @@ export async function removeEnded(state: KeeperState, gate: Gate): Promise<boole
   return true
 }
 
+/** The lifetime is longer than the exact lease. While all is well, every second renewal is enough for it, which saves processor time. */
+export const isLifetimeFresh = (
+  { held, clock, renewedAtMs, leaseSeconds, unconfirmed }: KeeperState,
+  gate: Gate,
+): boolean =>
+  !unconfirmed &&
+  clock.nowMs() - renewedAtMs < (1_000 * leaseSeconds) / 3 &&
+  [...held.values()].every(one => isHere(one) && gate.answersUntilMs(one.placed.address) > clock.nowMs())
+
 /** The addresses on these interfaces that have a lifetime, and that the gate does not know yet. */
 const unguarded = (gate: Gate, wanted: readonly ServiceAddress[], interfaces: readonly Interface[]) =>
   wanted

@@ -65,6 +65,9 @@ const brokenAfterMs = 3_000
 const endLine = 'describe ip version\n'
 const isEnd = (line: string): boolean => line.includes('payload expression')
 
+/** A table or a ticket is not there. */
+const isMissing = (why: string): boolean => why.includes('No such file')
+
 const never = Number.NEGATIVE_INFINITY
 
 interface Ends {
@@ -91,7 +94,9 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
   /** How long the last two commands with a ticket took. One slow command says little about the next. */
   let tookMs = [0, 0]
   let withinMs = usualAnswerMs
-  let failing: { readonly sinceMs: number; readonly why: string } | undefined
+  /** The failures since the last success. */
+  let failing: { readonly sinceMs: number; readonly lastMs: number; readonly why: string } | undefined
+  let isFailureTold = false
   let running: Promise<NoAnswer | undefined> | undefined
 
   function classify(address: string, its: GateClass | undefined): void {
@@ -144,7 +149,7 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
     const lastsMs = renewEveryMs(timing) + usualDelayMs
     const why = await changeWithTicket(lastsMs, next => renewalLine({ ...left, guard }, id, next))
     if (why === undefined) confirmed = { lease: sentMs + left.lease, longer: sentMs + left.longer }
-    else if (why.includes('No such file') && clock.nowMs() < fromMs)
+    else if (isMissing(why) && clock.nowMs() < fromMs)
       note('another program has removed the nftables tables of the exact lease; Tandem makes them again')
     return why
   }
@@ -164,6 +169,9 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
       if (!isBuildDue && !mayRenew) return succeeded()
       const why = await (isBuildDue ? build() : renew())
       if (why === undefined) continue
+      // A renewal that misses its ticket shows a slow host, and that is no reason to give up the lease.
+      if (isBuildDue || !isMissing(why)) countFailure(why)
+      else failing = undefined
       failures += 1
       builtAtMs = never
       isRenewalDue = true
@@ -176,11 +184,16 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
   function succeeded(): undefined {
     running = undefined
     failing = undefined
+    isFailureTold = false
+  }
+
+  function countFailure(why: string): void {
+    failing = { sinceMs: clock.nowMs(), why, ...failing, lastMs: clock.nowMs() }
   }
 
   function failed(why: string): NoAnswer {
-    if (failing === undefined) note(`the exact lease was not renewed (${why}); trying again`)
-    failing = { sinceMs: failing?.sinceMs ?? clock.nowMs(), why: failing?.why ?? why }
+    if (!isFailureTold) note(`the exact lease was not renewed (${why}); trying again`)
+    isFailureTold = true
     return { noAnswer: why }
   }
 
@@ -215,7 +228,10 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
     async adopt(present) {
       const sentMs = clock.nowMs()
       const answer = await ask(listLine)
-      if ('noAnswer' in answer) return failed(answer.noAnswer)
+      if ('noAnswer' in answer) {
+        countFailure(answer.noAnswer)
+        return failed(answer.noAnswer)
+      }
       const table = readTable(answer.text)
       const leftOf = ({ address, validSeconds }: (typeof present)[number]): number => {
         const its = table.leftMs('guard') > 0 ? table.classes.get(address) : undefined
@@ -227,7 +243,7 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
       if (left.some(ms => ms > 0)) allowed = { ...allowed, lease: Math.max(allowed.lease, lease) }
       return sync()
     },
-    whyBroken: () => (failing && clock.nowMs() - failing.sinceMs >= brokenAfterMs ? failing.why : undefined),
+    whyBroken: () => (failing && failing.lastMs - failing.sinceMs >= brokenAfterMs ? failing.why : undefined),
     close: nft.close,
   }
 }

@@ -10,7 +10,7 @@ import type { NoAnswer } from '../../system/longLived.ts'
 import type { AddressKeeper, ServiceAddress } from '../base/addresses.ts'
 import { failed, isProblem, type Seen } from '../base/results.ts'
 import { addTogether, planFor, removeNow } from './addRemove.ts'
-import { adoptLeases, bridgeNow, hasLongerLease } from './exactLease.ts'
+import { adoptLeases, bridgeNow, hasLongerLease, isLifetimeFresh } from './exactLease.ts'
 import { footingOf, type Surroundings } from './footing.ts'
 import type { Gate } from './gate.ts'
 import { changeAndShow, replaceLine, showWithRoutes } from './ipBatch.ts'
@@ -124,6 +124,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       state.allowUntil(holdUntilMs, longer)
       state.mayRestore = mayRestore
       if (gate && !state.isBridged) await gate.sync() // not in turn: the exact lease must not wait for `ip`
+      if (gate && isLifetimeFresh(state, gate)) return
       await renewInTurn()
     },
     async bridge(goneByMs) {

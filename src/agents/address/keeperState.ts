@@ -97,6 +97,8 @@ export interface KeeperState
   unconfirmed: boolean
   /** The addresses have got a longer lifetime for the next manager, which a renewal would cut. */
   isBridged: boolean
+  /** When a renewal last gave all addresses a new lifetime. */
+  renewedAtMs: number
   /** Addresses that have a longer lifetime in place of their exact lease. */
   readonly longLeased: Set<string>
   note(text: string): void
@@ -155,6 +157,7 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
     leaseSeconds,
     gate,
     isBridged: false,
+    renewedAtMs: Number.NEGATIVE_INFINITY,
     longLeased: new Set(),
     sysctl,
     report,

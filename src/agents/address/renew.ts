@@ -42,6 +42,7 @@ export async function renewNow(state: KeeperState): Promise<void> {
     )
   }
   state.remember(answer.interfaces)
+  if (here.length === held.size) state.renewedAtMs = nowMs
   const missing = here.filter(one => {
     const shown = whereItIs(one, answer.interfaces)
     if (shown) state.hold(one.wanted, one.placed, shown, one.footing)

@@ -159,6 +159,22 @@ test('nft counts as broken after it has failed for 3 s, and not after one succes
   expect(gate.whyBroken()).toBeUndefined()
 })
 
+test('nft does not count as broken after one failure that nothing follows, or because it is slow', async () => {
+  const { round, delaysMs, gate, clock } = fakeGate()
+  await round()
+  delaysMs.push(600_000)
+  void gate.adopt([])
+  await clock.advance(5_000)
+  expect(gate.whyBroken()).toBeUndefined()
+  delaysMs.push(...Array(200).fill(600))
+  gate.allow(clock.nowMs() + 800)
+  for (let n = 0; n < 40; n++) {
+    gate.open([nine])
+    await round()
+    expect(gate.whyBroken()).toBeUndefined()
+  }
+})
+
 test('readTable reads what nft lists', () => {
   const table = readTable(`table inet tandem {
 	set timers {
