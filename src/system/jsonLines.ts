@@ -1,5 +1,7 @@
 /** One JSON value per line over a stream. Lines that are too long or are not valid JSON are reported and dropped. */
+import { connect, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
+import { StringDecoder } from 'node:string_decoder'
 
 /** Calls `take` for each valid line, and `complain` for each other one. */
 export function readJsonLines(
@@ -8,9 +10,30 @@ export function readJsonLines(
   take: (value: unknown) => void,
   complain: (what: string) => void,
 ): void {
-  let rest = ''
   stream.setEncoding('utf8')
-  stream.on('data', (chunk: string) => {
+  stream.on('data', lineReader(maxBytes, take, complain))
+}
+
+/** Connects to a Unix socket, and reads it as `readJsonLines` does. It bypasses the stream, which costs as much as a short line. */
+export function connectForJsonLines(path: string, ...how: Parameters<typeof lineReader>): Socket {
+  const read = lineReader(...how)
+  const decoder = new StringDecoder('utf8')
+  const buffer = Buffer.allocUnsafe(1 << 16)
+  function callback(bytes: number): boolean {
+    read(decoder.write(buffer.subarray(0, bytes)))
+    return true
+  }
+  return connect({ path, onread: { buffer, callback } })
+}
+
+/** Returns a function that takes the text piece by piece. */
+function lineReader(
+  maxBytes: number,
+  take: (value: unknown) => void,
+  complain: (what: string) => void,
+): (chunk: string) => void {
+  let rest = ''
+  return chunk => {
     rest += chunk
     let end = rest.indexOf('\n')
     while (end >= 0) {
@@ -35,7 +58,7 @@ export function readJsonLines(
       rest = ''
       complain(`a line of more than ${maxBytes} bytes`)
     }
-  })
+  }
 }
 
 export const writeJsonLine = (stream: Duplex, value: unknown): void => {

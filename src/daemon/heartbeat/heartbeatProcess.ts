@@ -1,11 +1,11 @@
 /** Finds or starts the heartbeat process, connects to it, and starts it again when it ends. */
 import type { ChildProcess } from 'node:child_process'
 import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs'
-import { connect, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { dirname, join } from 'node:path'
 import { highestGen } from '../../membership/packet.ts'
 import { nowMs } from '../../system/clock.ts'
-import { readJsonLines, writeJsonLine } from '../../system/jsonLines.ts'
+import { connectForJsonLines, writeJsonLine } from '../../system/jsonLines.ts'
 import { outputNow, startProcess } from '../../system/program.ts'
 
 export interface HeartbeatProcess {
@@ -58,14 +58,13 @@ export function keepHeartbeatProcess(
   /** Connects to the heartbeat process. One may be running already, because it outlives its manager. */
   function attach(): void {
     if (closed) return
-    const candidate = connect(path)
+    const candidate = connectForJsonLines(path, lineBytesMax, listener.onLine, what =>
+      listener.say('ERROR', `ignored an invalid message of the heartbeat process: ${what}`),
+    )
     candidate.on('connect', () => {
       socket = candidate
       failedStarts = 0
     })
-    readJsonLines(candidate, lineBytesMax, listener.onLine, what =>
-      listener.say('ERROR', `ignored an invalid message of the heartbeat process: ${what}`),
-    )
     candidate.on('error', () => undefined) // the event 'close' follows, and is handled below
     candidate.on('close', () => {
       if (socket !== candidate) return absent()
@@ -136,8 +135,8 @@ function launch(
   const realtime = wantsRealtime && realtimeAllowed()
   const limits = ['--max-old-space-size=32', '--max-semi-space-size=1', '--heap-growing-percent=20']
   const noMaglev = process.version.startsWith('v18.') ? [] : ['--no-maglev'] // Node.js 18 refuses this option
-  const noCompiler = ['--no-opt', ...noMaglev, '--no-sparkplug', '--regexp-interpret-all', '--optimize-for-size']
-  const memory = [...limits, '--v8-pool-size=0', '--single-threaded-gc', ...noCompiler, '--expose-gc']
+  const noOptimizer = ['--no-opt', ...noMaglev, '--regexp-interpret-all', '--optimize-for-size']
+  const memory = [...limits, '--v8-pool-size=0', '--single-threaded-gc', ...noOptimizer, '--expose-gc']
   const words = [process.execPath, ...memory, program, '--run-dir', runDir, ...(realtime ? ['--realtime'] : [])]
   const [file, ...args] = realtime ? ['chrt', '-R', '-r', '20', ...words] : words
   const log = openLog(runDir)
