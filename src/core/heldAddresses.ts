@@ -105,6 +105,10 @@ export const nextHoldAtMs = (c: Cluster): number =>
     ? c.heldAtMs + (c.isLeaseShort ? renewSoonMs : renewEveryMs)(c.config.timing)
     : Number.POSITIVE_INFINITY
 
+/** When a renewal needs a step of its own. An exact lease is renewed so often that it pays to wait a moment for the next heartbeat. */
+export const nextHoldTickMs = (c: Cluster): number =>
+  nextHoldAtMs(c) + (c.config.timing.exactLease && !c.isLeaseShort ? 25 : 0)
+
 /** How many groups are checked for duplicate addresses at once. The number is small because each check starts a process. */
 const mostAtOnce = 4
 

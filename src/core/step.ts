@@ -15,7 +15,7 @@ import { noConnectivity } from './connectivity.ts'
 import { decide, mustDecide } from './decide.ts'
 import type { ClusterConfig, Effect, Event, Saved } from './events.ts'
 import { runAtStart } from './failures.ts'
-import { nextDuplicateLookMs, nextHoldAtMs } from './heldAddresses.ts'
+import { nextDuplicateLookMs, nextHoldTickMs } from './heldAddresses.ts'
 import { learn } from './learn.ts'
 import { settledAtMs } from './moves.ts'
 import { newestAtStart, noDataAtStart } from './newestData.ts'
@@ -98,7 +98,7 @@ export function step(before: Cluster, event: Event, nowMs: number): Next<Cluster
 
 /** When `step` needs the next `tick` event. An earlier tick does no harm. */
 export function nextStepMs(c: Cluster): number {
-  let atMs = Math.min(nextHoldAtMs(c), nextSaveMs(c), nextDuplicateLookMs(c))
+  let atMs = Math.min(nextHoldTickMs(c), nextSaveMs(c), nextDuplicateLookMs(c))
   for (const { againAtMs } of c.fencing.values()) if (againAtMs > c.decidedAtMs) atMs = Math.min(atMs, againAtMs)
   for (const peer of c.members.peers.values()) {
     atMs = Math.min(atMs, nextAskMs(c, peer))
