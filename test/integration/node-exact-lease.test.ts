@@ -143,6 +143,7 @@ describe.skipIf(lacks({ nft: 'nftables' }))('the exact lease', { timeout: isLong
         signal(pidOf(from, 'tandemd')!, 'SIGUSR2')
         await ended(from.daemon!)
         startAsUnit(lab, from)
+        await until('the next manager', patienceMs, () => pidOf(from, 'tandemd') !== undefined)
       }
       await sleep((round * 370) % 2_500)
       await killAll(from)
