@@ -124,7 +124,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     if (state.nextSendMs === dueMs) return
     toldUnreadable.clear()
     tellWatchdog()
-    links.watch()
+    links.watch(timing.exactLease)
     collectGarbage()
     if (nowMs() - toldStatsMs >= statsEveryMs) tellStats()
   }

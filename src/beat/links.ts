@@ -30,8 +30,10 @@ export interface Links {
   /**
    * Called once per keepalive. It calls `check` only if a link is closed or behaves otherwise than before, and now and then: reading
    * the interfaces waits for a lock of the kernel, which another program on a busy host can hold for seconds.
+   *
+   * @param isSparing such a wait would end a lease. Then there is no check at all while every link carries heartbeats both ways.
    */
-  watch(): void
+  watch(isSparing?: boolean): void
   send(bytes: Uint8Array): void
   /** Calls back when all pending datagrams have been sent. */
   idle(then: () => void): void
@@ -49,15 +51,19 @@ interface Entry {
   lost: boolean
   sent: number
   sendErrors: number
-  /** A datagram of another host has arrived since the last call of `watch`. */
-  hears: boolean
+  /** How often `watch` was called since a datagram of another host arrived. */
+  silences: number
   /** The code of the last send error that was reported. The same error is reported again only after a success. */
   reportedError: string | undefined
 }
 
 const isOwnAddress = 'an address of this node itself, so this node does not use the link'
 
-const mostSkippedChecks = 9
+/** After how many calls of `watch` a link counts as silent, and how many checks are skipped while all links hear, or not. */
+const watching = {
+  usual: { silentAfter: 1, hearing: 9, silent: 9 },
+  sparing: { silentAfter: 3, hearing: Number.POSITIVE_INFINITY, silent: 49 },
+} as const
 
 export const lostLinkText = (link: LinkName, why: string): string => `${link} carries no heartbeats: ${why}`
 
@@ -85,7 +91,7 @@ export function newLinks(listener: LinkListener, readInterfaces: () => Interface
     const opened = openLink(entry.link, found, {
       onDatagram: (bytes, from) => {
         const { name, device } = entry.link
-        if (from.address !== found.local) entry.hears = true
+        if (from.address !== found.local) entry.silences = 0
         if (!sameGroup.has(name) || canArriveOn(device, interfaces, from.address))
           listener.onDatagram(name, bytes, from)
       },
@@ -147,9 +153,12 @@ export function newLinks(listener: LinkListener, readInterfaces: () => Interface
     for (const [index, entry] of entries.entries()) open(entry, found[index]!)
   }
 
-  function watch(): void {
-    const behaviour = entries.map(({ hears, sendErrors }) => `${hears} ${sendErrors}`).join()
-    for (const entry of entries) entry.hears = false
+  function watch(isSparing = false): void {
+    const { silentAfter, hearing, silent } = isSparing ? watching.sparing : watching.usual
+    const hears = ({ silences }: Entry): boolean => silences < silentAfter
+    const behaviour = entries.map(entry => `${hears(entry)} ${entry.sendErrors}`).join()
+    const mostSkippedChecks = entries.every(entry => hears(entry) || entry.closed === isOwnAddress) ? hearing : silent
+    for (const entry of entries) entry.silences += 1
     const isOpen = entries.every(({ open: opened, lost, closed }) => (opened && !lost) || closed === isOwnAddress)
     const maySkip = isOpen && behaviour === watched.behaviour && watched.skipped < mostSkippedChecks
     watched = { behaviour, skipped: maySkip ? watched.skipped + 1 : 0 }
@@ -219,7 +228,7 @@ function newEntry(link: Link): Entry {
     lost: false,
     sent: 0,
     sendErrors: 0,
-    hears: false,
+    silences: Number.POSITIVE_INFINITY,
     reportedError: undefined,
   }
 }

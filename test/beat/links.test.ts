@@ -157,3 +157,25 @@ test('the interfaces are read at each keepalive only while a link is closed, and
   links.watch()
   await settled([true])
 })
+
+test('with an exact lease the interfaces are not read while the link hears, even irregularly', async () => {
+  const read = vi.fn(() => interfaces)
+  let heard = 0
+  const links = newLinks({ onDatagram: () => void heard++, onTrouble: () => {} }, read)
+  const peer = createSocket('udp4')
+  closers.push(links.close, () => peer.close())
+  const port = await freePort()
+  await new Promise<void>(resolve => peer.bind(port, '127.0.0.2', resolve))
+  links.configure([ucast('127.0.0.2', port)], [])
+  await eventually(() => expect(links.stats()[0]!.open).toBe(true))
+  for (let round = 0; round < 40; round++) {
+    peer.send('x', port, '127.0.0.1')
+    await eventually(() => expect(heard).toBe(round + 1))
+    links.watch(true)
+    links.watch(true)
+    if (round === 0) read.mockClear()
+  }
+  expect(read).not.toHaveBeenCalled()
+  for (let count = 0; count < 3; count++) links.watch(true)
+  expect(read).toHaveBeenCalledTimes(1)
+})

@@ -192,6 +192,10 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     if (fresh) restart?.after()
   }
 
+  /** A look at the interfaces can wait for a lock of the kernel for longer than an exact lease, so working links are left alone. */
+  const maySkipLook = ({ links }: BeatStats): boolean =>
+    settings.timing.exactLease === true && links.some(({ open }) => open) && links.every(({ open, own }) => open || own)
+
   function saveGeneration(generation: number): void {
     void stateFile.save({ generation }).catch(() => undefined) // a disk error is reported when the core next saves its state
   }
@@ -264,7 +268,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       case 'stats':
         stats = line.stats
         troubles.count(line.stats.refused)
-        if (inForce && !trial) linkWatch.see(inForce.links, stats.links)
+        if (inForce && !trial && !maySkipLook(stats)) linkWatch.see(inForce.links, stats.links)
         if (line.hearing === undefined) return
         questions.answered += 1
         heard = { hearing: line.hearing, atMs: nowMs() }
