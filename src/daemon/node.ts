@@ -107,6 +107,8 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
   const first = boot(coreConfig(settings, options.oldFiles), options.saved, nowMs())
   const perform = performer(parts, () => (leaving = true))
   const loop: Loop = startLoop(first, loopClock, perform, settled)
+  // Before the first step, so that the file `held` has the announced times from the beginning.
+  const bridging = openBridging(heartbeat, resources, state)
   stateFile.watch(parts.disk.notSaved)
   flags.rehearse(first)
   post({ type: 'tick' })
@@ -134,7 +136,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     peersLostBy: next => peersLostBy(next, heartbeat, state),
     endTrial: heartbeat.restore,
     stopRemoved: next => stopRemoved(next, resources, loop, text => journal.say('info', text), node.bridging),
-    bridging: openBridging(heartbeat, resources, state),
+    bridging,
     whyLeaseFails: resources.leases.whyLeaseFails,
     leave: () => post({ type: 'leave' }),
     poke: () => post({ type: 'tick' }),

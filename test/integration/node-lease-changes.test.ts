@@ -1,7 +1,7 @@
 /** The exact lease of whole nodes across reloads and restarts, and when the manager, nft or the peer fails. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { inNetwork } from '../hosts/place.ts'
 import { peek, run, signal } from '../hosts/shell.ts'
@@ -120,6 +120,21 @@ test.each(['SIGKILL', ...(isLong ? ['SIGUSR2' as const] : [])] as const)(
     expect(await hasAddress(alpha, vip)).toBe(false)
   },
 )
+
+test('last-resort reads the longer deadtime until a restarted manager has the exact lease again', async () => {
+  await startPair()
+  const timingLine = () => readFileSync(`${alpha.runDir}/held`, 'utf8').split('\n')[0]
+  signal(pidOf(alpha, 'tandemd')!, 'SIGUSR2')
+  await ended(alpha.daemon!)
+  const beat = pidOf(alpha, 'beat')!
+  signal(beat, 'SIGSTOP')
+  const { ino } = statSync(`${alpha.runDir}/held`)
+  startDaemon(lab, alpha)
+  await until('a new file', patienceMs, () => statSync(`${alpha.runDir}/held`).ino !== ino, 2)
+  expect(timingLine()).toBe('timing 100 15400 5000')
+  signal(beat, 'SIGCONT')
+  await expect.poll(timingLine).toBe(`timing 100 ${deadtimeMs} 5000`)
+})
 
 test('if nft fails for good, the address does without a lease, and status says so until a reload finds nft working', async () => {
   await startPair()
