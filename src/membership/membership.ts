@@ -73,6 +73,8 @@ export interface Trace {
   readonly heardAtMs: number
   /** When the latest heartbeat of the peer arrived, even if the manager of the peer was not active. */
   readonly heartbeatAtMs: number
+  /** When the first heartbeat after a pause of the peer arrived. */
+  readonly wokeAtMs: number
   readonly echoedSentAtMs: number | undefined
   /**
    * When this node sent the newest heartbeat that the peer has counted as a sign of life. A restart of the peer does not reset this
@@ -142,6 +144,7 @@ export function join(timing: Timing, others: readonly NodeId[], nowMs: number): 
     seq: 0,
     heardAtMs: nowMs,
     heartbeatAtMs: nowMs,
+    wokeAtMs: Number.NEGATIVE_INFINITY,
     echoedSentAtMs: undefined,
     countedAtMs: Number.NEGATIVE_INFINITY,
     saidAtMs: Number.NEGATIVE_INFINITY,
@@ -175,6 +178,7 @@ export function hear(m: Membership, heard: Heard): readonly [Membership, readonl
     // A heartbeat is a sign of life only if the manager of the peer is active. A running heartbeat process is not enough.
     heardAtMs: managerLives ? Math.max(heard.atMs, sameStart ? trace.heardAtMs : 0) : trace.heardAtMs,
     heartbeatAtMs: sameStart ? Math.max(heard.atMs, trace.heartbeatAtMs) : heard.atMs,
+    wokeAtMs: sameStart && followsPause(trace, heard) ? heard.atMs : trace.wokeAtMs,
     echoedSentAtMs: heard.echoedSentAtMs ?? (sameStart ? trace.echoedSentAtMs : undefined),
     countedAtMs: Math.max(trace.countedAtMs, supportedUntilMs(m.peers, peer.report, heard)),
     saidAtMs: heard.saidAtMs,
@@ -190,6 +194,10 @@ export function hear(m: Membership, heard: Heard): readonly [Membership, readonl
   const beatAtMs = Math.max(m.beatAtMs, heard.atMs)
   return [{ ...m, traces, beatAtMs, peers: after === peer ? m.peers : new Map(m.peers).set(peer.node, after) }, changes]
 }
+
+/** Heartbeats that were lost leave a gap in the numbers. A peer that was paused has sent too few for the time that has passed. */
+const followsPause = ({ seq, heartbeatAtMs }: Trace, heard: Heard): boolean =>
+  heard.atMs - heartbeatAtMs - (heard.seq - seq) * heard.keepaliveMs > heard.deadtimeMs / 4 // rule: lost-heartbeats-are-no-pause
 
 /** Whether the peer might start groups. If not, it must first send a report in which these flags are cleared. */
 const mayStart = ({ startsNothing, standby, leaving, unwritable }: Report): boolean =>

@@ -40,3 +40,25 @@ test.each(['pings=gateway policy=ask', 'policy=take', 'nodes=3'])(
     expect(lost).toEqual([])
   },
 )
+
+test.each([
+  ['keepalive=0.1 warntime=0.5 deadtime=1 lease=exact', 1_000],
+  ['keepalive=0.25 warntime=2 deadtime=4', 4_000],
+  ['keepalive=1 warntime=5 deadtime=10', 10_000],
+])('an address outlasts a pause of the waiting node, whatever its length: %s', (times, deadtimeMs) => {
+  const pausesMs = Array.from({ length: 60 }, (_, at) => ((at + 1) * deadtimeMs) / 50)
+  const lost = pausesMs.filter((pauseMs, seed) => {
+    const world = new SimulatedWorld(readSetting(`world seed=${seed} ${times} pings=gateway groups=web:10.0.0.9`))
+    const { instances } = world.hosts[0]!.machine
+    act(world, 'start alpha')
+    world.run((seed * deadtimeMs) / 130) // each seed has another offset between the heartbeats of the two nodes
+    act(world, 'start beta')
+    world.run(3 * deadtimeMs + 37 * seed)
+    act(world, 'pause node beta')
+    world.after(pauseMs, () => act(world, 'resume node beta'))
+    for (const endMs = world.nowMs + 3 * deadtimeMs; world.nowMs < endMs; world.run(world.nowMs + deadtimeMs / 100))
+      if (!isLive(instances.get('10.0.0.9')!, world.nowMs)) return true
+    return false
+  })
+  expect(lost).toEqual([])
+})

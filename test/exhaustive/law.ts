@@ -71,11 +71,7 @@ export function checkJob(setting: Setting, world: World, at: At, job: Job): void
   if (job.op === 'stop') {
     const above = side.instances.findIndex((instance, index) => index > job.last && isLive(instance, world.nowMs))
     check(above < 0, 'S3', () => `${self} stops resource ${job.last}, but ${above} above it is live`)
-    // The other node will take over soon, or has sent no acknowledgement that would rule this out.
-    const ackedMs = cluster.members.traces.get(nodes[other(at)])!.echoedSentAtMs ?? Number.NEGATIVE_INFINITY
-    const isUnacknowledged =
-      cluster.members.turnAtMs - ackedMs >= setting.timing.deadtimeMs - 2 * setting.timing.keepaliveMs
-    const isUncounted = cluster.standing.isolated && (unheard(world, at) || isUnacknowledged)
+    const isUncounted = cluster.standing.isolated && unheard(world, at) // the other node will take over soon
     const reason =
       assignment.owner !== self ||
       cluster.standby ||

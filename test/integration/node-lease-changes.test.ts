@@ -107,6 +107,17 @@ test('reloads between both kinds of lease, restarts of both daemons, a frozen nf
   expect(await lost(), log(alpha)).toEqual([])
 })
 
+test('a pause of the waiting node for nearly a deadtime costs no packet', async () => {
+  await startPair()
+  const lost = watchAnswers()
+  const daemons = [pidOf(beta, 'beat')!, pidOf(beta, 'tandemd')!]
+  for (const pid of daemons) signal(pid, 'SIGSTOP')
+  await sleep(deadtimeMs - 200)
+  for (const pid of daemons) signal(pid, 'SIGCONT')
+  await untilStatus(alpha, 'all is well', well)
+  expect(await lost(), log(alpha)).toEqual([])
+})
+
 // After SIGUSR2 the peer waits 21 s, too long for the short form.
 test.each(['SIGKILL', ...(isLong ? ['SIGUSR2' as const] : [])] as const)(
   'the peer takes the address when only the manager ends with %s, and stays away',

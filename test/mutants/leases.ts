@@ -19,5 +19,11 @@ export const leaseMutants: readonly Mutant[] = [
     part: 'Math.min(warntimeMs, (leaseMs(timing) - keepaliveMs) / 2)',
     becomes: 'deadtimeMs',
   },
+  {
+    name: 'lost heartbeats count as a pause of their sender',
+    rule: 'lost-heartbeats-are-no-pause',
+    part: '(heard.seq - seq)',
+    becomes: '0',
+  },
   { name: 'a node whose exact lease is over still counts as alive', rule: 'silent-without-manager', becomes: '' },
 ]
