@@ -13,6 +13,10 @@ import { find, findAnywhere, ownAddressText, type PlacedAddress, place } from '.
 /** Adding this many addresses takes noticeable time. So each is announced to the network at once, not after the last one. */
 const many = 50
 
+export const noTimeLeft = failed(
+  'the address was not added, because another node might soon take over its group; check the heartbeat links with tandem status',
+)
+
 /**
  * Adds the addresses with one batch of `ip` commands, and announces the new ones to the network. Records them in `state.held`, so
  * that their leases (lifetimes in the kernel) are renewed from now on.
@@ -55,9 +59,7 @@ export async function addNow(
       state,
       missing.map(({ address }) => address),
     )
-    return failed(
-      'the address was not added, because another node might soon take over its group; check the heartbeat links with tandem status',
-    )
+    return noTimeLeft
   }
   state.remember(after.interfaces)
   const added = wanted.filter((one, i) => {

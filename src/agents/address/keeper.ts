@@ -9,7 +9,7 @@ import { pause } from '../../system/clock.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
 import type { AddressKeeper, ServiceAddress } from '../base/addresses.ts'
 import { failed, isProblem, type Seen } from '../base/results.ts'
-import { addTogether, planFor, removeNow } from './addRemove.ts'
+import { addTogether, noTimeLeft, planFor, removeNow } from './addRemove.ts'
 import { adoptLeases, bridgeNow, hasLongerLease, isLifetimeFresh } from './exactLease.ts'
 import { footingOf, type Surroundings } from './footing.ts'
 import type { Gate } from './gate.ts'
@@ -34,6 +34,8 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
   const addInTurn = addTogether(state, inTurn)
   let renewalWaits = false
   let isClosed = false
+  /** The addresses that the latest renewal allows on this node. */
+  let lastRenewal: { readonly allows: KeeperState['mayRestore'] } | undefined
   let recent: { readonly shown: ReturnType<typeof lookAround>; atMs: number } | undefined
 
   const persist = <T extends object>(limitMs: number, attempt: () => Promise<T | NoAnswer>): Promise<T | NoAnswer> =>
@@ -43,6 +45,19 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
     })
   const lookAround = (wanted: readonly ServiceAddress[]): Promise<Around | NoAnswer> =>
     persist(timeouts.monitorMs, () => inTurn(() => aroundNow(state, wanted)))
+
+  /** A slow host can use up the time that a start was given. That is no failure of the address, if a renewal gives more. */
+  async function addInTime(wanted: readonly ServiceAddress[], leased: boolean): Promise<Outcome | NoAnswer> {
+    const untilMs = state.clock.nowMs() + waitForRenewalMs
+    for (;;) {
+      const before = lastRenewal
+      const outcome = await persist(timeouts.startMs, () => addInTurn(wanted, leased))
+      if (outcome !== noTimeLeft) return outcome
+      while (lastRenewal === before && !isClosed && state.clock.nowMs() < untilMs) await pause(state.clock, 20)
+      const isAllowed = lastRenewal !== before && wanted.every(({ address }) => lastRenewal?.allows(address))
+      if (!isAllowed || isClosed || state.clock.nowMs() >= untilMs) return outcome
+    }
+  }
 
   async function renewInTurn(): Promise<void> {
     if (renewalWaits) return
@@ -86,7 +101,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       options.monitor.wake()
       if (holdUntilMs !== undefined) state.allowUntil(holdUntilMs)
       const leased = state.leaseSeconds > 0 && holdUntilMs !== undefined
-      const outcome = await persist(timeouts.startMs, () => addInTurn(wanted, leased))
+      const outcome = await addInTime(wanted, leased)
       if (state.ip.lateMs() > 0) void renewInTurn() // the lease has paid for the long time limit
       watching.upkeepSoon()
       return outcomeOf(outcome)
@@ -123,6 +138,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
     async renew(holdUntilMs, mayRestore = () => true, longer) {
       state.allowUntil(holdUntilMs, longer)
       state.mayRestore = mayRestore
+      lastRenewal = { allows: mayRestore }
       if (gate && !state.isBridged) await gate.sync() // not in turn: the exact lease must not wait for `ip`
       if (gate && isLifetimeFresh(state, gate)) return
       await renewInTurn()
@@ -168,6 +184,9 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
     },
   }
 }
+
+/** How long a start waits for a renewal that allows a lease. */
+const waitForRenewalMs = 10_000
 
 /** How long the output of `ip` is reused for the next address. */
 const reuseForMs = 5

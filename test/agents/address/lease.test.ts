@@ -19,10 +19,27 @@ describe('the lease', () => {
   })
 
   test('nothing is added for less than a second', async () => {
-    expect(await fake.soon(fake.keeper.add([nine], fake.inMs(999)))).toMatchObject({
+    expect(await fake.soon(fake.keeper.add([nine], fake.inMs(999)), 10_100)).toMatchObject({
       ok: false,
       why: expect.stringContaining('another node might soon take over'),
     })
+    expect(fake.writes(/replace/)).toEqual([])
+  })
+
+  test('a start whose time has passed on a slow host waits for a renewal that allows a lease', async () => {
+    const start = fake.keeper.add([nine], fake.inMs(999))
+    await fake.soon(fake.keeper.renew(fake.inMs(500)), 1_000)
+    expect(fake.writes(/replace/)).toEqual([])
+    await fake.soon(fake.keeper.renew(fake.inMs(2_500)), 100)
+    expect(await fake.soon(start, 10_000)).toEqual({ ok: true })
+    expect(fake.writes(/replace/)).toEqual([expect.stringContaining('valid_lft 2 ')])
+  })
+
+  test('that start fails at once if the group shall no longer run here', async () => {
+    const start = fake.keeper.add([nine], fake.inMs(999))
+    await fake.soon(Promise.resolve())
+    void fake.keeper.renew(fake.inMs(3_000), () => false)
+    expect(await fake.soon(start, 100)).toMatchObject({ ok: false })
     expect(fake.writes(/replace/)).toEqual([])
   })
 
