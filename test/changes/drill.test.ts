@@ -59,7 +59,8 @@ const lastDrill = async (node: TestNode): Promise<DrillRecord | undefined> => (a
 async function expectAsBefore(): Promise<void> {
   for (const node of [alpha, beta])
     await untilStatus(node, 'the old state', now => well(now) && runs('web', 'alpha')(now), 30_000)
-  expect(await runIn(alpha.host, ['nft', 'list', 'ruleset'])).toBe('')
+  const ofLease = /table (inet|arp) tandem\n/g
+  expect((await runIn(alpha.host, ['nft', 'list', 'tables'])).replace(ofLease, '')).toBe('')
 }
 
 /** Starts a drill without a terminal that waits for it, and returns when alpha is silent. */

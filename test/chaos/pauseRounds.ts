@@ -56,7 +56,7 @@ export async function shortPause(cluster: TestCluster): Promise<RoundResult> {
   const backMs = nowMs() - toMs
   await waitUntilStable(cluster)
   if (toMs - fromMs > 0.9 * deadtimeMs) return { tooLong: true }
-  checkNothingMoved(cluster, fromMs, cluster.leased)
+  checkNothingMoved(cluster, fromMs, true)
   checkNoTakeover(cluster, fromMs, owners)
   const leaseExpired = cluster.addressChanges().some(one => one.atMs > fromMs && !one.on)
   return leaseExpired ? { backMs } : {}

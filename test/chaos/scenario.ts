@@ -107,8 +107,8 @@ function pidOfRunning(node: TestNode, component: Component): number {
 
 /**
  * After tandemd was killed: may a lease have expired before the new tandemd renewed it? Then the kernel removed an address, which
- * came back later. A lease of 2 s, renewed each second, expires 1 s after the kill at the earliest. On a loaded machine the new
- * tandemd may need longer to check the resources and to receive a heartbeat from its peer.
+ * came back later. A lease of 2 s, renewed each second, expires 1 s after the kill at the earliest, and an exact one a little
+ * sooner. On a loaded machine the new tandemd may need longer to check the resources and to receive a heartbeat from its peer.
  */
 export async function leaseMayHaveExpired(cluster: TestCluster, killedMs: number): Promise<boolean> {
   const isUp = async (node: TestNode) => (await status(node))?.beat.state === 'up'
@@ -116,7 +116,7 @@ export async function leaseMayHaveExpired(cluster: TestCluster, killedMs: number
     (await Promise.all(cluster.nodes.map(isUp))).every(Boolean),
   )
   const downMs = nowMs() - killedMs
-  const expired = cluster.leased && downMs + cluster.timing.keepaliveMs > 900
+  const expired = downMs + cluster.timing.keepaliveMs > (cluster.hasLifetimeLease ? 900 : 600)
   if (expired) cluster.note(`tandemd was down for ${Math.round(downMs)} ms: leases may have expired`)
   return expired
 }

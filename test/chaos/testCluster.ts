@@ -32,8 +32,8 @@ export interface TestCluster {
   readonly lab: NodeLab
   readonly setup: ClusterSetup
   readonly timing: Timing
-  /** Addresses have a lease: the kernel removes them if Tandem does not renew them. */
-  readonly leased: boolean
+  /** The lease is the lifetime of an address. Otherwise it is exact: the address may still be on its node, but is silent. */
+  readonly hasLifetimeLease: boolean
   readonly nodes: readonly TestNode[]
   readonly groups: readonly ServiceGroup[]
   readonly serviceManager: ServiceManager
@@ -62,8 +62,8 @@ export const timings: Readonly<Record<TimingName, Timing>> = {
   leasedPauses: { keepaliveMs: 200, warntimeMs: 1_500, deadtimeMs: 5_000, initdeadMs: 10_000 },
 }
 
-/** With shorter times Tandem uses no lease: the kernel counts whole seconds, and removes an address up to 1.25 s late. */
-const hasLease = ({ keepaliveMs, deadtimeMs }: Timing): boolean => deadtimeMs >= 4 * keepaliveMs + 2_600
+/** Shorter times need the exact lease: the kernel counts whole seconds, and removes an address up to 1.25 s late. */
+const hasLifetimeLease = ({ keepaliveMs, deadtimeMs }: Timing): boolean => deadtimeMs >= 4 * keepaliveMs + 2_600
 
 export const groups: readonly ServiceGroup[] = [
   { service: 'web', address: '10.77.0.110', home: 'alpha', name: '10.77.0.110/24/eth0' },
@@ -101,7 +101,7 @@ export async function openTestCluster(
       lab,
       setup,
       timing: timings[setup.timing],
-      leased: hasLease(timings[setup.timing]),
+      hasLifetimeLease: hasLifetimeLease(timings[setup.timing]),
       nodes,
       groups,
       serviceManager: startServiceManager(lab),

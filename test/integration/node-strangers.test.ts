@@ -50,7 +50,7 @@ async function untilReported(since: () => string): Promise<void> {
   await until('the warning about the other host', patienceMs, async () =>
     (await status(beta))!.problems.some(problem => problem.text.includes(text)),
   )
-  expect(since()).toContain(text)
+  await expect.poll(since).toContain(text)
 }
 
 test('the remaining node keeps the service address, also during a restart of its manager', async () => {

@@ -16,8 +16,10 @@ const examples = readdirSync('etc-examples', { recursive: true, encoding: 'utf8'
   .map(path => join('etc-examples', dirname(path)))
   .map(folder => {
     const read = (name: string): string => readFileSync(join(folder, name), 'utf8')
-    // Without agents.ini: only the agents on a host know which keys it may have.
-    const model = modelFromText({ haCf: read('ha.cf'), haResources: read('haresources') }, {}, agentFacts.factsOf)
+    const [haCf, haResources] = [read('ha.cf'), read('haresources')]
+    // agents.ini only where the checks need it: only the agents on a host know which other keys it may have.
+    const checks = haResources.includes('healthy::') && { agentsIni: read('agents.ini') }
+    const model = modelFromText({ haCf, haResources, ...checks }, {}, agentFacts.factsOf)
     return [folder.replaceAll('/', '-'), model] as const
   })
 

@@ -247,7 +247,7 @@ export const askPolicy: readonly Scenario[] = [
       // The lease may expire during the pause. Then the address disappears and comes back to the same node.
       const moved = cluster.addressChanges().find(one => one.atMs > fromMs && one.on && one.node !== node.name)
       if (moved !== undefined) throw new Error(`${moved.node} took ${moved.what} from a paused node`)
-      checkNothingMoved(cluster, fromMs, cluster.leased)
+      checkNothingMoved(cluster, fromMs, true)
       return {}
     },
   },

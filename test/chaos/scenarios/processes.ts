@@ -74,7 +74,7 @@ export const processes: readonly Scenario[] = [
       await waitUntilStable(cluster)
       await sleep(deadtimeMs)
       // The lease is shorter than deadtime: the address may disappear and come back, but it must not move to another node.
-      checkNothingMoved(cluster, fromMs, cluster.leased)
+      checkNothingMoved(cluster, fromMs, true)
       return {}
     },
   },
@@ -95,7 +95,7 @@ export const processes: readonly Scenario[] = [
       const runningAgain = groupsOn(cluster, node)
       if (!cluster.setup.failback && runningAgain.length > 0)
         throw new Error(`${node.name} took ${runningAgain[0]!.name} back after the pause, without auto_failback`)
-      if (cluster.leased) {
+      if (cluster.hasLifetimeLease) {
         const overlap = overlapsSince(cluster, fromMs).find(({ what }) => what.includes('.'))
         if (overlap !== undefined)
           throw new Error(`address on two nodes in spite of the lease: ${describeOverlap(overlap)}`)
