@@ -44,8 +44,8 @@ const timings: Readonly<Record<string, Timing>> = {
 }
 
 /**
- * A lease is the time after which the kernel removes an address that Tandem does not renew. With shorter times Tandem uses none:
- * the kernel counts whole seconds, and removes an address up to 1.25 s late.
+ * The cases here watch when the kernel removes an address, so they need the lease by lifetime. `npm run suite -- short-times` tries
+ * the exact lease of shorter times.
  */
 const hasLease = ({ keepaliveMs, deadtimeMs }: Timing): boolean => deadtimeMs >= 4 * keepaliveMs + 2600
 
@@ -136,7 +136,7 @@ async function series({ root, name, wanted, runs, resources }: Plan, failures: s
     for (const key of wanted) {
       const { run, maxRuns = runs, needsLease = false } = cases[key]!
       if (needsLease && !hasLease(timing)) {
-        say(`${key}: skipped, no lease at this timing`)
+        say(`${key}: skipped, no lease by lifetime at this timing`)
         continue
       }
       for (let i = 1; i <= Math.min(runs, maxRuns); i++) {

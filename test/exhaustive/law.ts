@@ -60,6 +60,14 @@ export function unheard(world: World, at: At): boolean {
   return beat === undefined || session?.boot !== beat.boot || session.newest < beat.sent.seq
 }
 
+/** The other node has acknowledged no recent datagram, and has not just begun to count the silence anew after a pause. */
+function isUnacknowledged({ timing }: Setting, world: World, at: At): boolean {
+  const { turnAtMs, traces } = world.sides[at].cluster!.members
+  const ackedMs = traces.get(nodes[other(at)])!.echoedSentAtMs ?? Number.NEGATIVE_INFINITY
+  const hasWoken = world.sides[other(at)].beat?.pause?.wokeAtMs === world.nowMs
+  return !hasWoken && turnAtMs - ackedMs >= timing.deadtimeMs - 2 * timing.keepaliveMs
+}
+
 /** S2, S3, S4, S10, S13, S14: checks that a job may begin. */
 export function checkJob(setting: Setting, world: World, at: At, job: Job): void {
   const side = world.sides[at]
@@ -71,7 +79,8 @@ export function checkJob(setting: Setting, world: World, at: At, job: Job): void
   if (job.op === 'stop') {
     const above = side.instances.findIndex((instance, index) => index > job.last && isLive(instance, world.nowMs))
     check(above < 0, 'S3', () => `${self} stops resource ${job.last}, but ${above} above it is live`)
-    const isUncounted = cluster.standing.isolated && unheard(world, at) // the other node will take over soon
+    // The other node will take over soon, or this node cannot rule that out.
+    const isUncounted = cluster.standing.isolated && (unheard(world, at) || isUnacknowledged(setting, world, at))
     const reason =
       assignment.owner !== self ||
       cluster.standby ||
