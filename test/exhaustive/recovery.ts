@@ -39,7 +39,7 @@ export function runWithoutFaults(
   while (world.nowMs < endMs) {
     const possible = choices(setting, world, false)
     const next =
-      [...actionsWithoutFaults, ...(on ? power : [])].find(choice => possible.includes(choice)) ??
+      [...actionsWithoutFaults, ...(on ? powerOn(setting, world) : [])].find(choice => possible.includes(choice)) ??
       dueTimer(world, possible)
     if (next === undefined) return world // no node runs
     world = happen(setting, world, next, log)
@@ -47,6 +47,10 @@ export function runWithoutFaults(
   }
   return world
 }
+
+/** A request to fence is never withdrawn here. So a node that booted just as its silence reached deadtime would be fenced for ever. */
+const powerOn = ({ fencing, timing }: Setting, { sides, nowMs }: World): readonly number[] =>
+  power.filter((_, at) => !fencing || nowMs - sides[at as At].downAtMs > timing.deadtimeMs)
 
 /** The timer of a node that has not yet fired in this quantum. */
 function dueTimer(world: World, possible: readonly number[]): number | undefined {
