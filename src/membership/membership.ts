@@ -195,9 +195,11 @@ export function hear(m: Membership, heard: Heard): readonly [Membership, readonl
   return [{ ...m, traces, beatAtMs, peers: after === peer ? m.peers : new Map(m.peers).set(peer.node, after) }, changes]
 }
 
-/** Heartbeats that were lost leave a gap in the numbers. A peer that was paused has sent too few for the time that has passed. */
-const followsPause = ({ seq, heartbeatAtMs }: Trace, heard: Heard): boolean =>
-  heard.atMs - heartbeatAtMs - (heard.seq - seq) * heard.keepaliveMs > heard.deadtimeMs / 4 // rule: lost-heartbeats-are-no-pause
+/** A peer that was paused has sent too few heartbeats for the time that has passed. Lost ones leave a gap in the numbers. */
+function followsPause({ seq, heartbeatAtMs }: Trace, heard: Heard): boolean {
+  const sentAtMs = heard.saidAtMs + heard.managerAgeMs // rule: delayed-heartbeats-are-no-pause
+  return sentAtMs - heartbeatAtMs - (heard.seq - seq) * heard.keepaliveMs > heard.deadtimeMs / 4 // rule: lost-heartbeats-are-no-pause
+}
 
 /** Whether the peer might start groups. If not, it must first send a report in which these flags are cleared. */
 const mayStart = ({ startsNothing, standby, leaving, unwritable }: Report): boolean =>

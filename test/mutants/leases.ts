@@ -25,5 +25,10 @@ export const leaseMutants: readonly Mutant[] = [
     part: '(heard.seq - seq)',
     becomes: '0',
   },
+  {
+    name: 'a delayed heartbeat counts as a pause of its sender',
+    rule: 'delayed-heartbeats-are-no-pause',
+    becomes: 'const sentAtMs = heard.atMs',
+  },
   { name: 'a node whose exact lease is over still counts as alive', rule: 'silent-without-manager', becomes: '' },
 ]
