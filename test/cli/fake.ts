@@ -3,6 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+// `run` would load these at the first command, and vitest needs many seconds for that on a busy machine.
+import '../../src/programs/commands.ts'
 import { run } from '../../src/programs/run.ts'
 import type { ControlRequest } from '../../src/protocol/requests.ts'
 import type { Terminal } from '../../src/system/terminal.ts'
