@@ -51,8 +51,9 @@ describe(`seed ${seed}`, () => {
     )
   })
 
-  // Namespaces cannot play these. Each title says why, and which suite covers it.
-  for (const { name, skip } of scenarios) if (skip !== undefined) test.skip(`${name}: ${skip}`)
+  for (const { name, skip } of scenarios) {
+    if (skip !== undefined) test.skip(`${name}: ${skip}`) // skipped because namespaces share one clock; the suite `pauses` covers it
+  }
 
   for (const planned of plan(seed, from, iterations, selected, { timing, policies: allowed })) {
     const { iteration, setup, scenario, newCluster } = planned

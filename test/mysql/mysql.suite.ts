@@ -127,7 +127,7 @@ for (const server of checked('servers', servers.includes('all') ? productNames :
   const found = getProduct(server)
   if (typeof found === 'string') {
     console.log(`NOT TESTED: the database role with ${server}: ${found}`)
-    test.skip(`${server}: ${found}`) // this machine cannot get that server
+    test.skip(`${server}: ${found}`) // skipped because that server is not installed and cannot be fetched
     continue
   }
   describe(server, () => {
