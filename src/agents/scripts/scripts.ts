@@ -199,17 +199,19 @@ function explainLsb(ran: Ran): string {
 /** A script of Heartbeat's resource.d. */
 export function resourceD(file: string, args: readonly string[], context: BindContext): Bound {
   const script = heartbeatScript(file, args, context)
+  // A shell names the script in its error messages, and that path may contain "OK" or "running".
+  const judge = (ran: Ran): Seen => judgeByText({ ...ran, output: ran.output.replaceAll(`${file}:`, '') })
   return {
     resource: context.resource,
     kind: 'resource.d',
     from: file,
     timeouts: script.timeouts,
     lastStop: () => lastStopOf(script),
-    start: host => startUnlessRunning(host, script, judgeByText),
+    start: host => startUnlessRunning(host, script, judge),
     async stop(host) {
       return outcomeOf(await runScript(host, script, 'stop'))
     },
-    monitor: host => askStatus(host, script, judgeByText),
+    monitor: host => askStatus(host, script, judge),
   }
 }
 

@@ -19,7 +19,7 @@ let dir = ''
 let web = ''
 let host: Host & { close(): void }
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'tandem-scripts-'))
+  dir = mkdtempSync(join(tmpdir(), 'tandem-scripts-OK-')) // an error that names this path is no status
   web = join(dir, 'resource.d/web')
   mkdirSync(join(dir, 'resource.d'))
   writeFileSync(join(dir, 'ha.cf'), goodHaCf.replace('eth0 eth1', 'lo'))
