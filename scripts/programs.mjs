@@ -1,46 +1,99 @@
-/** Installs the Debian programs that the integration tests need. */
-import { accessSync, constants } from 'node:fs'
+/** The Debian packages that tests need: how to find each one, and how to install it. It works without node_modules. */
+import { spawnSync } from 'node:child_process'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { runStep } from './steps.mjs'
 
-/** The Debian package of each program. */
-const packages = {
-  ip: 'iproute2',
-  ping: 'iputils-ping',
-  arping: 'iputils-arping',
-  perl: 'perl-base',
-  unshare: 'util-linux',
-  ps: 'procps',
+/**
+ * For each package, a program in the search path or a file that shows that it is installed.
+ * @type {Record<string, string>}
+ */
+export const packages = {
+  'ansible-core': 'ansible-playbook',
+  'btrfs-progs': 'mkfs.btrfs',
+  chromium: 'chromium',
+  curl: 'curl',
+  'dbus-daemon': 'dbus-daemon',
+  'drbd-utils': 'drbdadm',
+  e2fsprogs: 'mkfs.ext4',
+  'fence-agents': 'fence_redfish',
+  'gearman-job-server': 'gearmand',
+  'gearman-tools': 'gearman',
+  haproxy: 'haproxy',
+  iproute2: 'ip',
+  'iputils-arping': 'arping',
+  'iputils-ping': 'ping',
+  jq: 'jq',
+  'libcrypt-rijndael-perl': '/usr/share/doc/libcrypt-rijndael-perl',
+  lintian: 'lintian',
+  'mariadb-server': 'mariadbd',
+  mmdebstrap: 'mmdebstrap',
+  mon: '/usr/lib/mon',
+  mount: 'mount',
+  'nagios4-core': 'nagios4',
+  nftables: 'nft',
+  'openssh-server': 'sshd',
+  openssl: 'openssl',
+  'perl-base': 'perl',
+  postgresql: 'pg_ctlcluster',
+  procps: 'ps',
+  'resource-agents': '/usr/lib/ocf/resource.d/heartbeat/Dummy',
+  rpm: 'rpm',
+  rpmlint: 'rpmlint',
+  rsync: 'rsync',
+  shellcheck: 'shellcheck',
+  sudo: 'sudo',
+  'systemd-container': 'systemd-nspawn',
   tcpdump: 'tcpdump',
+  'user-mode-linux': 'linux.uml',
+  'util-linux': 'unshare',
+  xfsprogs: 'mkfs.xfs',
 }
 
-export const missingPrograms = () => Object.keys(packages).filter(program => !isInstalled(program))
+/** What the simulated hosts are made of. */
+export const forHosts = ['iproute2', 'util-linux', 'mount', 'perl-base']
 
-const isInstalled = program =>
-  `${process.env.PATH}${delimiter}/usr/sbin${delimiter}/sbin`.split(delimiter).some(folder => {
-    try {
-      accessSync(join(folder, program), constants.X_OK)
-      return true
-    } catch {
-      return false
-    }
-  })
+/** What the tests with real daemons of `npm test` need. */
+export const forDaemons = [...forHosts, 'iputils-ping', 'iputils-arping', 'procps', 'tcpdump']
 
-/** Installs missing programs. Returns a message if some are still missing afterwards, or undefined. */
-export async function installPrograms() {
-  const missing = missingPrograms()
-  if (missing.length === 0) return undefined
-  const names = missing.map(program => packages[program])
-  const apt = (name, ...args) => ({
-    name,
-    command: ['apt-get', '-q', ...args],
-    limitSeconds: 60,
-    env: { DEBIAN_FRONTEND: 'noninteractive' },
-  })
-  await runStep(apt('package lists', 'update'))
-  const { ok, why } = await runStep(apt('packages', 'install', '-y', '--no-install-recommends', ...names))
-  const left = missingPrograms()
-  if (left.length === 0) return undefined
-  const reason = ok ? '' : ` (apt-get install: ${why})`
-  return `${left.join(', ')} missing${reason}; install ${left.map(program => packages[program]).join(' ')}`
+/** @param {string} name */
+export function isInstalled(name) {
+  const sign = packages[name]
+  if (sign === undefined) throw new Error(`the package ${name} is unknown; add it to scripts/programs.mjs`)
+  if (sign.startsWith('/')) return existsSync(sign)
+  const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/sbin']
+  return folders.some(folder => existsSync(join(folder, sign)))
+}
+
+/** @param {string[]} words */
+export const apt = (...words) =>
+  spawnSync('apt-get', ['-q', '-o', 'Acquire::Retries=3', ...words], {
+    env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' },
+    stdio: ['ignore', 2, 2],
+    timeout: 900_000,
+  }).status === 0
+
+/**
+ * Installs the packages, and starts none of their servers.
+ * @param {string[]} names
+ */
+export function install(names) {
+  const policy = '/usr/sbin/policy-rc.d'
+  const isOurs = !existsSync(policy)
+  apt('update') // if it fails, the lists at hand may do
+  if (isOurs) writeFileSync(policy, '#!/bin/sh\nexit 101\n', { mode: 0o755 })
+  try {
+    return apt('install', '-y', '--no-install-recommends', '-o', 'Dpkg::Use-Pty=0', ...names)
+  } finally {
+    if (isOurs) rmSync(policy, { force: true })
+  }
+}
+
+/**
+ * As root, installs those of the packages that are missing. Returns those that are missing afterwards.
+ * @param {string[]} names
+ */
+export function provide(names) {
+  const missing = () => names.filter(name => !isInstalled(name))
+  if (missing().length > 0 && process.getuid?.() === 0) install(missing())
+  return missing()
 }

@@ -1,5 +1,5 @@
 /** `npm test`: builds, then runs unit tests, stories, and integration tests of the build. It takes about three minutes. */
-import { installPrograms } from './programs.mjs'
+import { forDaemons, provide } from './programs.mjs'
 import { build, line, runStep, testStep } from './steps.mjs'
 
 const isRoot = process.getuid?.() === 0
@@ -9,14 +9,14 @@ const steps = [
   { ...testStep('integration', ['integration']), limitSeconds: 400, needsRoot: true },
 ]
 
-const installing = isRoot ? installPrograms() : undefined // while the unit tests run
+const missing = provide(forDaemons)
 const skipped = []
 const done = []
 for (const step of steps) {
   const why = !step.needsRoot
     ? undefined
     : isRoot
-      ? await installing
+      ? missing.map(name => `${name} is missing`)[0]
       : 'they create network namespaces, which requires root'
   if (why !== undefined) {
     skipped.push(`${step.name} tests NOT RUN: ${why}.`)

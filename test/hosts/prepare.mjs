@@ -5,11 +5,9 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { forHosts, provide } from '../../scripts/programs.mjs'
 
 export const root = fileURLToPath(new URL('../..', import.meta.url)).replace(/\/$/, '')
-
-/** The Debian package of each program. */
-const programs = { ip: 'iproute2', nsenter: 'util-linux', unshare: 'util-linux', mount: 'mount', perl: 'perl-base' }
 
 /** Prints the text and exits with code 1. */
 function fail(text) {
@@ -28,7 +26,8 @@ function withSbin() {
 /** Installs what is missing, and gets the right to create namespaces. Prints the progress to standard error. */
 export async function prepareHosts() {
   process.env.PATH = withSbin().PATH
-  installPrograms()
+  const missing = provide(forHosts)
+  if (missing.length > 0) fail(`packages are missing; type as root: apt-get install ${missing.join(' ')}`)
   if (!existsSync(`${root}/node_modules/esbuild`)) {
     console.error('installing node_modules (npm ci)')
     const done = spawnSync('npm', ['ci'], { cwd: root, stdio: ['ignore', 2, 2] })
@@ -55,16 +54,6 @@ export async function prepare(entry, folder = 'bench') {
     logLevel: 'warning',
   })
   return import(outfile)
-}
-
-function installPrograms() {
-  const missing = Object.keys(programs).filter(name => !runs('sh', ['-c', `command -v ${name}`]))
-  if (missing.length === 0) return
-  const packages = [...new Set(missing.map(name => programs[name]))]
-  const command = `apt-get install -y --no-install-recommends ${packages.join(' ')}`
-  if (process.getuid() !== 0) fail(`missing: ${missing.join(', ')}; as root: ${command}`)
-  console.error(`missing: ${missing.join(', ')}; ${command}`)
-  if (!runs('sh', ['-c', command]) && !runs('sh', ['-c', `apt-get update && ${command}`])) fail(`${command} failed`)
 }
 
 /** If the user is not root, runs this program again as root of a new user namespace, and does not return. */
