@@ -3,6 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { chmodSync, existsSync, lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { type Need, ofHost } from '../needs.ts'
 
 /** Oldest first. */
 export const releases = ['3e9415d7', 'd90248b0'] as const
@@ -10,6 +11,10 @@ export type Release = (typeof releases)[number]
 
 /** Tests and scripts run in the root of the repository. */
 const root = process.cwd()
+
+/** For `needs`: a shallow clone or an unpacked archive lacks the commit. */
+export const history = (release: Release): Need =>
+  ofHost(spawnSync('git', ['cat-file', '-e', `${release}^{commit}`], { cwd: root }).status === 0, 'full git history')
 
 /** For `describe.skipIf`. A shallow clone or an unpacked archive lacks the history; this then prints what is not tested. */
 export function lacksRelease(release: Release): boolean {
