@@ -67,17 +67,21 @@ const suite = (name: string, folder: string, more = {}) => ({
 
 const after = (groupOrder: number) => ({ sequence: { groupOrder } })
 
+/** The tests outside the folders that have real daemons. The end of a file's name chooses its project. */
+const withoutDaemons = (ending: string, others: string[] = []) => ({
+  include: [`test/**/*.${ending}.ts`],
+  exclude: ['test/{integration,lab,monitoring,changes,page,recipes,systemd}/**', ...others],
+  env,
+  isolate: false,
+  maxWorkers: 2, // also on two cores, where one would be the default
+  testTimeout: 90_000,
+  hookTimeout: 90_000, // some bundle a program
+})
+
 const projects = [
-  {
-    name: 'unit',
-    include: ['test/**/*.test.ts'],
-    exclude: ['test/{integration,lab,monitoring,changes,page,recipes,systemd}/**'],
-    env,
-    isolate: false,
-    maxWorkers: 2, // also on two cores, where one would be the default
-    testTimeout: 90_000,
-    hookTimeout: 90_000, // some bundle a program
-  },
+  { name: 'unit', ...withoutDaemons('test', ['**/*.{search,real}.test.ts']) },
+  { name: 'searches', ...withoutDaemons('search.test') },
+  { name: 'programs', ...withoutDaemons('real.test') },
   { name: 'integration', include: quick, ...realTime, retry },
   {
     name: 'long',
@@ -120,5 +124,8 @@ const projects = [
 ]
 
 export default defineConfig({
-  test: { sequence: { sequencer: SlowFirst }, projects: projects.map(test => ({ test })) },
+  test: {
+    sequence: { sequencer: SlowFirst },
+    projects: projects.map(test => ({ test: { setupFiles: ['test/fixSeed.ts'], ...test } })),
+  },
 })
