@@ -366,7 +366,8 @@ describe('the heartbeat process', () => {
     const next = await connectManager(alice.beat)
     running.push({ beat: alice.beat, manager: next })
     const hello = await next.until('hello', ofType('hello'))
-    expect(hello).toMatchObject({ hasSettings: true, gen: 1, realtime: false })
+    const realtime = lab.run('alice', 'chrt', '-p', String(hello.pid)).includes('SCHED_RR')
+    expect(hello).toMatchObject({ hasSettings: true, gen: 1, realtime })
     expect(hello.boot).toMatch(/^[0-9a-f]{32}$/)
     await next.until(
       'link',

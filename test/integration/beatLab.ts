@@ -5,11 +5,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { build } from 'esbuild'
 import type { BeatSettings, BeatStats, FromBeat, ToBeat } from '../../src/beat/lines.ts'
 import { readFromBeat } from '../../src/beat/readLine.ts'
 import type { LinkName, NodeId } from '../../src/common/types.ts'
 import type { Link } from '../../src/config/settings.ts'
+import { asUnit, copyPrograms, launcher } from '../hosts/installed.ts'
 import { patienceMs } from '../hosts/shell.ts'
 import { quiet } from '../membership/beat-world.ts'
 
@@ -43,7 +43,7 @@ export interface Beat {
 
 export async function makeLab(): Promise<Lab> {
   const dir = mkdtempSync(join(tmpdir(), 'tandem-beat-'))
-  const program = join(dir, 'tandem-beat.cjs')
+  const program = launcher({ dist: copyPrograms(join(dir, 'tandem')) }, 'tandem-beat')
   const namespaceOf = (name: HostName) => `tb${process.pid}${name}`
   const ip = (...args: string[]) => execFileSync('ip', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] })
   const run = (name: HostName, file: string, ...args: string[]) => ip('netns', 'exec', namespaceOf(name), file, ...args)
@@ -67,7 +67,6 @@ export async function makeLab(): Promise<Lab> {
     rmSync(dir, { recursive: true, force: true })
   }
   try {
-    await build({ entryPoints: ['src/beat/main.ts'], outfile: program, bundle: true, platform: 'node', format: 'cjs' })
     for (const name of hostNames) {
       ip('netns', 'add', namespaceOf(name))
       run(name, 'sh', '-c', 'for f in all default; do echo 0 >/proc/sys/net/ipv6/conf/$f/accept_dad; done')
@@ -92,8 +91,7 @@ export async function makeLab(): Promise<Lab> {
     setUp,
     setDown: (name, index) => run(name, 'ip', 'link', 'set', `eth${index}`, 'down'),
     start: (name, runDir = mkdtempSync(join(dir, `${name}-`))) => {
-      const memory = ['--max-old-space-size=32', '--max-semi-space-size=1'] // as in bin/tandem-beat
-      const args = ['netns', 'exec', namespaceOf(name), process.execPath, ...memory, program, '--run-dir', runDir]
+      const args = ['netns', 'exec', namespaceOf(name), ...asUnit, program, '--run-dir', runDir]
       const child = spawn('ip', args, { stdio: ['ignore', 'inherit', 'pipe'] })
       started.push(child)
       let errors = ''

@@ -1,6 +1,6 @@
 /** Typical mistakes at the first start. Each error message says what to do. */
 import { type ExecFileException, execFile } from 'node:child_process'
-import { chmodSync, copyFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, copyFileSync, cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import { signal } from '../hosts/shell.ts'
@@ -9,9 +9,11 @@ import {
   clean,
   configure,
   ended,
+  launcher,
   leased,
   log,
   logMark,
+  patienceMs,
   pidOf,
   quick,
   runIn,
@@ -38,14 +40,14 @@ const start = (argv: readonly string[], asUser?: number): Promise<Ended> =>
   new Promise(resolve => {
     const [file = '', ...args] = argv
     const user = asUser === undefined ? {} : { uid: asUser, gid: asUser }
-    execFile(file, args, { timeout: 10_000, killSignal: 'SIGKILL', cwd: '/', ...user }, (error, out, err) =>
+    execFile(file, args, { timeout: patienceMs, killSignal: 'SIGKILL', cwd: '/', ...user }, (error, out, err) =>
       resolve({ code: error === null ? 0 : Number((error as ExecFileException).code ?? -1), out, err }),
     )
   })
 
 const daemon = (...more: string[]): string[] => {
   const folders = ['--config-dir', alpha.configDir, '--state-dir', alpha.stateDir, '--run-dir', alpha.runDir]
-  return [process.execPath, join(lab.dist, 'tandemd.cjs'), ...folders, ...more]
+  return [launcher(lab, 'tandemd'), ...folders, ...more]
 }
 const writeValidFiles = () =>
   configure(alpha, { haCf: `${quick}bcast eth0\nnode alpha\n`, haresources: 'alpha svc::web\n' })
@@ -88,11 +90,10 @@ test('a missing program file is reported with the command that builds it', async
   expect(unbuilt.code).toBe(1)
   expect(unbuilt.err).toMatch(/^tandemd: .*dist\/tandemd\.cjs is missing; .*run "npm ci && npm run build"\n$/)
   writeValidFiles()
-  copyFileSync(join(lab.dist, 'tandemd.cjs'), join(lab.dir, 'checkout', 'tandemd.cjs'))
-  const [node = '', , ...folders] = daemon('--node', 'alpha')
-  const withoutBeat = await start([node, join(lab.dir, 'checkout', 'tandemd.cjs'), ...folders])
+  cpSync(join(lab.dist, 'tandemd.cjs'), join(bin, '../dist/tandemd.cjs'))
+  const withoutBeat = await start([join(bin, 'tandemd'), ...daemon('--node', 'alpha').slice(1)])
   expect(withoutBeat.code).toBe(1)
-  expect(withoutBeat.err).toMatch(/tandemd: .*checkout\/tandem-beat\.cjs is missing; run: npm run build\n$/)
+  expect(withoutBeat.err).toMatch(/tandemd: .*checkout\/dist\/tandem-beat\.cjs is missing; run: npm run build\n$/)
 })
 
 test('the daemon creates a missing run folder, and reports in one line if it cannot', async () => {
@@ -147,7 +148,7 @@ test.each([
   configure(alpha, { haCf, haresources: `alpha 10.77.0.100/24/eth0\n${own}` })
   const reload = await type(alpha, 'reload')
   expect([reload.code, reload.out + reload.err]).toEqual([1, expect.stringContaining('HA223')])
-  const check = `${process.execPath} ${lab.dist}/tandem.cjs check --live --no-ssh --config-dir ${alpha.configDir}`
+  const check = `${launcher(lab, 'tandem')} check --live --no-ssh --config-dir ${alpha.configDir}`
   const live = await runIn(alpha.host, ['sh', '-c', `${check}; echo "exit code $?"`])
   expect(live).toMatch(/error\[HA223\]: 10\.77\.0\.1 is the address of this host[\s\S]*exit code 1$/m)
   await clean(lab)

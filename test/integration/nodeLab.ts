@@ -3,11 +3,9 @@ import type { ChildProcess } from 'node:child_process'
 import {
   appendFileSync,
   chmodSync,
-  copyFileSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
   rmSync,
   writeFileSync,
@@ -18,12 +16,13 @@ import { ask } from '../../src/cli/frame/client.ts'
 import type { GroupStatus, NodeStatus, Status } from '../../src/protocol/status.ts'
 import { type Shown as Said, type as typeWords } from '../cli/fake.ts'
 import { boot, closeHost, type Host, newHost, powerOff, runIn, spawnIn, waitUntilDark } from '../hosts/host.ts'
+import { asUnit, copyPrograms, launcher } from '../hosts/installed.ts'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
 import { patienceMs, peek, run, signal, sleep, until } from '../hosts/shell.ts'
 
 export interface NodeLab {
   readonly dir: string
-  /** The folder with tandemd.cjs and the other programs, as `npm run build` has made them. */
+  /** The folder with tandemd.cjs and the other programs, as `npm run build` has made them. `bin/` is beside it. */
   readonly dist: string
   /** The network namespace with the switches. Each cable of a node ends there at the interface `port`. */
   readonly lan: Place
@@ -64,8 +63,7 @@ export async function openNodes(names: readonly string[] = ['alpha', 'beta']): P
     for (const closer of closers.splice(0).reverse()) await closer().catch(error => console.error(String(error)))
   }
   try {
-    const dist = join(dir, 'dist')
-    copyPrograms(dist)
+    const dist = copyPrograms(join(dir, 'tandem'))
     const lan = await newPlace()
     closers.push(lan.close)
     const nodes = new Map<string, TestNode>()
@@ -94,13 +92,6 @@ export async function openNodes(names: readonly string[] = ['alpha', 'beta']): P
     await close()
     throw error
   }
-}
-
-/** A copy, because hosts run the programs as other users too, and some tests put files beside them. */
-function copyPrograms(dist: string): void {
-  if (!existsSync('dist/tandemd.cjs')) throw new Error('the programs are not built; type: npm run build')
-  mkdirSync(dist)
-  for (const name of readdirSync('dist')) if (name.endsWith('.cjs')) copyFileSync(join('dist', name), join(dist, name))
 }
 
 function newNode(host: Host): TestNode {
@@ -218,12 +209,13 @@ export interface StartOptions {
   readonly reader?: string
 }
 
+/** Starts bin/tandemd, which starts the heartbeat process. */
 export function startDaemon(lab: NodeLab, node: TestNode, { path, reader }: StartOptions = {}): ChildProcess {
   const folders = ['--config-dir', node.configDir, '--state-dir', node.stateDir, '--run-dir', node.runDir]
-  const words = [process.execPath, join(lab.dist, 'tandemd.cjs'), ...folders, '--node', node.name]
+  const words = [launcher(lab, 'tandemd'), ...folders, '--node', node.name]
   const before = path === undefined ? [] : ['env', `PATH=${path}:${process.env['PATH']}`]
   const shell = reader === undefined ? [] : ['sh', '-c', `"$@" 2>&1 | ${reader}`, 'sh']
-  node.daemon = spawnIn(node.host, [...shell, ...before, ...words], 'tandemd.log')
+  node.daemon = spawnIn(node.host, [...asUnit, ...shell, ...before, ...words], 'tandemd.log')
   return node.daemon
 }
 
@@ -343,6 +335,49 @@ export async function untilStatus(
   return last!
 }
 
+/** Of a longer time between two answers of a daemon only this much counts, because the daemon may have stood still. */
+const longestStepMs = 500
+
+/**
+ * The way to show that something does not happen: returns when each of these daemons has worked beyond the deadline. A host that
+ * stands still does not get there, as it would with a sleep. Assert afterwards, or in `meanwhile`, which gets each status.
+ *
+ *     await outlast(beta, silentFor('alpha', 2 * deadtimeMs))
+ *     await outlast([alpha, beta], leaseMs, now => expect(group(now, 'web').on).toEqual(['alpha']))
+ *
+ * @param deadline a condition on the status, or milliseconds from now, in which the daemon answers, by its own clock
+ */
+export async function outlast(
+  nodes: TestNode | readonly TestNode[],
+  deadline: number | ((status: Status) => boolean),
+  meanwhile: (status: Status) => unknown = () => {},
+): Promise<void> {
+  const follow = async (node: TestNode): Promise<void> => {
+    let workedMs = 0
+    let lastMs: number | undefined
+    let wasPast = false
+    const isPast = async (): Promise<boolean> => {
+      const now = await status(node)
+      if (now === undefined) return false
+      await meanwhile(now)
+      // One more answer, so that the timers that were due at the deadline have run.
+      if (wasPast) return true
+      const atMs = new Date(now.time).getTime()
+      workedMs += Math.max(0, Math.min(longestStepMs, atMs - (lastMs ?? atMs)))
+      lastMs = atMs
+      wasPast = typeof deadline === 'number' ? workedMs >= deadline : deadline(now)
+      return false
+    }
+    const limitMs = 3 * patienceMs + (typeof deadline === 'number' ? deadline : 0)
+    await until(`${node.name} to work beyond a deadline`, limitMs, isPast, statusEveryMs)
+  }
+  await Promise.all([nodes].flat().map(follow))
+}
+
+/** A condition on the status: the last heartbeat of that node is at least so old. */
+export const silentFor = (name: string, ms: number) => (status: Status) =>
+  (peer(status, name).silentS ?? 0) * 1000 >= ms
+
 export const group = (status: Status, name: string): GroupStatus => status.groups.find(one => one.name === name)!
 export const peer = (status: Status, name: string): NodeStatus => status.nodes.find(one => one.name === name)!
 /** A condition on the status: the group runs on the node `on` and on no other node. */
@@ -387,4 +422,4 @@ export async function clean(lab: NodeLab): Promise<void> {
 }
 
 export type { Said }
-export { patienceMs, runIn, sleep, until }
+export { launcher, patienceMs, runIn, sleep, until }

@@ -1,12 +1,21 @@
 /** What the tests at `deadtime 1` share: nodes that run as systemd runs them, an observer of the service address, and nftables. */
-import { cpSync, existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach } from 'vitest'
 import { type Holders, service, watchHolders } from '../hosts/holders.ts'
-import { spawnIn } from '../hosts/host.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
-import { configure, type Files, group, log, type NodeLab, status, type TestNode, until } from './nodeLab.ts'
+import {
+  configure,
+  type Files,
+  group,
+  log,
+  type NodeLab,
+  startDaemon,
+  status,
+  type TestNode,
+  until,
+} from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 /** A file of the recipe for HAProxy, with the names and addresses of the lab. */
@@ -32,7 +41,6 @@ export let holders: Holders
 export function useWatchedNodes(): void {
   useNodes({ eachTest: 'new hosts' })
   beforeEach(async ({ onTestFailed }) => {
-    cpSync('bin', join(lab.dir, 'bin'), { recursive: true })
     holders = await watchHolders(lab.lan, { alpha: alpha.host.mac, beta: beta.host.mac })
     onTestFailed(() => console.error(lastLogs))
   })
@@ -44,19 +52,11 @@ export function useWatchedNodes(): void {
   })
 }
 
-/**
- * Starts the daemon of these programs with its launcher, and with the priority that tandemd.service gives it. Linux shares the
- * processors among sessions first, so a session of its own stands for tandem.slice.
- */
-export function startAsUnit({ dist }: NodeLab, node: TestNode): void {
-  const folders = ['--config-dir', node.configDir, '--state-dir', node.stateDir, '--run-dir', node.runDir]
-  const words = ['setsid', 'nice', '-n', '-10', join(dist, '../bin/tandemd'), ...folders, '--node', node.name]
-  node.daemon = spawnIn(node.host, words, 'tandemd.log')
-}
+export const startAsUnit = startDaemon
 
 export function startPair(files: Files, programsOf = (_: TestNode): NodeLab => lab): void {
   for (const node of [alpha, beta]) configure(node, files)
-  for (const node of [alpha, beta]) startAsUnit(programsOf(node), node)
+  for (const node of [alpha, beta]) startDaemon(programsOf(node), node)
 }
 
 export const otherThan = (node: TestNode): TestNode => (node === alpha ? beta : alpha)
