@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 
 export const root = fileURLToPath(new URL('..', import.meta.url))
 /** The folder for the machine-readable results of the last run, which `.ci/run` counts. */
-const results = `${root}dist/results`
+export const results = `${root}dist/results`
 
 /** Returns a command that runs a JavaScript file with the same Node.js as this script. */
 export const node = (script, ...args) => [process.execPath, script, ...args]
@@ -17,17 +17,28 @@ export const knip = (...args) => node('node_modules/knip/bin/knip.js', ...args)
 export const build = { name: 'build', command: node('scripts/build.mjs'), limitSeconds: 120 }
 
 /** The file into which vitest writes the results of the step with this name. */
-export const reportOf = name => `${results}/${name.replaceAll(/\W+/g, '-')}.json`
+const reportOf = name => `${results}/${name.replaceAll(/\W+/g, '-').slice(0, 100)}.json`
 
 /** A step that runs projects of vitest, or some of their files. */
 export function testStep(name, projects, files = [], env = {}) {
   const report = reportOf(name)
   // The projects with thousands of tests get a line for each file. The others get one for each test, and print their figures.
-  const isLarge = projects.some(project => ['unit', 'integration', 'long'].includes(project))
+  const isLarge = projects.some(project => ['unit', 'searches', 'programs', 'integration', 'long'].includes(project))
   const printing = isLarge ? ['--reporter=default'] : ['--reporter=verbose', '--disable-console-intercept']
   const reporters = [...printing, '--reporter=json', `--outputFile.json=${report}`]
   return { name, command: vitest(...projects.map(one => `--project=${one}`), ...reporters, ...files), env, report }
 }
+
+/**
+ * The step, if nothing is lacking. Otherwise one that only counts its tests.
+ * @param {Step} step
+ * @param {Step['lack']} lack
+ * @returns {Step}
+ */
+export const leftOut = (step, lack) =>
+  lack === undefined
+    ? step
+    : { ...step, lack, command: step.report === undefined ? ['true'] : [...step.command, '--testNamePattern=^$'] }
 
 const stars = '*'.repeat(78)
 export const notTested = (what, why) => console.log(`${stars}\n  NOT TESTED: ${what}. ${why}\n${stars}`)
@@ -42,7 +53,8 @@ const maxOutput = 500_000
  * @property {Record<string, string>} [env]
  * @property {string} [report] the file into which the command writes its results
  * @property {(done: Done) => object} [count] reads its results, if it has no such file
- * @property {boolean} [mustPassOne] it fails if all its tests are skipped
+ * @property {string} [titles] a pattern: only these tests were chosen
+ * @property {import('../test/needs.ts').Lack} [lack] why none of its tests can run
  */
 
 /**
@@ -121,7 +133,7 @@ export async function runAll(steps, width, report) {
 
 /** @param {Done} done */
 export const line = done =>
-  `${done.ok ? 'ok    ' : 'FAILED'} ${done.name.padEnd(28)} ${done.seconds.toFixed(1).padStart(6)} s${done.ok ? '' : `   ${done.why}`}`
+  `${done.ok ? 'ok    ' : 'FAILED'} ${done.name.slice(0, 40).padEnd(40)} ${done.seconds.toFixed(1).padStart(6)} s${done.ok ? '' : `   ${done.why}`}`
 
 const running = new Set()
 

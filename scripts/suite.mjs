@@ -1,5 +1,6 @@
 /** `npm run suite -- NAME [OPTION...] [FILE...]`: builds, and runs one of the suites of scripts/suites.mjs. */
 import { prepareHosts } from '../test/hosts/prepare.mjs'
+import { runEverything } from './everything.mjs'
 import { outcomeOf, printTotal } from './outcomes.mjs'
 import { build, runStep } from './steps.mjs'
 import { readWords, stepsOf, suites, usageOf } from './suites.mjs'
@@ -14,6 +15,12 @@ if (!Object.hasOwn(suites, name)) end(name === '--help' ? 0 : 2, usageOf())
 if (words.includes('--help')) end(0, usageOf(name))
 const typed = readWords(name, words)
 if (typeof typed === 'string') end(2, `${typed}\n\n${usageOf(name)}`)
+
+if (name === 'all') {
+  const obstacle = await runEverything(typed)
+  if (obstacle !== undefined) end(2, obstacle)
+  process.exit()
+}
 
 const { needs, skipsBuild } = suites[name]
 if (needs === 'root' && process.getuid() !== 0)

@@ -1,21 +1,82 @@
 /** The suites of `npm run suite` and their options. vitest.config.ts has their files; the tests get the options from test/suite.ts. */
 import { parseArgs } from 'node:util'
+import { fromConda } from './conda.mjs'
 import { stepsOnVersions } from './nodeVersions.mjs'
-import { node, testStep } from './steps.mjs'
+import { biome, knip, leftOut, node, testStep, tsc } from './steps.mjs'
 
 const form = {
-  '--short': 'the short form, which .ci/run uses',
+  '--short': 'the short form, with fewer rounds',
   '--rounds N': 'the number of rounds of each repeated test',
 }
 const keep = { '--keep': 'leave the virtual machines running at the end' }
 const noMachines = { '--no-machines': 'leave out the tests on virtual machines' }
+
+/** A program of scripts/ as a step. Of an option that stands twice, it takes the last. */
+const script = (name, ...words) => ({ name, command: node(`scripts/${name}.mjs`, ...words) })
+const fromSeed = () => ['--first', process.env.TANDEM_SEED ?? '1']
+
+/** What each suite of vitest takes. */
+const titles = { '--title PATTERN': 'only tests whose title matches this regular expression' }
+const optionsOf = name => ({ ...suites[name].options, ...(name !== 'all' && !suites[name].steps && titles) })
 
 /**
  * An option is written as in its help: `N` is a whole number, `COUNT` one from 1, `a|b` a choice, `X,...` a list, and `X...` may be
  * repeated. `projects` are those of vitest; the default is the name of the suite. `skipsBuild`: it needs no build, or makes its own.
  */
 export const suites = {
-  unit: { about: 'unit tests and stories', skipsBuild: true },
+  all: {
+    about: 'every suite, with a new seed; it goes on after an interruption. In place of FILE, name suites',
+    options: {
+      '--short': 'the short form of each suite',
+      '--seed COUNT': 'this seed, in place of a new one',
+      '--anew': 'begin again, although the last run of this commit is not finished',
+      '--status': 'only print which suites have passed on which commit',
+      '--list': 'only print the names of the suites, as JSON',
+    },
+  },
+  checks: {
+    about: 'types, format, lint and unused code',
+    skipsBuild: true,
+    steps: () => [
+      { name: 'types', command: tsc('-p', '.') },
+      { name: 'browser types', command: tsc('-p', 'tsconfig.browser.json') },
+      { name: 'format and lint', command: biome('check', '.') },
+      { name: 'dead code', command: knip() },
+    ],
+  },
+  workflow: {
+    about: 'actionlint on the workflow for GitHub Actions',
+    skipsBuild: true,
+    async steps() {
+      const { path, lack } = await fromConda('actionlint', 'actionlint')
+      return [leftOut({ name: 'actionlint', command: [path, '.github/workflows/tests.yml'] }, lack)]
+    },
+  },
+  unit: { about: 'unit tests and stories, on a made-up host', skipsBuild: true },
+  searches: { about: 'the unit tests that compute for long', skipsBuild: true, options: form },
+  programs: { about: 'tests without daemons that need an installed program, or real time', options: form },
+  sim: {
+    about: 'schedules of the simulator, from all families of faults',
+    skipsBuild: true,
+    options: { '--seeds COUNT': 'the number of schedules (2000)' },
+    steps: ({ words }) => [script('sim', '--mixed', ...fromSeed(), ...words)],
+  },
+  exhaustive: {
+    about: 'every order of events in small clusters',
+    skipsBuild: true,
+    options: { '--states COUNT': 'end after so many states (1500000)' },
+    steps: ({ words }) => [script('exhaustive', ...words)],
+  },
+  mutants: {
+    about: 'the code without one of its safety rules must fail a test',
+    skipsBuild: true,
+    options: {
+      '--sample COUNT': 'so many mutants, evenly spread over the list (all)',
+      '--seeds COUNT': 'the schedules for a mutant that no story notices (3000)',
+    },
+    // With --sample, a mutant ends at the first story that fails.
+    steps: ({ words }) => [script('mutants', '--sample', '100000', '--seeds', '3000', ...words)],
+  },
   stories: { about: 'only the stories', skipsBuild: true, projects: ['unit'], files: ['test/stories.test.ts'] },
   fencing: {
     about: 'simulated fail-overs with the real fencer',
@@ -27,15 +88,15 @@ export const suites = {
       '--short-turns': 'give each pair the advised fence_turn',
       '--log N': 'print the log of this seed',
     },
-    steps: ({ words }) => [{ name: 'fencing', command: node('scripts/sim-fencing.mjs', ...words) }],
+    steps: ({ words }) => [script('sim-fencing', ...fromSeed(), ...words)],
   },
   integration: { about: 'the tests with real daemons that npm test runs', needs: 'root' },
   long: { about: 'the other tests with real daemons', needs: 'root', projects: ['long', 'long-npm'] },
   'short-times': {
-    about: 'the long forms of the tests at deadtime 1: the exact lease, and HAProxy',
+    about: 'the long forms of the suite long: the exact lease, HAProxy, the short turn, and the other products',
     needs: 'root',
     projects: ['long'],
-    files: ['node-exact-lease', 'recipe-haproxy'],
+    files: ['node-exact-lease', 'node-lease-changes', 'recipe-haproxy', 'node-fence-turn', 'bench-products'],
     options: form,
   },
   busy: {
@@ -112,6 +173,7 @@ export const suites = {
       '--record FILE': 'adds each round of fencing to this file, so that a later run continues',
     },
   },
+  debians: { about: 'makes the Debian systems that other suites reuse', needs: 'root', skipsBuild: true },
   deb: {
     about: 'the Debian packages, from the build to the purge',
     skipsBuild: true,
@@ -150,7 +212,7 @@ export function usageOf(name) {
   const rows =
     name === undefined
       ? Object.entries(suites).map(([one, { about }]) => [one, about])
-      : [['FILE', 'only files with this in their path'], ...Object.entries(suites[name].options ?? {})]
+      : [['FILE', 'only files with this in their path'], ...Object.entries(optionsOf(name))]
   const width = Math.max(...rows.map(([left]) => left.length))
   const lines = rows.map(([left, right]) => `  ${left.padEnd(width)}  ${right}`)
   const about = name === undefined ? 'NAME --help lists the options of a suite.' : suites[name].about
@@ -159,9 +221,7 @@ export function usageOf(name) {
 
 /** Returns the options and the files, or a text that says what is wrong. */
 export function readWords(name, words) {
-  const kinds = Object.fromEntries(
-    Object.keys(suites[name].options ?? {}).map(text => text.slice(2).split(' ').concat('')),
-  )
+  const kinds = Object.fromEntries(Object.keys(optionsOf(name)).map(text => text.slice(2).split(' ').concat('')))
   const declared = Object.entries(kinds).map(([option, kind]) => [
     option,
     { type: kind === '' ? 'boolean' : 'string', multiple: /\w\.\.\.$/.test(kind) },
@@ -199,12 +259,24 @@ function readValue(option, kind, text) {
 export async function stepsOf(name, typed) {
   const { steps, projects = [name], files = [], env } = suites[name]
   if (steps !== undefined) return steps(typed)
-  const { short, rounds } = typed.options
-  const step = testStep(typed.label ?? name, projects, typed.files.length > 0 ? typed.files : files, {
+  const { short, rounds, title } = typed.options
+  const step = testStep([name, ...typed.words].join(' '), projects, typed.files.length > 0 ? typed.files : files, {
     TANDEM_OPTIONS: JSON.stringify(typed.options),
     ...(suites[name].options === form && { TANDEM_FORM: short ? 'short' : 'long' }),
     ...(rounds !== undefined && { TANDEM_ROUNDS: String(rounds) }),
     ...env,
   })
-  return [step]
+  if (title === undefined) return [step]
+  return [{ ...step, titles: title, command: [...step.command, `--testNamePattern=${title}`] }]
+}
+
+/** The steps of lines of scripts/tiers.mjs. */
+export async function stepsOfLines(lines) {
+  const steps = []
+  for (const [name, ...words] of lines) {
+    const typed = readWords(name, words)
+    if (typeof typed === 'string') throw new Error(`scripts/tiers.mjs: ${name}: ${typed}`)
+    steps.push(...(await stepsOf(name, typed)))
+  }
+  return steps
 }

@@ -1,35 +1,34 @@
-/** `npm test`: builds, then runs unit tests, stories, and integration tests of the build. It takes about three minutes. */
+/** `npm test`: builds, and runs the first tier: unit tests, stories and, as root, fail-overs of real daemons. */
+import { outcomeOf, printSteps, printTotal } from './outcomes.mjs'
 import { forDaemons, provide } from './programs.mjs'
-import { build, line, runStep, testStep } from './steps.mjs'
+import { build, leftOut, runStep } from './steps.mjs'
+import { stepsOfLines, suites } from './suites.mjs'
+import { quick } from './tiers.mjs'
 
-const isRoot = process.getuid?.() === 0
-const steps = [
-  build,
-  { ...testStep('unit', ['unit']), limitSeconds: 600 },
-  { ...testStep('integration', ['integration']), limitSeconds: 400, needsRoot: true },
-]
+/** Far more than a step needs. It ends one that hangs. */
+const limitSeconds = 900
 
-const missing = provide(forDaemons)
-const skipped = []
-const done = []
-for (const step of steps) {
-  const why = !step.needsRoot
-    ? undefined
-    : isRoot
-      ? missing.map(name => `${name} is missing`)[0]
-      : 'they create network namespaces, which requires root'
-  if (why !== undefined) {
-    skipped.push(`${step.name} tests NOT RUN: ${why}.`)
-    continue
+/** What keeps real daemons from running here. Root gets the few packages that they need. */
+function lackOfDaemons() {
+  if (process.getuid() !== 0) return { kind: 'host', why: 'no root' }
+  const missing = provide(forDaemons)
+  return missing.length === 0 ? undefined : { kind: 'program', why: `${missing.join(' and ')} cannot be installed` }
+}
+
+delete process.env.TANDEM_SEED
+if (!(await runStep(build, 'terminal')).ok) process.exit(1)
+
+const outcomes = []
+let lack
+for (const words of quick) {
+  console.log(`\n=== ${words.join(' ')}`)
+  lack = suites[words[0]].needs === 'root' ? lackOfDaemons() : undefined
+  for (const step of await stepsOfLines([words])) {
+    const done = lack === undefined ? runStep({ ...step, limitSeconds }, 'terminal') : runStep(leftOut(step, lack))
+    outcomes.push(outcomeOf(await done))
   }
-  console.log(`\n=== ${step.name}`)
-  done.push(await runStep(step, 'terminal'))
-  if (step.name === 'build' && !done[0].ok) break // the integration tests would test an old build
 }
 
-console.log(`\n${done.map(line).join('\n')}`)
-for (const text of skipped) {
-  console.log(`\n${'*'.repeat(78)}\n  ${text}`)
-  console.log(`  Addresses, agents and fail-over were not tested. Run: sudo npm test\n${'*'.repeat(78)}`)
-}
-if (done.some(result => !result.ok)) process.exitCode = 1
+printSteps(outcomes)
+if (lack !== undefined) console.log(`\nNo real fail-over was tested: ${lack.why}. As root, npm test has them.`)
+printTotal(outcomes)

@@ -1,0 +1,76 @@
+/** The three tiers of tests. Each line is what follows `npm run suite --`, so that anybody can repeat a step alone. */
+
+/** `npm test`, for a contributor. */
+export const quick = [['unit'], ['integration']]
+
+/**
+ * `.ci/run`, for each change, after `npm test`. One stage follows the other; inside a stage, `width` lines run side by side. So
+ * nothing that computes runs beside a test in real time.
+ */
+export const change = [
+  {
+    about: 'what computes',
+    width: 2,
+    lines: [
+      ['deb', '--no-machines'],
+      ['searches', '--short'],
+      ['checks'],
+      ['sim', '--seeds', '100'],
+      ['mutants', '--sample', '5', '--seeds', '1000'],
+    ],
+  },
+  { about: 'real programs', width: 1, lines: [['programs', '--short']] },
+  {
+    about: 'real daemons',
+    width: 1,
+    lines: [
+      ['long', 'node-exact-lease', 'node-fencing', 'released-pair'],
+      ['mysql', '--times', '1', '--only', 'nodes'],
+      ['page', '--short', 'live'],
+      ['lab', '--only', 'fencing by board: the active node loses its power'],
+    ],
+  },
+]
+
+const databaseParts =
+  'crashes,switchovers,refusals,returns,reseeds,demotes,hang,cases,nodes,standstill,four-nodes,compare'
+const short = ['--short']
+
+/**
+ * `npm run suite -- all`, for the night and before a release: for each suite, the words of its long form and of its short one. The
+ * quick suites come first.
+ * @type {Record<string, { long?: string[], short?: string[] }>}
+ */
+export const everything = {
+  checks: {},
+  workflow: {},
+  unit: {},
+  programs: { short },
+  searches: { short },
+  integration: {},
+  sim: { long: ['--seeds', '10000'], short: ['--seeds', '400'] },
+  exhaustive: { long: ['--states', '500000'], short: ['--states', '20000'] },
+  fencing: { long: ['--failovers', '15000'], short: ['--failovers', '500'] },
+  long: {},
+  debians: {},
+  page: { short },
+  changes: { short },
+  monitoring: { short },
+  chaos: { long: ['--iterations', '100'] },
+  pauses: { short: ['--short', '20', '--long', '4'] },
+  networks: { short },
+  'short-times': { short },
+  busy: { short: ['--minutes', '1'] },
+  mysql: {
+    long: ['--servers', 'all', '--times', '10', '--only', databaseParts],
+    short: ['--servers', 'mariadb,mysql-8.4', '--times', '1', '--only', databaseParts],
+  },
+  nodes: { short: ['18', 'newest'] },
+  mutants: { short: ['--sample', '15'] },
+  systemd: { short },
+  recipes: { short },
+  deb: {},
+  rpm: {},
+  firsthour: {},
+  lab: { short: ['--iterations', '1'] },
+}
