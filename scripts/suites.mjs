@@ -121,7 +121,7 @@ export const suites = {
     needs: 'namespaces',
     options: {
       '--iterations N': 'each runs one scenario (10)',
-      '--seed N': 'determines the scenarios, their order and their details (random)',
+      '--seed N': 'determines the scenarios, their order and their details (TANDEM_SEED, or 1)',
       '--from N': 'the first iteration of the seed (1)',
       '--only NAME,...': 'only these scenarios',
       '--timing quick|leased': 'replaces the choice of the seed',
@@ -138,7 +138,7 @@ export const suites = {
       '--steps N': 'changes of the wall clock (200)',
       '--own-clock': "allow changes of this machine's clock; only for a virtual machine made for this test",
       '--pairs 1|2|3|4|5|6|7|8': 'clusters that run at the same time (4)',
-      '--seed N': 'determines the nodes, the processes and the lengths of the pauses (random)',
+      '--seed N': 'determines the nodes, the processes and the lengths of the pauses (TANDEM_SEED, or 1)',
     },
   },
   networks: {

@@ -1,4 +1,4 @@
-/** What the files `*.suite.ts` share. `npm run suite` starts them. */
+/** What the suites share. `npm run suite` starts them. */
 import { beforeEach } from 'vitest'
 
 /** The options that were typed. scripts/suites.mjs declares and checks them. */
@@ -7,14 +7,14 @@ export const options = JSON.parse(process.env['TANDEM_OPTIONS'] ?? '{}')
 export const root = process.cwd()
 
 /** For tests of which each needs what the earlier ones have left: after a failure, calls `diagnose` and skips the others. */
-export function endAtFirstFailure(diagnose: () => unknown = () => undefined): void {
+export function endAtFirstFailure(diagnose: () => unknown = () => undefined, limitMs?: number): void {
   let hasFailed = false
   beforeEach(({ skip, onTestFailed }) => {
-    skip(hasFailed)
+    skip(hasFailed, 'an earlier test has failed')
     onTestFailed(async () => {
       hasFailed = true
       await diagnose()
-    })
+    }, limitMs)
   })
 }
 

@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { ask } from '../../src/cli/frame/client.ts'
 import type { DrillRecord } from '../../src/protocol/drill.ts'
-import { findProgram } from '../../src/system/program.ts'
 import { metricsText } from '../../src/views/metrics.ts'
 import { type as typeWords } from '../cli/fake.ts'
 import { spawnIn } from '../hosts/host.ts'
@@ -35,10 +34,8 @@ import {
   well,
 } from '../integration/nodeLab.ts'
 import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
-import { isLong, rounds } from '../size.ts'
-
-const hasNft = findProgram('nft') !== undefined
-if (!hasNft) console.warn('NOT TESTED: tandem drill, because the package nftables is missing')
+import { needs } from '../needs.ts'
+import { rounds } from '../size.ts'
 
 let twice = 0
 let watcher: NodeJS.Timeout
@@ -70,7 +67,7 @@ async function untilSilent(): Promise<void> {
   await until('the silence', 20_000, () => logged().includes('drill: alpha: silent'))
 }
 
-describe.skipIf(!hasNft)('tandem drill', () => {
+describe('tandem drill', needs('root', 'nftables'), () => {
   useNodes()
   beforeAll(async () => {
     // Read alpha before and after beta: a move between two reads must not look like two holders.
@@ -131,7 +128,7 @@ describe.skipIf(!hasNft)('tandem drill', () => {
     await expectAsBefore()
   })
 
-  test.runIf(isLong)('an abort undoes it, and a reload waits for that', async () => {
+  test('an abort undoes it, and a reload waits for that', needs('long form'), async () => {
     await untilSilent()
     expect(await type(alpha, 'reload')).toMatchObject({ code: 4, err: expect.stringContaining('a drill is running') })
     await type(alpha, 'drill', 'abort')
@@ -148,18 +145,22 @@ describe.skipIf(!hasNft)('tandem drill', () => {
     await expectAsBefore()
   })
 
-  test.runIf(isLong)('a start that fails on the other node fails the drill, and the group comes back', async () => {
-    misbehave(beta, 'web.start-fails')
-    const said = await type(alpha, 'drill', '--yes')
-    expect(said).toMatchObject({ code: 1, out: expect.stringContaining('FAILED: web failed to start on beta') })
-    await untilStatus(alpha, 'the return', runs('web', 'alpha'), 20_000)
-    expect((await type(alpha, 'status')).out).toContain('FAILED')
-    behave(beta, 'web.start-fails')
-    await type(beta, 'clear', 'web')
-    await expectAsBefore()
-  })
+  test(
+    'a start that fails on the other node fails the drill, and the group comes back',
+    needs('long form'),
+    async () => {
+      misbehave(beta, 'web.start-fails')
+      const said = await type(alpha, 'drill', '--yes')
+      expect(said).toMatchObject({ code: 1, out: expect.stringContaining('FAILED: web failed to start on beta') })
+      await untilStatus(alpha, 'the return', runs('web', 'alpha'), 20_000)
+      expect((await type(alpha, 'status')).out).toContain('FAILED')
+      behave(beta, 'web.start-fails')
+      await type(beta, 'clear', 'web')
+      await expectAsBefore()
+    },
+  )
 
-  describe.runIf(isLong)('in the long form', () => {
+  describe('in the long form', needs('long form'), () => {
     test('a stop that takes longer than deadtime does not make the group run twice', async () => {
       await start({ haCf: pair.replace(`deadtime ${deadtimeS}`, 'deadtime 2') })
       misbehave(alpha, 'web.stop-slow')

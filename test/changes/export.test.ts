@@ -9,11 +9,11 @@ import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { execa } from 'execa'
 import { afterAll, describe, expect, test } from 'vitest'
+import { needs, program } from '../needs.ts'
 import { isLong } from '../size.ts'
 
 const unpacked = process.env['TANDEM_PACEMAKER']
 const hasTools = existsSync(`${unpacked ?? ''}/usr/sbin/pcs`)
-if (!hasTools) console.warn('NOT TESTED: tandem export pcs with Pacemaker, because the package pcs is missing')
 
 const scratch = mkdtempSync(join(tmpdir(), 'tandem-export-'))
 afterAll(() => rmSync(scratch, { recursive: true }))
@@ -114,7 +114,7 @@ function startsIn(output: string, resources: readonly string[]): readonly string
   )
 }
 
-describe.skipIf(!hasTools)('Pacemaker accepts the script, with the same order and homes', () => {
+describe('Pacemaker accepts the script, with the same order and homes', needs(program(hasTools, 'pcs')), () => {
   test.concurrent.each(isLong ? Object.keys(expected) : ['etc-examples/mysql-pair'])(
     '%s',
     async name => {

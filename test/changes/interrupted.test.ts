@@ -6,8 +6,10 @@ import { describe, type ExpectStatic, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { nowMs, sleep, until } from '../hosts/shell.ts'
 import { log, peer, powerLoss, status, untilStatus } from '../integration/nodeLab.ts'
+import { needs } from '../needs.ts'
+import { seeded } from '../seed.ts'
 import { isLong, rounds } from '../size.ts'
-import { canRun, openCluster, pair, type RunningCluster, three } from './runningCluster.ts'
+import { forCluster, openCluster, pair, type RunningCluster, three } from './runningCluster.ts'
 
 interface Change {
   readonly name: string
@@ -153,17 +155,18 @@ const cases = changes.flatMap(change => change.victims.map(victim => ({ change, 
 
 const short = cases.filter(({ name, victim }) => name === 'push' && victim === 'alpha')
 
-describe.runIf(canRun)('a node dies during a change (needs openssh-server)', () => {
+describe('a node dies during a change', needs(...forCluster), () => {
   test.for(isLong ? cases : short)(
     '$name: $victim dies',
     { timeout: 3_600_000 },
     async ({ change, victim }, { expect }) => {
+      const random = seeded(`${change.name}: ${victim} dies`)
       const cluster = await openCluster()
       try {
         const faults = isLong ? [...(await stepTimesMs(cluster, change)).entries()] : [[1, 100] as const]
         for (let round = 0; round < rounds({ short: 1, long: 1 }); round++)
           for (const [afterSteps, stepMs] of faults) {
-            const delayMs = Math.round(Math.random() * stepMs)
+            const delayMs = Math.round(random() * stepMs)
             const what = `${change.name}: ${victim} dies ${delayMs} ms after step ${afterSteps}`
             const result = await play(cluster, change, { victim, afterSteps, delayMs }, expect).catch(
               (error: Error) => {

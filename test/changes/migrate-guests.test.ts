@@ -5,12 +5,14 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type GuestName, guests, type Laboratory, openLaboratory } from '../lab/laboratory.ts'
 import { sleep, statusOf, until } from '../lab/pair.ts'
 import { installed, installPackage } from '../lab/protection.ts'
-import { labFolder, whyNoLab } from '../machines/folder.mjs'
-import { isLong } from '../size.ts'
+import { labFolder } from '../machines/folder.mjs'
+import { forMachines } from '../machines/forMachines.ts'
+import { has, needs, program } from '../needs.ts'
 import {
   authkeys,
   callsFile,
   clientCommand,
+  forHeartbeat,
   installHeartbeat,
   mountPoint,
   newTally,
@@ -18,9 +20,10 @@ import {
   unpackHeartbeat,
 } from './migrate/heartbeat.ts'
 
-const heartbeat = !isLong ? 'it takes minutes; leave out --short' : (whyNoLab ?? unpackHeartbeat())
-if (typeof heartbeat === 'string') console.warn(`*** SKIPPED: tandem migrate on virtual machines: ${heartbeat} ***`)
-else afterAll(heartbeat.remove)
+const wanted = ['long form', ...forMachines, ...forHeartbeat]
+const heartbeat = has(...wanted) ? unpackHeartbeat() : undefined
+const needed = needs(...wanted, program(heartbeat, 'heartbeat'))
+afterAll(() => heartbeat?.remove())
 
 const files: readonly (readonly [path: string, text: string, mode?: string])[] = [
   [
@@ -58,7 +61,7 @@ modprobe softdog nowayout=0; modprobe drbd
 drbdadm create-md r0 >/dev/null; drbdadm up r0
 systemctl daemon-reload; systemctl enable -q heartbeat`
 
-describe.skipIf(typeof heartbeat === 'string')('tandem migrate on virtual machines', { timeout: 600_000 }, () => {
+describe('tandem migrate on virtual machines', { ...needed, timeout: 600_000 }, () => {
   let lab: Laboratory
   const tally = newTally()
   const onBoth = (script: string) => Promise.all(guests.map(guest => lab.sh(guest, script)))
@@ -88,11 +91,10 @@ describe.skipIf(typeof heartbeat === 'string')('tandem migrate on virtual machin
   }
 
   beforeAll(async () => {
-    if (typeof heartbeat === 'string') return
     lab = await openLaboratory(labFolder)
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(lab.dir, 'share/id')])
     for (const guest of guests) for (const [path, text, mode] of files) await lab.write(guest, path, text, mode)
-    await onBoth(install(heartbeat.folder))
+    await onBoth(install(heartbeat!.folder))
     const format = 'drbdadm primary r0 && mkfs.ext4 -q /dev/drbd0 && drbdadm secondary r0'
     await lab.sh('n1', `drbdadm wait-connect r0 && drbdadm -- --clear-bitmap new-current-uuid r0 && ${format}`)
     await onBoth('systemctl start heartbeat')

@@ -3,14 +3,15 @@ import { afterAll, describe, type ExpectStatic, test, vi } from 'vitest'
 import { put, shell } from '../hosts/ownSystem.ts'
 import { sleep, until } from '../hosts/shell.ts'
 import { runs as groupRuns, hasAddress, type TestNode, untilStatus } from '../integration/nodeLab.ts'
+import { has, needs, program } from '../needs.ts'
 import { isLong, rounds } from '../size.ts'
-import { unpackHeartbeat } from './migrate/heartbeat.ts'
+import { forHeartbeat, unpackHeartbeat } from './migrate/heartbeat.ts'
 import { interceptEnd, type Layout, migrateOn, type Pair, runs, untilStable, withPair } from './migrate/pair.ts'
 
-const heartbeat = unpackHeartbeat()
-if (typeof heartbeat === 'string') console.warn(`*** SKIPPED: tandem migrate: ${heartbeat} ***`)
-else afterAll(heartbeat.remove)
-const folder = typeof heartbeat === 'string' ? '' : heartbeat.folder
+const heartbeat = has(...forHeartbeat) ? unpackHeartbeat() : undefined
+const needed = needs(...forHeartbeat, program(heartbeat, 'heartbeat'))
+afterAll(() => heartbeat?.remove())
+const folder = heartbeat?.folder ?? ''
 
 const group = '10.77.0.100/24/eth0'
 const ofHeartbeat = /^heartbeat:|ipfail/
@@ -44,7 +45,7 @@ async function expectBack({ alpha, beta }: Pair, layout: Layout, expect: ExpectS
 
 vi.setConfig({ maxConcurrency: 3 })
 
-describe.skipIf(folder === '')('tandem migrate', { timeout: 600_000 }, () => {
+describe('tandem migrate', { ...needed, timeout: 600_000 }, () => {
   test.concurrent('completes the change after Ctrl-C, a lost terminal and a lost answer; a second run changes nothing', ({
     expect,
   }) =>
@@ -74,9 +75,10 @@ describe.skipIf(folder === '')('tandem migrate', { timeout: 600_000 }, () => {
         await expectUndisturbed(pair, expect)
       }))
 
-  test
-    .runIf(isLong)
-    .concurrent('stops a group that is away from its home before Heartbeat starts it there', ({ expect }) =>
+  test.concurrent(
+    'stops a group that is away from its home before Heartbeat starts it there',
+    needs('long form'),
+    ({ expect }) =>
       withPair(folder, 'away', async pair => {
         await breakTandemd(pair.beta)
         const { code, output } = await migrateOn(pair.alpha, '--yes')
@@ -85,11 +87,12 @@ describe.skipIf(folder === '')('tandem migrate', { timeout: 600_000 }, () => {
         expect((await pair.tally()).servers.map(server => server.split(':')[0])).toEqual(['beta', 'alpha'])
         expect(pair.hadTwoHolders()).toBe(false)
       }),
-    )
+  )
 
-  test
-    .runIf(isLong)
-    .concurrent('gives the groups to the other node if ssh fails for good in the middle', ({ expect }) =>
+  test.concurrent(
+    'gives the groups to the other node if ssh fails for good in the middle',
+    needs('long form'),
+    ({ expect }) =>
       withPair(folder, 'both', async pair => {
         const { alpha, beta } = pair
         await interceptEnd(beta, `kill $(</run/sshd.pid) ${session}`)
@@ -109,9 +112,9 @@ describe.skipIf(folder === '')('tandem migrate', { timeout: 600_000 }, () => {
           output: expect.stringContaining('Heartbeat does not run on alpha; type there'),
         })
       }),
-    )
+  )
 
-  test.runIf(isLong).concurrent('refuses, and changes nothing', ({ expect }) =>
+  test.concurrent('refuses, and changes nothing', needs('long form'), ({ expect }) =>
     withPair(folder, 'home', async pair => {
       const { alpha, beta } = pair
       const dry = await migrateOn(alpha, '--dry-run', '--yes')

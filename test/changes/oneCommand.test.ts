@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ask } from '../../src/cli/frame/client.ts'
 import { calls, peer, powerLoss, runs, status, untilStatus } from '../integration/nodeLab.ts'
-import { isLong } from '../size.ts'
-import { canRun, haresources, openCluster, pair, type RunningCluster, three } from './runningCluster.ts'
+import { needs } from '../needs.ts'
+import { forCluster, haresources, openCluster, pair, type RunningCluster, three } from './runningCluster.ts'
 
 let cluster: RunningCluster
 const statusOf = async (name: string) => (await status(cluster.lab.node(name)))!
@@ -42,7 +42,7 @@ async function expectNoOutage(what: string, ...nodes: string[]): Promise<void> {
   cluster.observer.answers.splice(0, cluster.observer.answers.length - 1)
 }
 
-describe.runIf(canRun)('changes of a running cluster (needs openssh-server)', { timeout: 180_000 }, () => {
+describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180_000 }, () => {
   beforeAll(async () => {
     cluster = await openCluster()
     await cluster.reset(pair)
@@ -84,7 +84,7 @@ describe.runIf(canRun)('changes of a running cluster (needs openssh-server)', { 
     await expectNoOutage('replace a node', 'alpha', 'beta')
   })
 
-  describe.runIf(isLong)('from a fresh pair', () => {
+  describe('from a fresh pair', needs('long form'), () => {
     test('push refuses to overwrite a change, also if the files were made equal by hand', async () => {
       await cluster.reset(pair)
       expect(await type('alpha', 'tandem push')).toBe('Nothing to do: alpha and beta use the same files.\n')

@@ -7,12 +7,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type ConnectOptions, connect } from '../../src/remote/connect.ts'
 import { notFinished, type Remote } from '../../src/remote/remote.ts'
-import { findProgram } from '../../src/system/program.ts'
 import type { Terminal } from '../../src/system/terminal.ts'
+import { needs } from '../needs.ts'
 
-const canRun = process.getuid?.() === 0 && ['sshd', 'ssh', 'sudo'].every(findProgram)
-
-describe.runIf(canRun)('a login over ssh (needs root, openssh-server and sudo)', () => {
+describe('a login over ssh', needs('root', 'openssh-server', 'sudo'), () => {
   let dir = ''
   let port = 0
   let sshd: ChildProcess

@@ -2,7 +2,6 @@
 import { spawn } from 'node:child_process'
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { findProgram } from '../../src/system/program.ts'
 import { type Observer, startObserver } from '../hosts/observer.ts'
 import { ownSystem, shell } from '../hosts/ownSystem.ts'
 import { nowMs, run, until } from '../hosts/shell.ts'
@@ -20,7 +19,7 @@ import {
   well,
 } from '../integration/nodeLab.ts'
 
-export const canRun = ['sshd', 'ssh', 'diff'].every(findProgram)
+export const forCluster = ['root', 'openssh-server']
 
 const address = '10.77.0.100'
 export const haresources = `alpha name=web ${address}/24/eth0 svc::web\n`

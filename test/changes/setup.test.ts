@@ -5,8 +5,8 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { findProgram } from '../../src/system/program.ts'
 import { put, shell } from '../hosts/ownSystem.ts'
-import { isLong } from '../size.ts'
-import { canRun, openCluster, type RunningCluster } from './runningCluster.ts'
+import { needs } from '../needs.ts'
+import { forCluster, openCluster, type RunningCluster } from './runningCluster.ts'
 
 const names = ['alpha', 'beta']
 const setup = 'tandem setup beta --address 10.77.0.100 --ping 10.78.0.254 --interface eth0'
@@ -24,8 +24,7 @@ case $1 in start) : >/run/mine ;; stop) rm -f /run/mine ;; status) [ -e /run/min
 `
 const brokenNft = '#!/bin/sh\necho "Error: Could not process rule: Operation not supported" >&2; exit 1\n'
 
-// The hosts need sshd, dpkg and nftables of this machine.
-describe.skipIf(!canRun || !['nft', 'dpkg-query'].every(findProgram))('tandem setup', { timeout: 240_000 }, () => {
+describe('tandem setup', { ...needs(...forCluster, 'nftables', 'dpkg'), timeout: 240_000 }, () => {
   let cluster: RunningCluster
   beforeAll(async () => {
     cluster = await openCluster()
@@ -82,7 +81,7 @@ describe.skipIf(!canRun || !['nft', 'dpkg-query'].every(findProgram))('tandem se
   })
 
   // Only in the long form, to keep the short one short.
-  test.runIf(isLong)('if the installed nftables fails its trial, the usual times are written', async () => {
+  test('if the installed nftables fails its trial, the usual times are written', needs('long form'), async () => {
     await withoutNft('/usr/local/broken-nft')
     expect(await type(`${setup} ${check} --yes`)).toContain(
       'after 10 s of silence, because 1 s would need the exact lease, but nftables does not work on beta (Operation not supported)',
@@ -100,7 +99,7 @@ describe.skipIf(!canRun || !['nft', 'dpkg-query'].every(findProgram))('tandem se
   })
 
   // Only in the long form, to keep the short one short.
-  test.runIf(isLong)('a check that fails undoes all, and --dry-run leaves no table', async () => {
+  test('a check that fails undoes all, and --dry-run leaves no table', needs('long form'), async () => {
     expect(await type(`${setup} ${check} --dry-run`)).toContain('deadtime 1 ')
     const said = await type(`${setup} --check tcp://127.0.0.1:23 --yes`, 1)
     expect(said).toMatch(/the health check fails.*All changes were undone/)

@@ -1,5 +1,7 @@
 /** Runs real Tandem processes on hosts made of namespaces, and causes random faults that a seed determines. */
 import { afterAll, describe, test } from 'vitest'
+import { chosen, needs, ofHost } from '../needs.ts'
+import { seed as usualSeed } from '../seed.ts'
 import { endAtFirstFailure, options, root } from '../suite.ts'
 import { type Result, runIteration } from './iteration.ts'
 import {
@@ -17,21 +19,14 @@ import { checkObserver } from './selfTest.ts'
 import { summaryOf } from './summary.ts'
 import { copyLogs, openTestCluster, type TestCluster, timings } from './testCluster.ts'
 
-const {
-  seed = Math.floor(Math.random() * 1_000_000),
-  from = 1,
-  iterations = 10,
-  only = [],
-  timing,
-  policy,
-  nodes,
-} = options
+const { seed = usualSeed, from = 1, iterations = 10, only = [], timing, policy, nodes } = options
 
 const names = scenarios.map(({ name }) => name)
 for (const name of only) if (!names.includes(name)) throw new Error(`--only ${name}: write one of ${names.join(', ')}`)
 const nodesOf = (one: Policy): string => (one === 'majority' ? '3' : '2')
 const allowed = policies.filter(one => one === (policy ?? one) && nodesOf(one) === (nodes ?? nodesOf(one)))
-const selected = scenarios.filter(one => one.skip === undefined && (only.length === 0 || only.includes(one.name)))
+const isChosen = (name: string): boolean => only.length === 0 || only.includes(name)
+const selected = scenarios.filter(one => one.lacks === undefined && isChosen(one.name))
 if (!allowed.some(one => selected.some(scenario => isCompatible(scenario, one))))
   throw new Error('these options allow no cluster on which one of the scenarios can run')
 
@@ -51,9 +46,8 @@ describe(`seed ${seed}`, () => {
     )
   })
 
-  for (const { name, skip } of scenarios) {
-    if (skip !== undefined) test.skip(`${name}: ${skip}`) // skipped because namespaces share one clock; the suite `pauses` covers it
-  }
+  for (const { name, lacks, run } of scenarios)
+    if (lacks !== undefined) test(name, needs(chosen(isChosen(name)), ofHost(false, lacks)), () => run(cluster!))
 
   for (const planned of plan(seed, from, iterations, selected, { timing, policies: allowed })) {
     const { iteration, setup, scenario, newCluster } = planned

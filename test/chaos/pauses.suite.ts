@@ -1,6 +1,8 @@
 /** Pauses real processes and changes the wall clock, many times and on several clusters at once. */
 import { describe, expect, test } from 'vitest'
 import { randomFor } from '../../src/forecast/hosts/random.ts'
+import { chosen, needs, ofHost } from '../needs.ts'
+import { seed as usualSeed } from '../seed.ts'
 import { options, root } from '../suite.ts'
 import { clockStep, describeRounds, longPause, type Round, type RoundResult, shortPause } from './pauseRounds.ts'
 import type { TimingName } from './plan.ts'
@@ -8,7 +10,7 @@ import { restoreCluster } from './scenario.ts'
 import { checkObserver } from './selfTest.ts'
 import { copyLogs, openTestCluster, timings } from './testCluster.ts'
 
-const { short = 500, long = 50, steps = 200, pairs = 4, seed = Math.floor(Math.random() * 1_000_000) } = options
+const { short = 500, long = 50, steps = 200, pairs = 4, seed = usualSeed } = options
 
 interface Task {
   /** Also selects the random numbers: another name gives another run for each seed. */
@@ -26,10 +28,11 @@ const tasks: readonly Task[] = [
   { name: 'clock steps', run: clockStep, count: steps, timing: ['quickPauses'], single: true },
 ]
 
+const clockFor = ({ run }: Task) => ofHost(run !== clockStep || options['own-clock'], 'clock of its own')
+
 describe(`seed ${seed}`, () => {
   for (const task of tasks)
-    test.runIf(task.count > 0)(`${task.count} ${task.name}`, async ({ skip }) => {
-      skip(task.run === clockStep && !options['own-clock'], 'in a virtual machine made for this test, add --own-clock')
+    test(`${task.count} ${task.name}`, needs(chosen(task.count > 0), clockFor(task)), async () => {
       const rounds = (await Promise.all(shares(task).map(share => series(task, share)))).flat()
       console.log(`${task.name}: ${describeRounds(rounds, task.count)}`)
       expect(rounds.flatMap(({ failure }) => failure ?? [])).toEqual([])

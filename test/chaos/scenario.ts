@@ -10,8 +10,8 @@ import { withTimeLimit } from './serviceManager.ts'
 import type { TestCluster } from './testCluster.ts'
 
 export interface Scenario extends ScenarioInfo {
-  /** The reason why this scenario cannot run here. */
-  readonly skip?: string
+  /** What hosts made of namespaces lack for this scenario. */
+  readonly lacks?: string
   /**
    * Begins on a stable cluster of all nodes. It may leave hosts without power and cables disconnected:
    * `restoreCluster` repairs this afterwards.

@@ -13,7 +13,7 @@ import { startStop } from './scenarios/startStop.ts'
 const skipped: readonly Scenario[] = [
   {
     name: 'ClockStep',
-    skip: 'all namespaces share one wall clock; use npm run suite -- pauses in a virtual machine',
+    lacks: 'clock of its own', // the suite `pauses` changes the clock of a virtual machine
     run: () => Promise.reject(new Error('this scenario cannot run')),
   },
 ]

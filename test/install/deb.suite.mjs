@@ -18,23 +18,15 @@ import { otherWays } from '../../scripts/debScenes/otherWays.mjs'
 import { page } from '../../scripts/debScenes/page.mjs'
 import { protection } from '../../scripts/debScenes/protection.mjs'
 import { upgrading } from '../../scripts/debScenes/upgrading.mjs'
-import { diskFolder, has, inTree, must, run, seconds, unpackDebian } from '../../scripts/debSystem.mjs'
+import { diskFolder, inTree, must, run, seconds, unpackDebian } from '../../scripts/debSystem.mjs'
 import { inspectNode } from '../../scripts/privateNode.mjs'
-import { notTested } from '../../scripts/steps.mjs'
-import { whyNoLab } from '../machines/folder.mjs'
+import { forMachines } from '../machines/forMachines.ts'
+import { chosen, has, needs, needsNow, ofHost } from '../needs.ts'
 import { endAtFirstFailure, options, stage } from '../suite.ts'
 
 const { suite = 'trixie', only = '' } = options
 const next = '0.1.1~next'
 const figures = new Map()
-
-function whatIsMissing() {
-  if (process.getuid?.() !== 0) return 'Run this test as root'
-  const tools = ['mmdebstrap', 'lintian', 'dpkg-buildpackage', 'dh'].filter(tool => !has(tool))
-  if (tools.length > 0)
-    return `Missing programs: ${tools.join(', ')}; type: apt-get install mmdebstrap lintian dpkg-dev debhelper`
-  return undefined
-}
 
 const digest = file => createHash('sha256').update(readFileSync(file)).digest('hex')
 const debsIn = folder =>
@@ -70,7 +62,7 @@ function privateNode() {
   try {
     return inspectNode(options['private-node'] ?? process.execPath)
   } catch (error) {
-    notTested('the package with a private Node.js', `${error.message}, with --private-node PROGRAM`)
+    console.log(`${error.message}, with --private-node PROGRAM`)
     return undefined
   }
 }
@@ -96,13 +88,9 @@ function tryPrivateNode({ program, version, sha256 }, tree, out) {
   return deb
 }
 
-const missing = whatIsMissing()
-const whyNoMachines = options['no-machines'] ? 'Leave out --no-machines' : whyNoLab
-if (missing !== undefined) notTested('the Debian packages', missing)
-else if (whyNoMachines !== undefined)
-  notTested('a cluster with the packages: stop, crash, upgrade, loss of power, reboot', whyNoMachines)
+const withMachines = [chosen(!options['no-machines']), ...forMachines]
 
-describe.skipIf(missing !== undefined)('deb', () => {
+describe('deb', needs('root', 'mmdebstrap', 'lintian', 'dpkg-dev', 'debhelper'), () => {
   let work, disks, out, tree, debs, deb, withNode, guests
   beforeAll(() => {
     work = mkdtempSync(join(tmpdir(), 'tandem-test-deb-'))
@@ -142,8 +130,10 @@ describe.skipIf(missing !== undefined)('deb', () => {
     for (const file of debs) cpSync(file, join(tree, 'root', basename(file)))
   })
 
-  test('the package with a private Node.js runs without another one, and is purged', ({ skip }) => {
-    withNode = tryPrivateNode(privateNode() ?? skip(), tree, join(work, 'private'))
+  test('the package with a private Node.js runs without another one, and is purged', context => {
+    const node = privateNode()
+    needsNow(context, ofHost(node, 'self-contained Node.js'))
+    withNode = tryPrivateNode(node, tree, join(work, 'private'))
   })
 
   test('apt installs the package, with a Node.js that is new enough', () => {
@@ -184,11 +174,11 @@ describe.skipIf(missing !== undefined)('deb', () => {
     must(both.length === 0, `heartbeat has the same files: ${both.join(', ')}`)
   })
 
-  test.runIf(whyNoMachines !== undefined)('removed and purged: only files of the administrator remain', () =>
+  test('removed and purged: only files of the administrator remain', needs(chosen(!has(...withMachines))), () =>
     removePackage(tree),
   )
 
-  describe.runIf(whyNoMachines === undefined)('on two virtual machines', () => {
+  describe('on two virtual machines', needs(...withMachines), () => {
     let scene
     test('the next version is built, and the machines start', async () => {
       const upgrade = join(work, 'next')

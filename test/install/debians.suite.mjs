@@ -2,12 +2,13 @@
 import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { debian13 } from '../changes/login/systems.ts'
-import { debianWith, whyNoMachines } from '../recipes/debian.ts'
+import { needs } from '../needs.ts'
+import { debianWith, forRecipes } from '../recipes/debian.ts'
 import { readRecipe } from '../recipes/recipe.ts'
 
 const systems = { login: debian13, PostgreSQL: () => debianWith(readRecipe('postgresql-drbd').packages) }
 
 for (const [name, make] of Object.entries(systems))
-  test.runIf(whyNoMachines === undefined)(`the Debian for the tests of ${name} is made`, () => {
+  test(`the Debian for the tests of ${name} is made`, needs(...forRecipes), () => {
     expect(existsSync(`${make()}/usr/sbin/sshd`)).toBe(true)
   })

@@ -8,13 +8,14 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, test } from 'vitest'
 import { openGuests } from '../../scripts/debGuests.mjs'
-import { diskFolder, has, run } from '../../scripts/debSystem.mjs'
+import { diskFolder, run } from '../../scripts/debSystem.mjs'
 import { freshDebian, nodes, personalize } from '../../scripts/firstHour/machines.mjs'
 import { plantMistakes } from '../../scripts/firstHour/mistakes.mjs'
 import { layCable } from '../../scripts/firstHour/network.mjs'
 import { commandsOfReadme, firstHour, withoutFencing } from '../../scripts/firstHour/readme.mjs'
-import { notTested } from '../../scripts/steps.mjs'
-import { labFolder as lab, whyNoLab } from '../machines/folder.mjs'
+import { labFolder as lab } from '../machines/folder.mjs'
+import { forMachines } from '../machines/forMachines.ts'
+import { chosen, needs } from '../needs.ts'
 import { options, root, stage } from '../suite.ts'
 
 const parts = {
@@ -52,10 +53,7 @@ async function onFreshMachines(deb, hasCable, work) {
   }
 }
 
-const whyNot = process.getuid?.() === 0 && has('mmdebstrap') ? whyNoLab : 'It needs root and mmdebstrap'
-if (whyNot !== undefined) notTested('the first hour', whyNot)
-
-describe.runIf(whyNot === undefined)('the first hour', () => {
+describe('the first hour', needs(...forMachines, 'mmdebstrap'), () => {
   const [build, ...commands] = commandsOfReadme()
   const deb = join(root, commands[0].split(' ').at(-1))
   let buildS
@@ -66,7 +64,7 @@ describe.runIf(whyNot === undefined)('the first hour', () => {
   })
 
   for (const [name, { play, hasCable }] of Object.entries(parts))
-    test.runIf((options.only ?? name) === name)(name, () =>
+    test(name, needs(chosen((options.only ?? name) === name)), () =>
       onFreshMachines(deb, hasCable, guests => play(guests, { check: stage, commands, buildS })),
     )
 })

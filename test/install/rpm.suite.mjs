@@ -20,12 +20,12 @@ import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, test } from 'vitest'
 import { openGuests } from '../../scripts/debGuests.mjs'
-import { diskFolder, has, minimalDebian, must, run } from '../../scripts/debSystem.mjs'
+import { diskFolder, minimalDebian, must, run } from '../../scripts/debSystem.mjs'
 import { pathsIn } from '../../scripts/rpmFiles.mjs'
 import { debianWithDnf, makeLikeRhel } from '../../scripts/rpmMachines.mjs'
 import { onMachines } from '../../scripts/rpmScenes.mjs'
-import { notTested } from '../../scripts/steps.mjs'
-import { whyNoLab } from '../machines/folder.mjs'
+import { forMachines } from '../machines/forMachines.ts'
+import { chosen, needs } from '../needs.ts'
 import { endAtFirstFailure, options, stage } from '../suite.ts'
 
 const ownNode = ['node', 'node-license'].flatMap(name => (options[name] ? [`--${name}`, options[name]] : []))
@@ -134,12 +134,7 @@ function runScripts(tree, rpm) {
   must(`${left}` === './etc/firewalld/services/tandem.xml,./etc/ha.d/ha.cf,./var/lib/tandem', `files remain: ${left}`)
 }
 
-const canRun = process.getuid?.() === 0 && ['rpmbuild', 'rpmlint', 'gpg', 'gpg-agent', 'mmdebstrap', 'dh'].every(has)
-const whyNoMachines = options['no-machines'] ? 'Leave out --no-machines' : whyNoLab
-if (!canRun) notTested('the RPMs', 'As root, type: apt-get install rpm rpmlint gpg gpg-agent mmdebstrap debhelper')
-else if (whyNoMachines !== undefined) notTested('the RPMs with dnf, systemd and firewalld', whyNoMachines)
-
-describe.runIf(canRun)('rpm', () => {
+describe('rpm', needs('root', 'rpm', 'rpmlint', 'gpg', 'gpg-agent', 'mmdebstrap', 'debhelper'), () => {
   let work, rpms, guests
   beforeAll(() => {
     work = mkdtempSync(join(tmpdir(), 'tandem-test-rpm-'))
@@ -167,7 +162,7 @@ describe.runIf(canRun)('rpm', () => {
 
   test('the scripts run at installation, upgrade and removal', () => runScripts(join(work, 'tree'), rpms[0]))
 
-  describe.runIf(whyNoMachines === undefined)('on two virtual machines', () => {
+  describe('on two virtual machines', needs(chosen(!options['no-machines']), ...forMachines), () => {
     let disks
     beforeAll(() => {
       disks = mkdtempSync(join(diskFolder(), 'tandem-test-rpm-disks-'))

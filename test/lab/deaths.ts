@@ -1,4 +1,6 @@
 /** The active node fails under load, by power loss or by reboot. All acknowledged records must still exist afterwards. */
+
+import { seeded } from '../seed.ts'
 import { nowMs, type Writer } from './client.ts'
 import { deadtimeMs } from './files.ts'
 import { type GuestName, other } from './laboratory.ts'
@@ -22,6 +24,8 @@ export interface NodeFailure {
 
 /** Most time for the start of DRBD, file system and services: 1 to 2 s on an idle machine, several times that on a busy one. */
 const startMs = 10_000
+
+const random = seeded('moments of failures')
 
 export async function powerLoss(pair: Pair, writer: Writer): Promise<NodeFailure> {
   const { lab } = pair
@@ -78,7 +82,7 @@ export async function orderlyReboot(pair: Pair, writer: Writer): Promise<NodeFai
 export async function untilUnderLoad(writer: Writer, records = 100): Promise<void> {
   const before = writer.acknowledged.size
   await until(`${records} acknowledged records`, 30_000, async () => writer.acknowledged.size > before + records)
-  await sleep(500 * Math.random())
+  await sleep(500 * random())
 }
 
 export function longestGapMs(times: readonly number[], fromMs: number): number {

@@ -1,6 +1,8 @@
 /** An Opsview cluster on two guests with real DRBD, under power losses, reboots and other faults. */
 import { afterAll, beforeAll, describe, test } from 'vitest'
-import { labFolder, whyNoLab } from '../machines/folder.mjs'
+import { labFolder } from '../machines/folder.mjs'
+import { forMachines } from '../machines/forMachines.ts'
+import { chosen, type Need, needs, needsNow, program } from '../needs.ts'
 import { endAtFirstFailure, options, root } from '../suite.ts'
 import { startWriter } from './client.ts'
 import { type NodeFailure, orderlyReboot, powerLoss } from './deaths.ts'
@@ -36,18 +38,15 @@ for (const text of only ?? [])
   if (!names.some(name => name.includes(text))) throw new Error(`--only ${text}: no scenario has this in its name`)
 
 const isChosen = ({ name }: { readonly name: string }): boolean => only?.some(text => name.includes(text)) ?? true
-const chosen = only?.includes('scenes') ? scenarios : scenarios.filter(isChosen)
+const chosenScenarios = only?.includes('scenes') ? scenarios : scenarios.filter(isChosen)
 const chosenFencing = withFencing.filter(one =>
   one.isLong ? only?.some(text => one.name.startsWith(text)) : isChosen(one),
 )
 
-const whyNot = process.getuid?.() === 0 ? whyNoLab : 'virtual machines require root; type: sudo npm run suite -- lab'
-if (whyNot !== undefined) console.log(`NOT TESTED: real DRBD: ${whyNot}`)
-
 const failures: NodeFailure[] = []
 const rounds = openRounds(options.record)
 
-describe.runIf(whyNot === undefined)('real DRBD', () => {
+describe('real DRBD', needs(...forMachines), () => {
   let pair: Pair
   beforeAll(async () => {
     pair = { lab: await openLaboratory(labFolder), root: `/lab/host${root}` }
@@ -60,8 +59,9 @@ describe.runIf(whyNot === undefined)('real DRBD', () => {
   })
   beforeAll(() => installAll(pair))
 
-  test.runIf(only?.includes('deaths') ?? true)(
+  test(
     `${iterations} power losses and ${reboots} reboots lose no record`,
+    needs(chosen(only?.includes('deaths') ?? true)),
     async () => {
       await start(pair)
       const watch = startWatch(pair.lab)
@@ -75,8 +75,8 @@ describe.runIf(whyNot === undefined)('real DRBD', () => {
   )
 
   let hasSecondGroup = false
-  for (const { name, programs = [], run } of chosen)
-    test(name, async ({ skip }) => {
+  for (const { name, programs = [], run } of chosenScenarios)
+    test(name, async context => {
       if (!hasSecondGroup) {
         await stop(pair)
         await Promise.all(guests.map(guest => installSecondGroup(pair.lab, guest)))
@@ -84,22 +84,21 @@ describe.runIf(whyNot === undefined)('real DRBD', () => {
         hasSecondGroup = true
       }
       const missing = await missingPrograms(pair.lab, 'n1', programs)
-      skip(missing.length > 0, `${missing.join(', ')} is missing`)
+      needsNow(context, ...missing.map(name => program(false, name)))
       await run(pair)
     })
 
   for (const protection of new Set(chosenFencing.map(one => one.protection)))
-    test(`the scenarios with a ${protection}`, async ({ skip }) => {
+    test(`the scenarios with a ${protection}`, async context => {
       const own = chosenFencing.filter(one => one.protection === protection)
-      const missing = await runFencing({ lab: pair.lab, root: installed }, own)
-      skip(missing !== undefined, missing)
+      needsNow(context, await runFencing({ lab: pair.lab, root: installed }, own))
     })
 })
 
 async function installAll(pair: Pair): Promise<void> {
   const { lab } = pair
   const [missing] = await Promise.all(guests.map(guest => installFiles(lab, guest, pair.root)))
-  for (const program of missing!) console.log(`*** ${program} is not installed: the group runs without it ***`)
+  for (const name of missing!) console.log(`*** ${name} is not installed: the group runs without it ***`)
   await Promise.all(
     guests.map(guest => lab.sh(guest, 'modprobe drbd && drbdadm create-md --force r0 && drbdadm up r0 && sync')),
   )
@@ -120,15 +119,15 @@ const stop = ({ lab }: Pair): Promise<unknown> =>
   Promise.all(guests.map(guest => lab.sh(guest, 'systemctl stop tandemd')))
 
 /** Runs scenarios that all have the same protection. Throws after the first failed one. Returns what is missing, if they cannot run. */
-async function runFencing(pair: Pair, chosen: readonly FencingScenario[]): Promise<string | undefined> {
-  const { protection } = chosen[0]!
+async function runFencing(pair: Pair, own: readonly FencingScenario[]): Promise<Need> {
+  const { protection } = own[0]!
   const log: string[] = []
   await stop(pair)
   const missing = await protect(pair.lab, root, protection, line => log.push(line))
   if (missing !== undefined) return missing
   try {
     await start(pair)
-    await repeatRounds(pair, chosen, only === undefined ? 1 : (options.iterations ?? 1), rounds)
+    await repeatRounds(pair, own, only === undefined ? 1 : (options.iterations ?? 1), rounds)
     return undefined
   } catch (error) {
     const whose = protection === 'board' ? 'management boards' : 'witness'

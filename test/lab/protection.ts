@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { type Need, ofHost, program } from '../needs.ts'
 import { authkeys, group, mountPoint, secondGroup } from './files.ts'
 import { guests, type Laboratory } from './laboratory.ts'
 
@@ -83,18 +84,18 @@ sync`
  * Writes all files while Tandem is stopped, and starts the management boards or the witness. Passes on each line of their logs.
  *
  * @param checkout the folder of the checkout on this machine
- * @returns why this machine cannot run the scenarios; undefined: it can
+ * @returns what this machine lacks for the scenarios; undefined: nothing
  */
 export async function protect(
   lab: Laboratory,
   checkout: string,
   protection: Protection,
   onLine: (line: string) => void,
-): Promise<string | undefined> {
+): Promise<Need> {
   if (protection === 'watchdog') startWitness(lab, checkout, onLine)
   else if ((await lab.exec('n1', ['test', '-x', '/usr/sbin/fence_redfish'])).code !== 0)
-    return 'fence_redfish is not installed; type: apt-get install --no-install-recommends fence-agents'
-  else if (!(await lab.startBoards(onLine))) return 'the laboratory has no management boards'
+    return program(false, 'fence-agents')
+  else if (!(await lab.startBoards(onLine))) return ofHost(false, 'management boards')
   await Promise.all(
     guests.map(async guest => {
       await lab.write(guest, '/etc/ha.d/ha.cf', haCf[protection])

@@ -1,2 +1,1 @@
 export const labFolder: string
-export const whyNoLab: string | undefined

@@ -17,15 +17,16 @@ import {
   until,
   untilStatus,
 } from '../integration/nodeLab.ts'
+import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
-import { hasNagios, type NagiosPair, openNagiosPair, pairHaCf } from './nagiosPair.ts'
+import { forNagios, type NagiosPair, openNagiosPair, pairHaCf } from './nagiosPair.ts'
 
 const stopTimeoutMs = 24_000
 const longestDrainMs = stopTimeoutMs / 4
 /** Longer than any test: the stop kills this mailer. */
 const foreverMs = 600_000
 
-describe.runIf(hasNagios)('a real Nagios under Tandem', { timeout: 120_000 }, () => {
+describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_000 }, () => {
   let pair: NagiosPair
   let active: TestNode
   beforeAll(async () => {
@@ -75,7 +76,7 @@ describe.runIf(hasNagios)('a real Nagios under Tandem', { timeout: 120_000 }, ()
     await until('the end of the drain', patienceMs, () => !existsSync(inVar('retention.dat.drain')))
   }
 
-  test.runIf(isLong)('with the files of the recipe, no node has a warning about Nagios', async () => {
+  test('with the files of the recipe, no node has a warning about Nagios', needs('long form'), async () => {
     for (const node of pair.lab.nodes.values()) {
       const { resources } = await checkLive(node)
       expect(resources.find(({ resource }) => resource === 'nagios')!.findings).toEqual([])
@@ -139,7 +140,7 @@ describe.runIf(hasNagios)('a real Nagios under Tandem', { timeout: 120_000 }, ()
     await untilStatus(was, 'the return', ({ state }) => state === 'ok', 20_000)
   })
 
-  test.runIf(isLong)('a mail that never ends delays the stop by a quarter of stop_timeout', async () => {
+  test('a mail that never ends delays the stop by a quarter of stop_timeout', needs('long form'), async () => {
     await beginMail(foreverMs)
     const [was, since, orderedAtMs] = [active, logMark(active), Date.now()]
     await move()
@@ -151,7 +152,7 @@ describe.runIf(hasNagios)('a real Nagios under Tandem', { timeout: 120_000 }, ()
     await expectChecks()
   })
 
-  test.runIf(isLong)('a daemon that stands still is stopped within stop_timeout', async () => {
+  test('a daemon that stands still is stopped within stop_timeout', needs('long form'), async () => {
     await runIn(active.host, ['/usr/local/sbin/systemctl', 'freeze'])
     const [since, orderedAtMs] = [logMark(active), Date.now()]
     await move()
@@ -160,10 +161,10 @@ describe.runIf(hasNagios)('a real Nagios under Tandem', { timeout: 120_000 }, ()
     await expectChecks()
   })
 
-  test.runIf(isLong).each([
+  test.each([
     ['tandemd', false],
     ['tandemd and its drain', true],
-  ])('after a kill of %s in a drain, the daemon checks again', async (_, killsDrain) => {
+  ])('after a kill of %s in a drain, the daemon checks again', needs('long form'), async (_, killsDrain) => {
     await beginDrain()
     const drains = killsDrain ? pidsOf(/^\S*perl .* drain /s) : []
     expect(drains).toHaveLength(killsDrain ? 1 : 0)
@@ -176,7 +177,7 @@ describe.runIf(hasNagios)('a real Nagios under Tandem', { timeout: 120_000 }, ()
     await expectChecks()
   })
 
-  test.runIf(isLong)('if the stop fails, the daemon checks again', async () => {
+  test('if the stop fails, the daemon checks again', needs('long form'), async () => {
     const fails = join(active.host.dir, 'stop-fails')
     writeFileSync(fails, '')
     expect((await type(pair.other(active), 'takeover')).code).not.toBe(0)

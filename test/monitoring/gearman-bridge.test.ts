@@ -7,9 +7,8 @@ import { readMainConfig } from '../../src/agents/nagios/mainConfig.ts'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { runner } from '../../src/system/runner.ts'
 import { patienceMs, signal, until } from '../hosts/shell.ts'
-import { missingPackages, objects, openSite, type Seen, type Site } from './gearman/site.ts'
-
-if (missingPackages.length > 0) console.warn(`NOT TESTED: tandem-gearman; apt-get install ${missingPackages.join(' ')}`)
+import { needs } from '../needs.ts'
+import { forGearman, objects, openSite, type Seen, type Site } from './gearman/site.ts'
 
 const services = {
   plain: "$USER1$/check_1 'printenv WHERE && [ -e be-slow ] && echo slow | tee is-slow && sleep 1.5 || true'",
@@ -21,7 +20,7 @@ const services = {
 }
 const plan = { services, intervalS: 1, timeoutS: 6 }
 
-describe.runIf(missingPackages.length === 0)('tandem-gearman', () => {
+describe('tandem-gearman', needs(...forGearman), () => {
   let site: Site
   beforeAll(async () => {
     site = await openSite(plan)

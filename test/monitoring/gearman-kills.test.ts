@@ -1,8 +1,9 @@
 /** Nagios gets each result in time while workers, gearmand and tandem-gearman are killed in the middle of checks. */
 import { expect, onTestFinished, test } from 'vitest'
 import { sleep, until } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
 import { isLong, rounds } from '../size.ts'
-import { missingPackages, openSite, programCount } from './gearman/site.ts'
+import { forGearman, openSite, programCount } from './gearman/site.ts'
 
 const kills = rounds({ short: 6, long: 30 })
 const checksPerKill = isLong ? 334 : 30
@@ -10,10 +11,10 @@ const checksPerKill = isLong ? 334 : 30
 const [intervalS, timeoutS, serviceCount] = [isLong ? 4 : 2, 30, isLong ? 100 : 40]
 const limitS = intervalS + timeoutS
 
-test(`each check has a result in time while the parts are killed ${kills} times`, { timeout: 3_600_000 }, async ({
-  skip,
-}) => {
-  skip(missingPackages.length > 0, `type: apt-get install ${missingPackages.join(' ')}`)
+test(`each check has a result in time while the parts are killed ${kills} times`, {
+  ...needs(...forGearman),
+  timeout: 3_600_000,
+}, async () => {
   const names = Array.from({ length: serviceCount }, (_, n) => `s${n}`)
   const line = (n: number): string => `$USER1$/check_${n % programCount} 'sleep 0.2 && echo s${n} $$WHERE'`
   const site = await openSite({

@@ -18,12 +18,12 @@ import {
   until,
   untilStatus,
 } from '../integration/nodeLab.ts'
+import { needs, ofHost } from '../needs.ts'
 import { isLong } from '../size.ts'
-import { missingPackages } from './gearman/site.ts'
+import { forGearman } from './gearman/site.ts'
 import { commandsOfStep, recipeFolder } from './recipeHost.ts'
 
 const fileOf = (recipe: string, name: string): string => readFileSync(`${recipeFolder(recipe)}/${name}`, 'utf8')
-const missing = `type: apt-get install ${missingPackages.join(' ')}`
 
 interface Recipe {
   readonly name: string
@@ -117,31 +117,31 @@ async function play({ name, core, workerSteps, nodesAreWorkers }: Recipe): Promi
   await untilChecksRun(nag1, worker)
 }
 
-test('recipe nagios-workers: checks run on the node, then on a worker, also after a move', { timeout: 400_000 }, ({
-  skip,
-}) => {
-  skip(missingPackages.length > 0, missing)
+test('recipe nagios-workers: checks run on the node, then on a worker, also after a move', {
+  ...needs(...forGearman),
+  timeout: 400_000,
+}, () => {
   const core = { folder: '/etc/nagios4', config: '/etc/nagios4/nagios.cfg', status: '/var/lib/nagios4/status.dat' }
   return play({ name: 'nagios-workers', core, workerSteps: [7], nodesAreWorkers: false })
 })
 
-test('recipe naemon-workers: checks run on the node, then on a worker, also after a move', { timeout: 400_000 }, ({
-  skip,
-}) => {
-  const module = /^broker_module=(\S+)/m.exec(fileOf('naemon-workers', 'gearman.cfg'))![1]!
-  const absent = ['/usr/bin/naemon', module, '/usr/lib/systemd/system/mod-gearman-worker.service'].filter(
-    file => !existsSync(file),
-  )
-  skip(absent.length > 0, `Naemon and Mod-Gearman are not in Debian; these files are missing: ${absent.join(', ')}`)
-  skip(missingPackages.length > 0, missing)
+const naemonModule = /^broker_module=(\S+)/m.exec(fileOf('naemon-workers', 'gearman.cfg'))![1]!
+const naemonFiles = ['/usr/bin/naemon', naemonModule, '/usr/lib/systemd/system/mod-gearman-worker.service']
+/** Debian has no packages of them. */
+const naemon = ofHost(naemonFiles.every(existsSync), 'Naemon with Mod-Gearman')
+
+test('recipe naemon-workers: checks run on the node, then on a worker, also after a move', {
+  ...needs(...forGearman, naemon),
+  timeout: 400_000,
+}, () => {
   const core = { folder: '/etc/naemon', config: '/etc/naemon/naemon.cfg', status: '/var/lib/naemon/status.dat' }
   return play({ name: 'naemon-workers', core, workerSteps: [6], nodesAreWorkers: true })
 })
 
 test.for(['nagios-workers', 'naemon-workers'])(
   'recipe %s: gearmand probes a worker after 10 s',
-  async (recipe, { skip }) => {
-    skip(missingPackages.length > 0, missing)
+  needs(...forGearman),
+  async recipe => {
     const place = await newPlace()
     onTestFinished(place.close)
     // The namespace for processes ends gearmand together with this shell, and the new mount keeps its log off this machine.

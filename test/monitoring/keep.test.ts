@@ -24,8 +24,10 @@ import {
   untilStatus,
 } from '../integration/nodeLab.ts'
 import { alpha, gamma, lab, useNodes } from '../integration/useNodes.ts'
+import { needs } from '../needs.ts'
+import { seeded } from '../seed.ts'
 import { isLong, rounds } from '../size.ts'
-import { bootKeepHost, keepIn, onDisk, setUpKeep, whyNoKeep } from './keepHosts.ts'
+import { bootKeepHost, forKeep, keepIn, onDisk, setUpKeep } from './keepHosts.ts'
 
 const folder = '/srv/state'
 const files = {
@@ -114,7 +116,7 @@ const command = (request: PeerRequest | object, path = folder): string =>
 const offer = (stamp: Stamp, words: string): string =>
   `rsync -rlp -e "$ssh" --rsync-path='${command({ verb: 'offer', stamp })}' ${words}`
 
-describe.skipIf(whyNoKeep)(`keep ${whyNoKeep ?? 'on three nodes'}`, { timeout: 120_000 }, () => {
+describe('keep on three nodes', { ...needs(...forKeep), timeout: 120_000 }, () => {
   useNodes({ names: ['alpha', 'beta', 'gamma'] })
   beforeAll(async () => {
     for (const node of nodes()) {
@@ -174,11 +176,12 @@ describe.skipIf(whyNoKeep)(`keep ${whyNoKeep ?? 'on three nodes'}`, { timeout: 1
   test(
     `after each kill (${kills}) the state is at most 3 s old, and a returning node overwrites nothing`,
     async () => {
+      const random = seeded('kills with keep')
       const agesS: number[] = []
       for (let round = 0; round < kills; round++) {
         const victim = await settled()
         const term = termOn(victim)
-        await sleep(Math.random() * (isLong ? 3_000 : 1_000))
+        await sleep(random() * (isLong ? 3_000 : 1_000))
         // The time is read between the cut and the kill: on a busy machine, cutting the cables takes a while.
         await lab.cut(victim.name)
         const diedAtS = Number.parseFloat(readFileSync('/proc/uptime', 'utf8'))

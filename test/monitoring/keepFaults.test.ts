@@ -17,8 +17,8 @@ import {
   untilStatus,
 } from '../integration/nodeLab.ts'
 import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
-import { isLong } from '../size.ts'
-import { bootKeepHost, installSshd, keepIn, keyOptions, onDisk, whyNoKeep } from './keepHosts.ts'
+import { needs } from '../needs.ts'
+import { bootKeepHost, forKeep, installSshd, keepIn, keyOptions, onDisk } from './keepHosts.ts'
 
 const folder = '/srv/state'
 const haCf =
@@ -57,7 +57,7 @@ async function allowRootLogin(): Promise<void> {
   await shell(alpha, `mount --bind ${key}.conf /etc/ssh/ssh_config`)
 }
 
-describe.skipIf(whyNoKeep || !isLong)(`keep ${whyNoKeep ?? 'on a pair (long form)'}`, { timeout: 240_000 }, () => {
+describe('keep on a pair', { ...needs('long form', ...forKeep), timeout: 240_000 }, () => {
   useNodes()
   beforeAll(async () => {
     for (const node of [alpha, beta]) configure(node, { haCf, haresources })

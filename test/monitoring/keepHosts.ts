@@ -9,10 +9,7 @@ import { findProgram } from '../../src/system/program.ts'
 import { run } from '../hosts/shell.ts'
 import { type NodeLab, runIn, type TestNode } from '../integration/nodeLab.ts'
 
-/** Why the tests of keep cannot run here; undefined if they can. */
-export const whyNoKeep = ['sshd', 'ssh', 'rsync'].every(findProgram)
-  ? undefined
-  : 'needs the packages openssh-server and rsync'
+export const forKeep = ['root', 'openssh-server', 'rsync']
 
 /** The path outside of the host of a file below /srv. It survives a power loss. */
 export const onDisk = (node: TestNode, path: string): string => join(node.host.dir, path)

@@ -2,7 +2,7 @@
  * Two Tandem nodes that run Debian's nagios4, with the files nagios.cfg and commands.cfg of the recipe nagios-drbd. A folder that
  * both hosts can mount takes the place of DRBD, and a script takes the place of systemd.
  */
-import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { peek, run } from '../hosts/shell.ts'
@@ -21,8 +21,7 @@ import {
 } from '../integration/nodeLab.ts'
 import { type Events, openEvents, quickChecks } from './events.ts'
 
-export const hasNagios = existsSync('/usr/sbin/nagios4')
-if (!hasNagios) console.warn('NOT TESTED: notifications of a real Nagios; apt-get install nagios4-core')
+export const forNagios = ['root', 'nagios4-core']
 
 const inProject = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url))
 export const toldProgram = inProject('bin/told')

@@ -3,9 +3,11 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type GuestName, type Laboratory, openLaboratory, other } from '../lab/laboratory.ts'
 import { sleep, until } from '../lab/pair.ts'
 import { labFolder } from '../machines/folder.mjs'
-import { isLong, rounds } from '../size.ts'
+import { needs } from '../needs.ts'
+import { seeded } from '../seed.ts'
+import { rounds } from '../size.ts'
 import { type Mark, markedServices, setMark } from './drbd/marks.ts'
-import { failOver, installRecipe, queued, untilHealthy, whyNoPair } from './drbd/pair.ts'
+import { failOver, forPair, installRecipe, queued, untilHealthy } from './drbd/pair.ts'
 import { openRelay, type Relay } from './drbd/relay.ts'
 import { checkEveryMs, objects, openServices, type Services, serviceCount } from './drbd/services.ts'
 
@@ -20,17 +22,17 @@ const quietLosses = Math.ceil(powerLosses / quietEvery)
 const toldEvery = 4
 const roundLimitMs = 600_000
 
-const whyNot =
-  isLong || powerLosses > 0 ? whyNoPair() : 'it takes more than an hour; leave out --short, or add --rounds 2'
-if (whyNot !== undefined) console.warn(`*** SKIPPED: power losses with the recipe nagios-drbd: ${whyNot} ***`)
+/** It takes more than an hour. In the short form it runs only with `--rounds N`. */
+const needed = needs(powerLosses > 0 ? undefined : 'long form', ...forPair)
 
 /** Writes at once, so that a long run shows its progress. */
 const report = (line: string): boolean => process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${line}\n`)
 
-describe.skipIf(whyNot !== undefined)('the recipe nagios-drbd on virtual machines', () => {
+describe('the recipe nagios-drbd on virtual machines', needed, () => {
   let lab: Laboratory
   let relay: Relay
   let services: Services
+  const random = seeded('power losses of Nagios')
 
   beforeAll(async () => {
     lab = await openLaboratory(labFolder)
@@ -63,7 +65,7 @@ describe.skipIf(whyNot !== undefined)('the recipe nagios-drbd on virtual machine
   async function causeEvents(): Promise<readonly number[]> {
     const events: number[] = []
     const leastMs = checkEveryMs + 2_000
-    for (let leftMs = leastMs + Math.random() * (serviceCount * 1_000 - leastMs); leftMs > 0; leftMs -= 1_000) {
+    for (let leftMs = leastMs + random() * (serviceCount * 1_000 - leastMs); leftMs > 0; leftMs -= 1_000) {
       events.push(services.change())
       await sleep(Math.min(leftMs, 1_000))
     }

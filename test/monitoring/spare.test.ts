@@ -33,11 +33,11 @@ import {
   until,
   untilStatus,
 } from '../integration/nodeLab.ts'
+import { needs } from '../needs.ts'
 import { isLong, rounds } from '../size.ts'
-import { onDisk, whyNoKeep } from './keepHosts.ts'
+import { forKeep, onDisk } from './keepHosts.ts'
 import { commandsOfStep, recipeFolder } from './recipeHost.ts'
 
-const whyNot = existsSync('/usr/sbin/nagios4') ? whyNoKeep : 'needs the package nagios4-core'
 const bin = fileURLToPath(new URL('../../bin', import.meta.url))
 const folder = recipeFolder('monitoring-spare')
 const recipe = (name: string): string => readFileSync(`${folder}/${name}`, 'utf8')
@@ -160,7 +160,7 @@ async function kill(lab: NodeLab, { core, home, address }: Core): Promise<number
   return seconds
 }
 
-describe.skipIf(whyNot)(`recipe monitoring-spare${whyNot ? ` (skipped: ${whyNot})` : ''}`, () => {
+describe('recipe monitoring-spare', needs(...forKeep, 'nagios4-core'), () => {
   let current: NodeLab | undefined
   async function cluster(): Promise<NodeLab> {
     if (current !== undefined) return current

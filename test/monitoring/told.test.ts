@@ -8,9 +8,9 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { peek, run, signal, sleep, until } from '../hosts/shell.ts'
 import { ended } from '../integration/nodeLab.ts'
-import { isLong } from '../size.ts'
+import { needs } from '../needs.ts'
 import { contact, define, quickChecks } from './events.ts'
-import { debianConfig, hasNagios, makeFolders, toldProgram } from './nagiosPair.ts'
+import { debianConfig, forNagios, makeFolders, toldProgram } from './nagiosPair.ts'
 
 /** Files for a Nagios with passive services. A mail takes as many seconds as the output of its service says. */
 async function prepare(services: number): Promise<string> {
@@ -63,7 +63,7 @@ async function startNagios(services: number) {
   }
 }
 
-describe.runIf(hasNagios)('told', () => {
+describe('told', needs(...forNagios), () => {
   test('finds the Nagios that started it, and saves only when no other mail is still being sent', async () => {
     const nagios = await startNagios(2)
     nagios.fail(0, 0.6)
@@ -101,36 +101,35 @@ describe.runIf(hasNagios)('told', () => {
     expect(told()).toMatchObject(refusal)
   })
 
-  test.runIf(isLong)(
-    '10 000 services, 1 000 notifications in 10 s: Nagios answers within 2 s, and at most 2 told are at work',
-    { timeout: 300_000 },
-    async () => {
-      const nagios = await startNagios(10_000)
-      let [slowestMs, mostAtWork, isOver] = [0, 0, false]
-      const watching = (async () => {
-        for (let before: readonly string[] = []; !isOver; await sleep(200)) {
-          slowestMs = Math.max(slowestMs, await echoMs(`${nagios.top}/var/rw/nagios.qh`))
-          const now = sleepingTold(nagios.top)
-          mostAtWork = Math.max(mostAtWork, now.filter(pid => before.includes(pid)).length)
-          before = now
-        }
-      })()
-      for (let service = 0; service < 1_000; service++) {
-        nagios.fail(service, 0)
-        if (service % 10 === 9) await sleep(100)
+  test('10 000 services, 1 000 notifications in 10 s: Nagios answers within 2 s, and at most 2 told are at work', {
+    ...needs('long form'),
+    timeout: 300_000,
+  }, async () => {
+    const nagios = await startNagios(10_000)
+    let [slowestMs, mostAtWork, isOver] = [0, 0, false]
+    const watching = (async () => {
+      for (let before: readonly string[] = []; !isOver; await sleep(200)) {
+        slowestMs = Math.max(slowestMs, await echoMs(`${nagios.top}/var/rw/nagios.qh`))
+        const now = sleepingTold(nagios.top)
+        mostAtWork = Math.max(mostAtWork, now.filter(pid => before.includes(pid)).length)
+        before = now
       }
-      await until('all notifications in the saved state', 120_000, () => nagios.saved() === 1_000, 1_000)
-      await until('the end of all told', 60_000, () => sleepingTold(nagios.top).length === 0, 200)
-      isOver = true
-      await watching
-      const saves = nagios.read('nagios.log').match(/SAVE_STATE/g)?.length
-      console.log(`1 000 notifications: ${saves} saves, slowest answer ${slowestMs} ms, at most ${mostAtWork} told`)
-      expect(new Set(nagios.read('sent').trim().split('\n')).size).toBe(1_000)
-      expect(nagios.read('errors')).toBe('')
-      expect(slowestMs).toBeLessThan(2_000)
-      expect([1, 2]).toContain(mostAtWork)
-    },
-  )
+    })()
+    for (let service = 0; service < 1_000; service++) {
+      nagios.fail(service, 0)
+      if (service % 10 === 9) await sleep(100)
+    }
+    await until('all notifications in the saved state', 120_000, () => nagios.saved() === 1_000, 1_000)
+    await until('the end of all told', 60_000, () => sleepingTold(nagios.top).length === 0, 200)
+    isOver = true
+    await watching
+    const saves = nagios.read('nagios.log').match(/SAVE_STATE/g)?.length
+    console.log(`1 000 notifications: ${saves} saves, slowest answer ${slowestMs} ms, at most ${mostAtWork} told`)
+    expect(new Set(nagios.read('sent').trim().split('\n')).size).toBe(1_000)
+    expect(nagios.read('errors')).toBe('')
+    expect(slowestMs).toBeLessThan(2_000)
+    expect([1, 2]).toContain(mostAtWork)
+  })
 })
 
 const firstChildOf = (pid: number): number => Number.parseInt(peek(`/proc/${pid}/task/${pid}/children`)!, 10)

@@ -2,7 +2,7 @@
  * The recipe two-mons with Debian's mon, ssh and curl. The test types the commands of the README, and shortens the times in mon.cf.
  * It replaces only what receives the messages: sendmail and the push server write them to files.
  */
-import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { processesOf, spawnIn } from '../hosts/host.ts'
 import { ownSystem, put, shell, startSshd } from '../hosts/ownSystem.ts'
@@ -10,10 +10,10 @@ import { nowMs, peek, signal, wake } from '../hosts/shell.ts'
 import { spread } from '../hosts/stats.ts'
 import { behave, misbehave, powerLoss, sleep, startNodes, type TestNode, type, until } from '../integration/nodeLab.ts'
 import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
+import { needs } from '../needs.ts'
 import { isLong, rounds } from '../size.ts'
 import { commandsOfStep, recipeFolder } from './recipeHost.ts'
 
-const missing = ['/usr/sbin/mon', '/usr/sbin/sshd', '/usr/bin/curl', '/usr/bin/openssl'].find(path => !existsSync(path))
 const count = rounds({ short: 1, long: 10 })
 const limitMs = 90_000 * (count + 1)
 
@@ -122,7 +122,7 @@ async function measure(what: string, promisedS: number, round: () => Promise<num
   if (isLong) expect(Math.max(...seconds)).toBeLessThanOrEqual(promisedS)
 }
 
-describe.skipIf(missing)(`recipe two-mons${missing ? ` (skipped: ${missing} is not installed)` : ''}`, () => {
+describe('recipe two-mons', needs('root', 'mon', 'openssh-server', 'curl', 'openssl'), () => {
   useNodes({ names })
   beforeAll(async () => {
     mona = lab.node('mona')
@@ -214,7 +214,7 @@ describe.skipIf(missing)(`recipe two-mons${missing ? ` (skipped: ${missing} is n
     await mail(/^ALERT cluster\/tandem: CRITICAL on alpha\.example\.com.* TANDEM CRITICAL - web is down/)
   })
 
-  test.runIf(isLong)('a cluster without power is told', { timeout: limitMs }, async () => {
+  test('a cluster without power is told', { ...needs('long form'), timeout: limitMs }, async () => {
     const mail = expecting(mona)
     for (const node of [alpha, beta]) await powerLoss(lab, node)
     await mail(/^ALERT cluster\/tandem: no status on alpha\.example\.com, no status on beta\.example\.com/)

@@ -11,8 +11,9 @@ import { findWarnings } from '../../src/agents/nagios/warnings.ts'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { runner } from '../../src/system/runner.ts'
 import { run } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
 import { contact, define, openEvents } from './events.ts'
-import { hasNagios, recipeFile } from './nagiosPair.ts'
+import { forNagios, recipeFile } from './nagiosPair.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'tandem-warnings-'))
 afterAll(() => rmSync(dir, { recursive: true }))
@@ -70,7 +71,7 @@ test.each([
   expect(found[0]).toMatch(text)
 })
 
-test.runIf(hasNagios)('a command without told is also found in the object cache that Nagios writes', async () => {
+test('a command without told is also found in the object cache that Nagios writes', needs(...forNagios), async () => {
   const cache = join(dir, 'objects.cache')
   const lines = `precached_object_file=${cache}\nobject_cache_file=${cache}\nnagios_user=root\nnagios_group=root
 log_file=${dir}/log\ncheck_result_path=${dir}`

@@ -1,6 +1,7 @@
 /** Kills the primary with SIGKILL while clients write, also when its replica has received transactions that it has not applied. */
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { seeded } from '../seed.ts'
 import { ensureOk, swapRoles, type TestPair, untilInSync, untilWritten } from './course.ts'
 import { isMysql } from './products.ts'
 import { finalTally, spread, type Tally } from './tally.ts'
@@ -39,6 +40,7 @@ interface Counts {
 
 export async function crashes(setup: Setup, print: (line: string) => void): Promise<Crashes> {
   const pair = await setup.open()
+  const random = seeded(`crashes ${setup.name}`)
   const endWatch = watchWriters(pair)
   try {
     const counts: Counts = { took: [], unapplied: 0, cutOff: 0, refused: 0 }
@@ -48,7 +50,7 @@ export async function crashes(setup: Setup, print: (line: string) => void): Prom
       // Starting at different kinds lets a few rounds on the two setups cover all of them.
       const kind = crashKinds[(i + (setup.dropsRelayLog || setup.rounds === 1 ? 0 : 4)) % crashKinds.length]!
       byKind[kind] += 1
-      await crash(pair, kind, counts)
+      await crash(pair, kind, counts, random)
       if (kind === 'restarted' && setup.dropsRelayLog) await refuseAndReturn(pair, counts)
       else {
         await takeOver(pair, kind, counts)
@@ -72,9 +74,9 @@ export async function crashes(setup: Setup, print: (line: string) => void): Prom
   }
 }
 
-async function crash(pair: TestPair, kind: CrashKind, counts: Counts): Promise<void> {
+async function crash(pair: TestPair, kind: CrashKind, counts: Counts, random: () => number): Promise<void> {
   const { primary, replica } = pair
-  await untilWritten(pair, 5 + Math.floor(Math.random() * 60))
+  await untilWritten(pair, 5 + Math.floor(random() * 60))
   const isBehind = kind === 'behind' || kind === 'restarted'
   if (isBehind) {
     await replica.server.run('STOP SLAVE SQL_THREAD')
@@ -85,7 +87,7 @@ async function crash(pair: TestPair, kind: CrashKind, counts: Counts): Promise<v
   if (kind === 'sending') counts.cutOff += Number(await killWhileSending(pair))
   else {
     await replica.tend()
-    await sleep(Math.random() * 30)
+    await sleep(random() * 30)
     await primary.server.kill()
   }
   pair.acceptsClients = false

@@ -1,6 +1,7 @@
 /** A pair of real MariaDB or MySQL servers with each kind of fault, N times. */
 import { execFileSync } from 'node:child_process'
 import { beforeAll, describe, expect, test } from 'vitest'
+import { chosen, needs, program } from '../needs.ts'
 import { options } from '../suite.ts'
 import { cases } from './cases.ts'
 import { compare, describeAll, isSafe } from './compare.ts'
@@ -9,8 +10,8 @@ import { demotes } from './demotes.ts'
 import { fourNodes } from './fourNodes.ts'
 import { hang } from './hang.ts'
 import { nodes } from './nodes.ts'
-import { agentsVersion, missingAgent } from './ocfAgents.ts'
-import { getProduct, isMysql, productNames, useProduct } from './products.ts'
+import { agentsVersion, hasAgents } from './ocfAgents.ts'
+import { getProduct, productNames, useProduct } from './products.ts'
 import { refusals, returns } from './refusals.ts'
 import { reseeds } from './reseeds.ts'
 import { standstill } from './standstill.ts'
@@ -83,37 +84,43 @@ const usualParts: Readonly<Record<string, (server: string) => void>> = {
 const parts: typeof usualParts = {
   ...usualParts,
   nodes: () =>
-    test('whole nodes lose no row at a switchover and a power loss', async () => {
+    test('whole nodes lose no row at a switchover and a power loss', needs('root'), async () => {
       expect(shown(await nodes(times, print)).lost).toBe(0)
     }),
   standstill: () =>
     // A check starts every 2 s and takes at most 5 s.
-    test('on whole nodes, a primary that hangs is reported within 9 s, and delays nothing by 2 s', async () => {
-      const { detectedMs, statusMs, silenceMs, group } = shown(await standstill(print))
-      expect(detectedMs).toBeLessThan(9_000)
-      expect(statusMs).toBeLessThan(2_000)
-      expect(silenceMs).toBeLessThan(2_000)
-      expect(group).toContain('tandem clear')
-    }),
+    test(
+      'on whole nodes, a primary that hangs is reported within 9 s, and delays nothing by 2 s',
+      needs('root'),
+      async () => {
+        const { detectedMs, statusMs, silenceMs, group } = shown(await standstill(print))
+        expect(detectedMs).toBeLessThan(9_000)
+        expect(statusMs).toBeLessThan(2_000)
+        expect(silenceMs).toBeLessThan(2_000)
+        expect(group).toContain('tandem clear')
+      },
+    ),
   'four-nodes': () =>
-    test('of four nodes, the application waits for its database and outlasts its move', async () => {
+    test('of four nodes, the application waits for its database and outlasts its move', needs('root'), async () => {
       shown(await fourNodes(print))
     }),
-  compare: () =>
-    test('mysqlrole keeps all rows or refuses; the agents of ClusterLabs are only printed', async ({ skip }) => {
-      skip(isMysql(), 'it needs MariaDB')
-      skip(missingAgent !== undefined, missingAgent)
-      for (const { what, promotions } of await compare(times, print)) {
-        const summary = Object.entries(promotions).map(([label, all]) => `${label} ${describeAll(all)}`)
-        print(`replica that ${what} (resource-agents ${agentsVersion()}): ${summary.join('; ')}`)
-        expect
-          .soft(
-            promotions['mysqlrole']?.filter(one => !isSafe(one)),
-            what,
-          )
-          .toEqual([])
-      }
-    }),
+  compare: server =>
+    test(
+      'mysqlrole keeps all rows or refuses; the agents of ClusterLabs are only printed',
+      needs(chosen(server.startsWith('mariadb')), program(hasAgents, 'resource-agents')),
+      async () => {
+        for (const { what, promotions } of await compare(times, print)) {
+          const summary = Object.entries(promotions).map(([label, all]) => `${label} ${describeAll(all)}`)
+          print(`replica that ${what} (resource-agents ${agentsVersion()}): ${summary.join('; ')}`)
+          expect
+            .soft(
+              promotions['mysqlrole']?.filter(one => !isSafe(one)),
+              what,
+            )
+            .toEqual([])
+        }
+      },
+    ),
 }
 
 function checked(option: string, names: readonly string[], known: readonly string[]): readonly string[] {
@@ -121,20 +128,17 @@ function checked(option: string, names: readonly string[], known: readonly strin
   return names
 }
 
-const chosen = checked('only', options.only ?? Object.keys(usualParts), Object.keys(parts))
+const chosenParts = checked('only', options.only ?? Object.keys(usualParts), Object.keys(parts))
 
 for (const server of checked('servers', servers.includes('all') ? productNames : servers, productNames)) {
   const found = getProduct(server)
-  if (typeof found === 'string') {
-    console.log(`NOT TESTED: the database role with ${server}: ${found}`)
-    test.skip(`${server}: ${found}`) // skipped because that server is not installed and cannot be fetched
-    continue
-  }
-  describe(server, () => {
+  const product = typeof found === 'string' ? undefined : found
+  if (product === undefined) console.log(`${server}: ${found}`)
+  describe(server, needs(program(product, server)), () => {
     beforeAll(() => {
-      useProduct(found)
-      print(execFileSync(found.daemon, ['--no-defaults', '--version'], { encoding: 'utf8' }).trim())
+      useProduct(product!)
+      print(execFileSync(product!.daemon, ['--no-defaults', '--version'], { encoding: 'utf8' }).trim())
     })
-    for (const [name, declare] of Object.entries(parts)) if (chosen.includes(name)) declare(server)
+    for (const [name, declare] of Object.entries(parts)) if (chosenParts.includes(name)) declare(server)
   })
 }

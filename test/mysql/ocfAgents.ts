@@ -20,8 +20,7 @@ export const ocfAgents: readonly OcfAgent[] = [
   { label: 'mysql after notify post-demote', type: 'mysql', isNotified: true },
 ]
 
-const absent = ocfAgents.map(({ type }) => join(folder, type)).find(path => !existsSync(path))
-export const missingAgent = absent && `${absent} is missing (apt-get install resource-agents)`
+export const hasAgents = ocfAgents.every(({ type }) => existsSync(join(folder, type)))
 
 /** The installed version of the package resource-agents. */
 export const agentsVersion = (): string =>

@@ -1,5 +1,6 @@
 /** Ordered switchovers while clients write: no row is lost or duplicated, and both databases are equal at the moment of the switch. */
 import { isSamePosition } from '../../src/agents/mysql/gtids.ts'
+import { seeded } from '../seed.ts'
 import { ensureOk, swapRoles, type TestPair, untilInSync, untilWritten } from './course.ts'
 import { product } from './products.ts'
 import { finalTally, spread, type Tally } from './tally.ts'
@@ -17,6 +18,7 @@ export interface Switchovers extends Tally {
 /** Of three switchovers, one finds a replica that has not applied the newest rows, and one a large open transaction. */
 export async function switchovers(setup: Setup, print: (line: string) => void): Promise<Switchovers> {
   const pair = await setup.open()
+  const random = seeded(`switchovers ${setup.name}`)
   const endWatch = watchWriters(pair)
   try {
     const took: number[] = []
@@ -24,7 +26,7 @@ export async function switchovers(setup: Setup, print: (line: string) => void): 
     for (let i = 0; i < setup.rounds; i += 1) {
       if (i % 3 === 0) await pair.replica.server.run('STOP SLAVE SQL_THREAD')
       const open = i % 3 === 1 ? await openLargeTransaction(pair.primary.server, 8) : undefined
-      await untilWritten(pair, 5 + Math.floor(Math.random() * 60))
+      await untilWritten(pair, 5 + Math.floor(random() * 60))
       const began = performance.now()
       if (await switchOver(pair)) equal += 1
       open?.close()

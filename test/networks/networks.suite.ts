@@ -2,6 +2,8 @@
 import { expect, test } from 'vitest'
 import { runIn } from '../hosts/host.ts'
 import { nowMs, peek, run, sleep } from '../hosts/shell.ts'
+import { chosen, has, needs, ofHost } from '../needs.ts'
+import { seed as usualSeed } from '../seed.ts'
 import { options, root } from '../suite.ts'
 import { shortSeeds } from './features.ts'
 import { filesOf } from './files.ts'
@@ -19,24 +21,31 @@ const works = (commands: string): Promise<boolean> =>
     () => false,
   )
 
-if (!(await works('nft add table inet test')))
-  throw new Error('nft is missing or does not work; type: apt-get install nftables')
+const hasTables = !has('nftables') || (await works('nft add table inet test'))
+const wanted = [chosen(!options.show), 'nftables', ofHost(hasTables, 'nftables in the kernel')]
 const hasVlans = await works('ip link add e0 type veth peer name e1; ip link add link e0 name e0.7 type vlan id 7')
-if (!hasVlans) console.log('NOT TESTED: VLANs, because this kernel has none; macvlans take their place')
 
-const { first = 1, seeds = 100, product = root } = options
-const chosen: readonly number[] =
+/** Each seed of the tests has a hundred networks of its own. The numbers stay short enough for `--only`. */
+const usualFirst = (Math.abs(usualSeed - 1) % 1_000_000) * 100 + 1
+const { first = usualFirst, seeds = 100, product = root } = options
+const chosenSeeds: readonly number[] =
   options.only ?? (options.short ? shortSeeds : Array.from({ length: seeds }, (_, at) => first + at))
 
 /** Networks that begin together would also start and take over together, and compete for the processors. */
 const staggerMs = 2000
 let lastStartMs = Number.NEGATIVE_INFINITY
 
-for (const seed of chosen) {
+// Without VLANs, macvlans take their place. This test makes the last line say so.
+test('the networks are built with VLANs', needs(...wanted, ofHost(hasVlans, 'VLANs in the kernel')), () => {
+  const commands = shortSeeds.flatMap(seed => wiringOf(generate(seed, hasVlans)).flat(2))
+  expect(commands.join('\n')).toContain('type vlan')
+})
+
+for (const seed of chosenSeeds) {
   const network = generate(seed, hasVlans)
   const title = `seed ${seed}: ${summaryOf(network)}`
   if (options.show) console.log(`${title}\n${descriptionOf(network)}`)
-  test.skipIf(options.show).concurrent(title, async () => {
+  test.concurrent(title, needs(...wanted), async () => {
     lastStartMs = Math.max(nowMs(), lastStartMs + staggerMs)
     await sleep(lastStartMs - nowMs())
     const site = await openSite(network, { root, product })

@@ -2,9 +2,10 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { newerFunctions } from '../../scripts/newerFunctions.mjs'
+import { needs, program } from '../needs.ts'
 import { options } from '../suite.ts'
 
-test.skipIf(options.oldest === undefined)('no bundle uses a function that Node.js 18.19 lacks', () => {
+test('no bundle uses a function that Node.js 18.19 lacks', needs(program(options.oldest, 'Node.js 18.19')), () => {
   const search = newerFunctions(options.oldest, options.newest)
   const planted = [
     'var fs = require("node:fs"); fs.openAsBlob(file)',

@@ -5,11 +5,11 @@ import { pathToFileURL } from 'node:url'
 import axe from 'axe-core'
 import { type Browser, chromium, type Page } from 'playwright-core'
 import { afterAll, beforeAll, expect } from 'vitest'
+import { program } from '../needs.ts'
 
 const executablePath = process.env['TANDEM_CHROMIUM'] ?? '/usr/bin/chromium'
 
-/** For `describe.skipIf(!hasChromium)`. `npm run suite -- page` prints the reason. */
-export const hasChromium = existsSync(executablePath)
+export const forPages = program(existsSync(executablePath), 'chromium')
 
 /** The page as a file, without a server. */
 export const pageFile = pathToFileURL(resolve('dist/page.html')).href

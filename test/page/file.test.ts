@@ -1,7 +1,8 @@
 /** The page as a file, without a server. */
 import { statSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { audit, hasChromium, pageFile, useChromium } from './chromium.ts'
+import { needs } from '../needs.ts'
+import { audit, forPages, pageFile, useChromium } from './chromium.ts'
 
 test('the page has at most 300 kB', () => {
   const { size } = statSync('dist/page.html')
@@ -9,7 +10,7 @@ test('the page has at most 300 kB', () => {
   expect(size).toBeLessThanOrEqual(300_000)
 })
 
-describe.skipIf(!hasChromium)('opened from a disk', () => {
+describe('opened from a disk', needs(forPages), () => {
   const open = useChromium()
 
   test('it shows the playground, and requests nothing', async () => {

@@ -6,13 +6,14 @@ import { loadavg } from 'node:os'
 import { describe, expect, test } from 'vitest'
 import type { Model } from '../../src/common/model.ts'
 import { choiceOf } from '../../src/forecast/choices.ts'
+import { needs } from '../needs.ts'
+import { seed } from '../seed.ts'
 import { rounds } from '../size.ts'
-import { hasChromium, useChromium } from './chromium.ts'
+import { forPages, useChromium } from './chromium.ts'
 import { type Outcome, startCluster } from './forecasts/realCluster.ts'
 import { type Round, roundsOf } from './forecasts/rounds.ts'
 import { get, startServer } from './server.ts'
 
-const seed = Number(process.env['TANDEM_SEED'] ?? 1)
 const tolerance = 0.1
 
 /** The rounds mostly wait, so three run side by side. The others wait in a queue. */
@@ -72,7 +73,7 @@ async function compare(open: Open, round: Round): Promise<void> {
   }
 }
 
-describe.skipIf(!hasChromium).concurrent(`the forecast comes true (seed ${seed})`, () => {
+describe.concurrent(`the forecast comes true (seed ${seed})`, needs(forPages), () => {
   const open = useChromium()
   for (const round of roundsOf(seed, rounds({ short: 3, long: 30 })))
     test(round.name, { timeout: 300_000 }, () => inLane(() => compare(open, round)))

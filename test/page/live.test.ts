@@ -15,8 +15,9 @@ import {
   well,
 } from '../integration/nodeLab.ts'
 import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
+import { needs } from '../needs.ts'
 import { isLong, rounds } from '../size.ts'
-import { hasChromium, type Tab, useChromium } from './chromium.ts'
+import { forPages, type Tab, useChromium } from './chromium.ts'
 import { schemaErrors } from './schema.ts'
 import { get, type PageServer, startServer } from './server.ts'
 import { expectGoodLooks, spread, textOf, untilTitle } from './statusView.ts'
@@ -25,7 +26,7 @@ const keepaliveMs = 1_000
 /** The shorter one saves time, and adds a warning to the page. */
 const deadtimeS = isLong ? 7 : 4
 
-describe.skipIf(!hasChromium)('the page of beta', () => {
+describe('the page of beta', needs(forPages), () => {
   const open = useChromium()
   let server: PageServer
   let tab: Tab

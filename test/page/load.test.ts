@@ -4,8 +4,9 @@ import { once } from 'node:events'
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { peer, pidOf, sleep, startNodes, status, type } from '../integration/nodeLab.ts'
 import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
+import { has, needs } from '../needs.ts'
 import { isLong } from '../size.ts'
-import { hasChromium, useChromium } from './chromium.ts'
+import { forPages, useChromium } from './chromium.ts'
 import { cpuMsOf, get, memoryOf, openStream, type PageServer, startCommand, startServer } from './server.ts'
 import { spread, untilTitle } from './statusView.ts'
 
@@ -35,7 +36,7 @@ function memoryText({ process }: PageServer): string {
 }
 
 describe('twenty open pages', () => {
-  const open = isLong && hasChromium ? useChromium() : undefined
+  const open = has('long form', forPages) ? useChromium() : undefined
   /** For the server this is the same as a page, and it costs the test much less. */
   const readStream = async (server: PageServer) => (await openStream(server)).close
   async function openPage(server: PageServer): Promise<() => unknown> {
@@ -58,7 +59,10 @@ describe('twenty open pages', () => {
     for (const close of closers) await close()
   }
 
-  test('take at most 40 MiB and 2 % of a core; after the last one the server ends', { timeout: 400_000 }, async () => {
+  test('take at most 40 MiB and 2 % of a core; after the last one the server ends', {
+    ...needs(isLong ? forPages : undefined),
+    timeout: 400_000,
+  }, async () => {
     const server = await startServer(alpha.runDir, ['--idle', isLong ? '5' : '1'])
     const ended = once(server.process, 'exit')
     await expectCheap(server, 'tandem-page.service', openPage)
@@ -67,7 +71,7 @@ describe('twenty open pages', () => {
     console.log(`no page: the server has ended (tandemd: ${daemon!.toFixed(2)} %)`)
   })
 
-  test.runIf(isLong)('the same with "tandem page"', { timeout: 180_000 }, async () =>
+  test('the same with "tandem page"', { ...needs('long form'), timeout: 180_000 }, async () =>
     expectCheap(await startCommand(alpha.runDir), 'tandem page', readStream),
   )
 })

@@ -5,8 +5,8 @@ import { createServer, type RequestListener, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { GroupStatus, Status } from '../../src/protocol/status.ts'
-import { isLong } from '../size.ts'
-import { hasChromium, looks, screenshot, setLook, type Tab, useChromium } from './chromium.ts'
+import { needs } from '../needs.ts'
+import { forPages, looks, screenshot, setLook, type Tab, useChromium } from './chromium.ts'
 import { type FakeDaemon, overviewOf, startFakeDaemon, story } from './fakeDaemon.ts'
 import { type PageServer, startServer } from './server.ts'
 import { expectGoodLooks, textOf, untilTitle } from './statusView.ts'
@@ -54,7 +54,7 @@ const gapsOf = ({ nodes }: Status) => ({
   ),
 })
 
-describe.skipIf(!hasChromium)('the status view', () => {
+describe('the status view', needs(forPages), () => {
   const open = useChromium()
   let daemon: FakeDaemon
   let server: PageServer
@@ -166,11 +166,11 @@ describe.skipIf(!hasChromium)('the status view', () => {
     await tab.page.emulateMedia({ media: 'screen', colorScheme: 'light' })
   })
 
-  test.runIf(isLong).each([
+  test.each([
     ['two-holders', '10.0.0.9/24/eth0 runs twice'],
     ['crowded', '2 groups are down'],
     ['no-groups', 'All well'],
-  ])('%s', async (name, title) => {
+  ])('%s', needs('long form'), async (name, title) => {
     await show(story(name), title)
     await expectGoodLooks(tab.page, name)
   })
@@ -201,8 +201,9 @@ describe.skipIf(!hasChromium)('the status view', () => {
     await page.context().close()
   })
 
-  test.runIf(isLong)(
+  test(
     'more than six tabs of one browser stay up to date, also when the newest one is closed',
+    needs('long form'),
     async () => {
       // Without the relay between tabs, the first six would use all connections, and the seventh would never load.
       await tab.page.context().close()

@@ -5,13 +5,14 @@ import { expect, test } from 'vitest'
 import { matrix } from '../../src/forecast/matrix.ts'
 import { type } from '../cli/fake.ts'
 import { models } from '../forecast/models.ts'
+import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 
 const examples = readdirSync('etc-examples', { recursive: true, encoding: 'utf8' })
   .filter(path => path.endsWith('ha.cf'))
   .map(path => join('etc-examples', dirname(path)))
 
-test.runIf(isLong).each(examples)('the matrix of %s fits into 80 columns', async dir => {
+test.each(examples)('the matrix of %s fits into 80 columns', needs('long form'), async dir => {
   const { code, out, err } = await type(['tandem', '--run-dir', 'none', 'simulate', '--config-dir', dir, '--matrix'])
   expect({ code, err }).toEqual({ code: 0, err: '' })
   expect(out).toMatch(/loses power.*\d\d single failures/s)

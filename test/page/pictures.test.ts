@@ -5,8 +5,8 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { configure, powerLoss, runs, startDaemon, switchOn, untilStatus, well } from '../integration/nodeLab.ts'
 import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
-import { isLong } from '../size.ts'
-import { hasChromium, pageFile, setLook, useChromium } from './chromium.ts'
+import { chosen, needs } from '../needs.ts'
+import { forPages, pageFile, setLook, useChromium } from './chromium.ts'
 import { expectPagePicture, expectTerminalPicture, redraws, timeless } from './picture.ts'
 import { type PageServer, startServer } from './server.ts'
 import { untilTitle } from './statusView.ts'
@@ -15,7 +15,7 @@ import { answered, seek, visit } from './whatIf.ts'
 const large = { theme: 'light', width: 1200 } as const
 const phone = { theme: 'dark', width: 390 } as const
 
-test.skipIf(redraws)('the documentation shows each picture, and each has its record', () => {
+test('the documentation shows each picture, and each has its record', needs(chosen(!redraws)), () => {
   const pictures = readdirSync('docs/pictures').sort()
   expect(readdirSync('test/page/pictures').sort()).toEqual(pictures.map(name => `${name}.txt`).sort())
   const pages = readdirSync('docs').filter(name => name.endsWith('.md'))
@@ -23,7 +23,7 @@ test.skipIf(redraws)('the documentation shows each picture, and each has its rec
   expect(pictures.filter(name => !text.includes(`pictures/${name})`))).toEqual([])
 })
 
-describe.skipIf(!hasChromium)('in Chromium', () => {
+describe('in Chromium', needs(forPages), () => {
   const open = useChromium()
 
   test('the playground', async () => {
@@ -79,7 +79,7 @@ describe.skipIf(!hasChromium)('in Chromium', () => {
     })
 
     // It waits for deadtime, which is too long for the short form.
-    test.runIf(isLong || redraws)('after a fail-over', async () => {
+    test('after a fail-over', needs(redraws ? undefined : 'long form'), async () => {
       await powerLoss(lab, alpha)
       await untilStatus(beta, 'the fail-over', runs('web', 'beta'), 30_000)
       await untilTitle(page, 'No node to take over')

@@ -2,8 +2,9 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { lessons } from '../../src/web/browser/whatIf/lessons.ts'
+import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
-import { audit, expectAccessible, hasChromium, looks, pageFile, useChromium } from './chromium.ts'
+import { audit, expectAccessible, forPages, looks, pageFile, useChromium } from './chromium.ts'
 import { answered, seek, seekEnd, tableDone, textOf, visit } from './whatIf.ts'
 
 /** The lesson with ping node, direct cable and power switches, without any action. */
@@ -37,7 +38,7 @@ const actions: readonly { after?: string; parts: string[]; entry?: string; quest
   },
 ]
 
-describe.skipIf(!hasChromium)('the playground', () => {
+describe('the playground', needs(forPages), () => {
   const open = useChromium()
   let tab: Awaited<ReturnType<typeof open>>
   let page: Page

@@ -7,6 +7,7 @@ import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { limits } from '../../src/web/server/connections.ts'
 import { patienceMs, sleep, until } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 import { type FakeDaemon, overviewOf, startFakeDaemon, story } from './fakeDaemon.ts'
 import { get, memoryOf, openStream, type PageServer, startCommand, startServer, tandem } from './server.ts'
@@ -138,7 +139,7 @@ test('connections that send nothing do not lock out a client', async () => {
   if (isLong) await until('the end of all', 3 * limits.requestMs, () => idle.every(({ destroyed }) => destroyed))
 })
 
-test.runIf(isLong)('a stream that is not read leaves the server below 45 MiB, and is closed', async () => {
+test('a stream that is not read leaves the server below 45 MiB, and is closed', needs('long form'), async () => {
   daemon.overview = overviewOf({ ...story('all-well'), headline: 'x'.repeat(300_000) })
   const socket = connect(server.port, '127.0.0.1').on('error', () => undefined)
   socket.write('GET /events HTTP/1.1\r\nHost: localhost\r\n\r\n')
@@ -148,7 +149,7 @@ test.runIf(isLong)('a stream that is not read leaves the server below 45 MiB, an
   await once(socket.resume(), 'close')
 })
 
-test.runIf(isLong)('a daemon that hangs is reported', async () => {
+test('a daemon that hangs is reported', needs('long form'), async () => {
   daemon.overview = undefined
   await expect
     .poll(async () => (await get(server, '/status.json')).text, { timeout: 15_000 })

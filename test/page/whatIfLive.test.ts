@@ -2,13 +2,13 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { runs, startNodes, type, untilStatus } from '../integration/nodeLab.ts'
 import { alpha, lab, useNodes } from '../integration/useNodes.ts'
-import { isLong } from '../size.ts'
-import { hasChromium, useChromium } from './chromium.ts'
+import { needs } from '../needs.ts'
+import { forPages, useChromium } from './chromium.ts'
 import { startServer } from './server.ts'
 import { answered, tableDone, textOf } from './whatIf.ts'
 
 // In the short form, forecasts.test.ts is the test with real daemons.
-describe.runIf(hasChromium && isLong)('with a real daemon', () => {
+describe('with a real daemon', needs('long form', forPages), () => {
   const open = useChromium()
 
   useNodes()

@@ -7,8 +7,9 @@ import { agentFacts } from '../../src/agents/builtins.ts'
 import type { Model } from '../../src/common/model.ts'
 import { forecast } from '../../src/forecast/forecast.ts'
 import { modelFromText } from '../../src/forecast/modelFromText.ts'
+import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
-import { expectAccessible, hasChromium, looks, useChromium } from './chromium.ts'
+import { expectAccessible, forPages, looks, useChromium } from './chromium.ts'
 import { answered, seek, seekEnd, textOf, useModelServer } from './whatIf.ts'
 
 const examples = readdirSync('etc-examples', { recursive: true, encoding: 'utf8' })
@@ -46,7 +47,7 @@ const hard = Object.entries({
   },
 }).map(([name, files]) => [name, modelFromText(files, {}, agentFacts.factsOf)] as const)
 
-describe.skipIf(!hasChromium)('the view shows what the simulator says', () => {
+describe('the view shows what the simulator says', needs(forPages), () => {
   const open = useChromium()
   const serve = useModelServer()
 
@@ -69,7 +70,7 @@ describe.skipIf(!hasChromium)('the view shows what the simulator says', () => {
 
   test('etc-examples/ has clusters', () => expect(examples.length).toBeGreaterThan(8))
 
-  test.runIf(isLong).each(examples)('%s', async (name, model) => {
+  test.each(examples)('%s', needs('long form'), async (name, model) => {
     const page = await expectForecast(model)
     await expectAccessible(page, name, [looks[0]!, looks[3]!])
     await page.close()

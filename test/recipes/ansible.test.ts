@@ -6,19 +6,20 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { execa } from 'execa'
-import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest'
 import { has } from '../../scripts/debSystem.mjs'
 import { inNetwork } from '../hosts/place.ts'
 import { type GuestName, guests } from '../lab/laboratory.ts'
 import { until } from '../lab/pair.ts'
+import { needs } from '../needs.ts'
+import { endAtFirstFailure } from '../suite.ts'
 import { type Containers, openContainers } from './containers.ts'
-import { debianWith, whyNoMachines } from './debian.ts'
+import { debianWith, forRecipes } from './debian.ts'
 import { patienceMs, report, seconds } from './site.ts'
 
-const program = process.env['TANDEM_ANSIBLE'] ?? has('ansible-playbook')
-const hasPrograms = program !== '' && has('systemd-nspawn') !== ''
-if (!hasPrograms)
-  console.warn('*** NOT TESTED: the Ansible role; type: apt-get install ansible-core systemd-container ***')
+const ownAnsible = process.env['TANDEM_ANSIBLE']
+const program = ownAnsible ?? has('ansible-playbook')
+const needed = needs(...forRecipes, 'systemd-container', ownAnsible ? undefined : 'ansible-core')
 
 const limitMs = 6 * patienceMs
 const vaultKey = '7f3a9c1e'.repeat(8)
@@ -50,7 +51,7 @@ interface Played {
   readonly changed: readonly number[]
 }
 
-describe.skipIf(whyNoMachines !== undefined || !hasPrograms)('the Ansible role', { timeout: limitMs }, () => {
+describe('the Ansible role', { ...needed, timeout: limitMs }, () => {
   let lab: Containers
   let dir: string
   /** The settings of the pair; each test adds to them. */
@@ -159,16 +160,10 @@ ssh_args = -F none -o ControlMaster=auto -o ControlPersist=15 -o UserKnownHostsF
     if (dir !== undefined) rmSync(dir, { recursive: true, force: true })
   }, patienceMs)
 
-  // Each test needs what the earlier ones have left.
-  let hasFailed = false
-  beforeEach(({ onTestFailed, skip }) => {
-    skip(hasFailed, 'an earlier test has failed')
-    onTestFailed(async () => {
-      hasFailed = true
-      for (const guest of guests)
-        report(await lab.sh(guest, 'tandem status; journalctl -n 30 -u tandemd -u tandem-beat').catch(String))
-    }, patienceMs)
-  })
+  endAtFirstFailure(async () => {
+    for (const guest of guests)
+      report(await lab.sh(guest, 'tandem status; journalctl -n 30 -u tandemd -u tandem-beat').catch(String))
+  }, patienceMs)
 
   test('--check on fresh hosts shows the files, and changes nothing', async () => {
     const { output } = await succeeds({}, '--check')

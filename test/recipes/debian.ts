@@ -1,15 +1,11 @@
 /** The system of the virtual machines: a minimal Debian with the packages of one recipe. `TANDEM_SUITE=bookworm` selects Debian 12. */
 import { createHash } from 'node:crypto'
-import { debianTree, has } from '../../scripts/debSystem.mjs'
-import { whyNoLab } from '../machines/folder.mjs'
+import { debianTree } from '../../scripts/debSystem.mjs'
+import { forMachines } from '../machines/forMachines.ts'
 
 export const suite: string = process.env['TANDEM_SUITE'] ?? 'trixie'
 
-function whatIsMissing(): string | undefined {
-  if (process.getuid?.() !== 0) return 'they require root; type: sudo npm run suite -- recipes'
-  return has('mmdebstrap') ? whyNoLab : 'mmdebstrap is missing; type: apt-get install mmdebstrap'
-}
-export const whyNoMachines: string | undefined = whatIsMissing()
+export const forRecipes = [...forMachines, 'mmdebstrap']
 
 /** What an ordinary server has, and what apt would install with Tandem. */
 const usualPackages = ['e2fsprogs', 'iputils-arping', 'iputils-ping', 'nftables', 'openssh-server']

@@ -2,126 +2,119 @@
 import { copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest'
-import { has } from '../../scripts/debSystem.mjs'
 import { type Holders, holdersIn, silences, unanswered, watchHolders, withTwoHolders } from '../hosts/holders.ts'
 import { nowMs, sleep } from '../hosts/shell.ts'
 import { servingProxy, startWebServers } from '../hosts/web.ts'
 import { type GuestName, guests, other } from '../lab/laboratory.ts'
 import { until } from '../lab/pair.ts'
+import { needs } from '../needs.ts'
 import { type Containers, openContainers } from './containers.ts'
-import { debianWith, whyNoMachines } from './debian.ts'
+import { debianWith, forRecipes } from './debian.ts'
 import { readRecipe } from './recipe.ts'
 import { numbers, patienceMs, report } from './site.ts'
-
-const hasContainers = has('systemd-nspawn') !== ''
-if (!hasContainers) console.warn('*** NOT TESTED: the recipe haproxy-pair; type: apt-get install systemd-container ***')
 
 const recipe = readRecipe('haproxy-pair')
 const asked = ['IPv4', 'ARP'] as const
 
-describe.skipIf(whyNoMachines !== undefined || !hasContainers)(
-  'the recipe haproxy-pair',
-  { timeout: patienceMs },
-  () => {
-    let lab: Containers
-    let holders: Holders
-    let endWebServers: () => Promise<void>
+describe('the recipe haproxy-pair', { ...needs(...forRecipes, 'systemd-container'), timeout: patienceMs }, () => {
+  let lab: Containers
+  let holders: Holders
+  let endWebServers: () => Promise<void>
 
-    /** Returns the active node, when both say "all well" and its HAProxy serves the clients. */
-    async function untilWell(): Promise<GuestName> {
-      const activeIfWell = async (): Promise<GuestName | undefined> => {
-        const said = await Promise.all(guests.map(guest => lab.sh(guest, 'tandem status --json').catch(() => '{}')))
-        const on = said.map(text => JSON.parse(text)).map(({ state, groups }) => state === 'ok' && groups[0].on.join())
-        const serving = await servingProxy(lab.lan)
-        return guests.find(guest => on.every(name => name === guest) && serving === `10.77.0.${guest[1]}`)
-      }
-      return until('"all well" on both nodes', 60_000, activeIfWell, 500)
+  /** Returns the active node, when both say "all well" and its HAProxy serves the clients. */
+  async function untilWell(): Promise<GuestName> {
+    const activeIfWell = async (): Promise<GuestName | undefined> => {
+      const said = await Promise.all(guests.map(guest => lab.sh(guest, 'tandem status --json').catch(() => '{}')))
+      const on = said.map(text => JSON.parse(text)).map(({ state, groups }) => state === 'ok' && groups[0].on.join())
+      const serving = await servingProxy(lab.lan)
+      return guests.find(guest => on.every(name => name === guest) && serving === `10.77.0.${guest[1]}`)
     }
+    return until('"all well" on both nodes', 60_000, activeIfWell, 500)
+  }
 
-    beforeAll(async () => {
-      lab = await openContainers(debianWith(recipe.packages))
-      const macs = await Promise.all(
-        guests.map(async guest => [guest, await lab.sh(guest, 'cat /sys/class/net/eth0/address')]),
-      )
-      holders = await watchHolders(lab.lan, Object.fromEntries(macs))
-      endWebServers = await startWebServers(lab.lan)
-      copyFileSync(inject('deb'), join(lab.share, 'tandem.deb'))
-      for (const [name, text] of recipe.files) writeFileSync(join(lab.share, name), text)
-      const hosts = `sed -i '/^127.0.1.1/d' /etc/hosts; printf '10.77.0.1 n1\\n10.77.0.2 n2\\n' >>/etc/hosts`
-      await Promise.all(guests.map(guest => lab.sh(guest, `${hosts}; dpkg --install /share/tandem.deb`)))
-      report(await lab.sh('n1', 'haproxy -v | head -n 1; nft -v; systemctl --version | head -n 1; node -v'))
-    }, 3 * patienceMs)
-
-    beforeEach(({ onTestFailed }) =>
-      onTestFailed(async () => {
-        const command =
-          'tandem status; journalctl -n 150 -o short-precise -u "tandem*" -u haproxy -u nftables | cut -c8-260'
-        for (const guest of guests) report(`--- ${guest}\n${await lab.sh(guest, command)}`)
-      }, patienceMs),
+  beforeAll(async () => {
+    lab = await openContainers(debianWith(recipe.packages))
+    const macs = await Promise.all(
+      guests.map(async guest => [guest, await lab.sh(guest, 'cat /sys/class/net/eth0/address')]),
     )
+    holders = await watchHolders(lab.lan, Object.fromEntries(macs))
+    endWebServers = await startWebServers(lab.lan)
+    copyFileSync(inject('deb'), join(lab.share, 'tandem.deb'))
+    for (const [name, text] of recipe.files) writeFileSync(join(lab.share, name), text)
+    const hosts = `sed -i '/^127.0.1.1/d' /etc/hosts; printf '10.77.0.1 n1\\n10.77.0.2 n2\\n' >>/etc/hosts`
+    await Promise.all(guests.map(guest => lab.sh(guest, `${hosts}; dpkg --install /share/tandem.deb`)))
+    report(await lab.sh('n1', 'haproxy -v | head -n 1; nft -v; systemctl --version | head -n 1; node -v'))
+  }, 3 * patienceMs)
 
-    afterAll(async () => {
-      await endWebServers?.()
-      await holders?.close()
-      await lab?.close()
-    })
+  beforeEach(({ onTestFailed }) =>
+    onTestFailed(async () => {
+      const command =
+        'tandem status; journalctl -n 150 -o short-precise -u "tandem*" -u haproxy -u nftables | cut -c8-260'
+      for (const guest of guests) report(`--- ${guest}\n${await lab.sh(guest, command)}`)
+    }, patienceMs),
+  )
 
-    test('its commands succeed, and then Tandem has no warning', async () => {
-      for (const { on, commands } of recipe.steps)
-        await Promise.all(on.map(guest => lab.sh(guest as GuestName, ['set -e', 'cd /share', ...commands].join('\n'))))
-      expect(await untilWell()).toBe('n1')
-      for (const guest of guests) await lab.sh(guest, 'tandem check --live') // ends with 6 after a warning
-    })
+  afterAll(async () => {
+    await endWebServers?.()
+    await holders?.close()
+    await lab?.close()
+  })
 
-    test.each([
-      'systemctl reload tandemd',
-      'echo "# $(date +%N)" >>/etc/ha.d/ha.cf; tandem reload',
-      'systemctl restart tandemd',
-      'systemctl restart tandem-beat',
-      'systemctl restart tandemd && systemctl restart tandem-beat',
-      'systemctl start nftables; systemctl reload nftables',
-      'systemctl reload haproxy',
-    ])('"%s" on each node moves nothing, and drops no packet', async command => {
-      const active = await untilWell()
-      const beganMs = await holders.untilOnly(active, asked)
-      for (const _ of numbers(1, 10))
-        for (const guest of guests) {
-          await lab.sh(guest, command)
-          await sleep(2_000)
-          expect(await untilWell()).toBe(active)
-        }
-      const rounds = await holders.since(beganMs)
-      const figures = {
-        unanswered: unanswered(rounds, active, asked),
-        answeredByOther: rounds.filter(round => holdersIn(round).includes(other(active))).length,
+  test('its commands succeed, and then Tandem has no warning', async () => {
+    for (const { on, commands } of recipe.steps)
+      await Promise.all(on.map(guest => lab.sh(guest as GuestName, ['set -e', 'cd /share', ...commands].join('\n'))))
+    expect(await untilWell()).toBe('n1')
+    for (const guest of guests) await lab.sh(guest, 'tandem check --live') // ends with 6 after a warning
+  })
+
+  test.each([
+    'systemctl reload tandemd',
+    'echo "# $(date +%N)" >>/etc/ha.d/ha.cf; tandem reload',
+    'systemctl restart tandemd',
+    'systemctl restart tandem-beat',
+    'systemctl restart tandemd && systemctl restart tandem-beat',
+    'systemctl start nftables; systemctl reload nftables',
+    'systemctl reload haproxy',
+  ])('"%s" on each node moves nothing, and drops no packet', async command => {
+    const active = await untilWell()
+    const beganMs = await holders.untilOnly(active, asked)
+    for (const _ of numbers(1, 10))
+      for (const guest of guests) {
+        await lab.sh(guest, command)
+        await sleep(2_000)
+        expect(await untilWell()).toBe(active)
       }
-      report(`${command}: ${rounds.length * asked.length} questions, ${JSON.stringify(figures)}`)
-      expect(figures, silences(rounds, active).join(', ')).toEqual({ unanswered: 0, answeredByOther: 0 })
-    })
+    const rounds = await holders.since(beganMs)
+    const figures = {
+      unanswered: unanswered(rounds, active, asked),
+      answeredByOther: rounds.filter(round => holdersIn(round).includes(other(active))).length,
+    }
+    report(`${command}: ${rounds.length * asked.length} questions, ${JSON.stringify(figures)}`)
+    expect(figures, silences(rounds, active).join(', ')).toEqual({ unanswered: 0, answeredByOther: 0 })
+  })
 
-    test.each([
-      ['systemctl kill -s STOP haproxy', 'systemctl kill -s CONT haproxy'],
-      ['systemctl stop haproxy', 'systemctl start haproxy'],
-      ['systemctl stop tandemd', 'systemctl start tandemd'],
-      ['tandem standby', 'tandem unstandby'],
-    ])('"%s" moves the address, there and back', async (fault, repair) => {
-      const beganMs = nowMs()
-      for (const _ of guests) {
-        const from = await untilWell()
-        await lab.sh(from, fault)
-        await holders.untilOnly(other(from), asked)
-        await lab.sh(from, repair)
-        expect(await untilWell()).toBe(other(from))
-      }
-      expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
-    })
-
-    test('the other node serves after a power loss, and the first one is ready again after its boot', async () => {
+  test.each([
+    ['systemctl kill -s STOP haproxy', 'systemctl kill -s CONT haproxy'],
+    ['systemctl stop haproxy', 'systemctl start haproxy'],
+    ['systemctl stop tandemd', 'systemctl start tandemd'],
+    ['tandem standby', 'tandem unstandby'],
+  ])('"%s" moves the address, there and back', async (fault, repair) => {
+    const beganMs = nowMs()
+    for (const _ of guests) {
       const from = await untilWell()
-      await lab.crash(from)
+      await lab.sh(from, fault)
       await holders.untilOnly(other(from), asked)
-      await lab.boot(from)
+      await lab.sh(from, repair)
       expect(await untilWell()).toBe(other(from))
-    })
-  },
-)
+    }
+    expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
+  })
+
+  test('the other node serves after a power loss, and the first one is ready again after its boot', async () => {
+    const from = await untilWell()
+    await lab.crash(from)
+    await holders.untilOnly(other(from), asked)
+    await lab.boot(from)
+    expect(await untilWell()).toBe(other(from))
+  })
+})

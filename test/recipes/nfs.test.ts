@@ -2,17 +2,19 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type GuestName, type Laboratory, other } from '../lab/laboratory.ts'
 import { until } from '../lab/pair.ts'
-import { whyNoMachines } from './debian.ts'
+import { needs } from '../needs.ts'
+import { endAtFirstFailure } from '../suite.ts'
+import { forRecipes } from './debian.ts'
 import { readRecipe } from './recipe.ts'
 import {
   bootFor,
-  endAtFirstFailure,
   expectNoWarning,
   follow,
   losePower,
   move,
   numbers,
   patienceMs,
+  printDiagnosis,
   reboot,
   report,
   roundLimitMs,
@@ -35,14 +37,14 @@ for (my $n = 1; ; $n++) {
 }`
 const record = (nth: number): string => `${String(nth).padStart(9, '0')}\n`.repeat(100)
 
-describe.skipIf(whyNoMachines !== undefined)('the recipe nfs-drbd', { timeout: roundLimitMs }, () => {
+describe('the recipe nfs-drbd', { ...needs(...forRecipes), timeout: roundLimitMs }, () => {
   let lab: Laboratory
   const writer = newWriter()
 
   beforeAll(async () => {
     lab = await bootFor(recipe)
   }, roundLimitMs)
-  endAtFirstFailure(() => lab)
+  endAtFirstFailure(() => printDiagnosis(lab), patienceMs)
   afterAll(() => lab?.close())
 
   /** Reads the disk of the server, because the client would answer from its cache. */

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestProject } from 'vitest/node'
 import { run } from '../../scripts/debSystem.mjs'
-import { whyNoMachines } from './debian.ts'
+import { has } from '../needs.ts'
+import { forRecipes } from './debian.ts'
 
 declare module 'vitest' {
   interface ProvidedContext {
@@ -13,10 +14,7 @@ declare module 'vitest' {
 }
 
 export default function buildPackage(project: TestProject): (() => void) | undefined {
-  if (whyNoMachines !== undefined) {
-    console.warn(`*** NOT TESTED: the recipes on virtual machines: ${whyNoMachines} ***`)
-    return undefined
-  }
+  if (!has(...forRecipes)) return undefined
   const folder = mkdtempSync(join(tmpdir(), 'tandem-recipes-deb-'))
   run(process.execPath, ['scripts/deb.mjs', '--out', folder])
   project.provide('deb', join(folder, readdirSync(folder).find(name => name.startsWith('tandem_'))!))

@@ -2,16 +2,19 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type GuestName, type Laboratory, other } from '../lab/laboratory.ts'
 import { until } from '../lab/pair.ts'
-import { debianWith, whyNoMachines } from './debian.ts'
+import { needs } from '../needs.ts'
+import { endAtFirstFailure } from '../suite.ts'
+import { debianWith, forRecipes } from './debian.ts'
 import { readRecipe } from './recipe.ts'
 import {
   bootFor,
-  endAtFirstFailure,
   expectNoWarning,
   follow,
   losePower,
   move,
   numbers,
+  patienceMs,
+  printDiagnosis,
   reboot,
   report,
   roundLimitMs,
@@ -31,14 +34,14 @@ const inserts = `while :; do
   sleep 0.2
 done`
 
-describe.skipIf(whyNoMachines !== undefined)('the recipe postgresql-drbd', { timeout: roundLimitMs }, () => {
+describe('the recipe postgresql-drbd', { ...needs(...forRecipes), timeout: roundLimitMs }, () => {
   let lab: Laboratory
   const writer = newWriter()
 
   beforeAll(async () => {
     lab = await bootFor(recipe)
   }, roundLimitMs)
-  endAtFirstFailure(() => lab)
+  endAtFirstFailure(() => printDiagnosis(lab), patienceMs)
   afterAll(() => lab?.close())
 
   const sql = (guest: GuestName, command: string): Promise<string> =>

@@ -1,5 +1,5 @@
 /** Virtual machines with the package of Tandem that follow a recipe, and what can happen to them afterwards. */
-import { beforeEach, expect, inject } from 'vitest'
+import { expect, inject } from 'vitest'
 import { diskFolder } from '../../scripts/debSystem.mjs'
 import { type GuestName, guests, type Laboratory, openLaboratory, other } from '../lab/laboratory.ts'
 import { statusOf, until } from '../lab/pair.ts'
@@ -116,19 +116,7 @@ export async function reboot(lab: Laboratory): Promise<GuestName> {
   return other(before)
 }
 
-/** Each test needs what the earlier ones have left. So the first failure shows the logs of the nodes, and skips the rest. */
-export function endAtFirstFailure(labOf: () => Laboratory): void {
-  let hasFailed = false
-  beforeEach(({ onTestFailed, skip }) => {
-    skip(hasFailed, 'an earlier test has failed')
-    onTestFailed(() => {
-      hasFailed = true
-      return printDiagnosis(labOf())
-    }, patienceMs)
-  })
-}
-
-async function printDiagnosis(lab: Laboratory): Promise<void> {
+export async function printDiagnosis(lab: Laboratory): Promise<void> {
   const command =
     '(tandem status; systemctl --failed; journalctl -n 400 -o short-precise | grep -v -e "kernel: block" -e heartbeat -e sshd -e runuser | tail -n 50 | cut -c8-260) 2>&1'
   for (const guest of guests) {

@@ -3,6 +3,8 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { Seen } from '../../src/agents/base/results.ts'
 import type { Outcome } from '../../src/common/types.ts'
+import { forMachines } from '../machines/forMachines.ts'
+import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 import type { Request } from './driver.ts'
 import { bootGuest, type Guest } from './guest.ts'
@@ -142,7 +144,10 @@ async function cure(resource: string, finding: RegExp): Promise<void> {
   expect(await check(resource)).toEqual([])
 }
 
-describe.runIf(process.getuid?.() === 0)('with real systemd', () => {
+/** The guest has the programs of this machine, unless it boots another root tree. */
+const inGuest = process.env['TANDEM_GUEST_ROOT'] ? [] : ['postgresql', 'dbus']
+
+describe('with real systemd', needs(...forMachines, ...inGuest), () => {
   beforeAll(async () => {
     guest = await bootGuest()
     await sh(setUp)

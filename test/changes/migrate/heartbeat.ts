@@ -1,6 +1,6 @@
 /** Debian's Heartbeat, a service for it, and a client that counts lost answers. Simulated hosts and virtual machines share them. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { until } from '../../hosts/shell.ts'
@@ -10,10 +10,10 @@ export interface Unpacked {
   remove(): void
 }
 
-/** Downloads and unpacks Heartbeat, without installing it on this machine. Returns why that is not possible. */
-export function unpackHeartbeat(): Unpacked | string {
-  if (!['/etc/ha.d/shellfuncs', '/usr/sbin/sshd'].every(existsSync))
-    return 'needs the packages resource-agents and openssh-server'
+export const forHeartbeat = ['root', 'resource-agents', 'openssh-server']
+
+/** Downloads and unpacks Heartbeat, without installing it on this machine. Undefined if the archive lacks it; Debian 12 has it. */
+export function unpackHeartbeat(): Unpacked | undefined {
   const folder = mkdtempSync(join(tmpdir(), 'tandem-heartbeat-'))
   const remove = (): void => rmSync(folder, { recursive: true, force: true })
   const options = { cwd: folder, stdio: 'pipe', timeout: 180_000 } as const
@@ -23,7 +23,7 @@ export function unpackHeartbeat(): Unpacked | string {
     return { folder: join(folder, 'root'), remove }
   } catch {
     remove()
-    return 'the package heartbeat cannot be downloaded; Debian 12 has it'
+    return undefined
   }
 }
 

@@ -1,25 +1,18 @@
 /** Two guests that are set up by the README of the recipe `nagios-drbd`, and the fail-over between them. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { authkeys } from '../../lab/files.ts'
 import { type GuestName, guests, type Laboratory, other } from '../../lab/laboratory.ts'
 import { statusOf, until } from '../../lab/pair.ts'
 import { installed, installPackage } from '../../lab/protection.ts'
-import { whyNoLab } from '../../machines/folder.mjs'
+import { forMachines } from '../../machines/forMachines.ts'
 import { relayAddress } from './relay.ts'
 
 const checkout = resolve(import.meta.dirname, '../../..')
 const recipe = join(checkout, 'etc-examples/nagios-drbd')
 
-/** Why this machine cannot run the pair; undefined: it can. */
-export function whyNoPair(): string | undefined {
-  if (whyNoLab !== undefined) return whyNoLab
-  if (process.getuid?.() !== 0) return 'virtual machines require root; type: sudo npm run suite -- monitoring'
-  return ['/usr/sbin/nagios4', '/usr/sbin/apache2', '/usr/bin/bsd-mailx'].every(existsSync)
-    ? undefined
-    : 'programs are missing; type: apt-get install --no-install-recommends nagios4-core apache2 bsd-mailx'
-}
+export const forPair = [...forMachines, 'nagios4-core', 'apache2', 'bsd-mailx']
 
 /** The changes that the README asks for: names, addresses, disk and relays. */
 const adapted = (text: string): string =>

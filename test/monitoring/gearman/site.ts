@@ -1,17 +1,7 @@
 /** Debian's Nagios, gearmand, workers and tandem-gearman in one network namespace. All run as the user nagios. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import {
-  closeSync,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  openSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { closeSync, cpSync, mkdirSync, mkdtempSync, openSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createConnection } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -19,13 +9,7 @@ import { text } from 'node:stream/consumers'
 import { inNetwork, newPlace } from '../../hosts/place.ts'
 import { peek, run, signal } from '../../hosts/shell.ts'
 
-/** The Debian packages that the tests need and that are not installed. */
-export const missingPackages = Object.entries({
-  'nagios4-core': '/usr/sbin/nagios4',
-  'gearman-job-server': '/usr/sbin/gearmand',
-  'gearman-tools': '/usr/bin/gearman',
-  'libcrypt-rijndael-perl': '/var/lib/dpkg/info/libcrypt-rijndael-perl.list',
-}).flatMap(([name, file]) => (existsSync(file) ? [] : [name]))
+export const forGearman = ['root', 'nagios4-core', 'gearman-job-server', 'gearman-tools', 'libcrypt-rijndael-perl']
 
 export interface Plan {
   /** The command line of each service, by its name. `$USER1$/check_N` is a program that runs its arguments as a shell command. */
