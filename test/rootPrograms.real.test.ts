@@ -1,0 +1,154 @@
+/** Finds the shell and Perl programs, most of which run as root, and has `shellcheck` and `perl -c` check each one. */
+import { spawnSync } from 'node:child_process'
+import { lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { build } from 'esbuild'
+import { describe, expect, test } from 'vitest'
+import { needs } from './needs.ts'
+
+interface Program {
+  readonly name: string
+  readonly text: string
+}
+
+/** Without links, which would repeat a program. */
+const filesIn = (folder: string): Program[] =>
+  readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .map(name => join(folder, name))
+    .filter(name => lstatSync(name).isFile())
+    .map(name => ({ name, text: readFileSync(name, 'utf8') }))
+
+/** The sections of a spec that rpm gives to /bin/sh. What they include from debian/ is checked there. */
+function scriptlets({ name, text }: Program): Program[] {
+  return text.split(/^(?=%(?!include\b)[a-z])/m).flatMap(section => {
+    const [, kind, body] =
+      /^(%(?:prep|build|install|check|pre|post|\w*trigger)(?:un|trans|in|postun)?\b.*)\n([\s\S]*)/.exec(section) ?? []
+    if (body === undefined) return []
+    return {
+      name: `${name} ${kind}`,
+      text: `#!/bin/sh\n${body.replace(/^%include .*/gm, ':').replace(/%\{(\w+)\}/g, '/$1')}`,
+    }
+  })
+}
+
+/** The Perl programs among the constants in src/. Few are exported, so a bundle is made that exports them all. */
+async function perlIn(sources: readonly Program[]): Promise<Program[]> {
+  const constants = (text: string) => text.match(/(?<=^(export )?const )\w+(?= = (String\.raw)?`)/gm) ?? []
+  const contents = sources
+    .map(({ name }, index) => `export { constants as file${index} } from ${JSON.stringify(`./${name}?constants`)}`)
+    .join('\n')
+  const folder = mkdtempSync(join(tmpdir(), 'tandem-perl-'))
+  const outfile = join(folder, 'constants.cjs')
+  try {
+    await build({
+      stdin: { contents, resolveDir: process.cwd() },
+      bundle: true,
+      platform: 'node',
+      external: ['cpu-features', '*.node'],
+      outfile,
+      plugins: [
+        {
+          name: 'constants',
+          setup: ({ onLoad }) =>
+            onLoad({ filter: /\.ts$/ }, ({ path, suffix }) => {
+              if (suffix !== '?constants') return undefined
+              const text = readFileSync(path, 'utf8')
+              return {
+                contents: `${text}\nconst all_ = { ${constants(text)} }\nexport { all_ as constants }`,
+                loader: 'ts',
+              }
+            }),
+        },
+      ],
+    })
+    const values: Record<string, Record<string, string>> = createRequire(import.meta.url)(outfile)
+    return sources
+      .flatMap(({ name }, index) =>
+        Object.entries(values[`file${index}`]!).map(([constant, text]) => ({ name: `${name} ${constant}`, text })),
+      )
+      .filter(({ text }) => /\bmy [$@%(]|^use \w[\w:]*[ ;].*;|<STDIN>|^[^']*[@$]ARGV/m.test(text))
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
+  }
+}
+
+const files = ['bin', 'debian', 'rpm', 'etc-examples', '.ci'].flatMap(filesIn)
+const sources = filesIn('src').filter(({ name, text }) => name.endsWith('.ts') && /perl/i.test(text))
+const shell = [
+  ...files.filter(({ text }) => /^#!.*\b(ba|da)?sh\b/.test(text)),
+  ...files.filter(({ name }) => name.endsWith('.spec')).flatMap(scriptlets),
+]
+const perl = [...files.filter(({ text }) => /^#!.*\bperl\b/.test(text)), ...(await perlIn(sources))]
+const names = (programs: readonly Program[]): string[] => programs.map(({ name }) => name)
+
+/** The settings of the user, such as SHELLCHECK_OPTS and PERL5OPT, must not change the verdict. */
+function check(file: string, words: readonly string[], input: string) {
+  const env = { PATH: process.env['PATH'], LC_ALL: 'C.UTF-8' }
+  const { status, stdout, stderr } = spawnSync(file, words, { input, env, encoding: 'utf8' })
+  return { passed: status === 0, said: stdout + stderr }
+}
+const shellcheck = (text: string) => check('shellcheck', ['--norc', '--format=gcc', '-'], text)
+const perlCheck = (text: string) => check('perl', ['-wc', '-'], text)
+
+describe('the search', () => {
+  test('finds the known programs', () => {
+    const scripts = ['postinst', 'prerm', 'postrm'].map(name => `debian/tandem.${name}`)
+    const sections = ['install', 'post', 'preun', 'postun'].map(name => `rpm/tandem.spec %${name}`)
+    expect(names(shell)).toEqual(
+      expect.arrayContaining(['bin/tandemd', '.ci/run', 'etc-examples/two-mons/push.alert', ...scripts, ...sections]),
+    )
+    expect(names(perl)).toEqual(
+      expect.arrayContaining([
+        'bin/last-resort',
+        'bin/watchdog',
+        'etc-examples/nagios-workers/check-job',
+        'src/agents/address/announcer.ts frameSender',
+        'src/remote/askpass.ts program',
+        'src/tools/migrate/helperClient.ts exchange',
+        'src/tools/setup/probes.ts exchange',
+      ]),
+    )
+  })
+
+  test('leaves out no file in bin/, and no program but the makefile of Debian', () => {
+    const programs = files.filter(({ name, text }) => name.startsWith('bin/') || text.startsWith('#!'))
+    expect(names(programs.filter(one => !shell.includes(one) && !perl.includes(one)))).toEqual(['debian/rules'])
+  })
+
+  test('finds each program that an agent gives to runPerl', () => {
+    const given = sources.flatMap(({ name, text }) =>
+      [...text.matchAll(/\brunPerl\(\s*host,\s*(?:\{[^}]*\}|\w+),\s*(\w+)/g)].map(
+        ([, constant]) => `${name} ${constant}`,
+      ),
+    )
+    expect(given).toContain('src/agents/filesystem/users.ts killProgram')
+    expect(given.filter(name => !names(perl).includes(name))).toEqual([])
+  })
+})
+
+describe('shellcheck', needs('shellcheck'), () => {
+  for (const { name, text } of shell)
+    test(`finds nothing in ${name}`, () => {
+      expect(shellcheck(text)).toEqual({ passed: true, said: '' })
+    })
+
+  test('finds a variable without quotes that was planted in a launcher', () => {
+    const planted = readFileSync('bin/tandemd', 'utf8').replace('[ ! -f "$bundle" ]', '[ ! -f $bundle ]')
+    expect(shellcheck(planted)).toEqual({ passed: false, said: expect.stringContaining('[SC2086]') })
+  })
+})
+
+describe('perl -c', needs('perl-base'), () => {
+  // It loads the modules that a program uses.
+  for (const { name, text } of perl)
+    test(`finds nothing in ${name}`, text.includes('Crypt::Rijndael') ? needs('libcrypt-rijndael-perl') : {}, () => {
+      expect(perlCheck(text)).toEqual({ passed: true, said: '- syntax OK\n' })
+    })
+
+  test('finds an undeclared variable that was planted in bin/last-resort', () => {
+    const planted = readFileSync('bin/last-resort', 'utf8').replace(/^sub \w+ \{/m, '$& print $planted;')
+    expect(perlCheck(planted)).toEqual({ passed: false, said: expect.stringContaining('Global symbol "$planted"') })
+  })
+})
