@@ -94,6 +94,7 @@ export function runStep(step, output = 'keep') {
         endGroup(child)
       }, step.limitSeconds * 1000)
     const finish = why => {
+      if (isInterrupted) return // it has no verdict, and no further step may start
       clearTimeout(timer)
       running.delete(child)
       child.stdout?.destroy()
@@ -136,11 +137,12 @@ export const line = done =>
   `${done.ok ? 'ok    ' : 'FAILED'} ${done.name.slice(0, 40).padEnd(40)} ${done.seconds.toFixed(1).padStart(6)} s${done.ok ? '' : `   ${done.why}`}`
 
 const running = new Set()
+const graceMs = 3000
 
 /** Sends SIGTERM first, so that a step can remove its network namespaces and end its own steps. */
 function endGroup(child) {
   signalGroup(child, 'SIGTERM')
-  setTimeout(() => signalGroup(child, 'SIGKILL'), 3000).unref()
+  setTimeout(() => signalGroup(child, 'SIGKILL'), graceMs).unref()
 }
 
 function signalGroup(child, signal) {
@@ -151,12 +153,14 @@ function signalGroup(child, signal) {
   }
 }
 
+let isInterrupted = false
+
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
   process.once(signal, () => {
-    for (const child of running) {
-      child.once('close', () => process.exit(1)) // before the next step can start
-      endGroup(child)
-    }
+    isInterrupted = true
     if (running.size === 0) process.exit(1)
+    for (const child of running) endGroup(child)
+    // Not at the end of the steps themselves: a worker that waits for a program outlives its step, and needs the SIGKILL.
+    setTimeout(() => process.exit(1), graceMs + 100)
   })
 }

@@ -1,4 +1,4 @@
-/** The two forms of the suites monitoring, changes, page and recipes: the long one, and with `--short` the one of `.ci/run`. */
+/** The two forms of a suite: the long one, and the one of `--short`, with fewer rounds. */
 
 export const isLong = process.env.TANDEM_FORM === 'long'
 

@@ -2,7 +2,7 @@
  * `tandem export pcs` with the real tools of Pacemaker, without a running cluster: pcs runs the script, crm_verify checks the result,
  * and crm_simulate shows where and in which order Pacemaker would start the resources.
  *
- * The tools need not be installed: TANDEM_PACEMAKER may name a folder into which `.ci/run` has unpacked their packages.
+ * The tools need not be installed: TANDEM_PACEMAKER may name a folder into which scripts/install.mjs has unpacked their packages.
  */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

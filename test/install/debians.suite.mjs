@@ -1,4 +1,4 @@
-/** Makes the Debian systems that other tests reuse. `.ci/run` starts with this, so that no test in real time waits for the archive. */
+/** Makes the Debian systems that other tests reuse. The run of all suites has this early, so that no test in real time waits for the archive. */
 import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { debian13 } from '../changes/login/systems.ts'
