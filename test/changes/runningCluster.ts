@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process'
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { asUnit, launcher } from '../hosts/installed.ts'
 import { type Observer, startObserver } from '../hosts/observer.ts'
 import { ownSystem, shell } from '../hosts/ownSystem.ts'
 import { nowMs, run, until } from '../hosts/shell.ts'
@@ -64,7 +65,9 @@ runs() { kill -0 "$(cat /run/tandemd.pid 2>/dev/null)" 2>/dev/null; }
 case $* in
 'enable --now tandemd')
   : >${host.dir}/enabled
-  runs || setsid -f sh -c 'echo $$ >/run/tandemd.pid; exec /run/own/node ${lab.dist}/tandemd.cjs' </dev/null >>${host.dir}/tandemd.log 2>&1 ;;
+  PATH=/run/own:$PATH # has the Node.js of the test
+  runs || setsid -f ${asUnit.map(word => `'${word}'`).join(' ')} \\
+    sh -c 'echo $$ >/run/tandemd.pid; exec ${launcher(lab, 'tandemd')}' </dev/null >>${host.dir}/tandemd.log 2>&1 ;;
 'disable --now tandemd')
   rm -f ${host.dir}/enabled
   if runs; then kill "$(cat /run/tandemd.pid)"; fi

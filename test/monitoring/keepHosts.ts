@@ -3,8 +3,8 @@
  *
  * Call `configure` for each node, then `setUpKeep` once, then start the daemons. After each `powerOn`, call `bootKeepHost`.
  */
-import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { findProgram } from '../../src/system/program.ts'
 import { run } from '../hosts/shell.ts'
 import { type NodeLab, runIn, type TestNode } from '../integration/nodeLab.ts'
@@ -32,8 +32,6 @@ export const keyOptions = (node: TestNode): string[] => [
 
 /** Gives each host its sshd, but no keys for copies. */
 export async function installSshd(lab: NodeLab): Promise<void> {
-  // `tandem keep trust` looks for bin/keep-receive beside the folder of its bundle.
-  if (!existsSync(join(lab.dir, 'bin'))) symlinkSync(resolve('bin'), join(lab.dir, 'bin'))
   const nodes = [...lab.nodes.values()]
   const hosts = nodes.map(({ name, host }) => `${host.address} ${name}\n`).join('')
   writeFileSync(join(lab.dir, 'hosts'), `127.0.0.1 localhost\n${hosts}`)
