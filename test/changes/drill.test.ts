@@ -17,6 +17,7 @@ import {
   logMark,
   misbehave,
   openNodes,
+  patienceMs,
   peer,
   pidOf,
   powerLoss,
@@ -64,7 +65,7 @@ async function expectAsBefore(): Promise<void> {
 async function untilSilent(): Promise<void> {
   const logged = logMark(alpha)
   await ask(alpha.runDir, { verb: 'drill', step: 'run', kind: 'network' }, { timeoutMs: 200 })
-  await until('the silence', 20_000, () => logged().includes('drill: alpha: silent'))
+  await until('the silence', patienceMs, () => logged().includes('drill: alpha: silent'))
 }
 
 describe('tandem drill', needs('root', 'nftables'), () => {
@@ -152,7 +153,7 @@ describe('tandem drill', needs('root', 'nftables'), () => {
       misbehave(beta, 'web.start-fails')
       const said = await type(alpha, 'drill', '--yes')
       expect(said).toMatchObject({ code: 1, out: expect.stringContaining('FAILED: web failed to start on beta') })
-      await untilStatus(alpha, 'the return', runs('web', 'alpha'), 20_000)
+      await untilStatus(alpha, 'the return', runs('web', 'alpha'), patienceMs)
       expect((await type(alpha, 'status')).out).toContain('FAILED')
       behave(beta, 'web.start-fails')
       await type(beta, 'clear', 'web')
@@ -183,7 +184,9 @@ describe('tandem drill', needs('root', 'nftables'), () => {
         const program =
           'require("net").createServer(s => s.on("error", () => {}).end()).listen(8080, () => console.log("up"))'
         spawnIn(node.host, [process.execPath, '-e', program], 'port.log')
-        return until('the server', 20_000, () => readFileSync(join(node.host.dir, 'port.log'), 'utf8').includes('up'))
+        return until('the server', patienceMs, () =>
+          readFileSync(join(node.host.dir, 'port.log'), 'utf8').includes('up'),
+        )
       }
       await listen(alpha)
       const drill = () => type(alpha, 'drill', 'move', '--yes', '--port', '8080')

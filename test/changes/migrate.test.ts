@@ -2,7 +2,7 @@
 import { afterAll, describe, type ExpectStatic, test, vi } from 'vitest'
 import { put, shell } from '../hosts/ownSystem.ts'
 import { sleep, until } from '../hosts/shell.ts'
-import { runs as groupRuns, hasAddress, type TestNode, untilStatus } from '../integration/nodeLab.ts'
+import { runs as groupRuns, hasAddress, outlast, type TestNode, untilStatus } from '../integration/nodeLab.ts'
 import { has, needs, program } from '../needs.ts'
 import { isLong, rounds } from '../size.ts'
 import { forHeartbeat, unpackHeartbeat } from './migrate/heartbeat.ts'
@@ -28,7 +28,7 @@ async function expectUndisturbed(pair: Pair, expect: ExpectStatic): Promise<numb
 }
 
 /** Longer than the deadtime, and than the lease of an address. */
-const lateEffects = () => sleep(5_000)
+const lateEffectsMs = 5_000
 
 async function expectAdopted(pair: Pair, layout: Layout, expect: ExpectStatic): Promise<number> {
   for (const node of [pair.alpha, pair.beta]) {
@@ -39,7 +39,7 @@ async function expectAdopted(pair: Pair, layout: Layout, expect: ExpectStatic): 
 }
 
 async function expectBack({ alpha, beta }: Pair, layout: Layout, expect: ExpectStatic): Promise<void> {
-  await Promise.all([untilStable([alpha, beta], layout), lateEffects()])
+  await Promise.all([untilStable([alpha, beta], layout), sleep(lateEffectsMs)]) // Heartbeat has no clock to ask
   for (const node of [alpha, beta]) expect([runs(node, ofTandem), await bootLink(node)]).toEqual([false, 'S'])
 }
 
@@ -57,7 +57,7 @@ describe('tandem migrate', { ...needed, timeout: 600_000 }, () => {
       expect(done).toEqual({ code: 0, output: expect.stringMatching(/Please wait.*To go back to Heartbeat/s) })
       await shell(beta, 'test -d /run/intercepted')
 
-      const [again] = await Promise.all([migrateOn(beta, '--yes'), lateEffects()])
+      const [again] = await Promise.all([migrateOn(beta, '--yes'), outlast([alpha, beta], lateEffectsMs)])
       expect(again).toEqual({ code: 0, output: 'Tandem already runs on beta and alpha. Nothing was changed.\n' })
       await expectAdopted(pair, 'home', expect)
     }))
@@ -157,7 +157,7 @@ describe('tandem migrate', { ...needed, timeout: 600_000 }, () => {
         const { code, output } = await migrateOn(pair[on], '--yes')
         const tookS = ((Date.now() - startMs) / 1000).toFixed(1)
         expect(code, output).toBe(0)
-        await lateEffects()
+        await outlast([pair.alpha, pair.beta], lateEffectsMs)
         const asked = await expectAdopted(pair, layout, expect)
         process.stdout.write(`round ${round}: the command took ${tookS} s; ${asked} questions, all answered\n`)
       }))

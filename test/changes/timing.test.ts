@@ -31,7 +31,7 @@ test('a pause of more than half of deadtime makes the times too short', async ()
   await until('the gap', patienceMs, async () => (await report()).peers[0].longest?.gapS >= 2.7)
 
   await restartManager(lab, alpha)
-  await untilStatus(alpha, 'the restart', well, 20_000)
+  await untilStatus(alpha, 'the restart', well, patienceMs)
   expect(await type(alpha, 'timing')).toMatchObject({ code: 6, out: expect.stringContaining('TOO SHORT') })
   expect((await report()).needs[0].deadtimeS).toBeGreaterThanOrEqual(5.4)
 })

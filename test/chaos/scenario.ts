@@ -2,8 +2,8 @@
 
 import { pick } from '../../src/forecast/hosts/random.ts'
 import { type Process, processesOf } from '../hosts/host.ts'
-import { nowMs, signal, sleep, until, wake } from '../hosts/shell.ts'
-import { pidOf, powerLoss, powerOn, type Said, status, type TestNode, type } from '../integration/nodeLab.ts'
+import { nowMs, patienceMs, signal, sleep, until, wake } from '../hosts/shell.ts'
+import { outlast, pidOf, powerLoss, powerOn, type Said, status, type TestNode, type } from '../integration/nodeLab.ts'
 import { nodesWithAddress, waitUntilStable } from './check.ts'
 import type { ScenarioInfo } from './plan.ts'
 import { withTimeLimit } from './serviceManager.ts'
@@ -44,6 +44,13 @@ export function randomActiveNode(cluster: TestCluster): TestNode {
 
 export const groupsOn = (cluster: TestCluster, node: TestNode) =>
   cluster.groups.filter(one => nodesWithAddress(cluster, one).includes(node.name))
+
+/** Before a check that nothing has happened: returns when the daemon of each host with power has worked for `ms`. */
+export const letWork = (cluster: TestCluster, ms: number): Promise<void> =>
+  outlast(
+    cluster.nodes.filter(({ host }) => host.power !== undefined),
+    ms,
+  )
 
 /** The time from `sinceMs` until the last address was configured on a node. Undefined if no address moved. */
 export function movedMs(cluster: TestCluster, sinceMs: number): number | undefined {
@@ -94,7 +101,7 @@ export type Component = 'tandemd' | 'beat'
 export async function killAndAwaitRestart(node: TestNode, components: readonly Component[]): Promise<void> {
   const old = components.map(name => pidOfRunning(node, name))
   for (const pid of old) signal(pid, 'SIGKILL')
-  await until(`new ${components.join(' and ')} on ${node.name}`, 10_000, () =>
+  await until(`new ${components.join(' and ')} on ${node.name}`, patienceMs, () =>
     components.every((name, i) => ![undefined, old[i]].includes(pidOf(node, name))),
   )
 }
@@ -112,7 +119,7 @@ function pidOfRunning(node: TestNode, component: Component): number {
  */
 export async function leaseMayHaveExpired(cluster: TestCluster, killedMs: number): Promise<boolean> {
   const isUp = async (node: TestNode) => (await status(node))?.beat.state === 'up'
-  await until('an answer from every tandemd', 10_000, async () =>
+  await until('an answer from every tandemd', patienceMs, async () =>
     (await Promise.all(cluster.nodes.map(isUp))).every(Boolean),
   )
   const downMs = nowMs() - killedMs

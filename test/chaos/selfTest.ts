@@ -1,5 +1,5 @@
 /** Checks the observer before any daemon runs: activates an address and a tracer on two nodes, which the observer must report. */
-import { nowMs, sleep, until } from '../hosts/shell.ts'
+import { nowMs, patienceMs, sleep, until } from '../hosts/shell.ts'
 import { ip, runIn } from '../integration/nodeLab.ts'
 import { nothingActive, overlapsSince } from './check.ts'
 import { totalUs } from './overlaps.ts'
@@ -26,7 +26,7 @@ export async function checkObserver(cluster: TestCluster): Promise<string> {
     await ip(node, `addr del ${address}/32 dev eth0`)
     await tracer(node, 'stop')
   }
-  await until('the observer to report that nothing is active', 5_000, () => nothingActive(cluster))
+  await until('the observer to report that nothing is active', patienceMs, () => nothingActive(cluster))
   const overlaps = overlapsSince(cluster, sinceMs)
   const measured = [service, address].map(what => {
     const us = totalUs(overlaps.filter(one => one.what === what))

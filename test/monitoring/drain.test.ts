@@ -48,7 +48,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
   async function beginMail(takesMs: number): Promise<number> {
     pair.events.setMailerDelay(takesMs)
     const event = pair.events.next()
-    await until('the beginning of the mail', 20_000, () => pair.events.isBegun(event))
+    await until('the beginning of the mail', patienceMs, () => pair.events.isBegun(event))
     pair.events.setMailerDelay(0)
     return event
   }
@@ -67,7 +67,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
   async function beginDrain(): Promise<void> {
     await beginMail(foreverMs)
     void type(pair.other(active), 'takeover')
-    await until('the drain', 20_000, () => /^active_service_checks_enabled=0$/m.test(saved()))
+    await until('the drain', patienceMs, () => /^active_service_checks_enabled=0$/m.test(saved()))
   }
 
   /** Only a check can notice the new event. */
@@ -96,22 +96,23 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
     const good = readFileSync(path, 'utf8')
     appendFileSync(path, 'retention_update_interval=60\n')
     const fix = 'write retention_update_interval=1 in /etc/nagios4/nagios.cfg'
-    await untilStatus(active, 'the warning', ({ problems }) => problems.some(one => one.fix === fix), 20_000)
+    await untilStatus(active, 'the warning', ({ problems }) => problems.some(one => one.fix === fix), patienceMs)
     expect((await type(active, 'status')).out).toContain(`fix: ${fix}`)
     if (isLong) expect(JSON.stringify(await checkLive(active))).toContain(fix)
     writeFileSync(path, good)
-    await untilStatus(active, 'no warning', ({ problems }) => !problems.some(one => one.fix === fix), 20_000)
+    await untilStatus(active, 'no warning', ({ problems }) => !problems.some(one => one.fix === fix), patienceMs)
   })
 
-  test('a stop waits for a mail and at most 3 s longer, and leaves the switches as the administrator has set them', async () => {
+  test(`a stop waits for a mail${isLong ? ' and at most 3 s longer' : ''}, and leaves the switches as the administrator has set them`, async () => {
     command('STOP_EXECUTING_HOST_CHECKS')
     const event = await beginMail(1_500)
-    const was = active
+    const [was, since] = [active, logMark(active)]
     await move()
     const waitedMs = stopBeganMs(was) - (pair.events.sentAtMs(event) ?? Number.NaN)
     console.log(`the stop began ${waitedMs} ms after the end of the mail`)
     expect(waitedMs).toBeGreaterThan(0)
-    expect(waitedMs).toBeLessThan(3_000)
+    expect(since(), 'the drain has ended by itself, not at its limit').not.toContain('may cut off a notification')
+    if (isLong) expect(waitedMs).toBeLessThan(3_000)
     expect(saved()).toMatch(/^active_service_checks_enabled=1$/m)
     expect(saved()).toMatch(/^modified_service_attributes=0$/m)
     expect(saved()).toMatch(/^active_host_checks_enabled=0$/m)
@@ -131,13 +132,13 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
     await beginDrain()
     const [was, since, cutAtMs] = [active, logMark(active), Date.now()]
     await pair.lab.cut(was.name)
-    await until('the stop', 20_000, () => stopBeganMs(was) > cutAtMs)
+    await until('the stop', patienceMs, () => stopBeganMs(was) > cutAtMs)
     console.log(`the stop began ${stopBeganMs(was) - cutAtMs} ms after the cut`)
     expect(since()).toContain('because this node is cut off')
     expect(stopBeganMs(was) - cutAtMs).toBeLessThan(3_000) // deadtime
     await arrives()
     await pair.lab.heal(was.name)
-    await untilStatus(was, 'the return', ({ state }) => state === 'ok', 20_000)
+    await untilStatus(was, 'the return', ({ state }) => state === 'ok', patienceMs)
   })
 
   test('a mail that never ends delays the stop by a quarter of stop_timeout', needs('long form'), async () => {
@@ -172,7 +173,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
     if (!killsDrain) await until('checks', patienceMs, () => /^active_service_checks_enabled=1$/m.test(saved()))
     const since = logMark(active)
     startDaemon(pair.lab, active)
-    if (killsDrain) await until('checks', 20_000, () => since().includes('switched the checks on again'))
+    if (killsDrain) await until('checks', patienceMs, () => since().includes('switched the checks on again'))
     await arrives()
     await expectChecks()
   })

@@ -43,7 +43,7 @@ describe('tandem-gearman', needs(...forGearman), () => {
   async function order(...commands: string[]): Promise<void> {
     const from = site.read('nagios.log').length
     writeFileSync(`${site.dir}/nagios.cmd`, commands.map(command => `[1] ${command}\n`).join(''))
-    await until('the command in the log', 20_000, () => site.read('nagios.log').includes(commands.at(-1)!, from))
+    await until('the command in the log', patienceMs, () => site.read('nagios.log').includes(commands.at(-1)!, from))
   }
   function reload(more: Record<string, string>): void {
     writeFileSync(`${site.dir}/objects.cfg`, objects(site.dir, { ...plan, services: { ...services, ...more } }))
@@ -68,17 +68,17 @@ describe('tandem-gearman', needs(...forGearman), () => {
   test('Nagios itself runs notifications', async () => {
     rmSync(`${site.dir}/notified`, { force: true })
     await order('SEND_CUSTOM_SVC_NOTIFICATION;here;plain;2;admin;test')
-    await until('the notification', 20_000, () => site.read('notified') !== '')
+    await until('the notification', patienceMs, () => site.read('notified') !== '')
     expect(site.read('notified')).toMatch(/^(nagios\n)+$/)
   })
 
   test('a stop answers the open checks, and leaves no job that would delay the drain of Nagios', async () => {
     // Only one forced check is open: a check that starts in the moment of the stop would be lost and repeated.
     await order('STOP_EXECUTING_SVC_CHECKS', 'STOP_EXECUTING_HOST_CHECKS')
-    await until('no check on a worker', 20_000, async () => (await site.onWorkers()) === 0)
+    await until('no check on a worker', patienceMs, async () => (await site.onWorkers()) === 0)
     writeFileSync(`${site.dir}/be-slow`, '')
     await order('SCHEDULE_FORCED_SVC_CHECK;here;plain;1')
-    await until('the slow check', 20_000, () => site.read('is-slow') !== '')
+    await until('the slow check', patienceMs, () => site.read('is-slow') !== '')
     const result = next('plain', 'slow')
     expect(await site.end('bridge', 'SIGTERM')).toBe(0)
     await result
@@ -93,7 +93,7 @@ describe('tandem-gearman', needs(...forGearman), () => {
     await next('plain', 'worker')
     rmSync(`${site.dir}/is-slow`)
     writeFileSync(`${site.dir}/be-slow`, '')
-    await until('the slow check', 20_000, () => site.read('is-slow') !== '')
+    await until('the slow check', patienceMs, () => site.read('is-slow') !== '')
     await site.end('bridge')
     rmSync(`${site.dir}/be-slow`)
     site.startBridge()
@@ -116,7 +116,7 @@ describe('tandem-gearman', needs(...forGearman), () => {
 
   test('checks run here while gearmand is frozen', async () => {
     signal(site.pid('gearmand'), 'SIGSTOP')
-    await until('the report', 20_000, () => site.read('bridge.out').includes('gearmand does not answer (silent'))
+    await until('the report', patienceMs, () => site.read('bridge.out').includes('gearmand does not answer (silent'))
     await next('plain', 'bridge')
     signal(site.pid('gearmand'), 'SIGCONT')
     await next('plain', 'worker')
@@ -125,7 +125,7 @@ describe('tandem-gearman', needs(...forGearman), () => {
   test('workers that take no checks get no more of them', async () => {
     signal(-site.pid('worker'), 'SIGSTOP')
     try {
-      await until('the report', 20_000, () => site.read('bridge.out').includes('all workers are busy'))
+      await until('the report', patienceMs, () => site.read('bridge.out').includes('all workers are busy'))
       await next('plain', 'bridge')
       const waiting = await site.inQueue()
       for (let round = 0; round < 3; round++) await next('plain', 'bridge')
@@ -139,7 +139,7 @@ describe('tandem-gearman', needs(...forGearman), () => {
   test('a worker with another key runs nothing, and no check times out', async () => {
     await site.end('worker')
     site.startWorker('stranger', 'other-key')
-    await until('a refused job', 20_000, () => site.read('stranger.out').includes('a job cannot be read'))
+    await until('a refused job', patienceMs, () => site.read('stranger.out').includes('a job cannot be read'))
     await next('plain', 'bridge')
     await next('plain', 'bridge')
     expect(site.read('results')).not.toMatch(/stranger|timed out/i)

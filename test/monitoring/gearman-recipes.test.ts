@@ -154,8 +154,10 @@ test.for(['nagios-workers', 'naemon-workers'])(
     exec 3<>/dev/tcp/10.0.0.100/4730
     echo status >&3
     read -r <&3
-    sleep 0.5
-    ss -Htno state established sport = 4730`
+    # Until the answer is acknowledged, ss shows another timer.
+    show() { ss -Htno state established sport = 4730; }
+    for _ in $(seq 100); do if show | grep -q keepalive; then break; fi; sleep 0.1; done
+    show`
     const words = ['unshare', '-mpf', 'bash', '-ec', script, 'bash', `${recipeFolder(recipe)}/gearman-job-server`]
     expect(await run(inNetwork(place, words))).toMatch(/timer:\(keepalive,\d[.\d]*(sec|ms)/)
   },

@@ -5,7 +5,7 @@
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { peek, run } from '../hosts/shell.ts'
+import { patienceMs, peek, run } from '../hosts/shell.ts'
 import {
   configure,
   type Files,
@@ -92,7 +92,7 @@ export async function openNagiosPair(files = async (_: NodeLab): Promise<Files> 
       },
     }
     await pair.untilRuns(lab.node('alpha'))
-    await until('the first checks', 20_000, () => peek(join(disk, 'var/status.dat')) !== undefined)
+    await until('the first checks', patienceMs, () => peek(join(disk, 'var/status.dat')) !== undefined)
     return pair
   } catch (error) {
     await lab.close()

@@ -2,25 +2,16 @@
  * The recipe monitoring-spare with Debian's nagios4, sshd and rsync. The test types the commands of the README; the short form
  * shortens the times in ha.cf. A script takes the place of systemd, and another one writes the mails to a file.
  */
-import {
-  appendFileSync,
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
-import { fileURLToPath } from 'node:url'
+import { appendFileSync, chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { afterAll, afterEach, describe, expect, test } from 'vitest'
 import { ownSystem, put, shell, startSshd } from '../hosts/ownSystem.ts'
-import { nowMs, peek, run } from '../hosts/shell.ts'
+import { nowMs, patienceMs, peek, run } from '../hosts/shell.ts'
 import { spread } from '../hosts/stats.ts'
 import {
   configure,
   group,
   hasAddress,
+  launcher,
   type NodeLab,
   openNodes,
   powerLoss,
@@ -38,7 +29,6 @@ import { isLong, rounds } from '../size.ts'
 import { forKeep, onDisk } from './keepHosts.ts'
 import { commandsOfStep, recipeFolder } from './recipeHost.ts'
 
-const bin = fileURLToPath(new URL('../../bin', import.meta.url))
 const folder = recipeFolder('monitoring-spare')
 const recipe = (name: string): string => readFileSync(`${folder}/${name}`, 'utf8')
 const haCf = isLong
@@ -104,7 +94,7 @@ const follow = (node: TestNode, step: number, core = ''): Promise<string> =>
 /** Gives the host its own /srv and the program told, and lets root log in from the other hosts. */
 const prepare = `
   mkdir "$2"; mount --bind "$2" /srv
-  install -D "$1/bin/told" /usr/lib/tandem/told
+  install -D "$3" /usr/lib/tandem/told
   mkdir -p /root/.ssh; mount -t tmpfs -o mode=700 tmpfs /root/.ssh
   cp "$1/operator.pub" /root/.ssh/authorized_keys
   printf 'IdentityFile %s/operator\\nStrictHostKeyChecking accept-new\\n' "$1" >/root/.ssh/config`
@@ -112,7 +102,7 @@ const prepare = `
 async function install(lab: NodeLab, node: TestNode): Promise<void> {
   const hosts = [...lab.nodes.keys()].map((name, i) => `10.0.0.${i + 1} ${name}\n`)
   await put(node, '/etc/hosts', hosts.join(''))
-  await shell(node, prepare, lab.dir, onDisk(node, '/srv'))
+  await shell(node, prepare, lab.dir, onDisk(node, '/srv'), launcher(lab, 'told'))
   await startSshd(node)
   await put(node, '/usr/local/sbin/systemctl', systemctl, '755')
   await put(node, '/usr/bin/mail', `#!/bin/sh\ncat >/dev/null\necho "${node.name} $2" >>${share(lab)}/mails\n`, '755')
@@ -128,8 +118,6 @@ async function setUp(lab: NodeLab): Promise<void> {
   writeFileSync(`${share(lab)}/check_flag`, checkFlag, { mode: 0o755 })
   for (const node of nodes) configure(node, { haCf, haresources: recipe('haresources') })
   await Promise.all(nodes.map(node => ownSystem(lab, node)))
-  // `tandem keep setup` looks for bin/keep-receive beside the folder of its bundle.
-  symlinkSync(bin, `${lab.dir}/bin`)
   await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', `${lab.dir}/operator`])
   await Promise.all(['alpha', 'beta', 'gamma'].map(name => install(lab, lab.node(name))))
   await follow(lab.node('alpha'), 6)
@@ -186,7 +174,7 @@ describe('recipe monitoring-spare', needs(...forKeep, 'nagios4-core'), () => {
     const original = readFileSync(config(alpha), 'utf8')
     await put(alpha, module, '')
     appendFileSync(config(alpha), `broker_module=${module} /run/nagios/north/live\n`)
-    await until('the copy on gamma', 20_000, () => peek(config(gamma))?.includes(module) === true)
+    await until('the copy on gamma', patienceMs, () => peek(config(gamma))?.includes(module) === true)
 
     await shell(alpha, 'tandem facts >"$1"', `${lab.dir}/alpha.json`)
     const checked = await shell(gamma, 'tandem check --live --no-ssh --facts "$1" || true', `${lab.dir}/alpha.json`)
@@ -209,7 +197,7 @@ describe('recipe monitoring-spare', needs(...forKeep, 'nagios4-core'), () => {
 
     // The missing check program alone does not prevent a move.
     writeFileSync(config(alpha), original)
-    await until('the copy on gamma', 20_000, () => peek(config(gamma)) === original)
+    await until('the copy on gamma', patienceMs, () => peek(config(gamma)) === original)
     expect(await type(gamma, 'move', 'north', '--to', 'gamma')).toMatchObject({ code: 0 })
     expect(await type(alpha, 'move', 'north', '--to', 'alpha')).toMatchObject({ code: 0 })
   })
@@ -231,7 +219,7 @@ describe('recipe monitoring-spare', needs(...forKeep, 'nagios4-core'), () => {
 
       // Gamma knows that the problems were told: it sends only the recoveries.
       for (const { core } of cores) rmSync(`${share(lab)}/${core}-fails`)
-      await until('the recoveries', 20_000, () => mails(lab).filter(mail => mail.includes('RECOVERY')).length >= 2)
+      await until('the recoveries', patienceMs, () => mails(lab).filter(mail => mail.includes('RECOVERY')).length >= 2)
       expect(mails(lab).sort()).toEqual([
         'alpha ** PROBLEM Service Alert: north/web is WARNING **',
         'beta ** PROBLEM Service Alert: south/web is WARNING **',

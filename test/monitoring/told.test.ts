@@ -6,7 +6,7 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { peek, run, signal, sleep, until } from '../hosts/shell.ts'
+import { patienceMs, peek, run, signal, sleep, until } from '../hosts/shell.ts'
 import { ended } from '../integration/nodeLab.ts'
 import { needs } from '../needs.ts'
 import { contact, define, quickChecks } from './events.ts'
@@ -45,7 +45,7 @@ async function startNagios(services: number) {
   onTestFinished(async () => {
     child.kill('SIGKILL')
     await ended(child)
-    await until('the end of Nagios', 20_000, () => processesIn(top).length === 0)
+    await until('the end of Nagios', patienceMs, () => processesIn(top).length === 0)
   })
   await until('the command pipe', 120_000, () => existsSync(`${top}/var/rw/nagios.cmd`))
   const read = (name: string): string => peek(`${top}/var/${name}`) ?? ''
@@ -68,25 +68,28 @@ describe('told', needs(...forNagios), () => {
     const nagios = await startNagios(2)
     nagios.fail(0, 0.6)
     nagios.fail(1, 0.2)
-    await until('a saved state', 20_000, () => nagios.saved() > 0)
+    await until('a saved state', patienceMs, () => nagios.saved() > 0)
     expect([nagios.saved(), nagios.read('sent'), nagios.read('errors')]).toEqual([2, 's1\ns0\n', ''])
   })
 
   test('takes a save back if a mail has begun just before it', async () => {
     const nagios = await startNagios(3)
     nagios.fail(2, 0)
-    await until('a first saved state', 20_000, () => nagios.saved() === 1 && sleepingTold(nagios.top).length === 0)
+    await until('a first saved state', patienceMs, () => nagios.saved() === 1 && sleepingTold(nagios.top).length === 0)
     nagios.fail(0, 1)
-    await until('the first mail', 20_000, () => nagios.read('nagios.log').includes('ALERT: server;s0;'))
+    await until('the first mail', patienceMs, () => nagios.read('nagios.log').includes('ALERT: server;s0;'))
     nagios.signal('SIGSTOP')
     nagios.fail(1, 4)
-    await until('told', 20_000, () => sleepingTold(nagios.top).length === 1)
-    await sleep(500) // its command now waits behind the result that causes the second mail
+    // told keeps the previous state, writes its command behind the result that causes the second mail, and only then sleeps.
+    const has = (name: string): boolean => existsSync(`${nagios.top}/var/retention.dat.told-${name}`)
+    await until('the command of told', patienceMs, () => has('previous') && sleepingTold(nagios.top).length === 1)
     nagios.signal('SIGCONT')
-    await until('the save', 20_000, () => nagios.read('nagios.log').match(/SAVE_STATE/g)?.length === 2)
-    await sleep(1_000)
+    await until('the save', patienceMs, () => nagios.read('nagios.log').match(/SAVE_STATE/g)?.length === 2)
+    await until('the return of the previous state', patienceMs, () => has('new') && !has('previous'))
     expect(nagios.saved()).toBe(1)
-    await until('the last save', 20_000, () => nagios.saved() === 3)
+    await until('a newer state', patienceMs, () => nagios.saved() > 1)
+    expect(nagios.read('sent'), 'the mails that were sent before it').toBe('s2\ns0\ns1\n')
+    await until('the last save', patienceMs, () => nagios.saved() === 3)
     expect([nagios.read('sent'), nagios.read('errors')]).toEqual(['s2\ns0\ns1\n', ''])
   })
 

@@ -5,6 +5,7 @@ import {
   group,
   type NodeLab,
   openNodes,
+  patienceMs,
   powerLoss,
   runs,
   serves,
@@ -82,7 +83,12 @@ const waits = (status: Status): boolean =>
 async function failDatabaseNode(lab: NodeLab, primary: Member, replica: Member, app: TestNode): Promise<void> {
   const before = applicationGroup((await untilStatus(app, 'the running application', runs(application, app.name)))!)
   await powerLoss(lab, primary.node)
-  await untilStatus(app, 'the database problem in status', status => databaseProblem.test(problemsOf(status)), 20_000)
+  await untilStatus(
+    app,
+    'the database problem in status',
+    status => databaseProblem.test(problemsOf(status)),
+    patienceMs,
+  )
   await untilStatus(replica.node, 'the takeover of the database', runs(database, replica.node.name), 60_000)
   const after = await untilStatus(
     app,

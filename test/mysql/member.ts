@@ -7,6 +7,7 @@ import {
   configure,
   group,
   type NodeLab,
+  patienceMs,
   runs,
   startDaemon,
   type TestNode,
@@ -81,7 +82,7 @@ export async function untilReplicated(primary: Member, replica: Member): Promise
   const isReplicated = (status: Status): boolean =>
     runs(name, primary.node.name)(status) && everyCommit.test(group(status, name).ifDies)
   const seen = await untilStatus(primary.node, 'replication without gaps', isReplicated, 60_000)
-  await untilStatus(replica.node, 'the same status on the replica', isReplicated, 20_000)
+  await untilStatus(replica.node, 'the same status on the replica', isReplicated, patienceMs)
   return group(seen, name)
 }
 

@@ -1,7 +1,7 @@
 /** The process of the primary hangs, on whole nodes: status must report it in time, and there must never be a second primary. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { runIn } from '../hosts/host.ts'
-import { group, type NodeLab, openNodes, peer, runs, status, untilStatus } from '../integration/nodeLab.ts'
+import { group, type NodeLab, openNodes, patienceMs, peer, runs, status, untilStatus } from '../integration/nodeLab.ts'
 import { type Member, name, newMember, problemsOf, startTandem, untilReplicated } from './member.ts'
 import { runTandem } from './typed.ts'
 
@@ -34,7 +34,7 @@ async function runTest(lab: NodeLab, print: (line: string) => void): Promise<Sta
   const watching = watch(db1, db2)
   const began = performance.now()
   await signal(db1, 'STOP')
-  const seen = await untilStatus(db1.node, 'the problem in status', one => silent.test(problemsOf(one)), 20_000)
+  const seen = await untilStatus(db1.node, 'the problem in status', one => silent.test(problemsOf(one)), patienceMs)
   const detectedMs = Math.round(performance.now() - began)
   const problem =
     problemsOf(seen)

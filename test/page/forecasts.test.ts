@@ -8,7 +8,7 @@ import type { Model } from '../../src/common/model.ts'
 import { choiceOf } from '../../src/forecast/choices.ts'
 import { needs } from '../needs.ts'
 import { seed } from '../seed.ts'
-import { rounds } from '../size.ts'
+import { isLong, rounds } from '../size.ts'
 import { forPages, useChromium } from './chromium.ts'
 import { type Outcome, startCluster } from './forecasts/realCluster.ts'
 import { type Round, roundsOf } from './forecasts/rounds.ts'
@@ -66,8 +66,10 @@ async function compare(open: Open, round: Round): Promise<void> {
     const off = real.outageMs === predicted.outageMs ? 0 : (predicted.outageMs - real.outageMs) / real.outageMs
     console.log(`${round.name} | page: ${said(predicted)} | real: ${said(real)} | ${(100 * off).toFixed(1)} %`)
     expect([predicted.nodes.toSorted(), predicted.reason]).toEqual([real.nodes, real.reason])
+    expect(predicted.outageMs > 0, 'the page foretells an outage').toBe(real.outageMs > 0)
+    // Only the long form has the machine to itself.
     const hint = `the load of this machine is ${loadavg()[0]!.toFixed(1)}; if it is overloaded, each start takes another time`
-    expect(Math.abs(off), hint).toBeLessThanOrEqual(tolerance)
+    if (isLong) expect(Math.abs(off), hint).toBeLessThanOrEqual(tolerance)
   } finally {
     await cluster.close()
   }

@@ -6,6 +6,7 @@ import { ask } from '../../src/cli/frame/client.ts'
 import type { Model } from '../../src/common/model.ts'
 import {
   misbehave,
+  patienceMs,
   peer,
   powerLoss,
   quickPair,
@@ -81,7 +82,7 @@ test('a start is measured, and the forecast begins where the group runs now', as
 
 test('a silent link, maintenance and a dead node are part of the state', async () => {
   await lab.cut('beta', 'eth1')
-  await until('the silent link', 20_000, async () => (await modelOf(alpha)).present!.silentLinks.length > 0)
+  await until('the silent link', patienceMs, async () => (await modelOf(alpha)).present!.silentLinks.length > 0)
   expect((await modelOf(alpha)).present!.silentLinks).toEqual([{ node: 'beta', network: 'eth1' }])
   await type(alpha, 'maintenance', 'on', 'web', '--for', '1h')
   expect((await simulate(alpha, '--kill', 'beta')).answers[0].outcome).toBe('out')

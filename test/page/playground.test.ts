@@ -1,7 +1,9 @@
 /** The view "What if?" in Chromium, opened from a disk: the lessons, the actions, and the time line. */
+import { isDeepStrictEqual } from 'node:util'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { lessons } from '../../src/web/browser/whatIf/lessons.ts'
+import { patienceMs, until } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 import { audit, expectAccessible, forPages, looks, pageFile, useChromium } from './chromium.ts'
@@ -178,10 +180,13 @@ describe('the playground', needs(forPages), () => {
       (await session.send('Performance.getMetrics')).metrics.filter(({ name }) =>
         /^(ScriptDuration|LayoutCount)$/.test(name),
       )
-    await page.waitForTimeout(300) // the effects of the last picture
-    const before = await work()
-    await page.waitForTimeout(700)
-    expect(await work()).toEqual(before)
+    const isAtRest = async (): Promise<boolean> => {
+      const before = await work()
+      await page.waitForTimeout(700)
+      return isDeepStrictEqual(await work(), before)
+    }
+    await until('the end of the effects of the last picture', patienceMs, isAtRest)
+    expect(await clock(), 'it rests because of the pause, not at the end').not.toBe('18.0 s')
     await page.getByRole('combobox', { name: 'Speed' }).selectOption('16 times')
     await page.getByRole('button', { name: 'Play' }).click()
     await expect.poll(clock, { timeout: 12_000 }).toBe('18.0 s') // in real time it would take 18 s

@@ -107,7 +107,7 @@ test('many clients cause no more requests than one, and none cause none', async 
     await Promise.all(
       ['/status.json', '/metrics', '/model.json'].flatMap(path => Array.from({ length: 25 }, () => get(server, path))),
     )
-  await until('more requests', 20_000, () => daemon.asked.length > before + 20)
+  await until('more requests', patienceMs, () => daemon.asked.length > before + 20)
   const shortestPauseMs = (verb: string): number => {
     const times = daemon.askedAtMs.filter((_, at) => (daemon.asked[at] as { verb: string }).verb === verb)
     return Math.min(...times.slice(1).map((atMs, at) => atMs - times[at]!))
@@ -151,9 +151,7 @@ test('a stream that is not read leaves the server below 45 MiB, and is closed', 
 
 test('a daemon that hangs is reported', needs('long form'), async () => {
   daemon.overview = undefined
-  await expect
-    .poll(async () => (await get(server, '/status.json')).text, { timeout: 15_000 })
-    .toContain('has been silent for 4 s')
+  await expect.poll(async () => (await get(server, '/status.json')).text).toContain('has been silent for 4 s')
 })
 
 test('"tandem page" gives up root too, says when the daemon does not run, and ends at Ctrl-C', async () => {

@@ -1,5 +1,6 @@
 /** Reads and audits the status view. */
 import type { Page } from 'playwright-core'
+import { patienceMs } from '../hosts/shell.ts'
 import { isLong } from '../size.ts'
 import { expectAccessible, looks } from './chromium.ts'
 
@@ -7,7 +8,7 @@ import { expectAccessible, looks } from './chromium.ts'
 export async function untilTitle(page: Page, title: string): Promise<number> {
   const drawn = await page
     .waitForFunction(wanted => document.querySelector('h1')?.textContent.trim() === wanted && Date.now(), title, {
-      timeout: 20_000,
+      timeout: patienceMs,
     })
     .catch(async () => {
       throw new Error(`the title "${title}" did not come; the page says:\n${await page.locator('main').innerText()}`)

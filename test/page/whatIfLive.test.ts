@@ -30,7 +30,7 @@ describe('with a real daemon', needs('long form', forPages), () => {
     expect((await type(alpha, 'standby')).code).toBe(0)
     await untilStatus(alpha, 'the move', runs('shop', 'beta'))
     await page.getByRole('button', { name: 'Start over' }).click()
-    await expect.poll(() => textOf(page, '[data-part="node:alpha"]'), { timeout: 15_000 }).toBe('alpha standby')
+    await expect.poll(() => textOf(page, '[data-part="node:alpha"]')).toBe('alpha standby')
     await tableDone(page)
     expect(await textOf(page, '.failures tr:has-text("alpha loses power")')).toMatch(/no outage.*stays on beta/)
     expect([requests.filter(url => !url.startsWith(server.url)), errors]).toEqual([[], []])

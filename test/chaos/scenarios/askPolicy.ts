@@ -13,6 +13,7 @@ import {
   checkRecoveryTime,
   cutPower,
   groupsOn,
+  letWork,
   type Outcome,
   otherNodes,
   pause,
@@ -110,7 +111,7 @@ export const askPolicy: readonly Scenario[] = [
       try {
         await faults.oneWay(sender, receiver, { loss: 1, udpPort: heartbeatPort })
         await untilDead(cluster, receiver, sender)
-        await sleep(between(cluster.random, 1, 3) * cluster.timing.deadtimeMs)
+        await letWork(cluster, between(cluster.random, 1, 3) * cluster.timing.deadtimeMs)
         checkNothingMoved(cluster, sinceMs)
       } finally {
         await faults.clear()
@@ -130,13 +131,13 @@ export const askPolicy: readonly Scenario[] = [
       try {
         await faults.between(a, b, { loss: 1, udpPort: heartbeatPort })
         await Promise.all([untilDead(cluster, a, b), untilDead(cluster, b, a)])
-        await sleep(between(cluster.random, 1, 2) * cluster.timing.deadtimeMs)
+        await letWork(cluster, between(cluster.random, 1, 2) * cluster.timing.deadtimeMs)
         checkNothingMoved(cluster, sinceMs)
       } finally {
         await faults.clear()
       }
       await waitUntilStable(cluster)
-      await sleep(cluster.timing.deadtimeMs)
+      await letWork(cluster, cluster.timing.deadtimeMs)
       checkNothingMoved(cluster, sinceMs)
       return {}
     },
@@ -154,7 +155,7 @@ export const askPolicy: readonly Scenario[] = [
         await faults.toClient(node, { loss: 1 })
         await untilPingIs(cluster, node, 'dead')
         await untilPingIs(cluster, otherNodes(cluster, node)[0]!, 'up')
-        await sleep(cluster.timing.deadtimeMs)
+        await letWork(cluster, cluster.timing.deadtimeMs)
       } finally {
         await faults.clear()
       }
@@ -172,7 +173,7 @@ export const askPolicy: readonly Scenario[] = [
       await setPingNodePort(cluster, 'nomaster')
       try {
         for (const node of cluster.nodes) await untilPingIs(cluster, node, 'dead')
-        await sleep(cluster.timing.deadtimeMs)
+        await letWork(cluster, cluster.timing.deadtimeMs)
         checkNothingMoved(cluster, sinceMs)
       } finally {
         await setPingNodePort(cluster, 'master')
@@ -198,7 +199,7 @@ export const askPolicy: readonly Scenario[] = [
         const cutMs = nowMs()
         const mustMove = groupsOn(cluster, isolated).length > 0
         const outcome = mustMove ? await untilTakeover(cluster, other, sinceMs, cutMs) : {}
-        await sleep(cluster.timing.deadtimeMs)
+        await letWork(cluster, cluster.timing.deadtimeMs)
         await waitUntilStable(cluster, [other])
         return outcome
       } finally {
@@ -220,7 +221,7 @@ export const askPolicy: readonly Scenario[] = [
         await cutPower(cluster, node)
         await until('all groups to stop', cluster.timing.deadtimeMs + 5_000, () => nothingActive(cluster))
         const sinceMs = nowMs()
-        await sleep(between(cluster.random, 1.2, 2) * cluster.timing.deadtimeMs)
+        await letWork(cluster, between(cluster.random, 1.2, 2) * cluster.timing.deadtimeMs)
         checkNothingMoved(cluster, sinceMs)
       } finally {
         await setPingNodePort(cluster, 'master')
@@ -243,7 +244,7 @@ export const askPolicy: readonly Scenario[] = [
       cluster.note(`${node.name} paused for ${Math.round(ms)} ms`)
       const { fromMs } = await pause(node, ms)
       await waitUntilStable(cluster)
-      await sleep(cluster.timing.deadtimeMs)
+      await letWork(cluster, cluster.timing.deadtimeMs)
       // The lease may expire during the pause. Then the address disappears and comes back to the same node.
       const moved = cluster.addressChanges().find(one => one.atMs > fromMs && one.on && one.node !== node.name)
       if (moved !== undefined) throw new Error(`${moved.node} took ${moved.what} from a paused node`)

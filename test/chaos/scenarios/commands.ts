@@ -4,7 +4,15 @@ import { between, pick } from '../../../src/forecast/hosts/random.ts'
 import { nowMs, sleep, until } from '../../hosts/shell.ts'
 import { behave, configure, misbehave, status } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, nodesRunning, nodesWithAddress, waitUntilStable } from '../check.ts'
-import { groupsOn, otherNodes, randomActiveNode, recoverySince, runTandem, type Scenario } from '../scenario.ts'
+import {
+  groupsOn,
+  letWork,
+  otherNodes,
+  randomActiveNode,
+  recoverySince,
+  runTandem,
+  type Scenario,
+} from '../scenario.ts'
 import { authkeys, type TestCluster } from '../testCluster.ts'
 
 /** The number of datagrams that each node has refused, by reason, as text to compare. */
@@ -88,7 +96,7 @@ export const commands: readonly Scenario[] = [
           await sleep(between(cluster.random, 0, 2 * cluster.timing.keepaliveMs))
         }
       }
-      await sleep(cluster.timing.deadtimeMs)
+      await letWork(cluster, cluster.timing.deadtimeMs)
       await waitUntilStable(cluster)
       checkNothingMoved(cluster, sinceMs)
       const after = await refusedDatagrams(cluster)

@@ -6,7 +6,7 @@ import { nowMs, run, sleep } from '../../hosts/shell.ts'
 import { status, type TestNode } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, waitUntilStable } from '../check.ts'
 import { startNetworkFaults } from '../networkFaults.ts'
-import { randomNode, type Scenario } from '../scenario.ts'
+import { letWork, randomNode, type Scenario } from '../scenario.ts'
 
 const devices = ['eth0', 'eth1'] as const
 
@@ -25,7 +25,7 @@ export const links: readonly Scenario[] = [
       const device = pick(cluster.random, devices)
       const sinceMs = nowMs()
       await cluster.lab.cut(node.name, device)
-      await sleep(cluster.timing.deadtimeMs * 1.5)
+      await letWork(cluster, cluster.timing.deadtimeMs * 1.5)
       checkNothingMoved(cluster, sinceMs)
       const report = await status(node)
       const dead = report?.nodes.flatMap(one => one.links).filter(one => one.state === 'dead').length
@@ -50,7 +50,7 @@ export const links: readonly Scenario[] = [
         await sleep(between(cluster.random, cluster.timing.keepaliveMs, 3 * cluster.timing.keepaliveMs))
       }
       await waitUntilStable(cluster)
-      await sleep(cluster.timing.deadtimeMs)
+      await letWork(cluster, cluster.timing.deadtimeMs)
       checkNothingMoved(cluster, sinceMs)
       return {}
     },

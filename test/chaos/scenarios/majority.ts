@@ -9,6 +9,7 @@ import {
   checkRecoveryTime,
   cutPower,
   groupsOn,
+  letWork,
   otherNodes,
   randomActiveNode,
   randomNode,
@@ -94,7 +95,7 @@ export const majority: readonly Scenario[] = [
       const sinceMs = nowMs()
       const heal = await cutOff(cluster, node, [other])
       try {
-        await sleep(2.5 * cluster.timing.deadtimeMs)
+        await letWork(cluster, 2.5 * cluster.timing.deadtimeMs)
         checkNothingMoved(cluster, sinceMs)
       } finally {
         await heal()

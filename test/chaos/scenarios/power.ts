@@ -9,6 +9,7 @@ import {
   groupsOn,
   killAndAwaitRestart,
   leaseMayHaveExpired,
+  letWork,
   otherNodes,
   randomActiveNode,
   recoverySince,
@@ -93,7 +94,7 @@ export const power: readonly Scenario[] = [
       await until(`${node.name} to be sick`, 10_000, async () => (await isSick()) === true)
       // Tandem must refuse the takeover (code 4). If the node has all groups already, there is nothing to do (code 0).
       await runTandem(node, 'takeover', groupsOn(cluster, node).length === cluster.groups.length ? [0, 4] : [4])
-      await sleep(cluster.timing.deadtimeMs)
+      await letWork(cluster, cluster.timing.deadtimeMs)
       checkNothingMoved(cluster, sinceMs, expired)
       await inHost(`rm ${dir}/filler`)
       await waitUntilStable(cluster)

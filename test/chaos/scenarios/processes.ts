@@ -1,7 +1,7 @@
 /** Killed and paused programs. The services on the node continue to run. */
 
 import { between, pick } from '../../../src/forecast/hosts/random.ts'
-import { nowMs, peek, sleep } from '../../hosts/shell.ts'
+import { nowMs, peek } from '../../hosts/shell.ts'
 import { logMark } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, overlapsSince, waitUntilStable } from '../check.ts'
 import { describeOverlap } from '../overlaps.ts'
@@ -11,6 +11,7 @@ import {
   groupsOn,
   killAndAwaitRestart,
   leaseMayHaveExpired,
+  letWork,
   pause,
   randomActiveNode,
   recoverySince,
@@ -43,7 +44,7 @@ export const processes: readonly Scenario[] = [
       await killAndAwaitRestart(node, kind)
       const expired = await leaseMayHaveExpired(cluster, sinceMs)
       await waitUntilStable(cluster)
-      await sleep(cluster.timing.deadtimeMs) // a peer that wrongly calls the node dead does so within this time
+      await letWork(cluster, cluster.timing.deadtimeMs) // a peer that wrongly calls the node dead does so within this time
       checkNothingMoved(cluster, sinceMs, expired)
       return {}
     },
@@ -56,7 +57,7 @@ export const processes: readonly Scenario[] = [
       await Promise.all(cluster.nodes.map(node => killAndAwaitRestart(node, ['tandemd'])))
       const expired = await leaseMayHaveExpired(cluster, sinceMs)
       await waitUntilStable(cluster)
-      await sleep(cluster.timing.deadtimeMs)
+      await letWork(cluster, cluster.timing.deadtimeMs)
       checkNothingMoved(cluster, sinceMs, expired)
       const after = tracerPids(cluster)
       if (after !== before) throw new Error(`services were restarted: processes before ${before}, now ${after}`)
@@ -72,7 +73,7 @@ export const processes: readonly Scenario[] = [
       cluster.note(`${node.name} paused for ${Math.round(ms)} ms`)
       const { fromMs } = await pause(node, ms)
       await waitUntilStable(cluster)
-      await sleep(deadtimeMs)
+      await letWork(cluster, deadtimeMs)
       // The lease is shorter than deadtime: the address may disappear and come back, but it must not move to another node.
       checkNothingMoved(cluster, fromMs, true)
       return {}
