@@ -8,7 +8,8 @@ import type { Status } from '../../src/protocol/status.ts'
 import { doubtful } from '../config/doubtfulFiles.ts'
 import { anyHost, filesOf } from '../config/reading.ts'
 import { encodings } from '../config/variants.ts'
-import { builtRelease, lacksRelease, withRelease } from '../released/releases.ts'
+import { needs } from '../needs.ts'
+import { builtRelease, history, withRelease } from '../released/releases.ts'
 import {
   calls,
   clean,
@@ -27,7 +28,7 @@ import { alpha, beta, lab, useNodes } from './useNodes.ts'
 const release = 'd90248b0'
 const limitMs = 60_000
 
-describe.skipIf(lacksRelease(release))(`as ${release}`, () => {
+describe(`as ${release}`, needs(history(release)), () => {
   let readAsReleased: typeof readSettings
   useNodes()
   beforeAll(async () => {

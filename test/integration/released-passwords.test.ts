@@ -10,13 +10,15 @@ import { operationsWith } from '../../src/config/operations.ts'
 import { readSettings } from '../../src/config/readSettings.ts'
 import type { Status } from '../../src/protocol/status.ts'
 import { anyHost, filesOf } from '../config/reading.ts'
-import { builtRelease, lacksRelease, withRelease } from '../released/releases.ts'
+import { needs } from '../needs.ts'
+import { builtRelease, history, withRelease } from '../released/releases.ts'
+import { seed } from '../seed.ts'
 import { clean, configure, runs, startDaemon, type, untilStatus } from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const release = 'd90248b0'
 
-describe.skipIf(lacksRelease(release))(`passwords as in ${release}`, { timeout: 240_000 }, () => {
+describe(`passwords as in ${release}`, { ...needs(history(release)), timeout: 240_000 }, () => {
   let dir = ''
   let released: { readSettings: typeof readSettings; readCredentials: typeof readCredentials }
   useNodes()
@@ -28,7 +30,7 @@ describe.skipIf(lacksRelease(release))(`passwords as in ${release}`, { timeout: 
   afterAll(() => rmSync(dir, { recursive: true }))
 
   const written = fc.string({ unit: fc.constantFrom(...'aà""\'#; \\s=“–\u200b\u00a0'), maxLength: 10 })
-  const seeded = { seed: 1, numRuns: 100 }
+  const seeded = { seed, numRuns: 100 }
 
   property.prop([written], seeded)('agents.ini: only quotes in a comment are read in another way', value => {
     const files = filesOf({ haResources: 'alpha sql\n', agentsIni: `[sql]\npassword = ${value}\n` })

@@ -1,8 +1,9 @@
-/** A node of the latest release beside a new one: at `deadtime 1`, and with files that only the new one understands. */
+/** A released node beside a new one: at `deadtime 1`, and with files that only the new one understands. */
 import { describe, expect, test } from 'vitest'
 import { withTwoHolders } from '../hosts/holders.ts'
 import { nowMs, signal } from '../hosts/shell.ts'
-import { lacksRelease, withRelease } from '../released/releases.ts'
+import { needs } from '../needs.ts'
+import { history, latestRelease, type Release, withRelease } from '../released/releases.ts'
 import { order } from '../released/scenario.ts'
 import {
   behave,
@@ -12,10 +13,10 @@ import {
   type Files,
   misbehave,
   type NodeLab,
+  outlast,
   pidOf,
   powerLoss,
   restartBeat,
-  sleep,
   switchOn,
   type TestNode,
   untilStatus,
@@ -23,7 +24,6 @@ import {
 import {
   bothAddresses,
   holders,
-  lacks,
   otherThan,
   recipeFile,
   startAsUnit,
@@ -33,30 +33,65 @@ import {
 } from './shortTimes.ts'
 import { alpha, beta, lab } from './useNodes.ts'
 
-describe.skipIf(lacksRelease('d90248b0') || lacks({ nft: 'nftables' }))('beside the latest release', () => {
-  useWatchedNodes()
-  const programs = (node: TestNode): NodeLab => (node === beta ? withRelease(lab, 'd90248b0') : lab)
+const onBeta =
+  (release: Release) =>
+  (node: TestNode): NodeLab =>
+    node === beta ? withRelease(lab, release) : lab
 
-  test('at deadtime 1, the addresses move both ways, and fail over both ways', async () => {
-    const beganMs = nowMs()
-    startPair({ haCf: recipeFile('ha.cf'), haresources: `alpha name=lb ${bothAddresses}\n` }, programs)
-    for (const _ of [alpha, beta]) {
-      const from = await untilSettled()
-      order(programs(from), from, `move lb --to ${otherThan(from).name}`)
-      await holders.untilOnly(otherThan(from).name)
+async function upgradeInPlace(node: TestNode): Promise<void> {
+  signal(pidOf(node, 'tandemd')!, 'SIGUSR2')
+  await ended(node.daemon!)
+  startAsUnit(lab, node)
+  await untilStatus(node, 'the new manager', () => true)
+  await restartBeat(node)
+}
+
+describe('with a release', needs('nftables', history('d90248b0')), () => {
+  useWatchedNodes()
+
+  // d90248b0 has no exact lease.
+  test.each([latestRelease, 'd90248b0'] as const)(
+    'beside %s at deadtime 1, the addresses move and fail over both ways',
+    async release => {
+      const programs = onBeta(release)
+      const beganMs = nowMs()
+      startPair({ haCf: recipeFile('ha.cf'), haresources: `alpha name=lb ${bothAddresses}\n` }, programs)
+      for (const _ of [alpha, beta]) {
+        const from = await untilSettled()
+        order(programs(from), from, `move lb --to ${otherThan(from).name}`)
+        await holders.untilOnly(otherThan(from).name)
+      }
+      for (const _ of [alpha, beta]) {
+        const from = await untilSettled()
+        await powerLoss(lab, from)
+        await holders.untilOnly(otherThan(from).name)
+        await switchOn(lab)
+        startAsUnit(programs(from), from)
+      }
+      await holders.untilOnly((await untilSettled()).name)
+      expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
+    },
+  )
+
+  test('at deadtime 1 with the exact lease, an upgrade in place neither stops nor moves the group', async () => {
+    const files = { haCf: recipeFile('ha.cf'), haresources: `alpha name=lb ${bothAddresses} svc::web\n` }
+    startPair(files, () => withRelease(lab, latestRelease))
+    expect(await untilSettled()).toBe(alpha)
+    const beganMs = await holders.untilOnly('alpha')
+    for (const node of [beta, alpha]) {
+      await untilStatus(node, 'the exact lease of the release', ({ lease }) => lease?.kind === 'exact')
+      await upgradeInPlace(node)
+      expect(await untilSettled()).toBe(alpha)
+      await untilStatus(node, 'the exact lease', ({ lease }) => lease?.kind === 'exact')
     }
-    for (const _ of [alpha, beta]) {
-      const from = await untilSettled()
-      await powerLoss(lab, from)
-      await holders.untilOnly(otherThan(from).name)
-      await switchOn(lab)
-      startAsUnit(programs(from), from)
-    }
-    await holders.untilOnly((await untilSettled()).name)
+    expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
+    order(lab, beta, 'takeover')
+    await holders.untilOnly('beta')
     expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
   })
 
-  test('healthy::, check and data=none on the new node harm nothing, and work when both nodes are new', async () => {
+  test('beside d90248b0, healthy::, check and data=none harm nothing, and work when both nodes are new', async () => {
+    const programs = onBeta('d90248b0')
     const haCf = `keepalive 300ms\nwarntime 3s\ndeadtime 8s\nucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nping 10.77.0.254\nauto_failback off\nnode alpha beta\n`
     const newFiles = (node: TestNode): Files => ({
       haresources: `alpha name=lb data=none ${bothAddresses} svc::web healthy::proxy\n`,
@@ -76,16 +111,12 @@ check = command /bin/true
     order(lab, alpha, 'reload')
     misbehave(alpha, 'sick')
     await untilStatus(alpha, 'alpha is sick', ({ problems }) => JSON.stringify(problems).includes('sick'))
-    await sleep(3_000)
+    await outlast([alpha, beta], 3_000)
     expect(() => order(lab, alpha, 'status')).toThrow(/data=none\s+does\s+not\s+count/)
     await holders.untilOnly('alpha')
     expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
 
-    signal(pidOf(beta, 'tandemd')!, 'SIGUSR2')
-    await ended(beta.daemon!)
-    startAsUnit(lab, beta)
-    await untilStatus(beta, 'the new manager', () => true)
-    await restartBeat(beta)
+    await upgradeInPlace(beta)
     await holders.untilOnly('beta')
     behave(alpha, 'sick')
     expect(await untilSettled()).toBe(beta)

@@ -4,8 +4,9 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { peek } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
 import { fieldsIn } from '../released/fieldsIn.ts'
-import { builtRelease, lacksRelease, releases, withRelease } from '../released/releases.ts'
+import { builtRelease, history, releases, withRelease } from '../released/releases.ts'
 import { files, limitMs, order } from '../released/scenario.ts'
 import { listOf, surfaceOf } from '../released/surface.ts'
 import {
@@ -68,19 +69,21 @@ async function answersOf(programs: NodeLab, hasMetrics: boolean): Promise<string
 
 let present: Promise<string[]> | undefined
 
-describe.each(releases.filter(release => !lacksRelease(release)))('%s', release => {
+describe.each(releases)('%s', release => {
+  const options = { ...needs(history(release)), timeout: 240_000 }
+
   /** `RETELL=COMMIT` writes the list of a new release. */
-  test('has exactly what its list says', async () => {
+  test('has exactly what its list says', options, async () => {
     const text = `${(await surfaceOf(builtRelease(release))).join('\n')}\n`
     if (process.env['RETELL'] === release) writeFileSync(listOf(release), text)
     expect(readFileSync(listOf(release), 'utf8')).toBe(text)
-  }, 180_000)
+  })
 
-  test('gives no answer that a pair of the present code lacks', async () => {
+  test('gives no answer that a pair of the present code lacks', options, async () => {
     const released = await answersOf(withRelease(lab, release), release !== releases[0])
     expect(released.length).toBeGreaterThan(200)
     present ??= answersOf(lab, true)
     const now = await present
     expect(released.filter(line => !now.includes(line))).toEqual([])
-  }, 240_000)
+  })
 })

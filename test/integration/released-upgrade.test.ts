@@ -3,7 +3,8 @@ import { cpSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { signal } from '../hosts/shell.ts'
-import { lacksRelease, releases, withRelease } from '../released/releases.ts'
+import { chosen, needs } from '../needs.ts'
+import { history as inHistory, releases, withRelease } from '../released/releases.ts'
 import { limitMs, order, playBadDay } from '../released/scenario.ts'
 import {
   calls,
@@ -26,22 +27,20 @@ import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'clean hosts' })
 
-describe.each(releases.filter(release => !lacksRelease(release)))('after a bad day with %s', release => {
-  /** `RETELL=COMMIT` writes the files that test/released/stored.test.ts reads. */
-  test.runIf(process.env['RETELL'] === release)(
-    'the state folder is kept as a fixture',
-    async () => {
-      await playBadDay(withRelease(lab, release), release !== releases[0])
-      signal(pidOf(beta, 'tandemd')!, 'SIGUSR2')
-      await ended(beta.daemon!)
-      const folder = join('test/released/corpus', release, 'state')
-      rmSync(folder, { recursive: true, force: true })
-      cpSync(beta.stateDir, folder, { recursive: true })
-    },
-    180_000,
-  )
+describe.each(releases)('after a bad day with %s', release => {
+  const options = needs(inHistory(release))
 
-  test('the upgraded node knows all that it knew, and the newest data start first', async () => {
+  /** `RETELL=COMMIT` writes the files that test/released/stored.test.ts reads. */
+  test('the state folder is kept as a fixture', needs(chosen(process.env['RETELL'] === release)), async () => {
+    await playBadDay(withRelease(lab, release), release !== releases[0])
+    signal(pidOf(beta, 'tandemd')!, 'SIGUSR2')
+    await ended(beta.daemon!)
+    const folder = join('test/released/corpus', release, 'state')
+    rmSync(folder, { recursive: true, force: true })
+    cpSync(beta.stateDir, folder, { recursive: true })
+  })
+
+  test('the upgraded node knows all that it knew, and the newest data start first', options, async () => {
     const old = withRelease(lab, release)
     await playBadDay(old)
     const history = (programs: NodeLab): unknown[] =>
@@ -67,9 +66,9 @@ describe.each(releases.filter(release => !lacksRelease(release)))('after a bad d
     for (const node of [alpha, beta]) startDaemon(lab, node)
     await untilStatus(alpha, 'the start on the newest data', runs('svc::web', 'beta'), limitMs)
     expect(calls(alpha)).not.toContain('start web')
-  }, 180_000)
+  })
 
-  test('a node that goes back to that release keeps its state', async () => {
+  test('a node that goes back to that release keeps its state', options, async () => {
     await playBadDay(lab)
     const kept = (): Record<string, unknown> => JSON.parse(readFileSync(join(beta.stateDir, 'state.json'), 'utf8'))
     for (const node of [alpha, beta]) if (node.host.power !== undefined) await powerLoss(lab, node)
@@ -80,5 +79,5 @@ describe.each(releases.filter(release => !lacksRelease(release)))('after a bad d
     const status = await untilStatus(beta, 'the start on the newest data', runs('svc::web', 'beta'), limitMs)
     expect(calls(alpha)).not.toContain('start web')
     expect(JSON.stringify(group(status, 'svc::db'))).toMatch(/maintenance/)
-  }, 180_000)
+  })
 })

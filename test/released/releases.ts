@@ -6,8 +6,11 @@ import { join } from 'node:path'
 import { type Need, ofHost } from '../needs.ts'
 
 /** Oldest first. */
-export const releases = ['3e9415d7', 'd90248b0'] as const
+export const releases = ['3e9415d7', 'd90248b0', 'ae836c3c'] as const
 export type Release = (typeof releases)[number]
+
+/** The neighbour of the present code. */
+export const latestRelease: Release = releases.at(-1)!
 
 /** Tests and scripts run in the root of the repository. */
 const root = process.cwd()

@@ -93,8 +93,8 @@ test('a consent to a loss of data that the first release has used up is no conse
   expect(memoryFiles({ lasting: files, sinceBoot: files, clock: monotonicClock }, 'main').accepted()).toBeUndefined()
 })
 
-describe('the other files of d90248b0', () => {
-  const folder = stateOf('d90248b0')
+describe.each(releases.slice(1))('the other files of %s', release => {
+  const folder = stateOf(release)
   const unexpected = (said: string): never => expect.unreachable(said)
 
   test('drills.json', async () => {
@@ -137,9 +137,9 @@ describe('the other files of d90248b0', () => {
   })
 })
 
-describe('what cannot be understood is reported and copied', () => {
+describe.each(releases.slice(1))('what cannot be understood in the files of %s is reported and copied', release => {
   function withFile(name: string, change: (text: string) => string): { folder: string; content: string } {
-    const folder = stateOf('d90248b0')
+    const folder = stateOf(release)
     const content = change(text(folder, name))
     writeFileSync(join(folder, name), content)
     return { folder, content }
@@ -150,7 +150,7 @@ describe('what cannot be understood is reported and copied', () => {
     ['an unknown key inside a value', one => one.replace('"givenUp"', '"tired"'), '].tired: unknown'],
     [
       'a wrong value under a first name',
-      one => one.replace(/"newestData":\[.*?]/, '"lastMan":7'),
+      one => one.replace(/"(newestData|lastMan)":\[.*?]/g, '"lastMan":7'),
       'newestData: Invalid',
     ],
     ['half a file', one => one.slice(0, 100), 'starts as if it were new'],
