@@ -4,7 +4,7 @@
  *   --node PROGRAM    build the package `tandem` with this self-contained Node.js in it, for systems whose own is too old
  *   --node-license FILE   the LICENSE of that Node.js, if it is not where the archives of nodejs.org have it
  *   --out DIR         write the packages to another folder
- *   --version X       use another version than debian/changelog, for tests of an upgrade
+ *   --version X       use another version than that of package.json, for tests of an upgrade
  *   --next            use higher versions of protocol and files on disk (scripts/nextVersion.mjs), for tests of an upgrade
  */
 import { spawnSync } from 'node:child_process'
@@ -97,7 +97,8 @@ function pack(folder, out, node) {
       verbatimSymlinks: true,
       filter: path => !/\/dist\/(deb|rpm|results|passing-\d+)(\/|$)|\.map$/.test(path.slice(root.length - 1)),
     })
-  if (values.version !== undefined) edit(join(tree, 'debian/changelog'), /\(.*?\)/, `(${values.version})`)
+  const version = values.version ?? JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version
+  edit(join(tree, 'debian/changelog'), /\(.*?\)/, `(${version})`)
   if (node !== undefined) addNode(tree, node)
   // Fixed umask, language and time zone, so that the packages do not depend on the build machine.
   const env = { PATH: process.env.PATH, HOME: folder, LC_ALL: 'C.UTF-8', TZ: 'UTC', DEB_BUILD_OPTIONS: 'nocheck' }

@@ -5,7 +5,7 @@
  *   --node BINARY         build the package with this Node.js inside, for systems whose own is too old
  *   --node-license FILE   the licence of that Node.js, if it is not beside the binary
  *   --sign KEY            sign the packages with this key of GnuPG; each signature is another one
- *   --version X           use another version than debian/changelog, for tests of an upgrade
+ *   --version X           use another version than that of package.json, for tests of an upgrade
  */
 import { spawnSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -42,10 +42,9 @@ function installTools() {
 /** What the Debian package says about itself. */
 function readDebian() {
   const control = read('debian/control')
-  const [, version, packager, date] = /\((.*?)\).*?^ -- (.*?) {2}(.*?)$/ms.exec(read('debian/changelog'))
+  const [, packager, date] = /^ -- (.*?) {2}(.*?)$/ms.exec(read('debian/changelog'))
   const descriptions = [...control.matchAll(/^Description:.*\n((?: .*\n)+)/gm)]
   return {
-    version,
     packager,
     date: new Date(date),
     oldestNode: /nodejs \(>= ([\d.]+)/.exec(control)[1],
@@ -121,9 +120,9 @@ try {
   const text = { type: 'string' }
   const { values } = parseArgs({ options: { out: text, version: text, sign: text, node: text, 'node-license': text } })
   const debian = readDebian()
-  const version = values.version ?? debian.version
+  const version = values.version ?? JSON.parse(read('package.json')).version
   if (!/^\d[\w.+~^]*$/.test(version))
-    throw new Error(`"${version}" is no version for an RPM; write digits, letters and . + ~, as in 0.1.1~rc1`)
+    throw new Error(`"${version}" is no version for an RPM; write digits, letters and . + ~, as in 1.2.3~rc1`)
   if (values.node === undefined && values['node-license'] !== undefined)
     throw new Error('--node-license is the licence of a private Node.js; add --node BINARY')
   const node = values.node === undefined ? undefined : inspectNode(values.node, values['node-license'])

@@ -77,7 +77,7 @@ export async function onMachines(guests, check, hasOwnNode) {
     const [before, service] = [await processes(), await pid('alpha', 'httpd')]
     shows(await slow('alpha', 'dnf install -y /lab/share/next.rpm'), /the daemons still run the old version/)
     must((await processes()) === before, `processes ${before}, then ${await processes()}`)
-    shows(await sh('alpha', 'tandem --version; systemctl is-enabled tandemd'), /0\.1\.1~next.*\nenabled$/s)
+    shows(await sh('alpha', 'tandem --version; systemctl is-enabled tandemd'), /99\.0\.0~next.*\nenabled$/s)
     await slow('alpha', 'systemctl restart tandemd && systemctl restart tandem-beat')
     await until('the service on alpha', runsOn('alpha'), 300)
     await until('both nodes up', bothUp('alpha'), 300)

@@ -1,6 +1,9 @@
 /** Checks that all files state the same version of Tandem, and that an installation gets exactly the tested dependencies. */
-import { readFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { needs } from './needs.ts'
+import { history, latestRelease } from './released/releases.ts'
 
 const read = (name: string): string => readFileSync(new URL(`../${name}`, import.meta.url), 'utf8')
 const about = JSON.parse(read('package.json'))
@@ -20,6 +23,29 @@ describe('versions', () => {
       root: about.version,
     })
   })
+
+  const released = (): string =>
+    JSON.parse(execFileSync('git', ['show', `${latestRelease}:package.json`], { encoding: 'utf8' })).version
+
+  test('the version is higher than that of the latest release', needs(history(latestRelease)), () => {
+    expect(about.version.localeCompare(released(), 'en', { numeric: true })).toBe(1)
+  })
+
+  test('no program or script has the version written into it', () => {
+    const files = ['src', 'scripts', 'rpm'].flatMap(folder =>
+      readdirSync(folder, { recursive: true, encoding: 'utf8' }).map(name => `${folder}/${name}`),
+    )
+    const written = new RegExp(`(?<![\\d.])${about.version.replaceAll('.', '\\.')}(?!\\.?\\d)`)
+    expect(files.filter(name => /\.(tsx?|mjs|spec)$/.test(name) && written.test(read(name)))).toEqual([])
+  })
+
+  test.each(['README.md', 'docs/install.md', 'etc-examples/ansible/inventory.yml'])(
+    '%s names the packages of this version',
+    page => {
+      const named = [...read(page).matchAll(/\btandem[a-z-]*[-_](\d+\.\d+\.\d+)\S*\.(?:deb|rpm|tgz)/g)]
+      expect(new Set(named.map(([, version]) => version))).toEqual(new Set([about.version]))
+    },
+  )
 
   test('every dependency is pinned exactly, and the lock file holds that version', () => {
     const wanted = { ...about.dependencies, ...about.devDependencies }

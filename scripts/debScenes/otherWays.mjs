@@ -1,10 +1,10 @@
 /** The other ways to a running node: an upgrade from the last release, the package with a private Node.js, and npm. */
 import { cpSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { latestRelease as release } from '../../test/released/releases.ts'
 import { notTested, root } from '../steps.mjs'
 import { configure } from './forming.mjs'
 
-const release = 'd90248b0'
 const nodes = ['alpha', 'beta']
 const restart = 'systemctl restart tandemd && systemctl restart tandem-beat'
 
@@ -55,20 +55,18 @@ export async function otherWays(guests, scene) {
 
   if (run('git', ['cat-file', '-e', release], { allow: true, quiet: false }).status !== 0)
     notTested(`the upgrade from ${release}`, 'The git history lacks this commit; type: git fetch --unshallow')
-  else if ((await sh('alpha', 'node --version')).startsWith('v18.'))
-    console.log(`skipped          the upgrade from ${release}, which does not install with Node.js 18`)
   else
     await check(`the package of ${release} is upgraded without an interruption, and the pair fails over`, async () => {
       const old = join(work, release)
       run('sh', ['-ec', 'mkdir "$1"; git archive "$2" | tar -x -C "$1"', 'sh', old, release])
       symlinkSync(join(root, 'node_modules'), join(old, 'node_modules'))
       run(process.execPath, ['scripts/deb.mjs'], { cwd: old })
-      const install = `dpkg -i ${shared(join(old, 'dist/deb/tandem_0.1.0_all.deb'))}`
+      const file = readdirSync(join(old, 'dist/deb')).find(name => /^tandem_.*_all\.deb$/.test(name))
+      const install = `dpkg -i ${shared(join(old, 'dist/deb', file))}`
       await formWith({ alpha: install, beta: install })
       for (const node of ['beta', 'alpha']) {
         const upgrade = `apt-get install -y -q --no-install-recommends ${former} && ${restart} && sync`
         await uninterrupted('alpha', () => sh(node, upgrade, slowly))
-        // The version number does not tell the two apart.
         await sh(node, `dpkg-deb --info ${former} md5sums | cmp - /var/lib/dpkg/info/tandem.md5sums`)
       }
       await failOver('alpha', 'beta')

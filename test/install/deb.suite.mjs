@@ -25,7 +25,7 @@ import { chosen, has, needs, needsNow, ofHost } from '../needs.ts'
 import { endAtFirstFailure, options, stage } from '../suite.ts'
 
 const { suite = 'trixie', only = '' } = options
-const next = '0.1.1~next'
+const next = '99.0.0~next'
 const figures = new Map()
 
 const digest = file => createHash('sha256').update(readFileSync(file)).digest('hex')

@@ -174,7 +174,7 @@ describe('rpm', needs('root', 'rpm', 'rpmlint', 'gpg', 'gpg-agent', 'mmdebstrap'
     })
 
     test('the machines start, with dnf', async () => {
-      const [next] = build(join(work, 'next'), ['--version', '0.1.1~next'])
+      const [next] = build(join(work, 'next'), ['--version', '99.0.0~next'])
       guests = await openGuests({ disks, keep: options.keep, tree: debianWithDnf() })
       const names = ['tandem', 'commands']
       for (const [at, file] of rpms.entries()) cpSync(file, join(disks, `share/${names[at]}.rpm`))

@@ -2,6 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import packageJson from '../../../package.json' with { type: 'json' }
 import type { Installer } from '../../common/packages.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
 import { packInstalledRpm } from './installedRpm.ts'
@@ -42,13 +43,13 @@ interface Format {
 const formats: Readonly<Record<Installer, Format>> = {
   apt: {
     ending: 'deb',
-    example: 'tandem_0.1.0_all.deb',
+    example: `tandem_${packageJson.version}_all.deb`,
     show: ['dpkg-deb', `--showformat=\${Package} \${Version} \${Architecture}`, '--show'],
     repack: (host, folder) => script(host, `dpkg-query -s tandem >/dev/null\n${repack}`, [folder]),
   },
   dnf: {
     ending: 'rpm',
-    example: 'tandem-0.1.0-1.noarch.rpm',
+    example: `tandem-${packageJson.version}-1.noarch.rpm`,
     show: ['rpm', '-qp', '--nosignature', '--nomanifest', '--qf', '%{NAME} %{VERSION}-%{RELEASE} %{ARCH}'],
     repack: repackRpm,
   },
