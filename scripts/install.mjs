@@ -35,7 +35,8 @@ export const forAll = {
   installed: [
     ...forChange.installed,
     ...words(`rpmlint gpg gpg-agent gearman-job-server gearman-tools libcrypt-rijndael-perl mon openssh-server rsync sudo
-      dbus-daemon postgresql ansible-core systemd-container`),
+      dbus-daemon postgresql ansible-core systemd-container apache2 bsd-mailx iptables binutils
+      keepalived corosync pacemaker pacemaker-cli-utils`),
   ],
   unpacked: [
     ...forChange.unpacked,

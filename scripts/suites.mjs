@@ -83,7 +83,7 @@ export const suites = {
     skipsBuild: true,
     options: {
       '--failovers COUNT': 'play seeds until so many have happened (3000)',
-      '--first N': 'the first seed (1)',
+      '--first N': 'the first seed (TANDEM_SEED, or 1)',
       '--seeds COUNT': 'play so many seeds instead',
       '--short-turns': 'give each pair the advised fence_turn',
       '--log N': 'print the log of this seed',
@@ -145,7 +145,7 @@ export const suites = {
     about: 'what status promises, in generated networks',
     needs: 'namespaces',
     options: {
-      '--first COUNT': 'the first seed (1)',
+      '--first COUNT': 'the first seed (follows from TANDEM_SEED)',
       '--seeds COUNT': 'the number of networks (100)',
       '--only COUNT,...': 'these seeds instead',
       '--short': 'a few networks with the most different features',
