@@ -15,7 +15,10 @@ import {
   waitUntilServedBy,
   waitUntilServing,
 } from '../test/hosts/testbed.ts'
+import { seeded } from '../test/seed.ts'
 import { memoryOf, processorSeconds } from './usage.ts'
+
+const random = seeded('bench benchCases')
 
 /** Disconnects the active host without loss of carrier. Connects it again 2 s or more after the other host has taken over. */
 export async function healedCut(testbed: Testbed): Promise<Row> {
@@ -24,7 +27,7 @@ export async function healedCut(testbed: Testbed): Promise<Row> {
   const { active, standby } = measurement
   const cutMs = note(testbed, `${active.name} is disconnected; its link stays up`, await cut(lab, active))
   await waitUntilServedBy(testbed, standby, 2 * timing.deadtimeMs + 10_000)
-  await sleep(2000 + Math.random() * 2 * timing.keepaliveMs)
+  await sleep(2000 + random() * 2 * timing.keepaliveMs)
   const { outage } = figures(testbed, measurement, cutMs)
   const both = lab.observer.holders(address)
   const healMs = note(testbed, `${active.name} is connected again`, await heal(lab, active))
@@ -61,7 +64,7 @@ export async function coldStart(testbed: Testbed): Promise<Row> {
   const [first, second] = [lab.hosts[0]!, lab.hosts[1]!]
   product.start(first)
   await until(`tandemd on ${first.name} to be up`, 20_000, async () => (await product.status(first)) !== undefined)
-  await sleep(1500 + Math.random() * 500)
+  await sleep(1500 + random() * 500)
   const early = lab.observer.holders(testbed.address).length
   lab.observer.forget()
   const startMs = note(testbed, `start of the second tandemd, on ${second.name}`)

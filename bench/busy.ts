@@ -8,8 +8,11 @@ import { answeredByTwo } from '../test/hosts/observer.ts'
 import { history, type Timing } from '../test/hosts/product.ts'
 import { nowMs, peek, sleep, until } from '../test/hosts/shell.ts'
 import { roles, type Testbed, tenths } from '../test/hosts/testbed.ts'
+import { seeded } from '../test/seed.ts'
 import { type ClusterSpec, timingLines, waitUntilIdle } from './clusterSpec.ts'
 import type { Round } from './rounds.ts'
+
+const random = seeded('bench busy')
 
 const timing: Timing = { keepaliveMs: 1000, warntimeMs: 5000, deadtimeMs: 10_000 }
 const address = '10.77.0.100'
@@ -66,7 +69,7 @@ export const losePower: Round = {
   async run(testbed) {
     const { lab, product } = testbed
     await waitForHolder(testbed)
-    await sleep(2000 + Math.random() * timing.keepaliveMs)
+    await sleep(2000 + random() * timing.keepaliveMs)
     const { active, standby } = roles(testbed)
     forget(lab)
     product.release(active)
@@ -128,7 +131,7 @@ export function reloads(root: string): Round {
       const broken = await reload(active)
       if (before === undefined) rmSync(path)
       else writeFileSync(path, before)
-      await sleep(Math.random() * 5000)
+      await sleep(random() * 5000)
       const good = [await reload(active), await reload(standby)]
       await sleep(timing.deadtimeMs) // a lease that is no longer renewed ends within this time
       const isNew = ({ atMs }: { readonly atMs: number }): boolean => atMs > sinceMs

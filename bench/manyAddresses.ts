@@ -10,8 +10,11 @@ import { closeOnSignal } from '../test/hosts/setup.ts'
 import { nowMs, sleep, until } from '../test/hosts/shell.ts'
 import type { Row } from '../test/hosts/stats.ts'
 import { note, type Testbed, tenths } from '../test/hosts/testbed.ts'
+import { seeded } from '../test/seed.ts'
 import { type ClusterSpec, startCluster, timingLines, waitUntilIdle } from './clusterSpec.ts'
 import { addressOf } from './scale.ts'
+
+const random = seeded('bench manyAddresses')
 
 const timing: Timing = { keepaliveMs: 1000, warntimeMs: 5000, deadtimeMs: 10_000 }
 
@@ -116,7 +119,7 @@ async function measureFailOver(testbed: Testbed, all: readonly string[]): Promis
   const active = hostNamed(lab, observer.holders(all[0]!)[0])
   const standby = otherThan(lab, active)
   observer.forget()
-  await sleep(1500 + Math.random() * timing.keepaliveMs)
+  await sleep(1500 + random() * timing.keepaliveMs)
   product.release(active)
   const faultMs = note(testbed, `power loss of ${active.name}`, await crash(lab, active))
   const onStandby = () => observer.holdings.filter(one => one.held && one.host === standby.name && one.atMs > faultMs)

@@ -8,12 +8,15 @@ import type { Host } from '../test/hosts/host.ts'
 import type { SimulatedNode } from '../test/hosts/observer.ts'
 import { history } from '../test/hosts/product.ts'
 import { nowMs, peek, sleep, until } from '../test/hosts/shell.ts'
+import { seeded } from '../test/seed.ts'
 import { type MixedCluster, realNode, restorePeer, waitUntilAllIdle, withMixedCluster } from './mixedCluster.ts'
 import { type Loss, stepsOf } from './oneOfManyReport.ts'
 import { measureResponseTime, type ResponseTime } from './responseTime.ts'
 import { cost, type Homes, nameOf, timing } from './scale.ts'
 import type { Cost } from './scaleReport.ts'
 import { secondsOf } from './usage.ts'
+
+const random = seeded('bench oneOfMany')
 
 /**
  * cost: the processor time of idle clusters.
@@ -118,7 +121,7 @@ async function measureFailOver(
   const moving = (await waitUntilAllIdle(cluster)).groups.filter(({ owner }) => owner === failedNode.name).length
   if (moving === 0) throw new Error(`${failedNode.name} has no group to lose`)
   lab.observer.forget()
-  await sleep(1500 + Math.random() * timing.keepaliveMs)
+  await sleep(1500 + random() * timing.keepaliveMs)
   await peers.send({ verb: 'forget' })
   const { atMs: faultMs } = await peers.send({ verb: 'crash', name: failedNode.name })
   const taken = () => lab.observer.holdings.filter(one => one.held && one.atMs > faultMs)

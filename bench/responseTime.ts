@@ -5,8 +5,11 @@
 
 import type { SimulatedNode } from '../test/hosts/observer.ts'
 import { nowMs, peek, sleep, until } from '../test/hosts/shell.ts'
+import { seeded } from '../test/seed.ts'
 import { type MixedCluster, realNode, restorePeer, waitUntilAllIdle } from './mixedCluster.ts'
 import { timing } from './scale.ts'
+
+const random = seeded('bench responseTime')
 
 export interface ResponseTime {
   readonly nodes: number
@@ -32,7 +35,7 @@ export async function measureResponseTime(
   const moved = (await waitUntilAllIdle(cluster)).groups.filter(({ owner }) => owner === failedNode.name).length
   if (moved === 0) throw new Error(`${failedNode.name} has no group to lose`)
   lab.observer.forget()
-  await sleep(1500 + Math.random() * timing.keepaliveMs)
+  await sleep(1500 + random() * timing.keepaliveMs)
   await peers.send({ verb: 'forget' })
   const { atMs: faultMs } = await peers.send({ verb: 'crash', name: failedNode.name })
   await sleep(Math.max(0, faultMs + timing.deadtimeMs + 1000 - nowMs()))

@@ -18,7 +18,10 @@ import { history, type Timing } from '../test/hosts/product.ts'
 import { nowMs, sleep, until } from '../test/hosts/shell.ts'
 import type { Row } from '../test/hosts/stats.ts'
 import { changedAt, note, roles, type Testbed, tenths } from '../test/hosts/testbed.ts'
+import { seeded } from '../test/seed.ts'
 import { type ClusterSpec, timingLines, waitUntilIdle } from './clusterSpec.ts'
+
+const random = seeded('bench rounds')
 
 export interface Round {
   readonly spec: ClusterSpec
@@ -56,7 +59,7 @@ async function begin(testbed: Testbed): Promise<{ active: Host; standby: Host; f
   await until('one holder', 5000, () => testbed.lab.observer.holders(testbed.address).length === 1)
   forget(testbed.lab)
   const fromMs = nowMs()
-  await sleep(300 + Math.random() * testbed.timing.keepaliveMs)
+  await sleep(300 + random() * testbed.timing.keepaliveMs)
   return { ...roles(testbed), fromMs }
 }
 
@@ -186,11 +189,7 @@ const detection: Round = {
   spec: pair(quick, 'eth0', false),
   async run(testbed) {
     const { active, standby } = await begin(testbed)
-    const { byRecordMs, byWireMs } = await measureDetection(
-      testbed,
-      Math.random() < 0.5 ? active : standby,
-      'node-dead',
-    )
+    const { byRecordMs, byWireMs } = await measureDetection(testbed, random() < 0.5 ? active : standby, 'node-dead')
     return { after_deadtime_ms: tenths(byRecordMs), after_deadtime_by_wire_ms: tenths(byWireMs) }
   },
   wrong({ after_deadtime_ms, after_deadtime_by_wire_ms }) {

@@ -3,8 +3,11 @@ import { powerOff } from '../../test/hosts/host.ts'
 import { crash, forget, hostNamed, type Lab, openLab, reboot } from '../../test/hosts/lab.ts'
 import { closeOnSignal } from '../../test/hosts/setup.ts'
 import { peek, sleep, until } from '../../test/hosts/shell.ts'
+import { seeded } from '../../test/seed.ts'
 import { outageMs, startClient } from './client.ts'
 import { address, type Contender } from './contender.ts'
+
+const random = seeded('bench products/crashes')
 
 export interface CrashPlan {
   readonly root: string
@@ -49,7 +52,7 @@ async function crashOnce(root: string, contender: Contender, lab: Lab): Promise<
   const isDisturbed = (): boolean => holder === undefined || holdings.length > 0
   try {
     await until(`a page of ${holder}`, limitMs, () => isDisturbed() || client.pages.at(-1)?.host === holder)
-    await sleep(settleMs + Math.random() * phaseMs)
+    await sleep(settleMs + random() * phaseMs)
     if (isDisturbed()) return undefined
     const active = hostNamed(lab, holder)
     contender.release?.(active)

@@ -19,10 +19,13 @@ import type { Datagram } from '../../src/membership/datagram.ts'
 import { decode, encode } from '../../src/membership/packet.ts'
 import { type ReportCache, sameReport } from '../../src/membership/report.ts'
 import { nowMs, sleep } from '../../test/hosts/shell.ts'
+import { seeded } from '../../test/seed.ts'
 import { newHold } from './hold.ts'
 import { ownersDiffer, type Peer, startPeer } from './peer.ts'
 import { keysOf, senderFrom, settingsOf } from './peerSetup.ts'
 import type { PeersOptions, PeersReport, PeersRequest } from './requests.ts'
+
+const random = seeded('bench simulated/main')
 
 const emptyDisk: Saved = nothingSaved
 
@@ -164,7 +167,7 @@ async function main({ configDir, broadcast, peers }: PeersOptions): Promise<void
     .on('line', line => console.log(JSON.stringify(handle(JSON.parse(line) as PeersRequest))))
     .on('close', () => process.exit(0))
   for (const { name } of peers) {
-    await sleep((Math.random() * 2 * common.timing.keepaliveMs) / peers.length) // spreads the heartbeats over the interval
+    await sleep((random() * 2 * common.timing.keepaliveMs) / peers.length) // spreads the heartbeats over the interval
     start(name)
   }
 }

@@ -1,9 +1,13 @@
 /** The cluster that is measured, and the steps that all cases share. */
+
+import { seeded } from '../seed.ts'
 import type { Host } from './host.ts'
 import { forget, hostNamed, type Lab, otherThan } from './lab.ts'
 import { answeredByTwo, type Gap, longestGap, overlapMs, steady } from './observer.ts'
 import type { Product, Timing } from './product.ts'
 import { nowMs, sleep, until } from './shell.ts'
+
+const random = seeded('the moment of a fault')
 
 export interface Testbed {
   readonly lab: Lab
@@ -66,7 +70,7 @@ export async function beginMeasurement(testbed: Testbed): Promise<Measurement> {
   forget(testbed.lab)
   const fromMs = nowMs()
   const holders = testbed.lab.observer.holders(testbed.address)
-  await sleep(300 + Math.random() * testbed.timing.keepaliveMs)
+  await sleep(300 + random() * testbed.timing.keepaliveMs)
   return { ...roles(testbed), fromMs, holders }
 }
 
