@@ -1,27 +1,37 @@
-/** `bin/last-resort` stops what the daemons have left running. These tests wait in real time. */
+/** `bin/last-resort` stops what the daemons have left running. It runs in real time, so the times are noted by the programs around it, not by the test. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import {
+  appendFileSync,
   chmodSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
   rmSync,
-  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { LastStop } from '../../src/agents/base/agent.ts'
 import { type HeldGroups, keepHeldFile } from '../../src/daemon/host/held.ts'
 import { startTimeOf } from '../../src/system/processes.ts'
 import { holding, name, stopOf, timing } from '../daemon/holding.ts'
+import { asUnit } from '../hosts/installed.ts'
 import { patienceMs } from '../hosts/shell.ts'
+
+/** Prints the time since the boot in hundredths of a second. That is the clock of the last-resort stop. */
+const clock = `sed 's/ .*//; s/[.]//' /proc/uptime`
+
+/** For systemctl: carries out the first line of the file `changes`, if its time has come. */
+const nextChange = `case "$*" in *ActiveState*)
+  if [ -s changes ] && read -r afterMs change <changes && [ $((10 * ($(${clock}) - $(cat began)))) -ge $afterMs ]; then
+    sed -i 1d changes; eval "$change"
+  fi ;;
+esac`
 
 describe('the last-resort stop', () => {
   let folder = ''
@@ -31,7 +41,10 @@ describe('the last-resort stop', () => {
     const shown =
       '*Job*) cat job ;; *Result*) cat result ;; *SubState*) cat phase ;; *MainPID*) cat main ;; show*) cat state ;;'
     const answers = `${shown} *stop*) echo inactive >state ;; *start*) echo active >state ;;`
-    program('systemctl', `cd "${folder}"; echo "$@" >>asked; case "$*" in ${answers} esac 2>/dev/null; exit 0`)
+    program(
+      'systemctl',
+      `cd "${folder}"; echo "$@" >>asked; ${nextChange}\ncase "$*" in ${answers} esac 2>/dev/null; exit 0`,
+    )
     state('activating')
   })
   afterEach(() => rmSync(folder, { recursive: true }))
@@ -48,24 +61,35 @@ describe('the last-resort stop', () => {
   const noting = (file: string): string => program(file, `echo "${file} $1 $HA_X" >>"${folder}/log"`)
   const hanging = (limitMs: number): LastStop =>
     ({ ...stopOf(program('hangs', 'sleep 60'), 'stop'), limitMs }) as LastStop
-  function hold(what: HeldGroups): void {
-    const word = keepHeldFile(folder)
+  function hold(what: HeldGroups, runDir = folder): void {
+    const word = keepHeldFile(runDir)
     word.tell(what)
     word.close()
   }
+  /** Makes a change when the last-resort stop has run for so long, at its next question to systemd. One change for each question. */
+  function later(afterMs: number, change: { readonly state?: string; readonly held?: HeldGroups }): void {
+    const next = mkdtempSync(join(folder, 'change-'))
+    if (change.state) writeFileSync(join(next, 'state'), `${change.state}\n`)
+    if (change.held) hold(change.held, next)
+    appendFileSync(join(folder, 'changes'), `${afterMs} mv ${next}/* .\n`)
+  }
+  /** The time from the start of the last-resort stop to the one in this file. */
+  const msUntil = (file: string): number =>
+    10 * (Number(readFileSync(join(folder, file), 'utf8')) - Number(readFileSync(join(folder, 'began'), 'utf8')))
   function run(more: NodeJS.ProcessEnv = {}): Promise<{ code: number | null; text: string; tookMs: number }> {
-    const beganMs = performance.now()
     const env = {
       PATH: `${folder}/bin:${process.env['PATH']}`,
       TANDEM_RUN_DIR: folder,
       TANDEM_BEAT_DIR: folder,
       ...more,
     }
-    const child = spawn(resolve('bin', 'last-resort'), { env, stdio: ['ignore', 'pipe', 'pipe'] })
+    const timed = `${clock} >"${folder}/began"; "$0"; code=$?; ${clock} >"${folder}/ended"; exit $code`
+    const [file = '', ...args] = [...asUnit, 'sh', '-c', timed, resolve('bin', 'last-resort')]
+    const child = spawn(file, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
     let text = ''
     for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', part => (text += part))
     return new Promise(done => {
-      child.on('close', code => done({ code, text, tookMs: performance.now() - beganMs }))
+      child.on('close', code => done({ code, text, tookMs: msUntil('ended') }))
     })
   }
 
@@ -73,7 +97,7 @@ describe('the last-resort stop', () => {
     const runDir = join(folder, 'not-yet')
     const word = keepHeldFile(runDir)
     word.tell(holding({ a: [] }))
-    await sleep(100)
+    expect(existsSync(runDir)).toBe(false)
     mkdirSync(runDir)
     await vi.waitFor(() => expect(readFileSync(join(runDir, 'held'), 'utf8')).toContain('group a'), {
       timeout: patienceMs,
@@ -152,7 +176,7 @@ describe('the last-resort stop', () => {
   test('does nothing if the daemon comes back at the last moment', async () => {
     state('activating')
     hold(holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid))
-    setTimeout(() => state('active'), 2_000)
+    later(2_000, { state: 'active' })
     expect(await run()).toMatchObject({ code: 0, text: '' })
     expect(log()).toEqual([])
   })
@@ -168,8 +192,7 @@ describe('the last-resort stop', () => {
     state('activating')
     starting()
     hold(holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid))
-    const ready = setTimeout(() => state('active'), 4_600) // without the process it stops everything after 4 s
-    onTestFinished(() => clearTimeout(ready))
+    later(4_600, { state: 'active' }) // without the process it stops everything after 4 s
     expect(await run()).toMatchObject({ code: 0, text: '' })
     expect(log()).toEqual([])
   })
@@ -203,7 +226,7 @@ describe('the last-resort stop', () => {
     const groups = { a: [stopOf(noting('web'), 'stop')] }
     state('active')
     hold(holding(groups, 999_999_999))
-    setTimeout(() => hold(holding(groups, process.pid)), 500)
+    later(500, { held: holding(groups, process.pid) })
     expect(await run()).toMatchObject({ code: 0, text: '' })
     expect(log()).toEqual([])
   })
@@ -211,23 +234,17 @@ describe('the last-resort stop', () => {
   test('gives the heartbeat process its full time if it is restarted after a slow restart of the daemon', async () => {
     const groups = { a: [stopOf(noting('web'), 'stop')] }
     hold(holding(groups, process.pid))
-    const ended = run()
-    await sleep(2_700) // longer than the 2 s that both daemons get if they end together
-    hold(holding(groups, 999_999_999))
-    await sleep(1_000)
-    state('active')
-    hold(holding(groups, process.pid))
-    expect(await ended).toMatchObject({ code: 0, text: '' })
+    later(2_500, { held: holding(groups, 999_999_999) }) // longer than the 2 s that both daemons get if they end together
+    later(2_500, { state: 'active', held: holding(groups, process.pid) })
+    expect(await run()).toMatchObject({ code: 0, text: '' })
     expect(log()).toEqual([])
   })
 
   test('stops everything within a deadtime if the heartbeat process ends after the daemon', async () => {
     const groups = { a: [stopOf(noting('web'), 'stop')] }
     hold(holding(groups, process.pid))
-    const ended = run()
-    await sleep(1_000)
-    hold(holding(groups, 999_999_999))
-    expect((await ended).tookMs).toBeLessThan(timing.deadtimeMs)
+    later(800, { held: holding(groups, 999_999_999) })
+    expect((await run()).tookMs).toBeLessThan(timing.deadtimeMs)
     expect(log()).toEqual(['web stop a b%'])
   })
 
@@ -265,12 +282,12 @@ describe('the last-resort stop', () => {
     expect(existsSync(join(folder, 'held'))).toBe(true)
   })
 
-  /** An address on a fake `ip`. `removedMs`: how long after this call it was removed. */
+  /** An address on a fake `ip`. `removedMs`: how long after the start of the last-resort stop it was removed. */
   function address(ipSeconds = 0): { readonly stop: LastStop; removedMs(): number } {
-    const [gone, fromMs] = [join(folder, 'gone'), Date.now()]
+    const gone = join(folder, 'gone')
     const show = `[ -e "${gone}" ] || echo "9: eth9    inet 10.99.0.1/24 scope global eth9"`
-    program('ip', `sleep ${ipSeconds}; case "$*" in *"addr show"*) ${show} ;; "addr del"*) : >"${gone}" ;; esac`)
-    return { stop: { by: 'address', address: '10.99.0.1' }, removedMs: () => statSync(gone).mtimeMs - fromMs }
+    program('ip', `sleep ${ipSeconds}; case "$*" in *"addr show"*) ${show} ;; "addr del"*) ${clock} >"${gone}" ;; esac`)
+    return { stop: { by: 'address', address: '10.99.0.1' }, removedMs: () => msUntil('gone') }
   }
   const slow = (seconds: number): LastStop =>
     stopOf(program('slow', `sleep ${seconds}; echo slow >>"${folder}/log"`), 'stop')
@@ -401,10 +418,7 @@ describe('the last-resort stop', () => {
     writeFileSync(join(folder, 'job'), '77\n')
     const groups = { a: [stopOf(noting('web'), 'stop')] }
     hold(holding(groups, 999_999_999))
-    setTimeout(() => {
-      state('active')
-      hold(holding(groups, process.pid))
-    }, 1_500)
+    later(1_500, { state: 'active', held: holding(groups, process.pid) })
     expect(await run()).toMatchObject({ code: 0, text: '' })
     expect(log()).toEqual([])
   })
