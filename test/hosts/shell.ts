@@ -31,6 +31,28 @@ export async function until(
   }
 }
 
+/** Of a longer time between two answers only this much counts, because the host may have stood still. */
+const longestStepMs = 500
+
+/**
+ * Returns when something has worked for `ms`, and has then answered once more, so that the timers that were due have run. A host that
+ * stands still does not get there, as it would with a sleep. For daemons, use `outlast` of nodeLab.ts.
+ * @param ask puts a question, and returns the time of the answer, or undefined if none came
+ */
+export async function whileAnswering(who: string, ms: number, ask: () => Promise<number | undefined>): Promise<void> {
+  let workedMs = 0
+  let lastMs: number | undefined
+  const isPast = async (): Promise<boolean> => {
+    const atMs = await ask()
+    if (atMs === undefined) return false
+    if (lastMs !== undefined && workedMs >= ms) return true
+    workedMs += Math.max(0, Math.min(longestStepMs, atMs - (lastMs ?? atMs)))
+    lastMs = atMs
+    return false
+  }
+  await until(`${who} to work for ${ms} ms`, 3 * ms + patienceMs, isPast, 100)
+}
+
 /** Runs a program until it ends. Returns its standard output. If it fails, the error contains the command and its output. */
 export function run(argv: readonly string[], input = '', limitMs = 20_000): Promise<string> {
   const [file = '', ...args] = argv

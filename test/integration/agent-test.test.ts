@@ -3,26 +3,16 @@ import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_pr
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { build } from 'esbuild'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { patienceMs } from '../hosts/shell.ts'
+import { asUnit, copyPrograms, launcher } from '../hosts/installed.ts'
+import { patienceMs, until } from '../hosts/shell.ts'
 
 const namespace = `tcontract${process.pid}`
 const dir = mkdtempSync(join(tmpdir(), 'tandem-agent-test-'))
-const program = join(dir, 'tandem.cjs')
+const program = launcher({ dist: copyPrograms(join(dir, 'tandem')) }, 'tandem')
 const ip = (...args: string[]): string => execFileSync('ip', ['-n', namespace, ...args], { encoding: 'utf8' })
 
-beforeAll(async () => {
-  await build({
-    entryPoints: [fileURLToPath(new URL('../../src/programs/tandem.ts', import.meta.url))],
-    outfile: program,
-    bundle: true,
-    platform: 'node',
-    target: 'node20',
-    format: 'cjs',
-    logLevel: 'error',
-  })
+beforeAll(() => {
   mkdirSync(join(dir, 'ha.d'))
   execFileSync('ip', ['netns', 'add', namespace])
   ip('link', 'add', 'eth0', 'type', 'veth', 'peer', 'name', 'port')
@@ -36,7 +26,7 @@ afterAll(() => {
 
 function agentTest(...words: string[]): { readonly status: number | null; readonly out: string; readonly err: string } {
   const places = ['--run-dir', join(dir, 'run'), 'agent', 'test', '--config-dir', join(dir, 'ha.d')]
-  const command = ['netns', 'exec', namespace, process.execPath, program, ...places, ...words]
+  const command = ['netns', 'exec', namespace, ...asUnit, program, ...places, ...words]
   const { status, stdout, stderr } = spawnSync('ip', command, { encoding: 'utf8', timeout: 30_000 })
   return { status, out: stdout, err: stderr }
 }
@@ -54,7 +44,10 @@ function monitorAddresses(): { readonly child: ChildProcess; readonly output: ()
 test('an address passes the agent test, has a lease during the test, and is removed afterwards', async () => {
   const { child, output } = monitorAddresses()
   try {
-    await new Promise(resolve => setTimeout(resolve, 500))
+    await until('a line of ip monitor', patienceMs, () => {
+      ip('addr', 'replace', '192.0.2.1/32', 'dev', 'port')
+      return output() !== ''
+    })
     const { status, out, err } = agentTest('IPaddr2::10.9.0.9/24/eth0')
     expect(err).toBe('')
     expect(out.match(/ {2}ok( |$)/gm)).toHaveLength(7)

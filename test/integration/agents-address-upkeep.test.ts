@@ -4,17 +4,20 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { ipaddr } from '../../src/agents/address/ipaddr.ts'
 import type { BindContext, Bound } from '../../src/agents/base/agent.ts'
 import type { Host } from '../../src/agents/base/host.ts'
 import { isProblem } from '../../src/agents/base/results.ts'
 import { createHost } from '../../src/agents/host.ts'
+import { raisePriority } from '../../src/daemon/host/leaseInUse.ts'
 import { realChild } from '../../src/system/longLived.ts'
+import { patienceMs, until } from '../hosts/shell.ts'
+import { outlastKeeper } from './keeperLab.ts'
 
 const here = `tupkeep${process.pid}`
 const there = `tclient${process.pid}`
-const soon = { timeout: 10_000 }
+const soon = { timeout: patienceMs }
 let dir: string
 let host: Host & { close(): void }
 let renewals: NodeJS.Timeout
@@ -54,6 +57,7 @@ function connect(): void {
   client('link set eth0 up', 'addr add 10.9.0.254/24 dev eth0', 'addr add fd09::fe/64 dev eth0 nodad')
 }
 
+beforeAll(raisePriority) // as tandemd
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'tandem-upkeep-'))
   for (const space of [here, there]) execFileSync('ip', ['netns', 'add', space])
@@ -163,16 +167,18 @@ describe('a service address stays reachable', () => {
 
   test('when the hardware address changes', async () => {
     await start('10.9.0.9/24/eth0')
-    await sleep(5_500) // the announcements of the start are over
+    await outlastKeeper(host, 5_500) // the announcements of the start are over
     expect(answers('10.9.0.9')).toBe(true)
+    // With this entry the client asks for nothing by itself, so only an announcement changes it.
+    client('neigh replace 10.9.0.9 lladdr 02:00:00:00:00:77 dev eth0 nud stale')
     ip('link set eth0 address 02:00:00:00:00:99')
-    await expect.poll(() => client('neigh show 10.9.0.9'), { timeout: 4_000 }).toContain('02:00:00:00:00:99')
+    await expect.poll(() => client('neigh show 10.9.0.9'), soon).toContain('02:00:00:00:00:99')
   })
 
   test('a subnet that the provider routes through its gateway gets no direct route', async () => {
     ip('route add default via 10.9.0.254 dev eth0 onlink', 'route del 10.9.0.0/24')
     await start('10.9.0.9/24/eth0')
-    await sleep(1_000)
+    await outlastKeeper(host, 1_000)
     expect(ip('route')).not.toContain('10.9.0.0/24')
   })
 })
@@ -202,7 +208,7 @@ describe('another node should serve an address', () => {
     ip('route add default via 10.9.0.254')
     await start('10.9.0.9/24/eth0')
     ip('route del default')
-    await sleep(1_000)
+    await outlastKeeper(host, 1_000)
     expect(host.addresses.handicap('10.9.0.9')).toBeUndefined()
   })
 })
@@ -210,9 +216,10 @@ describe('another node should serve an address', () => {
 test('a service address is not added again while its interface has no carrier', async () => {
   await start('10.9.0.9/24/eth0')
   client('link set eth0 down')
-  await sleep(300)
+  await expect.poll(() => ip('link show eth0'), soon).toContain('NO-CARRIER')
+  await outlastKeeper(host, 300)
   ip('addr flush dev eth0')
-  await sleep(3_500)
+  await outlastKeeper(host, 3_500)
   expect(addresses()).not.toContain('10.9.0.9')
   client('link set eth0 up')
   ip('addr add 10.9.0.1/24 dev eth0')
@@ -237,16 +244,24 @@ test('the readiness check agrees with the start about an address that lo has too
 test('an address that is not started follows the changes of the network', async () => {
   let changes = 0
   bind('192.0.2.9/32').follow?.(host, () => void changes++)
-  await sleep(500)
+  await until(
+    'a change that ip monitor reports',
+    patienceMs,
+    () => {
+      ip('link add br4 type bridge', 'link del br4')
+      return changes > 0
+    },
+    500,
+  )
   for (const command of [
     'link add br5 type bridge',
     'addr add 10.5.0.1/24 dev br5',
     'route add default via 10.9.0.254',
   ]) {
+    await outlastKeeper(host, 500) // the reports of the change before are over
     changes = 0
     ip(command)
     await expect.poll(() => changes, soon).toBeGreaterThan(0)
-    await sleep(200)
   }
 })
 
@@ -279,10 +294,10 @@ describe('helper programs that answer late', () => {
     const bound = await start('10.9.0.9/24/eth0')
     for (let second = 0; second < 11; second++) {
       expect(addresses()).toContain('10.9.0.9/32')
-      await sleep(1_000)
+      await sleep(1_000) // `ip` stays slow for longer than a lease
     }
     expect(await bound.stop(host)).toEqual({ ok: true })
-    await sleep(1_500)
+    await outlastKeeper(host, 1_500)
     expect(addresses()).not.toContain('10.9.0.9')
   })
 
@@ -291,10 +306,7 @@ describe('helper programs that answer late', () => {
     clearInterval(renewals)
     const outcome = await bind('10.9.0.9/24/eth0').start(host, { holdUntilMs: host.clock.nowMs() + 1_900 })
     expect(outcome.ok).toBe(false)
-    for (let look = 0; look < 12; look++) {
-      expect(addresses()).not.toContain('10.9.0.9')
-      await sleep(250)
-    }
+    await outlastKeeper(host, 3_000, () => expect(addresses()).not.toContain('10.9.0.9'))
   })
 
   test('the announcer needs a second: the address is announced', async () => {

@@ -1,21 +1,23 @@
 /** The agent for service addresses with the real kernel: two hosts, each a network namespace, joined by one cable. */
 import { execFileSync, spawn } from 'node:child_process'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import type { AddressReport } from '../../src/agents/address/keeperState.ts'
 import { parseServiceAddress } from '../../src/agents/address/serviceAddress.ts'
 import type { BindContext, Bound } from '../../src/agents/base/agent.ts'
 import type { Host } from '../../src/agents/base/host.ts'
 import { isProblem } from '../../src/agents/base/results.ts'
 import { createHost } from '../../src/agents/host.ts'
-import { ocfPath } from '../../src/agents/ocf/ocf.ts'
 import { performJob } from '../../src/agents/perform.ts'
 import { resolve } from '../../src/agents/resolve.ts'
 import type { GroupName, Job, NodeId } from '../../src/common/types.ts'
+import { raisePriority } from '../../src/daemon/host/leaseInUse.ts'
 import { realChild } from '../../src/system/longLived.ts'
-import { patienceMs } from '../hosts/shell.ts'
+import { patienceMs, sleep } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
+import { outlastKeeper } from './keeperLab.ts'
 
 const here = `tagent${process.pid}`
 const there = `tpeer${process.pid}`
@@ -41,6 +43,7 @@ function openHost(leaseSeconds: number): void {
   })
 }
 
+beforeAll(raisePriority) // as tandemd
 beforeEach(() => {
   execFileSync('ip', ['netns', 'add', here])
   execFileSync('ip', ['netns', 'add', there])
@@ -75,7 +78,6 @@ function bind(agent: string, text: string, more: Partial<BindContext> = {}): Bou
 }
 
 const inMs = (delayMs: number): number => host.clock.nowMs() + delayMs
-const sleep = (delayMs: number): Promise<void> => new Promise(resolve => setTimeout(resolve, delayMs))
 function job(op: Job['op'], bounds: readonly Bound[], holdMs: number | undefined) {
   const holdUntilMs = holdMs === undefined ? undefined : inMs(holdMs)
   const all = { id: 1, group: 'web' as GroupName, first: 0, last: bounds.length - 1 }
@@ -107,7 +109,7 @@ describe('a service address in the subnet of an address of the host', () => {
     const bounds = [vip('10.9.0.9/24/eth0')]
     expect(await job('start', bounds, 2_900)).toEqual({ ok: true })
     expect(host.addresses.remaining('10.9.0.9')).toBeLessThanOrEqual(2)
-    await expect.poll(addresses, { timeout: 5_000 }).not.toContain('10.9.0.9')
+    await expect.poll(addresses, { timeout: patienceMs }).not.toContain('10.9.0.9')
     await expect.poll(reported).toEqual(['expired'])
     await host.addresses.renew(inMs(900)) // a lease shorter than a second is not granted
     expect(addresses()).not.toContain('10.9.0.9')
@@ -179,7 +181,7 @@ describe('a service address in the subnet of an address of the host', () => {
     await host.addresses.renew(inMs(900))
     ip('addr', 'del', '10.9.0.9/32', 'dev', 'eth0')
     await expect.poll(reported, { timeout: patienceMs }).toEqual(['taken-away'])
-    await sleep(500)
+    await outlastKeeper(host, 500)
     expect(addresses()).not.toContain('10.9.0.9')
   })
 
@@ -206,7 +208,7 @@ describe('a service address in the subnet of an address of the host', () => {
     ip('link', 'set', 'eth0', 'down')
     ip('link', 'set', 'eth0', 'name', 'lan0')
     ip('link', 'set', 'lan0', 'up')
-    await expect.poll(reported, { timeout: 5_000 }).toEqual(['taken-away', 'lost'])
+    await expect.poll(reported, { timeout: patienceMs }).toEqual(['taken-away', 'lost'])
     const why = '10.9.0.9 is on lan0 instead of eth0; there is no interface eth0 on this node'
     expect(host.addresses.troubles()).toEqual([why])
     expect(await bounds[0]?.monitor(host)).toEqual({ status: 'unknown', why: '10.9.0.9 is on lan0 instead of eth0' })
@@ -225,7 +227,7 @@ describe('a service address in the subnet of an address of the host', () => {
       ip('link', 'set', from, 'down')
       ip('addr', 'flush', 'dev', from)
       ip('link', 'set', from, 'name', to)
-      await sleep(500)
+      await outlastKeeper(host, 500)
     }
     ip('link', 'set', 'eth0', 'up')
     await expect.poll(addresses, { timeout: patienceMs }).toContain('10.9.0.9')
@@ -253,6 +255,7 @@ describe('a service address in the subnet of an address of the host', () => {
   })
 
   test('is announced by ARP request and ARP reply, several times', async () => {
+    openHost(30)
     const captured = await capture(there, 'arp')
     try {
       await job('start', [vip('10.9.0.9/24/eth0'), vip('10.9.0.10')], 60_000)
@@ -260,17 +263,18 @@ describe('a service address in the subnet of an address of the host', () => {
       expect(captured.count(/Request who-has 10\.9\.0\.9\b/)).toBeGreaterThanOrEqual(1)
       expect(captured.count(/Reply 10\.9\.0\.9 is-at/)).toBeGreaterThanOrEqual(1)
       expect(captured.count(/10\.9\.0\.10\b/)).toBeGreaterThanOrEqual(2)
+      await outlastKeeper(host, 5_500) // the announcements of the start are over
       const before = captured.count(/10\.9\.0\.9\b/)
       await job('start', [vip('10.9.0.9/24/eth0')], 60_000) // already here, so it is not announced again
-      await sleep(500)
-      expect(captured.count(/10\.9\.0\.9\b/) - before).toBeLessThanOrEqual(2)
+      await outlastKeeper(host, 500)
+      expect(captured.count(/10\.9\.0\.9\b/)).toBe(before)
     } finally {
       captured.stop()
     }
   })
 })
 
-describe.skipIf(!existsSync(ocfPath({ provider: 'heartbeat', type: 'IPsrcaddr' })))('IPsrcaddr', () => {
+describe('IPsrcaddr', needs('resource-agents'), () => {
   test.each([3, 0])('can be stopped, with a lease of %i s', async leaseSeconds => {
     openHost(leaseSeconds)
     ip('addr', 'add', '10.9.0.1/24', 'dev', 'eth0')
@@ -303,7 +307,7 @@ describe.skipIf(!existsSync(ocfPath({ provider: 'heartbeat', type: 'IPsrcaddr' }
     await job('start', [bind('IPaddr2', '10.9.0.9/24/eth0', { hasSource: true })], undefined)
     ip('addr', 'flush', 'dev', 'eth0')
     ip('link', 'set', 'eth0', 'down')
-    await sleep(500)
+    await outlastKeeper(host, 500)
     ifup()
     await expect.poll(addresses, { timeout: patienceMs }).toContain('10.9.0.9/')
     expect(await source.start({ ...host, run }, { holdUntilMs: undefined })).toEqual({ ok: true })
@@ -374,7 +378,7 @@ describe('a service address that was added before the address of the host', () =
     expect(reports).toContainEqual({ type: 'note', text: expect.stringContaining('promote_secondaries=1') })
     ip('addr', 'add', '10.9.0.1/24', 'dev', 'eth0')
     ip('route', 'add', 'default', 'via', '10.9.0.254')
-    await expect.poll(addresses, { timeout: 6_000 }).not.toContain('10.9.0.9')
+    await expect.poll(addresses, { timeout: patienceMs }).not.toContain('10.9.0.9')
     expect(addresses()).toContain('10.9.0.1/24')
     expect(ip('route')).toContain('10.9.0.0/24 dev eth0')
     expect(ip('route')).toContain('default via 10.9.0.254')
@@ -405,7 +409,7 @@ describe('an IPv6 service address', () => {
     expect(await job('start', bounds, 1_500)).toEqual({ ok: true })
     expect(addresses('-6')).toMatch(/2001:db8::10\/128 scope global nodad deprecated dynamic/)
     expect(await job('probe', bounds, undefined)).toEqual({ ok: true, statuses: ['running'] })
-    await expect.poll(() => addresses('-6'), { timeout: 4_000 }).not.toContain('2001:db8::10/')
+    await expect.poll(() => addresses('-6'), { timeout: patienceMs }).not.toContain('2001:db8::10/')
     expect(ip('-6', 'route')).toMatch(/2001:db8::\/64 dev eth0 proto kernel metric 256 pref/)
     await expect.poll(reported).toEqual(['expired'])
   })
@@ -434,8 +438,7 @@ describe('an IPv6 service address', () => {
   })
 })
 
-/** Captures packets at the other end of the cable with tcpdump. `count` returns how many lines of its output match. */
-/** Returns when tcpdump listens. */
+/** Captures packets at the other end of the cable, and returns when tcpdump listens. `count`: how many of its lines match. */
 async function capture(namespace: string, filter: string) {
   const child = spawn('ip', ['netns', 'exec', namespace, 'tcpdump', '-l', '-n', '-vv', '-i', 'eth0', filter])
   let text = ''

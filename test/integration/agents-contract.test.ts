@@ -17,6 +17,7 @@ import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { logName } from '../../src/system/logs.ts'
 import { explain } from '../../src/system/ran.ts'
 import { patienceMs } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'tandem-agents-'))
 const provider = `tandemtest${process.pid}`
@@ -254,19 +255,21 @@ exit 0
     const outcome = await bound.start(host, noLease)
     expect(outcome).toMatchObject({ ok: false, why: expect.stringContaining('exit code 1') })
     expect(outcome.ok ? '' : outcome.why).not.toMatch(/x{300}/)
-    await expect.poll(() => logSize(bound, 'start'), { timeout: 5_000 }).toBeLessThanOrEqual(256 * 1024)
+    await expect.poll(() => logSize(bound, 'start'), { timeout: patienceMs }).toBeLessThanOrEqual(256 * 1024)
   })
 
   test('a start does not wait for a background process that keeps writing, and does not kill it', async () => {
-    const writer = `(while :; do head -c 104857 /dev/zero | tr "\\0" y; sleep 0.1; done) & echo $! >>${leftovers};`
+    const rounds = join(dir, `${kind}-rounds`)
+    writeFileSync(rounds, '')
+    const writer = `(while :; do head -c 104857 /dev/zero | tr "\\0" y; echo >>${rounds}; sleep 0.1; done) & echo $! >>${leftovers};`
     const bound = make('background', normal('background', writer))
     // The background process never ends, and keeps the output open.
     expect(await bound.start(host, noLease)).toEqual({ ok: true })
     const [pid] = readFileSync(leftovers, 'utf8').split('\n').map(Number)
-    await new Promise(resolve => setTimeout(resolve, 3_000))
+    await expect.poll(() => statSync(rounds).size).toBeGreaterThanOrEqual(30)
     expect(alive(pid!)).toBe(true)
     // The process has written 3 MiB. The log is truncated regularly, but may have grown since then by a second of output.
-    expect(logSize(bound, 'start')).toBeLessThanOrEqual(256 * 1024 + 2 * 1024 * 1024)
+    await expect.poll(() => logSize(bound, 'start')).toBeLessThanOrEqual(256 * 1024 + 2 * 1024 * 1024)
     expect(await bound.monitor(host)).toEqual({ status: 'running' })
     expect(await bound.stop(host)).toEqual({ ok: true })
     expect(alive(pid!)).toBe(true)
@@ -285,7 +288,7 @@ exit 0
   })
 })
 
-describe.skipIf(!existsSync('/usr/lib/ocf/resource.d/heartbeat/Dummy'))('the OCF agents of Debian', () => {
+describe('the OCF agents of Debian', needs('resource-agents'), () => {
   test('Dummy can be started twice and stopped twice, and gets its parameter', async () => {
     const parameters = { state: join(dir, 'dummy.state') }
     const bound = ocf({ provider: 'heartbeat', type: 'Dummy', parameters }, context('ocf'))

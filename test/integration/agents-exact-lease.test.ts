@@ -6,15 +6,18 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { exactLeaseTrial } from '../../src/agents/address/gateRules.ts'
 import { createHost } from '../../src/agents/host.ts'
 import { lateEndMs, leaseMs, leaseSeconds } from '../../src/common/lease.ts'
+import { raisePriority } from '../../src/daemon/host/leaseInUse.ts'
 import { nowMs } from '../../src/system/clock.ts'
 import { realChild } from '../../src/system/longLived.ts'
 import { inNetwork, newPlace } from '../hosts/place.ts'
 import { patienceMs, run, sleep, until } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
 
+const withNft = needs('nftables')
 const timing = {
   keepaliveMs: 1_000,
   warntimeMs: 3_000,
@@ -60,6 +63,7 @@ function newManager(): void {
   })
 }
 
+beforeAll(raisePriority) // as tandemd
 beforeEach(async () => {
   dir = mkdtempSync(join(tmpdir(), 'tandem-exact-'))
   reports = []
@@ -110,7 +114,7 @@ async function resolves(address: string): Promise<boolean> {
   return (await onClient(`ip neigh show to ${address}`)).includes('lladdr')
 }
 
-test('silences IPv4, IPv6, ARP and neighbour discovery at its end, and leaves the host alone', async () => {
+test('silences IPv4, IPv6, ARP and neighbour discovery at its end, and leaves the host alone', withNft, async () => {
   const untilMs = await startBriefly(v4, v6)
   const both = (ask: typeof pings) => Promise.all([ask(v4.address), ask(v6.address)])
   expect(await both(resolves)).toEqual([true, true])
@@ -123,7 +127,7 @@ test('silences IPv4, IPv6, ARP and neighbour discovery at its end, and leaves th
   expect([await pings('10.9.0.1'), await pings('fd09::1')]).toEqual([true, true])
 })
 
-test('silences traffic that the firewall forwards to another host', async () => {
+test('silences traffic that the firewall forwards to another host', withNft, async () => {
   const behind = await newPlace()
   onTestFinished(behind.close)
   await onServer(`ip link add eth1 type veth peer name eth0 netns ${behind.pid}; ip addr add 10.8.0.1/24 dev eth1; ip link set eth1 up
@@ -144,7 +148,7 @@ test('silences traffic that the firewall forwards to another host', async () => 
   expect(await isThere(v4.address)).toBe(true)
 })
 
-test('a renewal that reaches the kernel late revives nothing', async () => {
+test('a renewal that reaches the kernel late revives nothing', withNft, async () => {
   const untilMs = await startBriefly(v4)
   const late: string[] = []
   heldBack = late
@@ -157,27 +161,31 @@ test('a renewal that reaches the kernel late revives nothing', async () => {
   expect(await isThere(v4.address)).toBe(true)
 })
 
-test('an address whose lease has ended comes back only if the core allows that, whatever the lease of others', async () => {
-  await past(await startBriefly(v4))
-  expect(await host.addresses.add([other], whole())).toEqual({ ok: true })
-  await answers(other.address)
-  expect(await pings(v4.address)).toBe(false)
-  await host.addresses.renew(whole(), () => false)
-  await expect.poll(changes).toEqual(['expired'])
-  expect(await isThere(v4.address)).toBe(false)
-  keepRenewing()
-  await answers(v4.address)
-  expect(changes()).toEqual(['expired', 'restored'])
-})
+test(
+  'an address whose lease has ended comes back only if the core allows that, whatever the lease of others',
+  withNft,
+  async () => {
+    await past(await startBriefly(v4))
+    expect(await host.addresses.add([other], whole())).toEqual({ ok: true })
+    await answers(other.address)
+    expect(await pings(v4.address)).toBe(false)
+    await host.addresses.renew(whole(), () => false)
+    await expect.poll(changes).toEqual(['expired'])
+    expect(await isThere(v4.address)).toBe(false)
+    keepRenewing()
+    await answers(v4.address)
+    expect(changes()).toEqual(['expired', 'restored'])
+  },
+)
 
-test('in maintenance an address has the longer lease, and the others do not', async () => {
+test('in maintenance an address has the longer lease, and the others do not', withNft, async () => {
   const untilMs = await startBriefly(v4, other)
   await host.addresses.renew(untilMs, () => false, { untilMs: whole(), covers: address => address === other.address })
   await past(untilMs)
   expect(await Promise.all([pings(v4.address), pings(other.address)])).toEqual([false, true])
 })
 
-test('a new manager continues a running lease, and removes an address whose lease has ended', async () => {
+test('a new manager continues a running lease, and removes an address whose lease has ended', withNft, async () => {
   const untilMs = await startBriefly(v4, v6)
   const takeOn = async () => {
     newManager()
@@ -191,26 +199,30 @@ test('a new manager continues a running lease, and removes an address whose leas
   await expect.poll(() => onServer('nft list ruleset')).toBe('')
 })
 
-test('a bridge replaces the tables by a lifetime, and the next manager goes back to the exact lease when it can renew that', async () => {
-  await startBriefly(v4)
-  await host.addresses.bridge(nowMs() + 30_000)
-  await host.addresses.renew(whole())
-  expect(await onServer('nft list ruleset')).toBe('')
-  expect(await onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft 2\dsec/)
-  newManager()
-  const fits = host.addresses.shorten([v4], leaseSeconds(timing), patienceMs)
-  await host.addresses.adopt([v4])
-  await host.addresses.renew(nowMs() + 1_000) // too little
-  expect(await onServer('nft list ruleset')).toBe('')
-  expect(await onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft \d\dsec/)
-  keepRenewing()
-  await fits
-  expect(await onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft [1-5]sec/)
-  expect(await onServer('nft list ruleset')).toContain(`${v4.address} : goto leased`)
-  await answers(v4.address)
-})
+test(
+  'a bridge replaces the tables by a lifetime, and the next manager goes back to the exact lease when it can renew that',
+  withNft,
+  async () => {
+    await startBriefly(v4)
+    await host.addresses.bridge(nowMs() + 30_000)
+    await host.addresses.renew(whole())
+    expect(await onServer('nft list ruleset')).toBe('')
+    expect(await onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft 2\dsec/)
+    newManager()
+    const fits = host.addresses.shorten([v4], leaseSeconds(timing), patienceMs)
+    await host.addresses.adopt([v4])
+    await host.addresses.renew(nowMs() + 1_000) // too little
+    expect(await onServer('nft list ruleset')).toBe('')
+    expect(await onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft \d\dsec/)
+    keepRenewing()
+    await fits
+    expect(await onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft [1-5]sec/)
+    expect(await onServer('nft list ruleset')).toContain(`${v4.address} : goto leased`)
+    await answers(v4.address)
+  },
+)
 
-test('a bridged address gets its exact lease back even in the last seconds of its lifetime', async () => {
+test('a bridged address gets its exact lease back even in the last seconds of its lifetime', withNft, async () => {
   await startBriefly(v4)
   await host.addresses.bridge(nowMs() + 9_500)
   const fits = host.addresses.shorten([v4], leaseSeconds(timing), patienceMs)
@@ -221,27 +233,31 @@ test('a bridged address gets its exact lease back even in the last seconds of it
   expect(changes()).toEqual([])
 })
 
-test('touches no other table, survives a flush and a saved ruleset, and leaves nothing after a stop', async () => {
-  const foreign = 'table inet filter {\n\tchain input {\n\t\ttcp dport 23 drop\n\t}\n}\n'
-  await run(inNetwork(server, ['nft', '-f', '-']), foreign)
-  const { args, input } = exactLeaseTrial()
-  await run(inNetwork(server, ['nft', ...args]), input)
-  expect(await onServer('nft list ruleset')).toBe(foreign)
-  expect(await host.addresses.add([v4, v6], whole())).toEqual({ ok: true })
-  const saved = await onServer('nft list ruleset')
-  for (const ruleset of [foreign, saved]) {
-    await run(inNetwork(server, ['nft', '-f', '-']), `flush ruleset\n${ruleset}`)
-    await host.addresses.renew(whole())
-    const rules = await onServer('nft list ruleset')
-    expect(rules.match(/ : goto leased/g)).toHaveLength(3)
-    expect(rules.match(/0x00000002 timeout/g)).toHaveLength(2)
-  }
-  expect(await host.addresses.remove([v4, v6])).toEqual({ ok: true })
-  await expect.poll(() => onServer('nft list ruleset')).toBe(foreign)
-  expect(changes()).toEqual([])
-})
+test(
+  'touches no other table, survives a flush and a saved ruleset, and leaves nothing after a stop',
+  withNft,
+  async () => {
+    const foreign = 'table inet filter {\n\tchain input {\n\t\ttcp dport 23 drop\n\t}\n}\n'
+    await run(inNetwork(server, ['nft', '-f', '-']), foreign)
+    const { args, input } = exactLeaseTrial()
+    await run(inNetwork(server, ['nft', ...args]), input)
+    expect(await onServer('nft list ruleset')).toBe(foreign)
+    expect(await host.addresses.add([v4, v6], whole())).toEqual({ ok: true })
+    const saved = await onServer('nft list ruleset')
+    for (const ruleset of [foreign, saved]) {
+      await run(inNetwork(server, ['nft', '-f', '-']), `flush ruleset\n${ruleset}`)
+      await host.addresses.renew(whole())
+      const rules = await onServer('nft list ruleset')
+      expect(rules.match(/ : goto leased/g)).toHaveLength(3)
+      expect(rules.match(/0x00000002 timeout/g)).toHaveLength(2)
+    }
+    expect(await host.addresses.remove([v4, v6])).toEqual({ ok: true })
+    await expect.poll(() => onServer('nft list ruleset')).toBe(foreign)
+    expect(changes()).toEqual([])
+  },
+)
 
-test('tables that are left behind do not silence an address that is added by hand', async () => {
+test('tables that are left behind do not silence an address that is added by hand', withNft, async () => {
   await startBriefly(v4)
   host.close()
   await until('the end of the lifetime', patienceMs, async () => !(await isThere(v4.address)))
@@ -250,7 +266,7 @@ test('tables that are left behind do not silence an address that is added by han
   expect(await onServer('nft list tables')).toContain('tandem')
 })
 
-test('300 addresses have one lease', async () => {
+test('300 addresses have one lease', withNft, async () => {
   const many = Array.from({ length: 300 }, (_, at) => ({ ...v4, prefix: 32, address: `10.7.${at >> 8}.${at % 256}` }))
   await onClient('ip route add 10.7.0.0/16 dev eth0')
   const untilMs = nowMs() + 3_000

@@ -21,7 +21,8 @@ import { bindFilesystem, type FilesystemOptions } from '../../src/agents/filesys
 import { createHost } from '../../src/agents/host.ts'
 import type { GroupName, NodeId, Resource } from '../../src/common/types.ts'
 import { patienceMs } from '../hosts/shell.ts'
-import { type HangingDisk, hangingDisk, hangingServer } from './hangingDisk.ts'
+import { needs, ofHost } from '../needs.ts'
+import { fuse, type HangingDisk, hangingDisk, hangingServer } from './hangingDisk.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'tandem-filesystem-'))
 const point = join(dir, 'data')
@@ -51,9 +52,8 @@ const image = join(dir, 'disk')
 writeFileSync(image, '')
 truncateSync(image, 320 * 1024 * 1024) // the minimum for xfs; the file is sparse
 const disk = loopDevice(image)
-const notRun = (what: string): void => console.error(`\n${'*'.repeat(78)}\n  NOT RUN: ${what}\n${'*'.repeat(78)}`)
-if (!disk) notRun('file systems on a disk. This machine has no loop device.')
-const withDisk = describe.skipIf(!disk)
+const loop = ofHost(disk, 'loop device')
+const withDisk = needs(loop, 'e2fsprogs')
 const device = disk ?? '/dev/none'
 const format = (): string => execFileSync('mkfs.ext4', ['-q', '-F', device], { encoding: 'utf8', stdio: 'pipe' })
 
@@ -117,9 +117,12 @@ function kill(pid: number): void {
     // It has ended already.
   }
 }
-const canMake = (type: string): boolean =>
-  ['/usr/sbin', '/sbin'].some(folder => existsSync(`${folder}/mkfs.${type}`)) &&
-  new RegExp(`\\b${type}$`, 'm').test(readFileSync('/proc/filesystems', 'utf8'))
+const withDiskOf = (type: string) =>
+  needs(
+    loop,
+    ofHost(new RegExp(`\\b${type}$`, 'm').test(readFileSync('/proc/filesystems', 'utf8')), `${type} in the kernel`),
+    type === 'xfs' ? 'xfsprogs' : 'btrfs-progs',
+  )
 const alive = (pid: number): boolean => {
   try {
     return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'))
@@ -169,7 +172,7 @@ const why = (text: string | RegExp) => ({
   why: typeof text === 'string' ? expect.stringContaining(text) : expect.stringMatching(text),
 })
 
-withDisk('a disk that stops answering', () => {
+describe('a disk that stops answering', needs(loop, fuse, 'e2fsprogs'), () => {
   let hanging: HangingDisk
   beforeEach(async () => {
     hanging = await hangingDisk(join(dir, 'hanging'), 24 * 1024 * 1024)
@@ -225,7 +228,7 @@ withDisk('a disk that stops answering', () => {
   })
 })
 
-describe.skipIf(!existsSync('/dev/fuse'))('a FUSE server that stops answering', () => {
+describe('a FUSE server that stops answering', needs(fuse), () => {
   test('is reported by monitor, and stop still unmounts it', async () => {
     const server = await hangingServer(point, 4096, ['nsenter', '-t', `${ns.pid}`, '-m', '--'])
     try {
@@ -310,7 +313,7 @@ describe('tmpfs and bind', () => {
   })
 })
 
-withDisk('a file system on a disk', () => {
+describe('a file system on a disk', withDisk, () => {
   beforeEach(() => void format())
   const ext4 = (options: FilesystemOptions = {}): Bound => bind([device, point, 'ext4', 'noatime'], options)
 
@@ -328,10 +331,7 @@ withDisk('a file system on a disk', () => {
     expect(runIn('cat', `${point}/file`)).toBe('kept\n')
   })
 
-  for (const type of ['xfs', 'btrfs']) {
-    if (!canMake(type)) notRun(`${type}. mkfs.${type} is not installed, or the kernel has no ${type}.`)
-    test.skipIf(!canMake(type))(`can be ${type}`, () => testType(type))
-  }
+  for (const type of ['xfs', 'btrfs']) test(`can be ${type}`, withDiskOf(type), () => testType(type))
 
   async function testType(type: string): Promise<void> {
     execFileSync(`mkfs.${type}`, ['-q', '-f', device], { stdio: 'pipe' })
@@ -545,7 +545,7 @@ withDisk('a file system on a disk', () => {
   })
 })
 
-withDisk('the direct read of read_within', () => {
+describe('the direct read of read_within', withDisk, () => {
   test('works without dd', async () => {
     format()
     const bound = bind([device, point, 'ext4'], { readWithinMs: 30_000 })
@@ -566,7 +566,7 @@ withDisk('the direct read of read_within', () => {
   })
 })
 
-describe.skipIf(!disk || !canMake('xfs'))('an XFS that was shut down', () => {
+describe('an XFS that was shut down', withDiskOf('xfs'), () => {
   beforeEach(() => void execFileSync('mkfs.xfs', ['-q', '-f', device], { stdio: 'pipe' }))
   const shutDown = { status: 'unknown', why: expect.stringContaining('was shut down after an error') }
 
@@ -600,7 +600,7 @@ describe.skipIf(!disk || !canMake('xfs'))('an XFS that was shut down', () => {
   })
 })
 
-describe.skipIf(!disk || !canMake('btrfs'))('subvolumes of one btrfs', () => {
+describe('subvolumes of one btrfs', withDiskOf('btrfs'), () => {
   const subvolume = (name: string, directory: string): readonly string[] => [
     device,
     directory,

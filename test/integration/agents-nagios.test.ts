@@ -1,16 +1,6 @@
 /** The health check of the nagios agent with a real Nagios: running, stopped by a signal, killed, and without a command file. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import {
-  chmodSync,
-  chownSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  renameSync,
-  rmSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs'
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -20,13 +10,12 @@ import { checkHealth } from '../../src/agents/nagios/health.ts'
 import { readMainConfig } from '../../src/agents/nagios/mainConfig.ts'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { runner } from '../../src/system/runner.ts'
+import { needs } from '../needs.ts'
 import { patienceMs, until } from './nodeLab.ts'
 
 const program = '/usr/sbin/nagios4'
-const isInstalled = existsSync(program)
-if (!isInstalled) console.warn('NOT TESTED: the health check with a real Nagios; apt-get install nagios4-core')
 
-describe.runIf(isInstalled)('the health check of a real Nagios', () => {
+describe('the health check of a real Nagios', needs('nagios4-core'), () => {
   const dir = mkdtempSync(join(tmpdir(), 'tandem-nagios-'))
   const host = { run: runner(join(dir, 'agents'), monotonicClock) } as unknown as Host
   const command = join(dir, 'rw', 'nagios.cmd')

@@ -37,6 +37,8 @@ afterEach(async () => {
 
 const eventsOf = (type: string): DriverEvent[] => driver.events.filter(one => one.type === type)
 const pingsOf = (name: string): DriverEvent[] => eventsOf('ping').filter(one => one.name === name)
+const untilEvents = (type: string, count: number): Promise<void> =>
+  until(`${count} events "${type}"`, patienceMs, () => eventsOf(type).length >= count)
 const gateway = { name: 'gw', addresses: ['10.79.0.3'] }
 const openPings = (...pings: { name: string; addresses: string[] }[]): void =>
   driver.order({ do: 'open-pings', pings, keepaliveMs: 200 })
@@ -65,12 +67,12 @@ describe('ping nodes', () => {
   })
 
   test('do not answer while their interface is down, and answer again afterwards', async () => {
-    openPings(gateway)
+    openPings(gateway, { name: 'there', addresses: ['10.79.0.2'] })
     await untilMore('gw', 2)
     await lab.inside('gateway', 'ip link set eth0 down')
     const downAtMs = nowMs()
-    await sleep(1_500)
-    for (const { atMs } of eventsOf('ping')) expect(atMs!).toBeLessThanOrEqual(downAtMs)
+    await untilMore('there', 8)
+    for (const { atMs } of pingsOf('gw')) expect(atMs!).toBeLessThanOrEqual(downAtMs)
     await lab.inside('gateway', 'ip link set eth0 up')
     await untilMore('gw', 2)
   })
@@ -119,11 +121,11 @@ describe('ping nodes', () => {
 
   test('a host name that cannot be resolved is reported, with a fix', async () => {
     openPings({ name: 'gw', addresses: ['no.such.host.invalid'] })
-    await until('the reported problem', 20_000, () => eventsOf('trouble').length > 0)
+    await until('the reported problem', patienceMs, () => eventsOf('trouble').length > 0)
     expect(eventsOf('trouble')[0]!.text).toMatch(
       /^ping node gw: no\.such\.host\.invalid: .*; in ha.cf, write the address of this ping node instead of its name$/,
     )
-  }, 30_000)
+  })
 
   test('an address of this host is refused as ping node', async () => {
     openPings({ name: 'gw', addresses: ['10.79.0.1'] })
@@ -169,7 +171,7 @@ describe('the check of a silent node', () => {
     ...options
   }: Options = {}): Promise<DriverEvent> {
     driver.order({ do: 'open-peer-check', keepaliveMs, node, addresses, ...options })
-    await sleep(500)
+    await untilEvents('opened', 1)
     driver.order({ do: 'check-peer', node, addresses })
     await until('the result of the check', patienceMs, () => eventsOf('asked').length > 0)
     await untilEnded(driver.children().map(({ pid }) => pid))
@@ -254,16 +256,20 @@ describe('the check of a silent node', () => {
 
   test('gives no result if the interface has no carrier', async () => {
     await lab.port('here', 'down')
-    await sleep(1_500) // the kernel reports the change within a second
+    await until(
+      'the report of the kernel',
+      patienceMs,
+      async () => !(await lab.inside('here', 'ip link show eth0')).includes('state UP'),
+    )
     expect(await ask()).toMatchObject({ outcome: 'unable', by: '10.79.0.100: eth0 is down or has no carrier' })
   })
 
   test('gives no result if the carrier is lost during the check', async () => {
     driver.order({ do: 'open-peer-check', keepaliveMs: 1_000, node: '10.79.0.2', addresses: [service] })
-    await sleep(500)
+    await untilEvents('opened', 1)
     await lab.cut('there')
     driver.order({ do: 'check-peer', node: '10.79.0.2', addresses: [service] })
-    await sleep(100)
+    await until('a probe', patienceMs, () => driver.children().some(({ command }) => /^arping /.test(command)), 5)
     await lab.port('here', 'down')
     await until('the result of the check', patienceMs, () => eventsOf('asked').length > 0)
     expect(eventsOf('asked')[0]).toMatchObject({
@@ -286,7 +292,7 @@ describe('the check of a silent node', () => {
 test('a change of carrier on a service interface is reported once', async () => {
   driver.order({ do: 'watch-carrier', runDir: lab.dir, addresses: ['10.79.0.100'] })
   await until('the probe', patienceMs, () => eventsOf('probed').length > 0)
-  await sleep(2_500) // until ip monitor runs and the first state is read
+  await untilEvents('listed', 2) // the second list is made when ip monitor runs
   expect(eventsOf('carrier')).toEqual([])
   const changes = (): string[] => eventsOf('carrier').map(({ device, up }) => `${device} ${up ? 'up' : 'down'}`)
   await lab.port('here', 'down')

@@ -58,6 +58,7 @@ function execute(order: Order): void {
           activeInterfaces,
         },
       })
+      void peerCheck.refresh().then(() => print({ type: 'opened' }))
       return
     }
     case 'check-peer':
@@ -72,7 +73,7 @@ function execute(order: Order): void {
  * status check of a group (probe) starts that program.
  */
 function carrier(runDir: string, groups: readonly Group[]): void {
-  const watch = watchCarrier({ groups, post: print })
+  const watch = watchCarrier({ groups, post: print, onListed: () => print({ type: 'listed' }) })
   const settings = {
     groups,
     timing: timing(1_000),

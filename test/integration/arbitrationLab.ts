@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { build } from 'esbuild'
 import type { PingNode } from '../../src/config/settings.ts'
+import { asUnit } from '../hosts/installed.ts'
 import { endInput, inNetwork, newPlace, type Place } from '../hosts/place.ts'
 import { patienceMs, peek, run, until } from '../hosts/shell.ts'
 
@@ -115,7 +116,7 @@ export async function openArbitrationLab(): Promise<ArbitrationLab> {
       heal: async host => void (await inside('switch', `ip link set p-${host} master br0`)),
       port: async (host, state) => void (await inside('switch', `ip link set p-${host} ${state}`)),
       async start() {
-        const [file = '', ...args] = inNetwork(places.get('here')!, [process.execPath, program])
+        const [file = '', ...args] = inNetwork(places.get('here')!, [...asUnit, process.execPath, program])
         const child = spawn(file, args, { stdio: ['pipe', 'pipe', 'inherit'] })
         drivers.push(child)
         return connectDriver(child)

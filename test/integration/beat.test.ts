@@ -59,6 +59,11 @@ const untilHeard = (node: Node, from = 0) =>
     from,
   )
 
+/** Waits for so many more heartbeats of the peer. */
+async function hearMore(node: Node, count: number): Promise<void> {
+  for (let heard = 0; heard < count; heard++) await untilHeard(node, node.manager.lines.length)
+}
+
 async function startPair(links: (name: HostName) => Link[]): Promise<{ alice: Node; bob: Node }> {
   const [alice, bob] = await Promise.all(hostNames.map(name => launch(name)))
   for (const node of [alice!, bob!]) startHeartbeats(node.manager, settingsOf(node.name, links(node.name)))
@@ -70,7 +75,8 @@ describe('two heartbeat processes hear each other', () => {
   test.each(Object.keys(linksOf))('over %s', async kind => {
     const [alice, bob] = await Promise.all(hostNames.map(name => launch(name)))
     startHeartbeats(alice!.manager, settingsOf('alice', [linksOf[kind]!('alice')]))
-    await sleep(150) // the first heartbeats of alice find no listener
+    // The first heartbeats of alice find no listener.
+    for (const _ of [1, 2]) await alice!.manager.until('a turn', ofType('turn'), alice!.manager.lines.length)
     startHeartbeats(bob!.manager, settingsOf('bob', [linksOf[kind]!('bob')]))
     await Promise.all([untilHeard(alice!), untilHeard(bob!)])
     for (const node of [alice!, bob!]) {
@@ -127,7 +133,7 @@ describe('two heartbeat processes hear each other', () => {
 describe('the turn messages to the manager', () => {
   test('come each keepalive, and within 500 ms after a peer has been silent for warntime and for deadtime', async () => {
     const { alice, bob } = await startPair(() => [linksOf['bcast']!('alice')])
-    await sleep(300)
+    await hearMore(alice, 3)
     bob.beat.process.kill('SIGKILL')
     await bob.beat.ended
     const endedMs = nowMs()
@@ -146,8 +152,8 @@ describe('the turn messages to the manager', () => {
 
   test('a heartbeat process that was paused reports the pause, and refuses the heartbeats that arrived meanwhile', async () => {
     const { alice } = await startPair(() => [linksOf['bcast']!('alice')])
-    await sleep(300)
-    alice.beat.process.kill('SIGSTOP') // pauses the heartbeat process, which has replaced `ip netns exec`
+    await hearMore(alice, 3)
+    alice.beat.process.kill('SIGSTOP') // the heartbeat process has replaced its launcher
     await sleep(1500)
     const from = alice.manager.lines.length
     alice.beat.process.kill('SIGCONT')
@@ -212,8 +218,8 @@ describe('invalid input and keys', () => {
     const from = alice.manager.lines.length
     const script = join(import.meta.dirname, 'icmp.pl')
     lab.run('bob', 'perl', script, addressOf('alice'), addressOf('bob'), '694', code, '100', '1.5')
-    expect(alice.manager.lines.slice(from).filter(ofType('trouble'))).toEqual([])
     expect((await alice.manager.stats()).links).toMatchObject([{ open: true, sendErrors: 0 }])
+    expect(alice.manager.lines.slice(from).filter(ofType('trouble'))).toEqual([])
     for (const node of [alice, bob]) expect((await node.manager.stats()).peers[0]!.paths).toMatchObject([{ lost: 0 }])
   })
 
@@ -244,8 +250,8 @@ describe('invalid input and keys', () => {
     for (const keys of steps) {
       for (const node of [alice, bob])
         node.manager.send({ type: 'settings', settings: settingsOf(node.name, [link], { keys }) })
-      await Promise.all([untilHeard(alice, alice.manager.lines.length), untilHeard(bob, bob.manager.lines.length)])
-      await sleep(150)
+      for (const node of [alice, bob]) await node.manager.stats() // the answer shows that it has the keys
+      await Promise.all([hearMore(alice, 2), hearMore(bob, 2)])
     }
     for (const node of [alice, bob]) {
       const { refused, peers } = await node.manager.stats()

@@ -10,7 +10,7 @@ import { tandemWithCheck, tandemWithService } from '../../bench/products/tandem.
 import { runIn } from '../hosts/host.ts'
 import { openLab } from '../hosts/lab.ts'
 import { patienceMs, peek, until } from '../hosts/shell.ts'
-import { isLong } from '../size.ts'
+import { needs, needsNow, program } from '../needs.ts'
 
 const root = process.cwd()
 const oneRound = (contenders: Contender[]) => crashInTurns(contenders, { root, rounds: 1, say: console.log })
@@ -26,11 +26,11 @@ test('a contender that cannot start is taken out, and the client of the next one
 })
 
 // Only in the long form: Pacemaker needs half a minute to start, and `deadtime 1` a machine that is not overloaded.
-test.skipIf(!isLong).for([keepalived(root), pacemaker(root), tandemWithCheck(root)])(
+test.for([keepalived(root), pacemaker(root), tandemWithCheck(root)])(
   '$name serves the client again after a crash',
-  async (contender, { skip }) => {
-    const obstacle = await contender.obstacle()
-    skip(obstacle !== undefined, obstacle)
+  needs('long form'),
+  async (contender, context) => {
+    needsNow(context, program((await contender.obstacle()) === undefined, `a program for ${contender.name}`))
     expect((await oneRound([contender])).get(contender)).toEqual(measured)
   },
 )

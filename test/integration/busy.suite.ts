@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { holdersIn, service, silences, unanswered, ways } from '../hosts/holders.ts'
 import { nowMs } from '../hosts/shell.ts'
 import { startWebServers } from '../hosts/web.ts'
+import { needs } from '../needs.ts'
 import { options } from '../suite.ts'
 import { logMark, sleep, type TestNode } from './nodeLab.ts'
 import { proxyFiles, startProxy } from './proxies.ts'
@@ -21,35 +22,39 @@ async function dropped(node: TestNode): Promise<number> {
   return texts.reduce((sum, text) => sum + Number(/packets (\d+)/.exec(text)![1]), 0)
 }
 
-test(`${minutes} minutes at deadtime 1 beside ${loops} busy loops: no move, and no packet dropped`, async () => {
-  onTestFinished(await startWebServers(lab.lan))
-  for (const node of [alpha, beta]) await startProxy(node)
-  startPair({ ...proxyFiles, haresources: proxyFiles.haresources.replace('/eth0', `/eth0 ${service.ipv6}/64/eth0`) })
-  const active = await untilSettled()
-  const beganMs = await holders.untilOnly(active.name)
-  const [droppedBefore, logs] = [await dropped(active), [alpha, beta].map(logMark)]
-  for (let count = 0; count < loops; count++) {
-    // It ends by itself if this process is killed.
-    const loop = spawn('sh', ['-c', 'while kill -0 $PPID; do :; done'], { stdio: 'ignore' })
-    onTestFinished(() => void loop.kill())
-  }
-  const figures = async () => {
-    const rounds = await holders.since(beganMs)
-    return {
-      questions: rounds.length * ways.length,
-      unanswered: unanswered(rounds, active.name),
-      answeredByOther: rounds.filter(round => holdersIn(round).includes(otherThan(active).name)).length,
-      droppedByNftables: await dropped(active).then(count => count - droppedBefore, String),
+test(
+  `${minutes} minutes at deadtime 1 beside ${loops} busy loops: no move, and no packet dropped`,
+  needs('haproxy', 'nftables'),
+  async () => {
+    onTestFinished(await startWebServers(lab.lan))
+    for (const node of [alpha, beta]) await startProxy(node)
+    startPair({ ...proxyFiles, haresources: proxyFiles.haresources.replace('/eth0', `/eth0 ${service.ipv6}/64/eth0`) })
+    const active = await untilSettled()
+    const beganMs = await holders.untilOnly(active.name)
+    const [droppedBefore, logs] = [await dropped(active), [alpha, beta].map(logMark)]
+    for (let count = 0; count < loops; count++) {
+      // It ends by itself if this process is killed.
+      const loop = spawn('sh', ['-c', 'while kill -0 $PPID; do :; done'], { stdio: 'ignore' })
+      onTestFinished(() => void loop.kill())
     }
-  }
-  for (let minute = 1; minute <= minutes; minute++) {
-    await sleep(beganMs + minute * 60_000 - nowMs())
-    report(`minute ${minute}, load ${loadavg()[0]!.toFixed(1)}: ${JSON.stringify(await figures())}`)
-  }
-  for (const log of logs) report(log())
-  expect(await figures(), silences(await holders.since(beganMs), active.name).join(', ')).toMatchObject({
-    unanswered: 0,
-    answeredByOther: 0,
-    droppedByNftables: 0,
-  })
-})
+    const figures = async () => {
+      const rounds = await holders.since(beganMs)
+      return {
+        questions: rounds.length * ways.length,
+        unanswered: unanswered(rounds, active.name),
+        answeredByOther: rounds.filter(round => holdersIn(round).includes(otherThan(active).name)).length,
+        droppedByNftables: await dropped(active).then(count => count - droppedBefore, String),
+      }
+    }
+    for (let minute = 1; minute <= minutes; minute++) {
+      await sleep(beganMs + minute * 60_000 - nowMs())
+      report(`minute ${minute}, load ${loadavg()[0]!.toFixed(1)}: ${JSON.stringify(await figures())}`)
+    }
+    for (const log of logs) report(log())
+    expect(await figures(), silences(await holders.since(beganMs), active.name).join(', ')).toMatchObject({
+      unanswered: 0,
+      answeredByOther: 0,
+      droppedByNftables: 0,
+    })
+  },
+)

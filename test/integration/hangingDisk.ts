@@ -1,6 +1,10 @@
 /** A disk that can stop answering: a loop device on a file of a FUSE file system. Stopping the FUSE program makes the disk hang. */
 import { execFileSync, spawn } from 'node:child_process'
-import { mkdirSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync } from 'node:fs'
+import { type Need, ofHost } from '../needs.ts'
+
+export const loopDevices: Need = ofHost(existsSync('/dev/loop-control'), 'loop device')
+export const fuse: Need = ofHost(existsSync('/dev/fuse'), 'FUSE')
 
 export interface HangingDisk {
   readonly device: string

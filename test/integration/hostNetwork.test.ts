@@ -9,6 +9,7 @@ import {
   isMine,
   readHostNetwork,
 } from '../../src/common/hostNetwork.ts'
+import { needs } from '../needs.ts'
 
 const cards = ['eth0', 'eth1'].flatMap(name => [
   `link add ${name} type veth peer name ${name}-port`,
@@ -28,7 +29,7 @@ const own = 'addr add 10.0.0.1/24 dev eth0'
 const other = 'addr add 10.1.0.1/24 dev eth1'
 const byOther = [other, 'route add default via 10.1.0.254']
 
-describe.skipIf(process.getuid?.() !== 0)('the network of a host', () => {
+describe('the network of a host', needs('root'), () => {
   test.each<[string, string, readonly string[]]>([
     ['without carrier', '10.0.0.1', [own, 'link set eth0-port down']],
     ['on an interface that is down', '10.0.0.1', [own, 'link set eth0 down']],
@@ -91,8 +92,9 @@ describe.skipIf(process.getuid?.() !== 0)('the network of a host', () => {
   })
 
   test('Node.js lists a label as an interface; it is read as a part of its interface', () => {
+    const untilUp = `timeout 20 sh -c 'until ip link show eth0 | grep -q "state UP"; do sleep 0.05; done'`
     const print = `'${process.execPath}' -p 'JSON.stringify(os.networkInterfaces())'`
-    const interfaces = fromActiveInterfaces(JSON.parse(outputAfter([`${own} label eth0:1`], `sleep 1; ${print}`)))
+    const interfaces = fromActiveInterfaces(JSON.parse(outputAfter([`${own} label eth0:1`], `${untilUp}; ${print}`)))
     expect(interfaceNamed('eth0', interfaces)?.addresses).toContainEqual(
       expect.objectContaining({ address: '10.0.0.1', prefix: 24 }),
     )

@@ -26,10 +26,13 @@ const ip = (host: Host, words: string) => run(inNetwork(host.place, ['ip', ...wo
 const flushClientCache = () => run(inNetwork(lab.client, ['ip', 'neigh', 'flush', 'all']))
 const held = (host: Host) => lab.observer.holders(address).includes(host.name)
 
-async function take(host: Host): Promise<void> {
+/** Returns the time from which the client can reach the address. */
+async function take(host: Host): Promise<number> {
   await ip(host, `addr add ${address}/32 dev eth0`)
   await flushClientCache()
+  const reachableMs = nowMs()
   await until(`the address on ${host.name}`, patienceMs, () => held(host))
+  return reachableMs
 }
 
 async function release(host: Host): Promise<void> {
@@ -39,6 +42,9 @@ async function release(host: Host): Promise<void> {
 
 const untilSteady = (by: Host) =>
   until(`steady answers of ${by.name}`, patienceMs, () => steady(lab.observer.answers, 300, by.name))
+
+const untilAnsweredByTwo = () =>
+  until('ARP requests that both hosts answer', patienceMs, () => answeredByTwo(lab.observer.whoHas) > 5)
 
 beforeEach(async () => {
   for (const host of [alpha, beta]) if (held(host)) await release(host)
@@ -53,32 +59,32 @@ describe('the observer', () => {
     const sinceMs = nowMs()
     await release(alpha)
     await sleep(outageMs)
-    await take(beta)
+    const reachableMs = await take(beta)
     await untilSteady(beta)
     const [released, taken] = lab.observer.holdings
     const realMs = (taken?.atMs ?? 0) - (released?.atMs ?? 0)
     const gap = longestGap(lab.observer.answers, sinceMs)
     expect(gap).toMatchObject({ before: 'alpha', after: 'beta' })
     expect(gap.ms).toBeGreaterThan(realMs - 20)
-    expect(gap.ms).toBeLessThan(realMs + 500)
+    expect(gap.ms).toBeLessThan(reachableMs - released!.atMs + 500)
   })
 
   test('reports no outage if all probes are answered', async () => {
-    await sleep(500)
-    expect(longestGap(lab.observer.answers, nowMs() - 500).ms).toBe(0)
-    expect(lab.observer.answers.length).toBeGreaterThan(50)
+    const sinceMs = nowMs()
+    await until('100 answers', patienceMs, () => lab.observer.answers.filter(one => one.atMs > sinceMs).length >= 100)
+    expect(longestGap(lab.observer.answers, sinceMs).ms).toBe(0)
   })
 
   test('reports an address on two hosts, from the configured addresses and from the ARP answers', async () => {
     const fromMs = nowMs()
     await ip(beta, `addr add ${address}/32 dev eth0`)
+    await untilAnsweredByTwo()
     await sleep(600)
     await release(beta)
     const [taken, released] = lab.observer.holdings
     const realMs = (released?.atMs ?? 0) - (taken?.atMs ?? 0)
     expect(realMs).toBeGreaterThan(590)
     expect(overlapMs(['alpha'], lab.observer.holdings, lab.cuts, fromMs, nowMs())).toBeCloseTo(realMs, 0)
-    expect(answeredByTwo(lab.observer.whoHas)).toBeGreaterThan(5)
   })
 
   test('counts no overlap while one of the hosts is disconnected', async () => {
@@ -92,7 +98,7 @@ describe('the observer', () => {
     await heal(lab, alpha)
     await sleep(600)
     expect(overlap()).toBeGreaterThan(590)
-    expect(answeredByTwo(lab.observer.whoHas)).toBeGreaterThan(5)
+    await untilAnsweredByTwo()
   })
 
   test('records only heartbeats that reach the peer', async () => {
@@ -103,8 +109,9 @@ describe('the observer', () => {
     await cut(lab, alpha)
     await runIn(alpha, ['perl', '-MSocket', '-e', perl, '694'])
     await heal(lab, alpha)
-    await sleep(200)
-    expect(lab.observer.beats.map(({ from, to }) => `${from} ${to}`)).toEqual(['alpha beta'])
+    await runIn(beta, ['perl', '-MSocket', '-e', perl, '694'])
+    await until('the last heartbeat', patienceMs, () => lab.observer.beats.some(({ from }) => from === 'beta'))
+    expect(lab.observer.beats.map(({ from, to }) => `${from} ${to}`)).toEqual(['alpha beta', 'beta alpha'])
   })
 })
 
@@ -126,11 +133,14 @@ test('a host has its own name and files; a power loss ends its processes and lea
   await boot(beta)
 })
 
-/** Imitates a cluster: beta takes the address over a fixed time after the cable of alpha was cut. */
-function fakeCluster(deadtimeMs: number): { product: Product; stop(): void } {
+/** Imitates a cluster: beta takes the address over a fixed time after the cable of alpha was cut. It notes how long each outage could last. */
+function fakeCluster(deadtimeMs: number): { product: Product; outagesMs: number[]; stop(): void } {
+  const outagesMs: number[] = []
   const timer = setInterval(async () => {
     const dead = lab.cuts.find(one => one.toMs > nowMs() && nowMs() - one.fromMs > deadtimeMs)
-    if (dead?.host === 'alpha' && !held(beta)) await take(beta).catch(() => {})
+    if (dead?.host !== 'alpha') return
+    clearInterval(timer)
+    outagesMs.push((await take(beta)) - dead.fromMs)
   }, 10)
   const status = async () => ({
     headline: 'all well',
@@ -139,9 +149,10 @@ function fakeCluster(deadtimeMs: number): { product: Product; stop(): void } {
     groups: [{ name: 'ip', owner: lab.observer.holders(address)[0] ?? '', state: 'running', on: [] }],
   })
   const takeover = async (host: Host) => {
+    const fromMs = nowMs()
     for (const other of lab.hosts) if (other !== host && held(other)) await release(other)
     await sleep(200)
-    await take(host)
+    outagesMs.push((await take(host)) - fromMs)
     return 'moved'
   }
   const product: Product = {
@@ -152,11 +163,11 @@ function fakeCluster(deadtimeMs: number): { product: Product; stop(): void } {
     status,
     takeover,
   }
-  return { product, stop: () => clearInterval(timer) }
+  return { product, outagesMs, stop: () => clearInterval(timer) }
 }
 
 test('the bench cases for power loss and takeover measure the known outages of a simulated cluster', async () => {
-  const { product, stop } = fakeCluster(700)
+  const { product, outagesMs, stop } = fakeCluster(700)
   const timing = { keepaliveMs: 100, warntimeMs: 250, deadtimeMs: 700 }
   const testbed: Testbed = { lab, product, timing, address, say: () => {}, live: false }
   try {
@@ -164,10 +175,10 @@ test('the bench cases for power loss and takeover measure the known outages of a
     expect(lost).toMatchObject({ deadtime_ms: 700, overlap_ms: 0, heartbeat_captured: false })
     expect(lost['outage_ms']).toBeGreaterThan(690)
     expect(lost['overhead_ms']).toBeGreaterThan(0)
-    expect(lost['overhead_ms']).toBeLessThan(1000)
+    expect(lost['overhead_ms']).toBeLessThan(outagesMs[0]! - 700 + 500)
     const moved = await takeover(testbed)
     expect(moved['outage_ms']).toBeGreaterThan(190)
-    expect(moved['outage_ms']).toBeLessThan(1200)
+    expect(moved['outage_ms']).toBeLessThan(outagesMs[1]! + 500)
     expect(moved['overlap_ms']).toBe(0)
     expect(held(alpha)).toBe(true)
   } finally {

@@ -7,6 +7,7 @@ import { mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } fro
 import { dirname, join, resolve } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { processesOf, spawnIn } from '../hosts/host.ts'
+import { asUnit } from '../hosts/installed.ts'
 import { configure, log, powerLoss, runIn, runs, serves, type TestNode, until, untilStatus, well } from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
@@ -109,7 +110,11 @@ describe('long output', () => {
 
 test('a pair moves its group, serves the page and fails over', async () => {
   const start = (node: TestNode, name: string, ...words: string[]): unknown =>
-    spawnIn(node.host, ['env', `PATH=${PATH}`, join(bin, name), '--run-dir', node.runDir, ...words], 'tandemd.log')
+    spawnIn(
+      node.host,
+      [...asUnit, 'env', `PATH=${PATH}`, join(bin, name), '--run-dir', node.runDir, ...words],
+      'tandemd.log',
+    )
   const tandem = (node: TestNode, ...words: string[]): Promise<string> =>
     runIn(node.host, ['env', `PATH=${PATH}`, join(bin, 'tandem'), '--run-dir', node.runDir, ...words])
   const haCf = 'keepalive 300ms\nwarntime 3\ndeadtime 6\ninitdead 30\nbcast eth0\nauto_failback off\nnode alpha beta\n'
@@ -144,4 +149,4 @@ test('a pair moves its group, serves the page and fails over', async () => {
   await powerLoss(lab, beta)
   await untilStatus(alpha, 'the take-over', runs('web', 'alpha'), 30_000)
   expect(log(alpha) + log(beta) + beatLog).not.toMatch(/Warning:|Deprecat/)
-}, 120_000)
+})

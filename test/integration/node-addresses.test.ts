@@ -5,7 +5,21 @@ import { spawnIn } from '../hosts/host.ts'
 import { ownSystem, put, shell } from '../hosts/ownSystem.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run, signal } from '../hosts/shell.ts'
-import { configure, hasAddress, ip, pidOf, port, runs, sleep, startDaemon, type, untilStatus, well } from './nodeLab.ts'
+import { needs, ofHost } from '../needs.ts'
+import {
+  configure,
+  hasAddress,
+  ip,
+  outlast,
+  pidOf,
+  port,
+  runs,
+  sleep,
+  startDaemon,
+  type,
+  untilStatus,
+  well,
+} from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const service = '10.78.0.100'
@@ -39,11 +53,11 @@ test('a group leaves a node that has lost the route for its address, and returns
   await ip(alpha, 'route del default')
   await untilStatus(beta, 'the move', runs('web', 'beta'), soon.timeout)
   await expect.poll(() => answers('192.0.2.10'), soon).toBe(true)
-  await sleep(8_000) // a failback would come after deadtime
+  await outlast([alpha, beta], 8_000) // a failback would come after deadtime
   expect(await hasAddress(beta, '192.0.2.10')).toBe(true)
   await ip(alpha, 'route add default via 10.78.0.254')
   await untilStatus(alpha, 'the failback', runs('web', 'alpha'), soon.timeout)
-}, 120_000)
+})
 
 test('an alternative name of an interface causes no warning', async () => {
   for (const node of [alpha, beta]) await ip(node, 'link property add dev eth1 altname the-cable-to-the-clients')
@@ -67,12 +81,15 @@ test('with a long deadtime the address outlives a pause of the manager, but not 
   signal(manager, 'SIGSTOP')
   await untilStatus(beta, 'the take-over', runs('web', 'beta'), soon.timeout)
   expect(await hasAddress(alpha, service)).toBe(false)
-}, 120_000)
+})
 
 /** A folder with the unpacked packages of NetworkManager and its libraries, for a machine on which it must not be installed. */
 const unpacked = process.env['TANDEM_NETWORK_MANAGER']
 
-describe.skipIf(unpacked === undefined && !existsSync('/usr/sbin/NetworkManager'))('with NetworkManager', () => {
+// No run installs it, because it would take over the network of the machine.
+const networkManager = ofHost(unpacked !== undefined || existsSync('/usr/sbin/NetworkManager'), 'NetworkManager')
+
+describe('with NetworkManager', needs(networkManager, 'dbus-daemon'), () => {
   const profile = `[connection]\nid=lan\ntype=ethernet\ninterface-name=eth1\n[ipv4]\nmethod=manual\naddress1=10.78.0.1/24,10.78.0.254\n[ipv6]\nmethod=disabled\n`
   const carrier = (state: string): Promise<unknown> =>
     Promise.all(['alpha', 'beta'].map(name => atSwitch(`ip link set ${port(name, 'eth1')} ${state}`)))
@@ -106,7 +123,7 @@ describe.skipIf(unpacked === undefined && !existsSync('/usr/sbin/NetworkManager'
     await expect.poll(() => hasAddress(alpha, '10.78.0.1'), soon).toBe(false)
     await sleep(3_000)
     await expectRecovery()
-  }, 120_000)
+  })
 
   test('also if the group is started while the switch is off', async () => {
     await carrier('down')
@@ -116,7 +133,7 @@ describe.skipIf(unpacked === undefined && !existsSync('/usr/sbin/NetworkManager'
     await untilStatus(alpha, 'a start', ({ groups }) => groups[0]!.on.length > 0, soon.timeout)
     await sleep(2_000)
     await expectRecovery()
-  }, 120_000)
+  })
 
   test('`tandem check --live` recommends ignore-carrier, with a command that works', async () => {
     write(6)
@@ -128,5 +145,5 @@ describe.skipIf(unpacked === undefined && !existsSync('/usr/sbin/NetworkManager'
     await carrier('down')
     await sleep(8_000)
     expect(await hasAddress(alpha, '10.78.0.1')).toBe(true)
-  }, 120_000)
+  })
 })

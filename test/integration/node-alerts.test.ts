@@ -7,11 +7,12 @@ import { signal } from '../hosts/shell.ts'
 import {
   ended,
   misbehave,
+  outlast,
+  patienceMs,
   pidOf,
   powerLoss,
   quickPair,
   runs,
-  sleep,
   startDaemon,
   startNodes,
   status,
@@ -51,7 +52,8 @@ const startPair = (): Promise<void> =>
 
 const sent = (): readonly string[] =>
   readdirSync(inbox).map(file => `${file.split('.')[0]}: ${readFileSync(join(inbox, file), 'utf8').split('\n')[0]}`)
-const untilSent = (count: number): Promise<unknown> => until(`${count} messages`, 20_000, () => sent().length >= count)
+const untilSent = (count: number): Promise<unknown> =>
+  until(`${count} messages`, patienceMs, () => sent().length >= count)
 
 test('a node dies and comes back: the other one sends one message', async () => {
   await startPair()
@@ -59,8 +61,8 @@ test('a node dies and comes back: the other one sends one message', async () => 
   await untilSent(1)
   await switchOn(lab)
   startDaemon(lab, alpha)
-  await untilStatus(alpha, 'both nodes', well, 20_000)
-  await sleep(5_000)
+  await untilStatus(alpha, 'both nodes', well, patienceMs)
+  await outlast([alpha, beta], 5_000)
   expect(sent()).toEqual(['beta: tandem: svc::web runs on beta (alpha died)'])
 })
 
@@ -72,7 +74,7 @@ test('the message waits while all alert lines fail, also over a restart of the m
     beta,
     'a waiting message',
     one => one.problems.some(({ code }) => code === 'ALERT'),
-    20_000,
+    patienceMs,
   )
   expect(status.problems.find(({ code }) => code === 'ALERT')!.text).toContain('exit code 75')
   expect(await type(beta, 'alert', 'test')).toMatchObject({ code: 1 })
@@ -82,7 +84,7 @@ test('the message waits while all alert lines fail, also over a restart of the m
   startDaemon(lab, beta)
   await untilSent(1)
   await untilStatus(beta, 'the group on beta', runs('svc::web', 'beta'))
-  await sleep(5_000)
+  await outlast(beta, 5_000)
   expect(sent()).toEqual(['beta: tandem: svc::web runs on beta (alpha died)'])
   expect(await type(beta, 'alert', 'test')).toMatchObject({ code: 0 })
 })
@@ -92,9 +94,9 @@ test('a group fails on beta: one node reports it, and the other one does if the 
   for (const { name } of [alpha, beta]) writeFileSync(join(lab.dir, `${name}.down`), '')
   misbehave(beta, 'db.start-fails')
   rmSync(join(beta.host.dir, 'svc', 'db.up')) // the next check finds it stopped
-  await untilStatus(alpha, 'the group on alpha', runs('svc::db', 'alpha'), 20_000)
+  await untilStatus(alpha, 'the group on alpha', runs('svc::db', 'alpha'), patienceMs)
   const isWaiting = (status: Status): boolean => status.problems.some(({ code }) => code === 'ALERT')
-  await untilStatus(beta, 'a waiting message', isWaiting, 20_000)
+  await untilStatus(beta, 'a waiting message', isWaiting, patienceMs)
   expect(isWaiting((await status(alpha))!)).toBe(false)
   rmSync(join(lab.dir, 'alpha.down'))
   await powerLoss(lab, beta)
@@ -113,6 +115,6 @@ test('one of three nodes dies: one of the others sends one message', async () =>
   })
   await powerLoss(lab, gamma)
   await untilSent(1)
-  await sleep(5_000)
+  await outlast([alpha, beta], 5_000)
   expect(sent()).toEqual(['alpha: tandem: svc::web runs on alpha (gamma died)'])
 })

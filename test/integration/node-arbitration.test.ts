@@ -2,7 +2,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { inNetwork } from '../hosts/place.ts'
-import { run, sleep, until } from '../hosts/shell.ts'
+import { run, until } from '../hosts/shell.ts'
 import {
   behave,
   configure,
@@ -15,6 +15,8 @@ import {
   log,
   logMark,
   misbehave,
+  outlast,
+  patienceMs,
   port,
   powerLoss,
   runs,
@@ -56,10 +58,10 @@ const holders = async (address = vip): Promise<string[]> => {
 
 test('a cut heartbeat link moves no group if the peer answers on the service network, and a takeover is refused', async () => {
   await lab.cut('alpha', 'eth0')
-  await until('beta detects that alpha is alive', 3 * deadtimeMs, () =>
+  await until('beta detects that alpha is alive', patienceMs, () =>
     log(beta).includes('sends no heartbeats and may be alive'),
   )
-  await sleep(deadtimeMs)
+  await outlast([alpha, beta], deadtimeMs)
   expect(await holders()).toEqual(['alpha'])
   expect(serves(alpha, 'web')).toBe(true)
   expect(serves(beta, 'web')).toBe(false)
@@ -74,7 +76,7 @@ test('a node that was started with another key takes nothing, and names the key 
   configure(beta, { authkeys: key('6') })
   const since = logMark(beta)
   startDaemon(lab, beta)
-  await until('beta detects that alpha is alive', 5 * deadtimeMs, () =>
+  await until('beta detects that alpha is alive', patienceMs, () =>
     since().includes('sends no heartbeats and may be alive'),
   )
   const refused = await type(beta, 'takeover')
@@ -88,7 +90,7 @@ test('a node that is cut off from peer and ping node stops its groups before the
   await lab.cut('alpha')
   let onBoth = 0
   let onNone = false
-  await until('the address on beta only', 3 * deadtimeMs, async () => {
+  await until('the address on beta only', patienceMs, async () => {
     const held = await holders()
     if (held.length > 1) onBoth++
     onNone ||= held.length === 0
@@ -101,14 +103,14 @@ test('a node that is cut off from peer and ping node stops its groups before the
   const since = logMark(alpha)
   await lab.heal('alpha')
   await untilStatus(alpha, 'alpha reports the group on beta', runs(`IPaddr2::${vip}/24/eth1`, 'beta'))
-  await until('the log message of alpha', 2 * deadtimeMs, () => since().includes('no longer isolated'))
+  await until('the log message of alpha', patienceMs, () => since().includes('no longer isolated'))
   expect(serves(beta, 'web')).toBe(true)
 })
 
 test('the peer takes over after deadtime if the active node loses power', async () => {
   const since = logMark(beta)
   await powerLoss(lab, alpha)
-  await untilStatus(beta, 'the group on beta', runs(`IPaddr2::${vip}/24/eth1`, 'beta'), 3 * deadtimeMs)
+  await untilStatus(beta, 'the group on beta', runs(`IPaddr2::${vip}/24/eth1`, 'beta'))
   expect(await hasAddress(beta, vip)).toBe(true)
   expect(since()).not.toContain('sends no heartbeats and may be alive')
 })
@@ -116,11 +118,11 @@ test('the peer takes over after deadtime if the active node loses power', async 
 test('the peer does not take over if only the daemons of the active node died, until an operator accepts the risk', async () => {
   const since = logMark(beta)
   await killAll(alpha)
-  await until('the end of the address lease', 3 * deadtimeMs, async () => !(await hasAddress(alpha, vip)))
-  await until('beta detects that alpha is alive', 3 * deadtimeMs, () =>
+  await until('the end of the address lease', patienceMs, async () => !(await hasAddress(alpha, vip)))
+  await until('beta detects that alpha is alive', patienceMs, () =>
     since().includes('sends no heartbeats and may be alive'),
   )
-  await sleep(2 * deadtimeMs)
+  await outlast(beta, 2 * deadtimeMs)
   expect(await hasAddress(beta, vip)).toBe(false)
   const { err } = await type(beta, 'takeover')
   expect(err).toContain('this node cannot check what still runs there')
@@ -138,9 +140,9 @@ test('after a complete cut between the nodes, an address that both hold is relea
   }
   await isolate('on')
   await lab.cut('alpha', 'eth0')
-  await until('the address on both nodes', 3 * deadtimeMs, async () => (await holders(secondVip)).length === 2)
+  await until('the address on both nodes', patienceMs, async () => (await holders(secondVip)).length === 2)
   await isolate('off')
-  await until('the address on alpha only', 3 * deadtimeMs, async () => {
+  await until('the address on alpha only', patienceMs, async () => {
     return (await holders(secondVip)).join() === 'alpha'
   })
   expect(log(beta)).toContain('alpha is its home, and both nodes had its address')
@@ -169,7 +171,7 @@ test('a group moves to the node that reaches more ping nodes, and stays there', 
     'both nodes reach the ping node again',
     seen => !seen.problems.some(({ code }) => code === 'PINGS'),
   )
-  await sleep(deadtimeMs)
+  await outlast([alpha, beta], deadtimeMs)
   expect(group((await status(beta))!, `IPaddr2::${vip}/24/eth1`)).toMatchObject({ on: ['beta'], epoch: { counter: 1 } })
 })
 
@@ -188,7 +190,7 @@ test('a group moves to the peer if its service interface loses its carrier, and 
   expect([await hasAddress(alpha, vip), await hasAddress(beta, vip)]).toEqual([false, true])
   expect((await type(beta, 'history')).out).toContain('alpha had no carrier for its addresses')
   await untilStatus(alpha, 'no warning', seen => !hasWarning(seen))
-  await sleep(deadtimeMs)
+  await outlast([alpha, beta], deadtimeMs)
   expect(group((await status(beta))!, `IPaddr2::${vip}/24/eth1`)).toMatchObject({ on: ['beta'], epoch: { counter: 1 } })
 })
 

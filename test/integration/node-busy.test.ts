@@ -1,6 +1,6 @@
 /** Slow work and pauses of tandemd must not cost a node its address, and the log must name their real cause. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { setPriority } from 'node:os'
+import { getPriority } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, beforeEach, expect, test } from 'vitest'
 import { ask } from '../../src/cli/frame/client.ts'
@@ -13,6 +13,7 @@ import {
   ip,
   leased,
   logMark,
+  outlast,
   patienceMs,
   pidOf,
   runs,
@@ -42,7 +43,7 @@ beforeEach(async () => {
 const reload = () => ask(alpha.runDir, { verb: 'reload' }, { timeoutMs: 60_000 })
 
 async function expectUndisturbed(): Promise<void> {
-  await sleep(500)
+  await outlast([alpha, beta], 500)
   expect(logged()).not.toMatch(/kernel removed|isolated|is dead/)
   expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
 }
@@ -68,8 +69,7 @@ test('the leases are renewed while the reading of the files hangs, and a reading
   await until('the process that reads', patienceMs, () => reader() !== undefined, 1)
   const pid = reader()
   signal(pid!, 'SIGSTOP')
-  await sleep(leaseMs)
-  expect(await status(alpha)).toBeDefined()
+  await outlast(alpha, leaseMs)
   signal(pid!, 'SIGKILL')
   expect(await answer).toMatchObject({ answer: { code: 1, text: expect.stringContaining('could not be checked') } })
   await expectUndisturbed()
@@ -98,7 +98,7 @@ test('after a pause at the end of a reload, the log blames the pause', async () 
 })
 
 test('resources and respawn programs do not inherit the priority of tandemd', async () => {
-  setPriority(pidOf(alpha, 'tandemd')!, -10) // as its systemd unit does
+  expect(getPriority(pidOf(alpha, 'tandemd')!)).toBe(-10)
   const program = join(alpha.configDir, 'resource.d', 'niceness')
   const noted = join(alpha.host.dir, 'svc', 'nice')
   writeFileSync(noted, '')
@@ -120,9 +120,9 @@ test('a warning about this host ends with its cause, although the files on disk 
   configure(alpha, { haresources: `${files.haresources}beta 10.79.0.100/24/br5\n` })
   expect(await reload()).toMatchObject({ answer: { code: 0 } })
   configure(alpha, { haresources: 'nonsense\n' })
-  await sleep(5_500) // the next status checks again
+  await outlast(alpha, 5_500) // the next status checks again
   await untilStatus(alpha, 'the warning', warns)
   expect(warns((await status(alpha))!)).toBe(true)
   await ip(alpha, 'link add br5 type bridge')
-  await untilStatus(alpha, 'the end of the warning', one => !warns(one), 20_000)
+  await untilStatus(alpha, 'the end of the warning', one => !warns(one))
 })

@@ -10,10 +10,10 @@ import {
   leased,
   log,
   logMark,
+  outlast,
   restartManager,
   runIn,
   runs,
-  sleep,
   startNodes,
   type TestNode,
   type,
@@ -43,7 +43,7 @@ test('a start waits for its check; a restart or a wrong check changes nothing; a
     '[svc::web]\ncheck = http://127.0.0.1:81/\nmonitor_interval = 200ms\nretries = 0\ncheck_timeout = 2s\n'
   const other = await serve(beta, 81)
   await startNodes(lab, [alpha, beta], { haCf, haresources, agentsIni }, () => calls(alpha).length > 0)
-  await sleep(500)
+  await outlast(alpha, 500)
   expect(calls(alpha)).toEqual(['start web'])
   const server = await serve(alpha, 81)
   await untilStatus(alpha, 'the start', runs('g', 'alpha'))
@@ -67,7 +67,7 @@ test('an address keeps its lease while its start waits, and a stop does not wait
   const own = `${leased.replace('8s', '60s')}bcast eth0\nauto_failback off\nnode alpha beta\n`
   await startNodes(lab, [alpha, beta], { haCf: own, haresources, agentsIni }, () => true)
   await until('the address', 60_000, () => hasAddress(alpha, '10.77.0.100'))
-  await sleep(4_000)
+  await outlast(alpha, 4_000)
   expect(await hasAddress(alpha, '10.77.0.100')).toBe(true)
   expect(await type(alpha, 'stop', 'g')).toMatchObject({ code: 0 })
   expect(await hasAddress(alpha, '10.77.0.100')).toBe(false)

@@ -10,9 +10,10 @@ import {
   impatient,
   ip,
   killAll,
+  outlast,
+  patienceMs,
   quick,
   serves,
-  sleep,
   startDaemon,
   startNodes,
   type,
@@ -37,7 +38,7 @@ test('a node that the other one does not hear stops its groups, and takes none, 
   // A wrong hardware address for beta: the heartbeats of alpha leave, but do not arrive.
   await ip(alpha, 'neigh replace 10.78.0.2 lladdr 02:00:00:00:00:99 dev eth1 nud permanent')
   try {
-    await until('both groups on beta', 15_000, () => {
+    await until('both groups on beta', patienceMs, () => {
       look()
       return serves(beta, 'web') && serves(beta, 'db') && !serves(alpha, 'web')
     })
@@ -46,10 +47,7 @@ test('a node that the other one does not hear stops its groups, and takes none, 
     await untilStatus(alpha, 'the reason', ({ problems }) =>
       problems.some(({ text }) => text.includes('beta is alive, but it does not hear this node')),
     )
-    for (let i = 0; i < 40; i++) {
-      look()
-      await sleep(100)
-    }
+    await outlast([alpha, beta], 4_000, look)
     expect([...twice]).toEqual([])
     expect((await type(alpha, 'move', 'db', '--to', 'alpha')).err).toContain('it does not hear this node')
   } finally {
@@ -68,7 +66,7 @@ test('a copy of a node, started beside it, runs no groups', async () => {
   expect(seen.problems.map(({ text }) => text).join()).toContain(
     'another machine has the name and the keys of this node',
   )
-  await sleep(4_000)
+  await outlast(copy, 4_000)
   expect([serves(copy, 'web'), serves(copy, 'db')]).toEqual([false, false])
   expect(serves(alpha, 'web')).toBe(true)
   for (const node of [alpha, beta])

@@ -1,10 +1,9 @@
-/** The disk with the state folder of the active node hangs: it returns neither data nor an error. */
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { signal } from '../hosts/shell.ts'
-import { type HangingDisk, hangingDisk } from './hangingDisk.ts'
+import { needs } from '../needs.ts'
+import { fuse, type HangingDisk, hangingDisk, loopDevices } from './hangingDisk.ts'
 import {
   behave,
   configure,
@@ -13,6 +12,7 @@ import {
   leased,
   log,
   misbehave,
+  outlast,
   patienceMs,
   peer,
   pidOf,
@@ -31,26 +31,22 @@ import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const haCf = `${leased}bcast eth0\nbcast eth1\nauto_failback off\nnode alpha beta\n`
 let disk: HangingDisk
-const isPossible = existsSync('/dev/fuse') && existsSync('/dev/loop-control')
-if (!isPossible) console.error('NOT RUN: a state folder that hangs. This machine has no loop device or no FUSE.')
+const withDisk = needs(loopDevices, fuse, 'e2fsprogs')
 
 useNodes()
 beforeAll(async () => {
-  if (!isPossible) return
   disk = await hangingDisk(join(lab.dir, 'hanging'), 24 * 1024 * 1024)
   await runIn(alpha.host, ['sh', '-c', `mkfs.ext4 -qF ${disk.device} && mount ${disk.device} ${alpha.stateDir}`])
 })
 afterAll(async () => {
-  if (!isPossible) return
   disk.answer()
   // The mounts end with the namespaces of the hosts.
   for (const node of [alpha, beta]) await powerLoss(lab, node)
   await disk.close()
 })
 
-test.runIf(isPossible)('a hanging state folder is reported, and does not stop a new heartbeat process', async () => {
+test('a hanging state folder is reported, and does not stop a new heartbeat process', withDisk, async () => {
   await startNodes(lab, [alpha, beta], { haCf, haresources: 'alpha svc::db\n' })
-  await sleep(5_000) // a recent successful write counts as a working disk
   disk.hang()
   const seen = await untilStatus(alpha, 'the disk failure', ({ state }) => state !== 'ok')
   expect(seen.headline).toContain('DEGRADED: the state folder cannot be written (the disk does not answer)')
@@ -59,14 +55,14 @@ test.runIf(isPossible)('a hanging state folder is reported, and does not stop a 
   await until('a new heartbeat process', patienceMs, () => ![undefined, before].includes(pidOf(alpha, 'beat')))
   // The peer learns that alpha takes over no groups.
   await untilStatus(beta, 'alpha is sick', status => peer(status, 'alpha').state === 'sick')
-  await sleep(4_000) // a deadtime
+  await outlast(beta, 4_000) // a deadtime
   expect(log(beta)).not.toContain('alpha: is dead')
   expect([serves(alpha, 'db'), serves(beta, 'db')]).toEqual([true, false])
   disk.answer()
   for (const node of [alpha, beta]) await untilStatus(node, 'all well', well)
 })
 
-test.runIf(isPossible)('a second reload is refused while the first one waits for the disk', async () => {
+test('a second reload is refused while the first one waits for the disk', withDisk, async () => {
   const use = (haresources: string): void => {
     for (const node of [alpha, beta]) configure(node, { haCf, haresources })
   }
@@ -74,7 +70,7 @@ test.runIf(isPossible)('a second reload is refused while the first one waits for
   use('alpha name=shop svc::db\n') // the group has a new name: the reload must save that it stays stopped
   disk.hang()
   const first = type(alpha, 'reload')
-  const second = await sleep(500).then(() => type(alpha, 'reload'))
+  const second = await outlast(alpha, 300).then(() => type(alpha, 'reload'))
   disk.answer()
   expect(second.err).toContain('another reload is under way; when it is over, type "tandem reload" again')
   expect((await first).code).toBe(0)
@@ -84,7 +80,7 @@ test.runIf(isPossible)('a second reload is refused while the first one waits for
   for (const node of [alpha, beta]) await untilStatus(node, 'all well', well)
 })
 
-test.runIf(isPossible)('a failed stop is remembered after a restart, even if the disk hung meanwhile', async () => {
+test('a failed stop is remembered after a restart, even if the disk hung meanwhile', withDisk, async () => {
   const isBlocked = (status: Status): boolean => group(status, 'svc::db').state === 'blocked'
   misbehave(alpha, 'db.stop-fails')
   disk.hang()
@@ -97,6 +93,6 @@ test.runIf(isPossible)('a failed stop is remembered after a restart, even if the
   await ended(alpha.daemon!)
   startDaemon(lab, alpha)
   await untilStatus(alpha, 'the blocked group after the restart', isBlocked)
-  await sleep(1_000)
+  await outlast([alpha, beta], 1_000)
   expect(serves(beta, 'db')).toBe(false)
 })

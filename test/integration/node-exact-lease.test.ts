@@ -5,6 +5,7 @@ import { processesOf } from '../hosts/host.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { nowMs, run, signal, wake } from '../hosts/shell.ts'
 import { cell, spread } from '../hosts/stats.ts'
+import { needs } from '../needs.ts'
 import { isLong, rounds } from '../size.ts'
 import {
   ended,
@@ -16,18 +17,17 @@ import {
   port,
   runIn,
   sleep,
+  startDaemon,
   type TestNode,
   until,
 } from './nodeLab.ts'
 import {
   bothAddresses,
   holders,
-  lacks,
   nft,
   otherThan,
   recipeFile,
   report,
-  startAsUnit,
   startPair,
   untilSettled,
   useWatchedNodes,
@@ -57,7 +57,7 @@ function freeze(pids: readonly number[]): () => void {
 const faults: Record<string, (node: TestNode) => Promise<() => unknown>> = {
   async 'both daemons are killed'(node) {
     await killAll(node)
-    return () => startAsUnit(lab, node)
+    return () => startDaemon(lab, node)
   },
   'both daemons are frozen': async node => freeze(daemonsOf(node)),
   // nft stops first and goes on first, so that it finds renewals in its pipe that are out of date.
@@ -91,7 +91,7 @@ const lastAnswerMs = (seen: readonly Round[], { name }: TestNode, otherwiseMs: n
 const tablesOf = (node: TestNode): Promise<string> =>
   nft(node, 'list', 'tables').then(text => text.split('\n').sort().join())
 
-describe.skipIf(lacks({ nft: 'nftables' }))('the exact lease', { timeout: isLong ? 3_600_000 : 180_000 }, () => {
+describe('the exact lease', { ...needs('nftables'), timeout: isLong ? 3_600_000 : 180_000 }, () => {
   useWatchedNodes()
 
   test('the address never answers from two hosts when the daemons are killed or frozen, and a foreign table is untouched', async () => {
@@ -133,7 +133,7 @@ describe.skipIf(lacks({ nft: 'nftables' }))('the exact lease', { timeout: isLong
   })
 
   // Only in the long form: each round waits for the longer deadtime that a node announces for such a change.
-  test.runIf(isLong)('nor when they are killed during a reload or a planned restart', async () => {
+  test('nor when they are killed during a reload or a planned restart', needs('long form'), async () => {
     startPair(files)
     for (let round = 0; round < rounds({ short: 1, long: 20 }); round++) {
       const from = await untilSettled()
@@ -142,7 +142,7 @@ describe.skipIf(lacks({ nft: 'nftables' }))('the exact lease', { timeout: isLong
       else {
         signal(pidOf(from, 'tandemd')!, 'SIGUSR2')
         await ended(from.daemon!)
-        startAsUnit(lab, from)
+        startDaemon(lab, from)
         await until('the next manager', patienceMs, () => pidOf(from, 'tandemd') !== undefined)
       }
       await sleep((round * 370) % 2_500)
@@ -151,7 +151,7 @@ describe.skipIf(lacks({ nft: 'nftables' }))('the exact lease', { timeout: isLong
       await holders.untilOnly(otherThan(from).name)
       expect(withTwoHolders(await holders.since(beganMs)), `round ${round + 1}`).toEqual([])
       await separate(false)
-      startAsUnit(lab, from)
+      startDaemon(lab, from)
     }
   })
 
@@ -195,7 +195,7 @@ describe.skipIf(lacks({ nft: 'nftables' }))('the exact lease', { timeout: isLong
       goneMs.push(Math.round(lastAnswerMs(seen, from, faultMs) - faultMs))
       twiceMs.push(Math.round((twice.at(-1)?.atMs ?? 0) - (twice[0]?.atMs ?? 0)))
       await separate(false)
-      startAsUnit(lab, from)
+      startDaemon(lab, from)
     }
     report(
       `rules flushed, ${goneMs.length} times: gone after ${cell(spread(goneMs))} ms; two holders for ${cell(spread(twiceMs))} ms`,

@@ -10,12 +10,12 @@ import {
   quickPair as haCf,
   logMark,
   misbehave,
+  outlast,
   peer,
   pidOf,
   runIn,
   runs,
   serves,
-  sleep,
   startDaemon,
   startNodes,
   status,
@@ -47,7 +47,7 @@ describe('a start that fails', () => {
       ifDies: 'if beta dies now: alpha tries to start svc::web, but that has failed there before',
     })
     expect(group(seen, 'svc::web').why).toContain('exit code 1, it said: no luck with extra')
-    await sleep(1_000)
+    await outlast([alpha, beta], 1_000)
     expect([calls(alpha).length, calls(beta)]).toEqual([6, starts])
 
     misbehave(beta, 'web.start-fails') // now no node can run the group
@@ -73,7 +73,7 @@ describe('a stop that fails', () => {
   test('blocks the group on all nodes until an operator types the command that status shows', async () => {
     await startBoth('alpha svc::web svc::db\nbeta svc::extra\n')
     misbehave(alpha, 'web.stop-fails')
-    const refused = await type(beta, 'takeover', '--timeout', '10')
+    const refused = await type(beta, 'takeover', '--timeout', '30')
     expect(refused.code).toBe(1)
     expect(refused.err).toContain('svc::web is blocked, because a stop failed on alpha')
     expect(calls(alpha)).toEqual(['start web', 'start db', 'stop db', 'stop web', 'stop web'])
@@ -91,7 +91,7 @@ describe('a stop that fails', () => {
       err: expect.stringContaining('a stop failed on alpha'),
     })
     expect((await type(alpha, 'clear')).code).toBe(1) // the stop still fails
-    await sleep(500)
+    await outlast(beta, 500)
     expect([serves(beta, 'web'), serves(beta, 'db')]).toEqual([false, false])
     behave(alpha, 'web.stop-fails')
     expect(await type(alpha, 'clear', 'svc::web')).toMatchObject({ code: 0, err: '' })
@@ -118,7 +118,7 @@ describe('a stop that fails at shutdown', () => {
     expect(await ended(daemon)).toBe(0)
     const seen = await untilStatus(beta, 'alpha dead', one => peer(one, 'alpha').state === 'dead')
     await untilStatus(beta, 'svc::extra on beta', runs('svc::extra', 'beta'))
-    await sleep(1_000)
+    await outlast(beta, 1_000)
     expect(serves(beta, 'web')).toBe(false)
     expect(peer(seen, 'alpha').leaving).toBe(false)
     const after = (await status(beta))!
@@ -149,7 +149,7 @@ describe('a script that hangs', () => {
       out: expect.stringContaining('svc::extra goes to beta'),
     })
     await untilStatus(beta, 'extra on beta', runs('svc::extra', 'beta'))
-    await sleep(1_500)
+    await outlast(beta, 1_500)
     expect(since()).not.toMatch(/dead|Late/)
     expect(group((await status(beta))!, 'svc::web')).toMatchObject({ state: 'starting', on: ['alpha'] })
     expect(serves(beta, 'web')).toBe(false)
@@ -196,7 +196,7 @@ describe('a state folder that is full', () => {
     expect(calls(alpha)).toEqual(['start web'])
 
     await runIn(alpha.host, ['rm', `${alpha.stateDir}/ballast`])
-    await untilStatus(beta, 'all well', well, 10_000)
+    await untilStatus(beta, 'all well', well)
     expect(await type(alpha, 'takeover')).toMatchObject({ code: 0, err: '' })
     expect(calls(alpha)).toEqual(['start web', 'start db'])
   })

@@ -60,7 +60,7 @@ test('passwords are in no argument list, environment, log, record, message or st
     'move spy --to alpha',
   )
   await powerLoss(lab, beta)
-  await until('the order', 15_000, () => read('input').includes('action=off'))
+  await until('the order', patienceMs, () => read('input').includes('action=off'))
   await typeAll('fence confirm beta --reason test', 'history', 'history --format json')
   found.set('processes', read('processes')).set('messages', read('messages'))
   writeFileSync(at('fence_lab'), '#!/bin/sh\n') // `check` runs outside the hosts

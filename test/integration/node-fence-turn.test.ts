@@ -2,18 +2,20 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { lacksRelease, withRelease } from '../released/releases.ts'
+import { needs } from '../needs.ts'
+import { history, withRelease } from '../released/releases.ts'
 import { isLong } from '../size.ts'
 import {
   configure,
   logMark,
+  outlast,
   patienceMs,
   peer,
   pidOf,
   powerLoss,
   runs,
   serves,
-  sleep,
+  silentFor,
   startDaemon,
   switchOn,
   type TestNode,
@@ -107,8 +109,9 @@ test('the proof advises a turn; with it, beta takes over from a hanging alpha af
   await untilStatus(beta, 'the take-over', runs('web', 'beta'))
 })
 
-test.skipIf(lacksRelease('d90248b0')).each(isLong ? ['alpha', 'beta'] : ['alpha'])(
+test.each(isLong ? ['alpha', 'beta'] : ['alpha'])(
   'with the latest release on %s, the turn stays 30 s, and the nodes fence each other',
+  needs(history('d90248b0')),
   async oldName => {
     const [old, recent] = oldName === 'alpha' ? [alpha, beta] : [beta, alpha]
     write(old, '')
@@ -120,7 +123,7 @@ test.skipIf(lacksRelease('d90248b0')).each(isLong ? ['alpha', 'beta'] : ['alpha'
     await untilStatus(recent, 'the warning', ({ problems }) =>
       problems.some(({ text }) => text.includes('older Tandem')),
     )
-    await sleep(2_000) // until each has acknowledged the other
+    await outlast([alpha, beta], 2_000) // until each has acknowledged the other
 
     const log = logMark(beta)
     await lab.cut('alpha')
@@ -128,7 +131,7 @@ test.skipIf(lacksRelease('d90248b0')).each(isLong ? ['alpha', 'beta'] : ['alpha'
     expect(await waitIn(log)).toBeGreaterThan(2 * turnS)
     if (isLong) {
       // The power switch of beta does not obey, so beta gets its turn.
-      await sleep(20_000)
+      await outlast(beta, silentFor('alpha', 4_000 + 20_000))
       expect(existsSync(orderOf(alpha))).toBe(false)
       await until('the order of beta', 2 * patienceMs, () => existsSync(orderOf(alpha)))
     }

@@ -7,6 +7,7 @@ import {
   configure,
   ended,
   misbehave,
+  outlast,
   patienceMs,
   peer,
   pidOf,
@@ -14,7 +15,7 @@ import {
   quickPair,
   runs,
   serves,
-  sleep,
+  silentFor,
   startDaemon,
   startNodes,
   status,
@@ -77,7 +78,7 @@ test('a node loses its power: its power switch says so, and the other node takes
     out: expect.stringMatching(/alpha.*on.*\n.*beta.*on/),
   })
   await switchOff(beta)
-  await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'), 15_000)
+  await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'))
   expect(existsSync(orderOf(beta))).toBe(false)
   expect(await type(alpha, 'fence', 'test')).toMatchObject({ code: 0, out: expect.stringContaining('says off') })
 })
@@ -85,10 +86,10 @@ test('a node loses its power: its power switch says so, and the other node takes
 test('a node is cut off, but runs: it is switched off before the other node takes over', async () => {
   await lab.cut('beta')
   await until('the order', patienceMs, () => existsSync(orderOf(beta)))
-  await sleep(1_000)
+  await outlast(alpha, 1_000)
   expect(serves(alpha, 'db')).toBe(false)
   await switchOff(beta)
-  await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'), 15_000)
+  await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'))
   expect(readFileSync(plugOf(alpha), 'utf8')).toBe('on')
 })
 
@@ -98,7 +99,7 @@ test('fencing of beta is proven: beta is switched off and on, and runs its group
   await until('the order', patienceMs, () => existsSync(orderOf(beta)))
   expect(serves(alpha, 'db')).toBe(true)
   await switchOff(beta)
-  await until('the order to start', 20_000, () => existsSync(startOf(beta)))
+  await until('the order to start', patienceMs, () => existsSync(startOf(beta)))
   expect((await type(alpha, 'reload')).err).toContain('ordered to switch off beta')
   await switchOn(lab)
   writeFileSync(plugOf(beta), 'on')
@@ -114,7 +115,7 @@ test('fencing of beta is proven: beta is switched off and on, and runs its group
 
 /** Waits for the order to switch the node on, and carries it out. */
 async function bootOnOrder(node: TestNode): Promise<void> {
-  await until('the order to start', 20_000, () => existsSync(startOf(node)))
+  await until('the order to start', patienceMs, () => existsSync(startOf(node)))
   await switchOn(lab)
   writeFileSync(plugOf(node), 'on')
   startDaemon(lab, node)
@@ -127,7 +128,7 @@ test('tandemd is killed during a proof: the next one switches beta on, and gives
   await Promise.all([ended(alpha.daemon!), proof, switchOff(beta)])
   startDaemon(lab, alpha)
   await bootOnOrder(beta)
-  const found = await untilStatus(alpha, 'the move back', runs('svc::db', 'beta'), 20_000)
+  const found = await untilStatus(alpha, 'the move back', runs('svc::db', 'beta'))
   expect(found.suspended).toBeUndefined()
   expect(peer(found, 'beta').fence).toMatchObject({ problems: [{ text: expect.stringContaining('interrupted') }] })
   expect(peer(found, 'beta').fence!.proven).toBeUndefined()
@@ -137,7 +138,7 @@ test('a proof is ordered on both nodes at the same moment: only one node is swit
   const proofs = [alpha, beta].map(node => type(node, 'fence', 'prove', '--yes'))
   const ordered = () => [alpha, beta].filter(node => existsSync(orderOf(node)))
   await until('an order', patienceMs, () => ordered().length > 0)
-  await sleep(1_000)
+  await outlast([alpha, beta], 1_000)
   expect(ordered().length).toBe(1)
   const [loser] = ordered() as [TestNode]
   expect((await Promise.race(proofs)).err).toContain('suspended fail-over')
@@ -154,7 +155,7 @@ test('the power switches are swapped: alpha loses its power in the test, and bet
   await switchOff(alpha)
   expect((await proof).out).toContain('type on the other nodes: tandem fence confirm alpha')
   await untilStatus(beta, 'the death of alpha', ({ nodes }) => nodes.some(({ state }) => state === 'dead'))
-  await sleep(3_000)
+  await outlast(beta, silentFor('alpha', 1_500 + 3_000))
   expect((await status(beta))!.suspended?.disarmed).toBeDefined()
   expect(existsSync(orderOf(alpha))).toBe(false)
   expect(await type(beta, 'fence', 'confirm', 'alpha', '--reason', 'wrong switch')).toMatchObject({ code: 0 })
@@ -183,14 +184,14 @@ test('failed_stop fence: beta cannot stop its group, so alpha switches it off an
   await until('the order', patienceMs, () => existsSync(orderOf(beta)))
   expect(serves(alpha, 'db')).toBe(false)
   await switchOff(beta)
-  await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'), 15_000)
+  await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'))
   expect((await type(alpha, 'history')).out).toContain('failed_stop')
 })
 
 test('the power switch says off, and beta is heard again: alpha reports that fencing does not work', async () => {
   writeFileSync(plugOf(beta), 'off')
   await lab.cut('beta')
-  await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'), 15_000)
+  await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'))
   await lab.heal('beta')
   await untilStatus(alpha, 'the alarm', ({ problems }) => problems.some(({ text }) => text.includes('went on sending')))
 })
@@ -206,7 +207,7 @@ test('the power switch is silent: nothing is taken over until an operator confir
 
   const typed = await type(alpha, 'fence', 'confirm', 'beta', '--reason', 'pulled both plugs')
   expect(typed).toMatchObject({ code: 0, out: expect.stringContaining('beta counts as off') })
-  await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'), 15_000)
+  await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'))
   const { out } = await type(alpha, 'history')
   expect(out).toContain('beta was declared off by an operator (pulled both plugs)')
 })
@@ -214,6 +215,6 @@ test('the power switch is silent: nothing is taken over until an operator confir
 test('a node that does not know the address of its peer can take over, because the power switch decides', async () => {
   await clean(lab)
   await startNodes(lab, [alpha, beta], { ...files, haCf: `${files.haCf}ping ${await lab.gateway()}\n` })
-  await sleep(1_500) // until the search for the address has failed
+  await outlast(beta, 1_500) // until the search for the address has failed
   expect(await status(beta)).toMatchObject({ state: 'ok', groups: [{ state: 'running' }, { state: 'running' }] })
 })

@@ -16,6 +16,7 @@ import {
   killAll,
   logMark,
   misbehave,
+  outlast,
   patienceMs,
   peer,
   pidOf,
@@ -23,7 +24,6 @@ import {
   quickPair,
   runs,
   serves,
-  sleep,
   startDaemon,
   startNodes,
   status,
@@ -110,7 +110,7 @@ test('with an error in authkeys, the heartbeat process keeps its keys; no copy o
   const before = pidOf(alpha, 'beat')!
   signal(before, 'SIGKILL')
   await until('a new heartbeat process', patienceMs, () => ![before, undefined].includes(pidOf(alpha, 'beat')))
-  await sleep(2_000)
+  await outlast([alpha, beta], 2_000)
   await untilStatus(beta, 'alpha heard', one => peer(one, 'alpha').state === 'sick' && runs('svc::web', 'alpha')(one))
 
   // Without both processes the keys are lost, and no node could hear this one.
@@ -149,7 +149,7 @@ test.each([
   await restart(alpha)
   const seen = await untilStatus(alpha, 'the error in status', ({ problems }) => why.test(problems[0]?.text ?? ''))
   expect(seen.problems[0]).toMatchObject({ level: 'error', code: 'FILES' })
-  await sleep(1_600)
+  await outlast([alpha, beta], 1_600)
   await untilStatus(beta, 'all well', well)
   expect([calls(alpha), calls(beta)]).toEqual([['start web'], ['start db']])
   configure(alpha, files)
@@ -178,7 +178,7 @@ test('a resource that is moved to the line of the other node keeps running until
   await startNodes(lab, [alpha, beta], before)
   configure(alpha, after)
   expect((await type(alpha, 'reload')).code).toBe(0)
-  await sleep(2_500)
+  await outlast([alpha, beta], 2_500)
   expect([serves(alpha, 'db'), serves(beta, 'db')]).toEqual([true, false])
   configure(beta, after)
   expect((await type(beta, 'reload')).code).toBe(0)
@@ -210,7 +210,8 @@ describe('a group that runs', () => {
 
   test('changes its address within 3 s, while the services go on', async () => {
     await use(alpha, 'name=web 10.77.0.101/24/eth0 svc::web')
-    await until('the new address', 3_000, () => hasAddress(alpha, '10.77.0.101'))
+    await outlast(alpha, 3_000)
+    expect(await hasAddress(alpha, '10.77.0.101')).toBe(true)
     expect(await hasAddress(alpha, '10.77.0.100')).toBe(false)
     await use(beta, 'name=web 10.77.0.101/24/eth0 svc::web')
     for (const node of [alpha, beta])

@@ -1,9 +1,11 @@
 /** Before a planned move stops anything, Tandem looks for what would keep the file system from being unmounted. */
 import { execFileSync } from 'node:child_process'
-import { copyFileSync, existsSync, mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { lacksRelease, withRelease } from '../released/releases.ts'
+import { needs, needsNow, ofHost } from '../needs.ts'
+import { history, withRelease } from '../released/releases.ts'
+import { loopDevices } from './hangingDisk.ts'
 import {
   calls,
   configure,
@@ -22,8 +24,6 @@ import {
 } from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-const isPossible = existsSync('/dev/loop-control')
-if (!isPossible) console.error('NOT RUN: the holders of a file system. This machine has no loop device.')
 const hasOverlay = readFileSync('/proc/filesystems', 'utf8').includes('overlay')
 const haCf =
   'keepalive 200ms\nwarntime 8s\ndeadtime 20s\ninitdead 40s\nbcast eth0\nauto_failback off\nnode alpha beta\n'
@@ -69,7 +69,7 @@ async function expectRefusal(text: string, node = alpha, words = ['move', 'db', 
   return err
 }
 
-describe.runIf(isPossible)('a planned move', { timeout: 180_000 }, () => {
+describe('a planned move', needs(loopDevices, 'e2fsprogs'), () => {
   useNodes()
   beforeAll(async () => {
     base = join(lab.dir, 'base')
@@ -147,8 +147,8 @@ describe.runIf(isPossible)('a planned move', { timeout: 180_000 }, () => {
       `mount -t overlay -o lowerdir=$PWD/data/a,upperdir=$PWD/data/b,workdir=$PWD/data/c x merged`,
       'overlay',
     ],
-  ] as const)('is refused for %s, and the printed command cures that', async ([name, script, text], { skip }) => {
-    if (name === 'an overlay' && !hasOverlay) skip()
+  ] as const)('is refused for %s, and the printed command cures that', async ([name, script, text], context) => {
+    needsNow(context, ofHost(name !== 'an overlay' || hasOverlay, 'overlay file system'))
     await sh(script)
     const err = await expectRefusal(text, beta)
     await sh(/type on alpha: ([^;]*);/.exec(err)![1]!)
@@ -183,32 +183,29 @@ describe.runIf(isPossible)('a planned move', { timeout: 180_000 }, () => {
     await moveTo(alpha, alpha)
   })
 
-  test.skipIf(lacksRelease('d90248b0'))(
-    'beside an older release, only the node that runs the group looks',
-    async () => {
-      // Both nodes have the same kernel, so a starting daemon would see that the device is in use.
-      expect((await type(alpha, 'stop', 'db')).code).toBe(0)
-      await killAll(beta)
-      startDaemon(withRelease(lab, 'd90248b0'), beta)
-      for (const node of [beta, alpha])
-        await untilStatus(
-          node,
-          'both nodes',
-          seen => seen.nodes.every(({ state }) => state === 'up') && group(seen, 'db').state === 'halted',
-          limitMs,
-        )
-      expect((await type(alpha, 'start', 'db')).code).toBe(0)
-      for (const node of [beta, alpha]) await untilStatus(node, 'all well', well, limitMs)
-      const pid = await sleeper('unshare -m --propagation private')
-      await expectRefusal(`sleep (${pid})`)
-      await end(pid)
-      await moveTo(beta, alpha)
-      expect((await type(alpha, 'takeover', '--dry-run')).out).toContain(
-        'the file systems on beta are not checked before this move',
+  test('beside an older release, only the node that runs the group looks', needs(history('d90248b0')), async () => {
+    // Both nodes have the same kernel, so a starting daemon would see that the device is in use.
+    expect((await type(alpha, 'stop', 'db')).code).toBe(0)
+    await killAll(beta)
+    startDaemon(withRelease(lab, 'd90248b0'), beta)
+    for (const node of [beta, alpha])
+      await untilStatus(
+        node,
+        'both nodes',
+        seen => seen.nodes.every(({ state }) => state === 'up') && group(seen, 'db').state === 'halted',
+        limitMs,
       )
-      await moveTo(alpha, alpha)
-      const { beat } = await untilStatus(beta, 'all well', well, limitMs)
-      expect(beat.refused).not.toHaveProperty('malformed')
-    },
-  )
+    expect((await type(alpha, 'start', 'db')).code).toBe(0)
+    for (const node of [beta, alpha]) await untilStatus(node, 'all well', well, limitMs)
+    const pid = await sleeper('unshare -m --propagation private')
+    await expectRefusal(`sleep (${pid})`)
+    await end(pid)
+    await moveTo(beta, alpha)
+    expect((await type(alpha, 'takeover', '--dry-run')).out).toContain(
+      'the file systems on beta are not checked before this move',
+    )
+    await moveTo(alpha, alpha)
+    const { beat } = await untilStatus(beta, 'all well', well, limitMs)
+    expect(beat.refused).not.toHaveProperty('malformed')
+  })
 })

@@ -1,10 +1,10 @@
 /** Invalid input from outside: datagrams, and requests to the control socket. */
-import { randomBytes } from 'node:crypto'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { inNetwork } from '../hosts/place.ts'
 import { run, signal } from '../hosts/shell.ts'
+import { seeded } from '../seed.ts'
 import {
   calls,
   configure,
@@ -12,12 +12,12 @@ import {
   quickPair as haCf,
   key,
   logMark,
+  outlast,
   patienceMs,
   peer,
   pidOf,
   runs,
   serves,
-  sleep,
   startDaemon,
   startNodes,
   status,
@@ -35,17 +35,26 @@ beforeEach(async () => {
   await startNodes(lab, [alpha, beta], { haCf, haresources })
 })
 
+const bytesFrom =
+  (random: () => number) =>
+  (count: number): Buffer =>
+    Buffer.from(Array.from({ length: count }, () => 256 * random()))
+
 /** Runs a Node.js program on the host mallory, which is no node of the cluster. Returns its output. */
 const mallory = (program: string, input = ''): Promise<string> =>
   run(inNetwork(lab.node('mallory').host.place, [process.execPath, '-e', program]), input)
 
-/** The heartbeats that the node with this address broadcasts within that time. */
-async function record(address: string, forMs: number): Promise<Buffer[]> {
+/** The next heartbeats that the node with this address broadcasts. */
+async function record(address: string, count: number): Promise<Buffer[]> {
   const output = await mallory(`
     const socket = require('node:dgram').createSocket({ type: 'udp4', reuseAddr: true })
-    socket.on('message', (m, from) => { if (from.address === '${address}') console.log(m.toString('hex')) })
-    socket.bind(694)
-    setTimeout(() => process.exit(0), ${forMs})`)
+    let left = ${count}
+    socket.on('message', (m, from) => {
+      if (from.address !== '${address}') return
+      console.log(m.toString('hex'))
+      if (--left === 0) socket.close()
+    })
+    socket.bind(694)`)
   return output
     .split('\n')
     .filter(line => line !== '')
@@ -78,14 +87,14 @@ const total = (refused: Readonly<Record<string, number>>): number =>
 describe('datagrams', () => {
   test('random, oversized, truncated and wrongly signed datagrams are counted and have no other effect', async () => {
     const since = [logMark(alpha), logMark(beta)]
-    const real = await record('10.77.0.1', 500)
-    expect(real.length).toBeGreaterThan(1)
+    const real = await record('10.77.0.1', 1)
     const flipped = (datagram: Buffer, at: number): Buffer => {
       const copy = Buffer.from(datagram)
       copy[at]! ^= 1
       return copy
     }
     const [first] = real as [Buffer]
+    const randomBytes = bytesFrom(seeded('datagrams'))
     const bad = [
       ...Array.from({ length: 500 }, (_, i) => randomBytes(1 + (i % 1400))),
       ...Array.from({ length: 20 }, () => Buffer.concat([first, randomBytes(1401)])),
@@ -112,23 +121,20 @@ describe('datagrams', () => {
   })
 
   test('replayed heartbeats have no effect, neither those of the running heartbeat process nor older ones', async () => {
-    const old = await record('10.77.0.1', 1_000)
+    const old = await record('10.77.0.1', 10)
     await broadcast(old)
-    const before = (await untilStatus(beta, 'the refused copies', seen => total(seen.beat.refused) > 0)).beat.refused
-    expect(total(before)).toBeGreaterThanOrEqual(old.length - 1)
+    const before = (await untilStatus(beta, 'the refused copies', seen => total(seen.beat.refused) >= old.length - 1))
+      .beat.refused
 
     signal(pidOf(alpha, 'beat')!, 'SIGKILL')
     await untilStatus(beta, 'a new heartbeat process of alpha', seen => peer(seen, 'alpha').generation === 2)
     await lab.cut('alpha')
     await untilStatus(beta, 'alpha dead', seen => peer(seen, 'alpha').state === 'dead')
-    for (let i = 0; i < 10; i++) {
-      await broadcast(old)
-      await sleep(50)
-    }
+    for (let i = 0; i < 10; i++) await broadcast(old)
+    await outlast(beta, seen => total(seen.beat.refused) > total(before) + 5 * old.length)
     const seen = (await status(beta))!
     expect(peer(seen, 'alpha')).toMatchObject({ state: 'dead', generation: 2 })
     expect(runs('svc::web', 'beta')(seen)).toBe(true)
-    expect(total(seen.beat.refused)).toBeGreaterThan(total(before) + 5 * old.length)
     await lab.heal('alpha')
     const healed = await untilStatus(beta, 'svc::web on beta only', one => runs('svc::web', 'beta')(one) && well(one))
     expect(peer(healed, 'alpha').state).toBe('up')
@@ -176,9 +182,9 @@ describe('the control socket', () => {
       await send('{"verb":"order","order":{"verb":"takeover","scope":"web"},"wait":true,"timeoutMs":1}\n'),
     ).toContain('"code":2')
     expect(await send(`{"verb":"${'x'.repeat(100_000)}"}\n`)).toContain('a line of more than')
-    expect(await send(Buffer.concat([randomBytes(5_000), Buffer.from('\n')]))).toContain('"code":2')
+    expect(await send(Buffer.concat([bytesFrom(seeded('request'))(5_000), Buffer.from('\n')]))).toContain('"code":2')
     const idle = Array.from({ length: 50 }, () => connect(join(alpha.runDir, 'control.sock')).on('error', () => {}))
-    await sleep(100)
+    await outlast(alpha, 100)
     for (const socket of idle) socket.destroy()
     expect((await untilStatus(alpha, 'the status', well)).node).toBe('alpha')
   })

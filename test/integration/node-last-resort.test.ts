@@ -1,8 +1,10 @@
 /** If the daemon cannot be started again, bin/last-resort stops all resources, and the other node takes over at once. */
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { asUnit, launcher } from '../hosts/installed.ts'
 import { peek, signal } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
 import {
   calls,
   clean,
@@ -11,6 +13,7 @@ import {
   ip,
   killAll,
   leased,
+  log,
   misbehave,
   patienceMs,
   peer,
@@ -35,7 +38,7 @@ function lastResort({ host, runDir }: TestNode, answer = 'echo failed'): Promise
   writeFileSync(join(bin, 'systemctl'), `#!/bin/sh\ncase "$*" in *ActiveState*) ${answer} ;; esac\n`)
   chmodSync(join(bin, 'systemctl'), 0o755)
   const env = [`PATH=${bin}:${process.env['PATH']}`, `TANDEM_RUN_DIR=${runDir}`, `TANDEM_BEAT_DIR=${runDir}`]
-  return runIn(host, ['env', ...env, resolve('bin/last-resort')], 40_000)
+  return runIn(host, [...asUnit, 'env', ...env, launcher(lab, 'last-resort')], 40_000)
 }
 
 test('the peer takes over although the host is alive, and the daemon can be started again later', async () => {
@@ -48,17 +51,15 @@ test('the peer takes over although the host is alive, and the daemon can be star
   await ended(alpha.daemon!)
   expect(await lastResort(alpha)).toContain('all resources are stopped\nthe other nodes are told to take over\n')
   expect(calls(alpha)).toEqual(['start web', 'stop web'])
-  // The limit is shorter than deadtime. After that, beta would find the host of alpha alive, and would not take over.
-  const seen = await untilStatus(beta, 'the group on beta', runs('10.77.0.100/24/eth0', 'beta'), 2_500)
+  const seen = await untilStatus(beta, 'the group on beta', runs('10.77.0.100/24/eth0', 'beta'))
   expect(peer(seen, 'alpha')).toMatchObject({ state: 'dead', death: 'left' })
+  expect(log(beta)).toMatch(/Received shutdown notice from 'alpha'/)
+  expect(log(beta)).not.toMatch(/alpha: is dead|may be alive/) // so beta has not waited for a deadtime
 
   startDaemon(lab, alpha)
   for (const node of [alpha, beta]) await untilStatus(node, 'all well', well)
   expect([calls(alpha), calls(beta)]).toEqual([['start web', 'stop web'], ['start web']])
 })
-
-const hasAgent = existsSync('/usr/lib/ocf/resource.d/heartbeat/IPsrcaddr')
-if (!hasAgent) console.warn('NOT TESTED: routes after IPsrcaddr; type: apt-get install resource-agents')
 
 const routes = async (): Promise<string> => (await ip(alpha, '-4 route show dev eth0')).replace(/ +$/gm, '')
 
@@ -75,16 +76,20 @@ async function startWith(resources: string): Promise<string> {
   return before
 }
 
-test.runIf(hasAgent)('the host keeps its routes if the address must go before the stop of IPsrcaddr', async () => {
-  const before = await startWith('ocf::heartbeat:IPsrcaddr::ipaddress=10.77.0.100::cidr_netmask=24 svc::web')
-  expect(await routes()).toContain('default via 10.77.0.254 src 10.77.0.100')
-  misbehave(alpha, 'web.stop-slow')
-  await killAll(alpha)
-  const said = await lastResort(alpha)
-  expect(await routes()).toBe(before)
-  expect(said).toMatch(/the service addresses are removed.*all resources are stopped/s)
-  expect(await hasAddress(alpha, '10.77.0.100')).toBe(false)
-})
+test(
+  'the host keeps its routes if the address must go before the stop of IPsrcaddr',
+  needs('resource-agents'),
+  async () => {
+    const before = await startWith('ocf::heartbeat:IPsrcaddr::ipaddress=10.77.0.100::cidr_netmask=24 svc::web')
+    expect(await routes()).toContain('default via 10.77.0.254 src 10.77.0.100')
+    misbehave(alpha, 'web.stop-slow')
+    await killAll(alpha)
+    const said = await lastResort(alpha)
+    expect(await routes()).toBe(before)
+    expect(said).toMatch(/the service addresses are removed.*all resources are stopped/s)
+    expect(await hasAddress(alpha, '10.77.0.100')).toBe(false)
+  },
+)
 
 test('the host gets back the routes that the kernel has deleted at the end of a lease', async () => {
   const before = await startWith('svc::web')

@@ -5,6 +5,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { inNetwork } from '../hosts/place.ts'
 import { peek, run, signal } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 import {
   configure,
@@ -13,6 +14,7 @@ import {
   ip,
   log,
   logMark,
+  outlast,
   patienceMs,
   pidOf,
   powerLoss,
@@ -31,6 +33,7 @@ import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'new hosts' })
 
+const withNft = needs('nftables')
 const vip = '10.78.0.100'
 /** The short form has nearly the longest deadtime that needs the exact lease, so that a busy machine loses none. */
 const deadtimeMs = isLong ? 1_000 : 2_800
@@ -73,41 +76,45 @@ const nftOfAlpha = (): number | undefined => {
   return children.find(child => peek(`/proc/${child}/comm`) === 'nft\n')
 }
 
-test('reloads between both kinds of lease, restarts of both daemons, a frozen nft and the death of the peer cost no packet', async () => {
-  await startPair()
-  expect(log(alpha)).toContain('service addresses have an exact lease of')
-  const [lost, ofBeta] = [watchAnswers(), logMark(beta)]
-  for (const times of [exact, 'keepalive 1\ndeadtime 10\n', exact]) {
-    for (const node of [alpha, beta]) {
-      configure(node, filesWith(times))
-      expect((await type(node, 'reload')).code).toBe(0)
+test(
+  'reloads between both kinds of lease, restarts of both daemons, a frozen nft and the death of the peer cost no packet',
+  withNft,
+  async () => {
+    await startPair()
+    expect(log(alpha)).toContain('service addresses have an exact lease of')
+    const [lost, ofBeta] = [watchAnswers(), logMark(beta)]
+    for (const times of [exact, 'keepalive 1\ndeadtime 10\n', exact]) {
+      for (const node of [alpha, beta]) {
+        configure(node, filesWith(times))
+        expect((await type(node, 'reload')).code).toBe(0)
+      }
+      await untilStatus(alpha, 'all is well', well)
+      await outlast([alpha, beta], deadtimeMs)
+      await expect.poll(async () => (await tables()).includes('tandem')).toBe(times === exact)
     }
-    await untilStatus(alpha, 'all is well', well)
+    signal(pidOf(alpha, 'tandemd')!, 'SIGUSR2')
+    await ended(alpha.daemon!)
     await sleep(deadtimeMs)
-    expect((await tables()).includes('tandem')).toBe(times === exact)
-  }
-  signal(pidOf(alpha, 'tandemd')!, 'SIGUSR2')
-  await ended(alpha.daemon!)
-  await sleep(deadtimeMs)
-  startDaemon(lab, alpha)
-  await untilStatus(alpha, 'an answer', () => true)
-  await restartBeat(alpha) // at once, as in an upgrade
-  const newBeat = pidOf(alpha, 'beat')!
-  signal(newBeat, 'SIGSTOP')
-  await sleep(deadtimeMs / 2)
-  signal(newBeat, 'SIGCONT')
-  await untilStatus(alpha, 'all is well', well)
-  await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toMatch(/valid_lft [0-3]sec/)
-  signal(nftOfAlpha()!, 'SIGSTOP')
-  await sleep(deadtimeMs)
-  expect(ofBeta()).not.toMatch(/is dead|Running IPaddr2/)
-  await powerLoss(lab, beta)
-  await until('beta counts as dead', patienceMs, () => /beta.* is dead/.test(log(alpha)))
-  await sleep(deadtimeMs)
-  expect(await lost(), log(alpha)).toEqual([])
-})
+    startDaemon(lab, alpha)
+    await untilStatus(alpha, 'an answer', () => true)
+    await restartBeat(alpha) // at once, as in an upgrade
+    const newBeat = pidOf(alpha, 'beat')!
+    signal(newBeat, 'SIGSTOP')
+    await sleep(deadtimeMs / 2)
+    signal(newBeat, 'SIGCONT')
+    await untilStatus(alpha, 'all is well', well)
+    await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toMatch(/valid_lft [0-3]sec/)
+    signal(nftOfAlpha()!, 'SIGSTOP')
+    await outlast([alpha, beta], deadtimeMs)
+    expect(ofBeta()).not.toMatch(/is dead|Running IPaddr2/)
+    await powerLoss(lab, beta)
+    await until('beta counts as dead', patienceMs, () => /beta.* is dead/.test(log(alpha)))
+    await outlast(alpha, deadtimeMs)
+    expect(await lost(), log(alpha)).toEqual([])
+  },
+)
 
-test('a pause of the waiting node for nearly a deadtime costs no packet', async () => {
+test('a pause of the waiting node for nearly a deadtime costs no packet', withNft, async () => {
   await startPair()
   const lost = watchAnswers()
   const daemons = [pidOf(beta, 'beat')!, pidOf(beta, 'tandemd')!]
@@ -119,20 +126,22 @@ test('a pause of the waiting node for nearly a deadtime costs no packet', async 
 })
 
 // After SIGUSR2 the peer waits 21 s, too long for the short form.
-test.each(['SIGKILL', ...(isLong ? ['SIGUSR2' as const] : [])] as const)(
-  'the peer takes the address when only the manager ends with %s, and stays away',
-  async how => {
-    await startPair()
-    signal(pidOf(alpha, 'tandemd')!, how)
-    await untilStatus(beta, 'the address on beta', runs('lb', 'beta'), 40_000)
-    expect(await hasAddress(alpha, vip)).toBe(false)
-    startDaemon(lab, alpha)
-    await untilStatus(alpha, 'all is well', status => well(status) && runs('lb', 'beta')(status))
-    expect(await hasAddress(alpha, vip)).toBe(false)
-  },
-)
+for (const [how, form] of [['SIGKILL'], ['SIGUSR2', 'long form']] as const)
+  test(
+    `the peer takes the address when only the manager ends with ${how}, and stays away`,
+    needs('nftables', form),
+    async () => {
+      await startPair()
+      signal(pidOf(alpha, 'tandemd')!, how)
+      await untilStatus(beta, 'the address on beta', runs('lb', 'beta'), 40_000)
+      expect(await hasAddress(alpha, vip)).toBe(false)
+      startDaemon(lab, alpha)
+      await untilStatus(alpha, 'all is well', status => well(status) && runs('lb', 'beta')(status))
+      expect(await hasAddress(alpha, vip)).toBe(false)
+    },
+  )
 
-test('last-resort reads the longer deadtime until a restarted manager has the exact lease again', async () => {
+test('last-resort reads the longer deadtime until a restarted manager has the exact lease again', withNft, async () => {
   await startPair()
   const timingLine = () => readFileSync(`${alpha.runDir}/held`, 'utf8').split('\n')[0]
   signal(pidOf(alpha, 'tandemd')!, 'SIGUSR2')
@@ -147,20 +156,24 @@ test('last-resort reads the longer deadtime until a restarted manager has the ex
   await expect.poll(timingLine).toBe(`timing 100 ${deadtimeMs} 5000`)
 })
 
-test('if nft fails for good, the address does without a lease, and status says so until a reload finds nft working', async () => {
-  await startPair()
-  await runIn(alpha.host, ['sh', '-c', 'mount --bind /bin/false "$(command -v nft)"'])
-  signal(nftOfAlpha()!, 'SIGKILL')
-  await untilStatus(alpha, 'the warning', ({ problems }) => problems.some(({ code }) => code === 'LEASE'))
-  await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toContain('valid_lft forever')
-  await untilStatus(alpha, 'the address on alpha', runs('lb', 'alpha'))
-  expect((await type(alpha, 'reload')).code).toBe(0)
-  await expect
-    .poll(() => log(alpha))
-    .toMatch(/HA125.*the exact lease would prevent that, but nft fails \(exit code 1\)/)
-  await runIn(alpha.host, ['sh', '-c', 'umount "$(command -v nft)"'])
-  expect((await type(alpha, 'reload')).code).toBe(0)
-  await untilStatus(alpha, 'no warning', ({ problems }) => problems.length === 0)
-  await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toMatch(/valid_lft [0-3]sec/)
-  expect(await hasAddress(beta, vip)).toBe(false)
-})
+test(
+  'if nft fails for good, the address does without a lease, and status says so until a reload finds nft working',
+  withNft,
+  async () => {
+    await startPair()
+    await runIn(alpha.host, ['sh', '-c', 'mount --bind /bin/false "$(command -v nft)"'])
+    signal(nftOfAlpha()!, 'SIGKILL')
+    await untilStatus(alpha, 'the warning', ({ problems }) => problems.some(({ code }) => code === 'LEASE'))
+    await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toContain('valid_lft forever')
+    await untilStatus(alpha, 'the address on alpha', runs('lb', 'alpha'))
+    expect((await type(alpha, 'reload')).code).toBe(0)
+    await expect
+      .poll(() => log(alpha))
+      .toMatch(/HA125.*the exact lease would prevent that, but nft fails \(exit code 1\)/)
+    await runIn(alpha.host, ['sh', '-c', 'umount "$(command -v nft)"'])
+    expect((await type(alpha, 'reload')).code).toBe(0)
+    await untilStatus(alpha, 'no warning', ({ problems }) => problems.length === 0)
+    await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toMatch(/valid_lft [0-3]sec/)
+    expect(await hasAddress(beta, vip)).toBe(false)
+  },
+)

@@ -9,9 +9,11 @@ import {
   group,
   quickPair as haCf,
   impatient,
+  killAll,
   log,
   logMark,
   misbehave,
+  outlast,
   patienceMs,
   peer,
   pidOf,
@@ -69,7 +71,7 @@ describe('a cold start', () => {
   })
 
   test('of one node: it waits for its peer until initdead, then starts all groups', async () => {
-    for (const node of [alpha, beta]) configure(node, { haCf: impatient(haCf) })
+    configure(alpha, { haCf: haCf.replace('initdead 8s', 'initdead 50s') })
     expect((await type(alpha, 'status')).code).toBe(3)
     startDaemon(lab, alpha)
     const waiting = await untilStatus(
@@ -78,11 +80,16 @@ describe('a cold start', () => {
       seen => seen.beat.state === 'up' && seen.groups.every(one => one.on.length === 0),
     )
     expect(waiting.headline).toBe('DOWN: svc::web is stopped')
-    expect(group(waiting, 'svc::web').why).toMatch(/^waits for the first heartbeat of beta; .* after initdead \(2 s\)$/)
+    expect(group(waiting, 'svc::web').why).toMatch(
+      /^waits for the first heartbeat of beta; .* after initdead \(50 s\)$/,
+    )
     expect(group(waiting, 'svc::db').why).toMatch(
-      /^it should run on beta, which has not been heard yet; .* after initdead \(2 s\)$/,
+      /^it should run on beta, which has not been heard yet; .* after initdead \(50 s\)$/,
     )
     expect((await type(alpha, 'status')).code).toBe(6)
+    await killAll(alpha)
+    for (const node of [alpha, beta]) configure(node, { haCf: impatient(haCf) })
+    startDaemon(lab, alpha)
     const alone = await untilStatus(
       alpha,
       'both groups on alpha',
@@ -94,7 +101,7 @@ describe('a cold start', () => {
 
     startDaemon(lab, beta) // auto_failback off: its group stays on alpha
     await untilStatus(beta, 'all well', well)
-    await sleep(500)
+    await outlast([alpha, beta], 500)
     expect([serves(alpha, 'db'), calls(beta)]).toEqual([true, []])
   })
 })
@@ -209,7 +216,7 @@ describe('a process that ends or hangs', () => {
     startDaemon(lab, alpha)
     const after = await untilStatus(alpha, 'all well', well)
     expect(after.beat.pid).toBe(before.beat.pid)
-    await sleep(1_000)
+    await outlast([alpha, beta], 1_000)
     expect(calls(alpha)).toEqual([])
     expect(since()).not.toMatch(/dead|restart|goes to/)
     expect(group((await status(alpha))!, 'svc::web').epoch).toEqual(group(before, 'svc::web').epoch)
@@ -223,7 +230,7 @@ describe('a process that ends or hangs', () => {
     await until('a new heartbeat process', patienceMs, () => ![undefined, old].includes(pidOf(alpha, 'beat')))
     const after = await untilStatus(beta, 'the new generation', seen => peer(seen, 'alpha').generation === 2)
     expect(after.state).toBe('ok')
-    await sleep(500)
+    await outlast([alpha, beta], 500)
     expect([calls(alpha), calls(beta)]).toEqual([['start web'], ['start db']])
     expect(since()).toContain('Heartbeat restart on node alpha (generation 2)')
     expect(since()).not.toMatch(/is dead|goes to/)
@@ -266,7 +273,7 @@ describe('a process that ends or hangs', () => {
     expect(group(seen, 'svc::web').because).toBe('alpha was shutting down')
     expect(log(alpha)).toContain('info: All HA resources relinquished.')
     expect(log(alpha)).toContain('info: alpha Heartbeat shutdown complete.')
-    await until('the end of the heartbeat process', 2_000, () => pidOf(alpha, 'beat') === undefined)
+    await until('the end of the heartbeat process', patienceMs, () => pidOf(alpha, 'beat') === undefined)
   })
 
   test('a stop right after the start also ends a heartbeat process that is not connected yet', async () => {
@@ -275,6 +282,6 @@ describe('a process that ends or hangs', () => {
     await until('a process that will send heartbeats', patienceMs, () => pidOf(alpha, 'beat') !== undefined)
     signal(pidOf(alpha, 'tandemd')!, 'SIGTERM')
     expect(await ended(alpha.daemon!)).toBe(0)
-    await until('the end of the heartbeat process', 2_000, () => pidOf(alpha, 'beat') === undefined)
+    await until('the end of the heartbeat process', patienceMs, () => pidOf(alpha, 'beat') === undefined)
   })
 })

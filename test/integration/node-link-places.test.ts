@@ -1,5 +1,3 @@
-/** Heartbeat links on hosts whose interfaces have other names, alternative names or labels, or have no carrier. */
-import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { inNetwork } from '../hosts/place.ts'
@@ -8,6 +6,7 @@ import {
   configure,
   ip,
   key,
+  launcher,
   log,
   peer,
   port,
@@ -53,7 +52,7 @@ async function expectOnly(node: TestNode, ...links: string[]): Promise<void> {
 
 const check = (node: TestNode): Promise<string> =>
   runIn(node.host, [
-    ...['sh', '-c', '"$@" 2>&1; :', 'sh', process.execPath, join(lab.dist, 'tandem.cjs')],
+    ...['sh', '-c', '"$@" 2>&1; :', 'sh', launcher(lab, 'tandem')],
     ...['check', '--config-dir', node.configDir, '--node', node.name],
   ])
 

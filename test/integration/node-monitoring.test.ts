@@ -4,9 +4,11 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from '
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import { peek } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
 import {
   configure,
   killAll,
+  launcher,
   logMark,
   patienceMs,
   quickPair,
@@ -33,8 +35,8 @@ async function reload(more = ''): Promise<void> {
 
 /** Runs the plugin without root rights, as Nagios does: as the user `daemon`, which exists on every Debian. */
 function plugin(): { readonly code: number | null; readonly out: string } {
-  const words = [join(lab.dist, 'tandem.cjs'), '--run-dir', alpha.runDir, 'status', '--plugin']
-  const { status, stdout } = spawnSync(process.execPath, words, { uid: 1, gid: 1, encoding: 'utf8' })
+  const words = ['--run-dir', alpha.runDir, 'status', '--plugin']
+  const { status, stdout } = spawnSync(launcher(lab, 'tandem'), words, { uid: 1, gid: 1, encoding: 'utf8' })
   return { code: status, out: stdout }
 }
 
@@ -74,7 +76,7 @@ test('without its daemon the node is CRITICAL', async () => {
   expect(plugin()).toEqual({ code: 2, out: expect.stringMatching(/^TANDEM CRITICAL - the daemon is not running/) })
 })
 
-test.skipIf(spawnSync('nagios4', ['--help']).error)('Nagios accepts the definitions of docs/monitoring.md', () => {
+test('Nagios accepts the definitions of docs/monitoring.md', needs('nagios4-core'), () => {
   const text = readFileSync(new URL('../../docs/monitoring.md', import.meta.url), 'utf8')
   const [definitions] = /^ {4}define command[\s\S]*?(?=^\S)/m.exec(text)!
   const always = 'check_period 24x7\nnotification_period 24x7\nmax_check_attempts 3\ncontacts me\n'

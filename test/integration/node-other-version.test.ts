@@ -3,7 +3,8 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { spawnIn } from '../hosts/host.ts'
-import { lacksRelease, withRelease } from '../released/releases.ts'
+import { needs } from '../needs.ts'
+import { history, withRelease } from '../released/releases.ts'
 import {
   calls,
   configure,
@@ -11,10 +12,10 @@ import {
   killAll,
   logMark,
   type NodeLab,
+  outlast,
   powerLoss,
   runs,
   serves,
-  sleep,
   startDaemon,
   startNodes,
   type TestNode,
@@ -47,7 +48,7 @@ let sent = 0
 setInterval(() => existsSync(dir + '/replay') && socket.send(recorded[sent++ % 10], 694, '10.77.0.255'), 50)
 setTimeout(process.exit, 90_000)`
 
-describe.skipIf(lacksRelease('3e9415d7'))('beside a node of the first release', () => {
+describe('beside a node of the first release', needs(history('3e9415d7')), () => {
   let old: NodeLab
 
   useNodes({ names: ['alpha', 'beta', 'client'], eachTest: 'clean hosts' })
@@ -60,10 +61,10 @@ describe.skipIf(lacksRelease('3e9415d7'))('beside a node of the first release', 
     await killAll(node)
     startDaemon(programs, node)
   }
-  async function neverBoth(forMs: number): Promise<void> {
-    for (const endMs = performance.now() + forMs; performance.now() < endMs; await sleep(50))
-      expect((await holds(beta)) && (await holds(alpha)), 'both nodes hold the group').toBe(false)
-  }
+  const neverBoth = (forMs: number): Promise<void> =>
+    outlast([alpha, beta], forMs, async () =>
+      expect((await holds(beta)) && (await holds(alpha)), 'both nodes hold the group').toBe(false),
+    )
 
   test('an upgraded holder stops its group before the other node takes it, and says why', async () => {
     // No last-resort stop runs here, so the deadtime must cover a cold start of both daemons on a busy machine.

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { sleep } from '../hosts/shell.ts'
-import { port } from './nodeLab.ts'
+import { needs } from '../needs.ts'
+import { outlast, port } from './nodeLab.ts'
 import { atRouter, expectTakeover, onLan, promised, refused, start, useRoutedPair, writeHosts } from './probeLab.ts'
 import { alpha, beta } from './useNodes.ts'
 
@@ -10,11 +10,11 @@ test.each(['on', 'off'])('proxy ARP does not keep a dead node alive (isolated po
   for (const { name } of [alpha, beta]) await atRouter(`bridge link set dev ${port(name, 'eth1')} isolated ${isolated}`)
   await atRouter('cd /proc/sys/net/ipv4; echo 1 >conf/br1/proxy_arp_pvlan; echo 0 >neigh/br1/proxy_delay')
   await start(onLan)
-  await sleep(3_000) // the hardware addresses are learnt meanwhile
+  await outlast([alpha, beta], 3_000) // the hardware addresses are learnt meanwhile
   await expectTakeover(alpha, beta)
 })
 
-test('a router that answers every ARP request does not keep a dead node alive', async () => {
+test('a router that answers every ARP request does not keep a dead node alive', needs('nftables'), async () => {
   await start(onLan)
   await promised(beta)
   // The router now has both addresses of alpha, but it takes no packets for them.
@@ -33,13 +33,13 @@ table ip nat {
 END`
 const onPublic = 'ucast eth1 203.0.113.1\nucast eth1 203.0.113.2\n'
 
-test('behind NAT, the public address of this node is no sign of life of the peer', async () => {
+test('behind NAT, the public address of this node is no sign of life of the peer', needs('nftables'), async () => {
   await atRouter(nat(''))
   await start(onPublic)
   await expectTakeover(alpha, beta)
 })
 
-test('a router that answers pings for the public addresses itself is recognised', async () => {
+test('a router that answers pings for the public addresses itself is recognised', needs('nftables'), async () => {
   await atRouter(
     `ip link set lo up; ip addr add 203.0.113.1/32 dev lo; ip addr add 203.0.113.2/32 dev lo\n${nat('udp dport 694')}`,
   )

@@ -93,7 +93,7 @@ describe('a resource that fails', () => {
       const pid = hangingCheck()
       return pid !== undefined && (await status(alpha)) !== undefined && hangingCheck() === pid
     })
-    await until('the stop of svc::web', 15_000, () => calls(alpha).includes('stop web'))
+    await until('the stop of svc::web', patienceMs, () => calls(alpha).includes('stop web'))
     behave(alpha, 'web.status-hangs')
     await untilStatus(alpha, 'all well again', well)
   })

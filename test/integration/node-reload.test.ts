@@ -11,12 +11,12 @@ import {
   impatient,
   key,
   logMark,
+  outlast,
   patienceMs,
   peer,
   pidOf,
   powerLoss,
   runs,
-  sleep,
   startDaemon,
   startNodes,
   status,
@@ -49,14 +49,14 @@ describe('reload', () => {
         configure(node, { haCf: longDeadtime })
         expect((await type(node, 'reload')).code).toBe(0)
       }
-      await sleep(1_500) // each node uses the former deadtime until the other one knows the new one
+      await outlast([alpha, beta], 1_500) // each node uses the former deadtime until the other one knows the new one
       for (const node of [alpha, beta]) {
         const since = [logMark(alpha), logMark(beta)]
         configure(node, files)
         const { code, err } = await type(node, 'reload')
         expect(code).toBe(4)
         expect(err).toMatch(/would not hear each other.* to change that while the cluster runs: /)
-        await sleep(4_100)
+        await outlast([alpha, beta], 4_100)
         for (const one of [alpha, beta]) await untilStatus(one, 'all well', well)
         for (const read of since)
           expect(
@@ -156,7 +156,7 @@ describe('reload', () => {
       one => runs('svc::web', 'alpha')(one) && runs('svc::db', 'alpha')(one),
     )
     await untilStatus(alpha, 'beta dead', one => peer(one, 'beta').state === 'dead')
-    await sleep(500)
+    await outlast(alpha, 500)
     expect(calls(alpha)).toEqual(['start web', 'start db'])
     const { out } = await type(alpha, 'history')
     for (const once of ['node beta: is dead', 'Status update for node beta', 'svc::db goes to alpha: beta died'])

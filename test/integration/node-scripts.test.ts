@@ -8,12 +8,12 @@ import {
   clean,
   group,
   log,
+  outlast,
   quickPair,
   restartManager,
   runIn,
   runs,
   serves,
-  sleep,
   startNodes,
   type TestNode,
   type,
@@ -99,13 +99,13 @@ test('after the package heartbeat is removed, the built-in agent Filesystem mana
   expect([await mounted(alpha), await mounted(beta)]).toEqual([true, false])
 
   for (const uninstall of uninstalls) await uninstall()
-  await sleep(2_000) // several checks
+  await outlast(alpha, 2_000) // several checks
   expect(calls(alpha)).toEqual(['start web'])
   await untilStatus(alpha, name, status => runs(name, 'alpha')(status) && status.state === 'ok')
 
   expect((await type(beta, 'takeover')).code).toBe(0)
   expect([await mounted(alpha), await mounted(beta)]).toEqual([false, true])
-}, 60_000)
+})
 
 test('a script without status is neither restarted nor moved, and its group can still move', async () => {
   await clean(lab)
@@ -127,7 +127,7 @@ test('a script without status is neither restarted nor moved, and its group can 
     now => isWarned(now) && runs('mytask', 'alpha')(now),
   )
   expect(problems).toContainEqual(expect.objectContaining(warning))
-  await sleep(2_000) // several checks
+  await outlast(alpha, 2_000) // several checks
   expect(did(alpha)).toEqual(['start'])
 
   expect((await type(beta, 'takeover')).code).toBe(0)

@@ -9,12 +9,12 @@ import {
   ip,
   leased,
   logMark,
+  outlast,
   patienceMs,
   pidOf,
   powerLoss,
   restartManager,
   runs,
-  sleep,
   startDaemon,
   startNodes,
   status,
@@ -60,10 +60,10 @@ test('the remaining node keeps the service address, also during a restart of its
   await ip(outsider, `addr add ${address}/24 dev eth0`)
   await untilReported(since)
   await restartManager(lab, beta)
-  await sleep(6_000)
+  await outlast(beta, 6_000)
   await untilTakenOver() // if the restart took longer than the address lease, the address is started again
   expect(since()).not.toMatch(/Both alpha and this node/)
-}, 90_000)
+})
 
 test('the remaining node brings back an address that it loses just after a restart of its manager', async () => {
   await powerLoss(lab, alpha)
@@ -79,13 +79,13 @@ test('the remaining node brings back an address that it loses just after a resta
   await until('the first check', 20_000, () => since().includes('status: done'))
   await ip(beta, `addr flush dev eth0 to ${address}`)
   await untilTakenOver()
-}, 90_000)
+})
 
 test('the peer takes over the service address although the other host answers for it', async () => {
   const since = logMark(beta)
   await ip(outsider, `addr add ${address}/24 dev eth0`)
-  await sleep(1_000)
+  await outlast(beta, 1_000)
   await powerLoss(lab, alpha)
   await untilTakenOver()
   await untilReported(since)
-}, 90_000)
+})

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
-import { signal, sleep } from '../hosts/shell.ts'
+import { signal } from '../hosts/shell.ts'
 import {
   behave,
   calls,
@@ -17,6 +17,7 @@ import {
   leased,
   log,
   logMark,
+  outlast,
   pidOf,
   powerLoss,
   powerOn,
@@ -66,13 +67,7 @@ test('while fail-over is disarmed, an outage of the switch for three deadtimes m
   signal(pid, 'SIGKILL')
   await ended(daemon)
   startDaemon(lab, beta)
-  let missing = 0 // checks that did not find the address
-  const endMs = performance.now() + 3 * deadtimeMs
-  while (performance.now() < endMs) {
-    if (!(await hasAddress(alpha, vip))) missing++
-    await sleep(250)
-  }
-  expect(missing).toBe(0)
+  await outlast([alpha, beta], 3 * deadtimeMs, async () => expect(await hasAddress(alpha, vip)).toBe(true))
   expect([serves(alpha, 'web'), await hasAddress(beta, vip), serves(beta, 'web')]).toEqual([true, false, false])
   const seen = await untilStatus(beta, 'alpha dead', ({ nodes }) => nodes.some(({ state }) => state === 'dead'))
   expect(seen.suspended?.disarmed).toMatchObject({ by: 'alpha' })
@@ -125,7 +120,7 @@ test('a group in maintenance is neither stopped at shutdown nor taken over after
 
   await powerLoss(lab, alpha)
   await untilStatus(beta, 'alpha is dead', ({ nodes }) => nodes.some(({ state }) => state === 'dead'), 30_000)
-  await sleep(deadtimeMs)
+  await outlast(beta, deadtimeMs)
   expect([await hasAddress(beta, vip), serves(beta, 'web')]).toEqual([false, false])
   expect(await type(beta, 'maintenance', 'off', web)).toMatchObject({
     code: 0,
@@ -136,7 +131,7 @@ test('a group in maintenance is neither stopped at shutdown nor taken over after
     err: expect.stringContaining('tandem arm --accept-two-holders'),
   })
   expect((await type(beta, 'arm', '--accept-two-holders', '--reason', 'it is off')).code).toBe(0)
-  await untilStatus(beta, 'the group on beta', runs(web, 'beta'), 3 * deadtimeMs)
+  await untilStatus(beta, 'the group on beta', runs(web, 'beta'))
   expect((await status(beta))?.suspended).toBeUndefined()
   await powerOn(alpha)
 })

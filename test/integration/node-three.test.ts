@@ -9,12 +9,12 @@ import {
   leased,
   log,
   logMark,
+  outlast,
   patienceMs,
   peer,
   powerLoss,
   powerOn,
   runs,
-  sleep,
   startDaemon,
   startNodes,
   status,
@@ -139,16 +139,11 @@ test('if the active node crashes, exactly one of the other nodes takes over all 
   await powerLoss(lab, alpha)
   const successor = await Promise.race(
     [beta, gamma].map(node =>
-      untilStatus(
-        node,
-        'the group on another node',
-        seen => ['beta', 'gamma'].some(on => runs(name, on)(seen)),
-        12_000,
-      ),
+      untilStatus(node, 'the group on another node', seen => ['beta', 'gamma'].some(on => runs(name, on)(seen))),
     ),
   ).then(seen => group(seen, name).on[0]!)
   await until('all addresses', patienceMs, async () => !(await held(lab.node(successor))).includes(false))
-  await sleep(1_000) // the other node must not take them too
+  await outlast([beta, gamma], 1_000) // the other node must not take them too
   expect(await Promise.all([beta, gamma].map(held))).toEqual(successor === 'beta' ? [all, none] : [none, all])
   for (const node of [beta, gamma]) {
     const seen = (await status(node))!
@@ -166,11 +161,11 @@ test('the last of three nodes stops its groups, as it has no majority, and they 
   const holder = lab.node((await status(alpha))!.groups[0]!.on[0]!)
   const [first, second] = nodes.filter(one => one !== holder)
   await powerLoss(lab, first!)
-  await untilStatus(holder, 'one node dead', seen => seen.nodes.some(({ state }) => state === 'dead'), 10_000)
-  await sleep(1_000)
+  await untilStatus(holder, 'one node dead', seen => seen.nodes.some(({ state }) => state === 'dead'))
+  await outlast(holder, 1_000)
   expect(await held(holder)).toEqual(all) // two of three nodes are a majority
   await powerLoss(lab, second!)
-  await until('the release of all addresses', 10_000, async () => !(await held(holder)).includes(true))
+  await until('the release of all addresses', patienceMs, async () => !(await held(holder)).includes(true))
   expect(log(holder)).toContain('isolated: most of the other nodes do not hear this node')
   const { groups } = (await status(holder))!
   expect(groups[0]!.why).toContain('most of the other nodes do not hear this node')

@@ -8,6 +8,7 @@ import {
   killAll,
   leased,
   logMark,
+  outlast,
   patienceMs,
   powerLoss,
   sleep,
@@ -32,7 +33,7 @@ test.each([0, 600])('the peer dies %i ms before a reload with another key, and t
   await powerLoss(lab, beta)
   await sleep(delayMs)
   expect(await ask(alpha.runDir, { verb: 'reload' }, { timeoutMs: 30_000 })).toMatchObject({ answer: { code: 0 } })
-  await sleep(2_500) // longer than a lease
+  await outlast(alpha, 2_500) // longer than a lease
   expect(logged()).not.toMatch(/kernel removed|isolated/)
   expect(calls(alpha)).toEqual(['start web'])
 })
@@ -53,7 +54,7 @@ test('with a short deadtime, the peer dies as a reload with another key begins, 
   await until('the trial', patienceMs, () => /wrong signature|another key|authkeys/.test(logged()))
   await killAll(beta)
   expect(await answer).toMatchObject({ answer: { code: 0 } })
-  await sleep(5_000) // longer than a lease
+  await outlast(alpha, 5_000) // longer than a lease
   expect(logged()).not.toMatch(/kernel removed|isolated/)
   expect(calls(alpha)).toEqual(['start web'])
 })
@@ -63,11 +64,11 @@ test.each([leased.replace(/initdead.*\n/, ''), 'keepalive 1\nwarntime 5\ndeadtim
   async times => {
     const logged = await pairBefore(withTimes(times), key('6'))
     await lab.cut('alpha', 'eth1')
-    await untilStatus(alpha, 'a dead ping node', ({ pings }) => pings?.[0]?.state !== 'up', 20_000)
+    await untilStatus(alpha, 'a dead ping node', ({ pings }) => pings?.[0]?.state !== 'up')
     for (let nth = 0; nth < 3; nth++) expect(await reload()).toMatchObject({ answer: { code: 4 } })
     configure(alpha, { authkeys: `${key('5')}2 sha256 ${'6'.repeat(64)}\n` })
     expect(await reload()).toMatchObject({ answer: { code: 0 } })
-    await sleep(8_000) // longer than a lease
+    await outlast([alpha, beta], 8_000) // longer than a lease
     expect(logged()).not.toMatch(/kernel removed|isolated|was paused/)
     expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
   },

@@ -1,9 +1,10 @@
 /** The disk of a running group stops answering, so that its umount hangs. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type HangingDisk, hangingDisk } from './hangingDisk.ts'
+import { needs } from '../needs.ts'
+import { fuse, type HangingDisk, hangingDisk, loopDevices } from './hangingDisk.ts'
 import {
   configure,
   group,
@@ -23,24 +24,21 @@ import {
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 let disk: HangingDisk
-const isPossible = existsSync('/dev/fuse') && existsSync('/dev/loop-control')
-if (!isPossible) console.error('NOT RUN: an umount that hangs. This machine has no loop device or no FUSE.')
+const withDisk = needs(loopDevices, fuse, 'e2fsprogs')
 
 useNodes()
 beforeAll(async () => {
-  if (!isPossible) return
   disk = await hangingDisk(join(lab.dir, 'hanging'), 24 * 1024 * 1024)
   execFileSync('mkfs.ext4', ['-q', '-F', disk.device], { stdio: 'pipe' })
 })
 afterAll(async () => {
-  if (!isPossible) return
   disk.answer()
   // The mounts end with the namespaces of the hosts.
   for (const node of [alpha, beta]) await powerLoss(lab, node)
   await disk.close()
 })
 
-test.runIf(isPossible)('a hanging umount is ended at its time limit, and blocks only its own group', async () => {
+test('a hanging umount is ended at its time limit, and blocks only its own group', withDisk, async () => {
   const point = join(lab.dir, 'data')
   mkdirSync(point)
   const data = `Filesystem::${disk.device}::${point}::ext4`

@@ -6,12 +6,12 @@ import {
   calls,
   configure,
   group,
+  outlast,
   peer,
   powerLoss,
   quick,
   runIn,
   runs,
-  sleep,
   startDaemon,
   status,
   type TestNode,
@@ -71,13 +71,13 @@ test('a node that only votes never starts a group, and status shows no warnings 
   expect((await type(gamma, 'status')).out).not.toMatch(/systemd|script/)
 
   await powerLoss(lab, alpha)
-  const seen = await untilStatus(gamma, 'the group on beta', runs(name, 'beta'), 12_000)
+  const seen = await untilStatus(gamma, 'the group on beta', runs(name, 'beta'))
   expect(group(seen, name)).toMatchObject({ owner: 'beta', because: 'alpha died' })
 
   await powerLoss(lab, beta)
-  await untilStatus(gamma, 'beta dead', now => peer(now, 'beta').state === 'dead', 12_000)
+  await untilStatus(gamma, 'beta dead', now => peer(now, 'beta').state === 'dead')
   await type(gamma, 'clear')
-  await sleep(1_000)
+  await outlast(gamma, 1_000)
   expect(group((await status(gamma))!, name)).toMatchObject({ owner: 'beta', on: [] })
   expect(calls(gamma)).toEqual([])
-}, 60_000)
+})

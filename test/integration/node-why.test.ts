@@ -10,6 +10,7 @@ import {
   ended,
   quickPair as haCf,
   killAll,
+  patienceMs,
   pidOf,
   powerLoss,
   runIn,
@@ -152,7 +153,7 @@ describe('a full disk', () => {
     expect(full.slice(0, before.length)).toEqual(before)
     expect(full.map(({ code }) => code).slice(before.length)).toContain('assigned')
     await runIn(beta.host, ['rm', join(beta.stateDir, 'filler')])
-    await until('all records on disk', 12_000, async () => {
+    await until('all records on disk', patienceMs, async () => {
       const text = await runIn(beta.host, ['cat', join(beta.stateDir, 'records.jsonl')])
       return String(text).trimEnd().split('\n').length >= full.length
     })

@@ -5,10 +5,12 @@ import { beforeAll, expect, test } from 'vitest'
 import {
   configure,
   hasAddress,
+  outlast,
+  patienceMs,
   powerLoss,
   powerOn,
   runs,
-  sleep,
+  silentFor,
   startDaemon,
   type TestNode,
   type,
@@ -52,10 +54,10 @@ test('the witness says what it is, and takes no orders about groups', async () =
 
 test('beta is away, and the witness is restarted: alpha keeps its groups', async () => {
   await powerLoss(lab, beta)
-  await untilStatus(gamma, 'the death of beta', seen => seen.nodes.some(({ state }) => state === 'dead'), 20_000)
-  await sleep(2_000)
+  await untilStatus(gamma, 'the death of beta', seen => seen.nodes.some(({ state }) => state === 'dead'))
+  await outlast([alpha, gamma], 2_000)
   await powerLoss(lab, gamma)
-  await sleep(12_000)
+  await outlast(alpha, silentFor('gamma', 12_000))
   expect(await hasAddress(alpha, address)).toBe(true)
   await boot(gamma)
   await boot(beta)
@@ -64,9 +66,9 @@ test('beta is away, and the witness is restarted: alpha keeps its groups', async
 })
 
 test('alpha is cut off from both others: it stops its groups, and beta takes them over', async () => {
-  await sleep(4_000) // the promises to alpha end
+  await outlast([alpha, beta, gamma], 4_000) // the promises to alpha end
   await lab.cut('alpha')
-  await until('the release of the address', 12_000, async () => !(await hasAddress(alpha, address)))
+  await until('the release of the address', patienceMs, async () => !(await hasAddress(alpha, address)))
   expect(await hasAddress(beta, address)).toBe(false)
   await untilStatus(beta, 'the group on beta', runs(name, 'beta'), 30_000)
   expect(await hasAddress(beta, address)).toBe(true)

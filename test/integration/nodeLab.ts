@@ -18,7 +18,7 @@ import { type Shown as Said, type as typeWords } from '../cli/fake.ts'
 import { boot, closeHost, type Host, newHost, powerOff, runIn, spawnIn, waitUntilDark } from '../hosts/host.ts'
 import { asUnit, copyPrograms, launcher } from '../hosts/installed.ts'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
-import { patienceMs, peek, run, signal, sleep, until } from '../hosts/shell.ts'
+import { patienceMs, peek, run, signal, sleep, until, whileAnswering } from '../hosts/shell.ts'
 
 export interface NodeLab {
   readonly dir: string
@@ -335,9 +335,6 @@ export async function untilStatus(
   return last!
 }
 
-/** Of a longer time between two answers of a daemon only this much counts, because the daemon may have stood still. */
-const longestStepMs = 500
-
 /**
  * The way to show that something does not happen: returns when each of these daemons has worked beyond the deadline. A host that
  * stands still does not get there, as it would with a sleep. Assert afterwards, or in `meanwhile`, which gets each status.
@@ -353,23 +350,18 @@ export async function outlast(
   meanwhile: (status: Status) => unknown = () => {},
 ): Promise<void> {
   const follow = async (node: TestNode): Promise<void> => {
-    let workedMs = 0
-    let lastMs: number | undefined
-    let wasPast = false
-    const isPast = async (): Promise<boolean> => {
+    const look = async (): Promise<Status | undefined> => {
       const now = await status(node)
-      if (now === undefined) return false
-      await meanwhile(now)
-      // One more answer, so that the timers that were due at the deadline have run.
-      if (wasPast) return true
-      const atMs = new Date(now.time).getTime()
-      workedMs += Math.max(0, Math.min(longestStepMs, atMs - (lastMs ?? atMs)))
-      lastMs = atMs
-      wasPast = typeof deadline === 'number' ? workedMs >= deadline : deadline(now)
-      return false
+      if (now !== undefined) await meanwhile(now)
+      return now
     }
-    const limitMs = 3 * patienceMs + (typeof deadline === 'number' ? deadline : 0)
-    await until(`${node.name} to work beyond a deadline`, limitMs, isPast, statusEveryMs)
+    if (typeof deadline !== 'number') {
+      const isPast = (): Promise<boolean> => look().then(now => now !== undefined && deadline(now))
+      await until(`a deadline on ${node.name}`, 3 * patienceMs, isPast, statusEveryMs)
+    }
+    await whileAnswering(node.name, typeof deadline === 'number' ? deadline : 0, () =>
+      look().then(now => now && Date.parse(now.time)),
+    )
   }
   await Promise.all([nodes].flat().map(follow))
 }

@@ -1,14 +1,16 @@
 /** What OCF agents are told by real daemons: instance names, also across an upgrade, and whether a check is a probe. */
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { peek, signal } from '../hosts/shell.ts'
-import { lacksRelease, releases, withRelease } from '../released/releases.ts'
+import { needs } from '../needs.ts'
+import { history, releases, withRelease } from '../released/releases.ts'
 import {
   clean,
   configure,
   ended,
   killAll,
+  launcher,
   type NodeLab,
   pidOf,
   powerLoss,
@@ -22,9 +24,6 @@ import {
   untilStatus,
 } from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
-
-const hasAgent = existsSync('/usr/lib/ocf/resource.d/heartbeat/anything')
-if (!hasAgent) console.warn('NOT TESTED: the instance names of OCF agents; type: apt-get install resource-agents')
 
 const limitMs = 60_000
 const haCf = 'keepalive 200ms\nwarntime 3s\ndeadtime 6s\ninitdead 60s\nbcast eth0\nauto_failback off\nnode alpha beta\n'
@@ -101,7 +100,7 @@ async function lastResort(node: TestNode): Promise<void> {
   expect([said, await copies(node)]).toEqual([expect.stringContaining('all resources are stopped'), []])
 }
 
-describe.runIf(hasAgent)('ocf:heartbeat:anything', { timeout: 240_000 }, () => {
+describe('ocf:heartbeat:anything', { ...needs('resource-agents'), timeout: 240_000 }, () => {
   test('has the same short name on both nodes, and only the first check of a daemon is a probe', async () => {
     const first = await startPair(lab, lab)
     await checkedAgain(alpha)
@@ -117,8 +116,9 @@ describe.runIf(hasAgent)('ocf:heartbeat:anything', { timeout: 240_000 }, () => {
     await lastResort(beta)
   })
 
-  test.each(releases.filter(release => !lacksRelease(release)))(
+  test.each(releases)(
     'keeps the name that %s gave it until it has been stopped',
+    needs(...releases.map(history)),
     async release => {
       // The first release knows no names of groups, so its group is named after the resource.
       const old = withRelease(lab, release)
@@ -142,13 +142,13 @@ describe.runIf(hasAgent)('ocf:heartbeat:anything', { timeout: 240_000 }, () => {
     },
   )
 
-  describe.skipIf(lacksRelease('d90248b0'))('beside d90248b0', () => {
+  describe('beside d90248b0', needs(history('d90248b0')), () => {
     const old = (): NodeLab => withRelease(lab, 'd90248b0')
 
     test('moves between the versions, also after a step back', async () => {
       const first = await startPair(old(), old())
       const live = ['check', '--live', '--no-ssh', '--config-dir', alpha.configDir]
-      const command = `${process.execPath} ${lab.dist}/tandem.cjs --called=tandem --run-dir ${alpha.runDir} ${live.join(' ')} 2>&1`
+      const command = `${launcher(lab, 'tandem')} --run-dir ${alpha.runDir} ${live.join(' ')} 2>&1`
       expect((await wordsOf(alpha, command)).join('\n')).toMatch(/hunter2 +runs here/)
       await restart(lab, alpha)
       await checkedAgain(alpha)
