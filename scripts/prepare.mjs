@@ -1,10 +1,45 @@
-/** npm runs this after `npm ci`, before `npm pack`, and to install from a git URL: it builds what the tarball holds. */
-import { existsSync } from 'node:fs'
+/**
+ * npm runs this after `npm ci`, before `npm pack`, and to install from a git URL: it builds what the tarball holds.
+ *
+ * For a git URL it runs twice, each time in a clone: from a second npm that is to fetch the tools, and then from the first one.
+ * With -g the second npm is global too, so it fetches no tools, and installs the clone instead. This script makes up for that.
+ */
+import { execFileSync } from 'node:child_process'
+import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, unlinkSync } from 'node:fs'
+import { join } from 'node:path'
 
-// With -g and a git URL, npm leaves out the tools for the build, and damages the folder into which it installs.
-if (!existsSync('node_modules/esbuild')) {
+const { _PACOTE_NO_PREPARE_: isSecondNpm, npm_config_global_prefix: prefix = '', npm_execpath: npm } = process.env
+
+function fetchTools() {
+  const here = ['--global=false', '--location=project', '--prefix=.']
+  // Some tools ask for a newer Node.js than a server may have. The build does not use those.
+  const words = [npm, 'ci', ...here, '--include=dev', '--ignore-scripts', '--engine-strict=false']
+  execFileSync(process.execPath, words, { stdio: ['ignore', 2, 2] })
+}
+
+/** The first npm has unpacked the libraries already, and would miss them when it runs their scripts. */
+function copyLibraries(home) {
+  const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8'))
+  for (const [path, { dev }] of Object.entries(packages))
+    if (path !== '' && !dev && existsSync(path)) cpSync(path, join(home, path), { recursive: true })
+}
+
+function repairGlobalInstallation() {
+  // Without --install-links, the second npm has replaced this folder with a link to the clone, which is about to be deleted.
+  const home = join(prefix, 'lib/node_modules/tandem')
+  const isLinked = existsSync(home) && realpathSync(home) === process.cwd()
+  if (isLinked) {
+    unlinkSync(home)
+    mkdirSync(home)
+  }
+  fetchTools()
+  if (isLinked) copyLibraries(home)
+}
+
+if (existsSync('node_modules/esbuild')) await import('./build.mjs')
+else if (isSecondNpm) repairGlobalInstallation()
+else {
   console.error('Tandem cannot be built without esbuild. In a checkout, type: npm ci')
-  console.error('To install from git with -g, type: npm pack git+URL && npm install -g ./tandem-*.tgz')
+  console.error('If this is an installation from git, type: npm pack git+URL && npm install -g ./tandem-*.tgz')
   process.exit(1)
 }
-await import('./build.mjs')

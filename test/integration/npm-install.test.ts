@@ -32,7 +32,28 @@ const install = (cwd: string, ...words: string[]): Promise<string> =>
 let folder: string
 let source: string
 
-useNodes()
+/** A file that only the commit with the tag `earlier` has. */
+const onlyEarlier = 'docs/earlier.md'
+
+async function commit(): Promise<void> {
+  await run(source, 'git', 'add', '.')
+  await run(source, 'git', '-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '-qm', 'all files')
+}
+
+async function installBothWays(): Promise<void> {
+  mkdirSync(join(folder, 'git'))
+  writeFileSync(join(folder, 'git/package.json'), '{}')
+  const fromTarball = async (): Promise<string> => {
+    const tarball = (await run(source, 'npm', 'pack', '--silent', '--pack-destination', folder)).split('\n').at(-1)!
+    return install(folder, '-g', '--prefix', join(folder, 'tarball'), `./${tarball}`)
+  }
+  await Promise.all([fromTarball(), install(join(folder, 'git'), `git+file://${source}`)])
+}
+
+/** Installs at the first call, so that a test that is chosen alone waits only for what it uses. */
+let installation: Promise<void> | undefined
+const installed = (): Promise<void> => (installation ??= installBothWays())
+
 beforeAll(async () => {
   // Not in /tmp, which the units of systemd cannot see.
   folder = mkdtempSync('/var/cache/tandem-npm-')
@@ -42,17 +63,12 @@ beforeAll(async () => {
   const isWanted = (file: string): boolean => existsSync(file) && !/^test\/.*\//.test(file) // some tests are enough
   for (const file of files.split('\0').filter(isWanted)) cpSync(file, join(source, file), { verbatimSymlinks: true })
   await run(source, 'git', 'init', '-q')
-  await run(source, 'git', 'add', '.')
-  await run(source, 'git', '-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '-qm', 'all files')
+  writeFileSync(join(source, onlyEarlier), '')
+  await commit()
+  await run(source, 'git', 'tag', 'earlier')
+  rmSync(join(source, onlyEarlier))
+  await commit()
   symlinkSync(resolve('node_modules'), join(source, 'node_modules'))
-
-  mkdirSync(join(folder, 'git'))
-  writeFileSync(join(folder, 'git/package.json'), '{}')
-  const fromTarball = async (): Promise<string> => {
-    const tarball = (await run(source, 'npm', 'pack', '--silent', '--pack-destination', folder)).split('\n').at(-1)!
-    return install(folder, '-g', '--prefix', join(folder, 'tarball'), `./${tarball}`)
-  }
-  await Promise.all([fromTarball(), install(join(folder, 'git'), `git+file://${source}`)])
 }, patienceMs)
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }), patienceMs)
@@ -63,63 +79,108 @@ const ways = {
 }
 const program = (way: keyof typeof ways, name: string): string => join(folder, ways[way].bin, name)
 
+async function expectCommands(bin: string): Promise<void> {
+  for (const name of ['tandem', 'tandemd', 'tandem-gearman'])
+    expect(await run('/', join(bin, name), '--version')).toMatch(new RegExp(`^${name} \\d`))
+  expect(await run('/', join(bin, 'tandem-drbd-fence'), '--help')).toMatch(/^tandem-drbd-fence \[-t/)
+}
+
+async function expectFiles(home: string): Promise<void> {
+  const lists = ['install', 'manpages', 'examples'].map(name => readFileSync(`debian/tandem.${name}`, 'utf8'))
+  const wanted = lists.join('\n').match(/^[^\s*]+(?=\s)/gm)!
+  expect(wanted).toContain('dist/page.html')
+  expect(wanted.filter(file => !existsSync(join(home, file)))).toEqual([])
+  expect(await run(home, 'find', 'bin', '-type', 'f', '!', '-perm', '-555')).toBe('')
+  const all = (await run(home, 'find', '.', '-name', 'node_modules', '-prune', '-o', '-print')).split('\n')
+  expect(all).toEqual(expect.arrayContaining(['./docs/install.md', './LICENSE', './dist/pages/copyright']))
+  expect(all.filter(file => /^\.\/(test|src|bench|scripts)\b|\.(ts|map)$/.test(file))).toEqual([])
+}
+
 describe.each(['tarball', 'git URL'] as const)('from a %s', way => {
-  const home = (): string => join(folder, ways[way].home)
+  beforeAll(installed, patienceMs)
+  test('every command starts through its link', () => expectCommands(join(folder, ways[way].bin)))
+  test('it has every file of the Debian package, and no tests or sources', () =>
+    expectFiles(join(folder, ways[way].home)))
+})
 
-  test('every command starts through its link', async () => {
-    for (const name of ['tandem', 'tandemd', 'tandem-gearman'])
-      expect(await run('/', program(way, name), '--version')).toMatch(new RegExp(`^${name} \\d`))
-    expect(await run('/', program(way, 'tandem-drbd-fence'), '--help')).toMatch(/^tandem-drbd-fence \[-t/)
-  })
+describe.each(['-g', '-g --install-links'])('npm install %s git+URL', { timeout: patienceMs }, options => {
+  const prefix = (): string => join(folder, `prefix${options.replace(' ', '')}`)
+  const installGlobally = (revision: string): Promise<string> =>
+    install(folder, ...options.split(' '), '--prefix', prefix(), `git+file://${source}${revision}`)
 
-  test('it has every file of the Debian package, and no tests or sources', async () => {
-    const lists = ['install', 'manpages', 'examples'].map(name => readFileSync(`debian/tandem.${name}`, 'utf8'))
-    const wanted = lists.join('\n').match(/^[^\s*]+(?=\s)/gm)!
-    expect(wanted).toContain('dist/page.html')
-    expect(wanted.filter(file => !existsSync(join(home(), file)))).toEqual([])
-    expect(await run(home(), 'find', 'bin', '-type', 'f', '!', '-perm', '-555')).toBe('')
-    const all = (await run(home(), 'find', '.', '-name', 'node_modules', '-prune', '-o', '-print')).split('\n')
-    expect(all).toEqual(expect.arrayContaining(['./docs/install.md', './LICENSE', './dist/pages/copyright']))
-    expect(all.filter(file => /^\.\/(test|src|bench|scripts)\b|\.(ts|map)$/.test(file))).toEqual([])
+  async function expectWhole(version: 'earlier' | 'present'): Promise<void> {
+    const home = join(prefix(), 'lib/node_modules/tandem')
+    await expectCommands(join(prefix(), 'bin'))
+    await expectFiles(home)
+    expect(existsSync(join(home, onlyEarlier))).toBe(version === 'earlier')
+    expect(readdirSync(dirname(home))).toEqual(['tandem'])
+    // This fails if a library is missing.
+    const libraries = await run(folder, 'npm', 'ls', '-g', '--all', '--prefix', prefix())
+    expect(libraries).toContain(' ssh2@')
+    expect(libraries).not.toContain(' esbuild@')
+  }
+
+  beforeAll(async () => {
+    await installGlobally('#earlier')
+  }, patienceMs)
+
+  test('fills an empty prefix', () => expectWhole('earlier'))
+
+  test('replaces an earlier installation, or with an npm before 11.19 may refuse and leave it whole', async () => {
+    const isOld = (await run(folder, 'npm', '--version')).localeCompare('11.19', 'en', { numeric: true }) < 0
+    // Such an npm trips over a folder of its own, before it runs any script of the package.
+    const left = await installGlobally('').then(
+      () => 'present' as const,
+      (error: Error) =>
+        isOld && /ENOTEMPTY.*rename/.test(error.message) ? ('earlier' as const) : Promise.reject(error),
+    )
+    await expectWhole(left)
   })
 })
 
-test('each of the two takes over from the other, and serves the page', { timeout: patienceMs }, async () => {
-  const pair = [
-    { node: alpha, way: 'tarball' },
-    { node: beta, way: 'git URL' },
-  ] as const
-  type Member = (typeof pair)[number]
-  const PATH = `PATH=${dirname(process.execPath)}:/usr/sbin:/usr/bin:/sbin:/bin`
-  const haCf = 'keepalive 300ms\nwarntime 3\ndeadtime 8\ninitdead 60\nbcast eth0\nauto_failback off\nnode alpha beta\n'
-  const start = ({ node, way }: Member): void => {
-    configure(node, { haCf, haresources: 'alpha name=web 10.77.0.100 svc::web\n' })
-    const folders = ['--config-dir', node.configDir, '--state-dir', node.stateDir, '--run-dir', node.runDir]
-    spawnIn(node.host, ['env', PATH, program(way, 'tandemd'), ...folders, '--node', node.name], 'tandemd.log')
-  }
-  pair.forEach(start)
-  for (const { node } of pair) await untilStatus(node, 'the start', well, 90_000)
+describe('a pair', () => {
+  useNodes()
+  beforeAll(installed, patienceMs)
 
-  for (const { node, way } of pair) {
-    spawnIn(node.host, ['env', PATH, program(way, 'tandem'), '--run-dir', node.runDir, 'page'], 'page.log')
-    const get = `fetch('http://127.0.0.1:8694/').then(one => one.text()).then(text => console.log(text.slice(0, 999)))`
-    const page = (): Promise<string> => runIn(node.host, [process.execPath, '-e', get]).catch(() => '')
-    await until('the page', 60_000, async () => (await page()).includes('<title>Tandem</title>'))
-  }
+  test('each of the two takes over from the other, and serves the page', { timeout: patienceMs }, async () => {
+    const pair = [
+      { node: alpha, way: 'tarball' },
+      { node: beta, way: 'git URL' },
+    ] as const
+    type Member = (typeof pair)[number]
+    const PATH = `PATH=${dirname(process.execPath)}:/usr/sbin:/usr/bin:/sbin:/bin`
+    const haCf =
+      'keepalive 300ms\nwarntime 3\ndeadtime 8\ninitdead 60\nbcast eth0\nauto_failback off\nnode alpha beta\n'
+    const start = ({ node, way }: Member): void => {
+      configure(node, { haCf, haresources: 'alpha name=web 10.77.0.100 svc::web\n' })
+      const folders = ['--config-dir', node.configDir, '--state-dir', node.stateDir, '--run-dir', node.runDir]
+      spawnIn(node.host, ['env', PATH, program(way, 'tandemd'), ...folders, '--node', node.name], 'tandemd.log')
+    }
+    pair.forEach(start)
+    for (const { node } of pair) await untilStatus(node, 'the start', well, 90_000)
 
-  for (const [lost, left] of [pair, [pair[1], pair[0]]] as const) {
-    await untilStatus(lost.node, 'the group', runs('web', lost.node.name), 90_000)
-    await powerLoss(lab, lost.node)
-    await untilStatus(left.node, 'the take-over', runs('web', left.node.name), 90_000)
-    expect(serves(left.node, 'web')).toBe(true)
-    if (lost !== pair[0]) break
-    await switchOn(lab)
-    start(lost)
-    await untilStatus(lost.node, 'its return', well, 90_000)
-  }
+    for (const { node, way } of pair) {
+      spawnIn(node.host, ['env', PATH, program(way, 'tandem'), '--run-dir', node.runDir, 'page'], 'page.log')
+      const get = `fetch('http://127.0.0.1:8694/').then(one => one.text()).then(text => console.log(text.slice(0, 999)))`
+      const page = (): Promise<string> => runIn(node.host, [process.execPath, '-e', get]).catch(() => '')
+      await until('the page', 60_000, async () => (await page()).includes('<title>Tandem</title>'))
+    }
+
+    for (const [lost, left] of [pair, [pair[1], pair[0]]] as const) {
+      await untilStatus(lost.node, 'the group', runs('web', lost.node.name), 90_000)
+      await powerLoss(lab, lost.node)
+      await untilStatus(left.node, 'the take-over', runs('web', left.node.name), 90_000)
+      expect(serves(left.node, 'web')).toBe(true)
+      if (lost !== pair[0]) break
+      await switchOn(lab)
+      start(lost)
+      await untilStatus(lost.node, 'its return', well, 90_000)
+    }
+  })
 })
 
 describe('tandem-systemd', () => {
+  beforeAll(installed, patienceMs)
   const systemd = (root: string, ...words: string[]) =>
     execa(program('tarball', 'tandem-systemd'), words, { env: { DESTDIR: root }, reject: false })
   const newRoot = (): string => mkdtempSync(join(folder, 'root-'))
