@@ -53,10 +53,17 @@ const withoutDaemons = (ending: string, others: string[] = []) => ({
   maxWorkers: 2, // also on two cores, where one would be the default
   testTimeout: 90_000,
   hookTimeout: 90_000, // some bundle a program
+  expect: { poll: { timeout: 20_000 } },
 })
 
 const projects = [
-  { name: 'unit', ...withoutDaemons('test', ['**/*.{search,real}.test.ts']) },
+  {
+    name: 'unit',
+    ...withoutDaemons('test', ['**/*.{search,real}.test.ts']),
+    env: { ...env, TZ: 'UTC', LC_ALL: 'C.UTF-8' },
+    globalSetup: 'test/madeUpHost/folder.ts',
+    setupFiles: ['test/fixSeed.ts', 'test/madeUpHost/setup.ts'],
+  },
   { name: 'searches', ...withoutDaemons('search.test') },
   { name: 'programs', ...withoutDaemons('real.test') },
   { name: 'integration', include: quick, ...realTime },

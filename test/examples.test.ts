@@ -11,6 +11,10 @@ import { runCheck } from '../src/cli/check/check.ts'
 import { operationKeys, operationsWith, readKeyValue, usualOperations } from '../src/config/operations.ts'
 import { readSettings } from '../src/config/readSettings.ts'
 import { readFiles } from '../src/files/readFiles.ts'
+import { installed } from './madeUpHost/host.ts'
+
+// As on a host on which the packages that the recipes name are installed.
+installed({ '/usr/sbin/fence_redfish': '', '/usr/sbin/nft': 'cat >/dev/null' })
 
 const examples = fileURLToPath(new URL('../etc-examples', import.meta.url))
 const agentsIni = readFileSync(join(examples, 'agents.ini'), 'utf8')

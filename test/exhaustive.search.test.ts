@@ -5,21 +5,21 @@
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
-import { choiceOf, choices, happen, wordsOf } from './exhaustive/choices.ts'
 import { compareEqualHashes } from './exhaustive/hashCheck.ts'
 import { searches, searchFor } from './exhaustive/main.ts'
-import { rootsOf } from './exhaustive/search.ts'
 import { settings } from './exhaustive/setting.ts'
-import { Table } from './exhaustive/table.ts'
+import { isLong } from './size.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
+
+const size = isLong ? 2_500 : 1_250
 
 describe('the search', () => {
   for (const { name } of searches) {
     test(`finds no violation: ${name}`, () => {
-      const { text, story, states, recovered } = searchFor(name, 2_500, 100)
+      const { text, story, states, recovered } = searchFor(name, size, 100)
       expect(text, story).toBeUndefined()
-      expect(states).toBe(2_500)
+      expect(states).toBe(size)
       expect(recovered).toBeGreaterThan(0)
     })
   }
@@ -57,23 +57,4 @@ describe('states with the same hash', () => {
       expect(pairs).toBeGreaterThan(20)
     })
   }
-})
-
-test('a choice can be read back from its text, and the number of faults is limited', () => {
-  const [setting] = settings
-  const [{ world }] = rootsOf(setting!) as [ReturnType<typeof rootsOf>[number]]
-  for (const withFaults of [false, true]) {
-    for (const choice of choices(setting!, world, withFaults)) expect(choiceOf(wordsOf(choice))).toBe(choice)
-  }
-  const cut = choiceOf('the cable is cut')
-  const mended = happen(setting!, happen(setting!, world, cut), choiceOf('the cable is mended'))
-  expect(choices(setting!, world, true)).toContain(cut)
-  expect(choices(setting!, mended, true)).not.toContain(cut)
-})
-
-test('the hash table stores each hash once, and grows when it is full', () => {
-  const table = new Table(4)
-  for (let n = 0; n < 1_000; n++) expect(table.add(n % 7, n)).toBe(true)
-  for (let n = 0; n < 1_000; n++) expect(table.add(n % 7, n)).toBe(false)
-  expect(table.size).toBe(1_000)
 })

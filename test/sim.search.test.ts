@@ -3,17 +3,17 @@
  * is violated, the simulator reports it, finds the few faults that cause it, and writes them as a story.
  */
 import { describe, expect, test } from 'vitest'
-import { EventQueue } from '../src/forecast/hosts/virtualTime.ts'
 import { families } from './simulator/changes.ts'
-import { type Fault, readFault, writeFault } from './simulator/faults.ts'
+import type { Fault } from './simulator/faults.ts'
 import { nothing, play, playSeed, ruleOf, shrink } from './simulator/main.ts'
 import { type Schedule, scheduleOf, settingOf } from './simulator/schedule.ts'
 import { storyOf } from './simulator/story.ts'
+import { isLong } from './size.ts'
 
 describe('seeds', () => {
   test('violate no rule, have at least three faults each, and at least one move on average', () => {
     const sum = nothing()
-    for (let seed = 1; seed <= 60; seed++) playSeed(seed, sum)
+    for (let seed = 1; seed <= (isLong ? 60 : 30); seed++) playSeed(seed, sum)
     expect(sum.violations).toEqual([])
     expect(sum.fewestFaults).toBeGreaterThanOrEqual(3)
     expect(sum.tally['moves']! / sum.seeds).toBeGreaterThanOrEqual(1)
@@ -89,24 +89,4 @@ describe('a violated rule', () => {
     expect(told).toContain('is dead')
     expect(told).not.toContain('VIOLATION')
   })
-})
-
-test('faults are written and read back', () => {
-  for (const fault of scheduleOf(7).faults) expect(readFault(writeFault(fault))).toEqual(fault)
-})
-
-test('the queue sorts by time, and keeps the order of entries with equal times', () => {
-  const queue = new EventQueue()
-  const said: string[] = []
-  for (const [atMs, name] of [
-    [5, 'c'],
-    [1, 'a'],
-    [5, 'd'],
-    [3, 'b'],
-    [9, 'f'],
-    [5, 'e'],
-  ] as const)
-    queue.add(atMs, () => said.push(name))
-  while (queue.next !== undefined) queue.take().run()
-  expect(said.join('')).toBe('abcdef')
 })

@@ -8,6 +8,9 @@ import { readWords, suites } from '../scripts/suites.mjs'
 import { change, everything, quick } from '../scripts/tiers.mjs'
 import { nothing, planOf, tableOf, withVerdict } from '../scripts/verdicts.mjs'
 import config from '../vitest.config.ts'
+import { installed } from './madeUpHost/host.ts'
+
+installed({})
 
 const folder = mkdtempSync(join(tmpdir(), 'tandem-tiers-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))

@@ -2,7 +2,7 @@
 import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeEach, describe, expect, test } from 'vitest'
 import type { BindContext, Bound } from '../../src/agents/base/agent.ts'
 import type { Host } from '../../src/agents/base/host.ts'
 import { type ContractResult, type StepResult, type TryOptions, tryContract } from '../../src/agents/contract.ts'
@@ -10,15 +10,17 @@ import { ocf, ocfPath } from '../../src/agents/ocf/ocf.ts'
 import { lsb, resourceD } from '../../src/agents/scripts/scripts.ts'
 import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { type Operations, usualOperations } from '../../src/config/operations.ts'
-import { monotonicClock } from '../../src/system/clock.ts'
 import { runner } from '../../src/system/runner.ts'
+import { needs } from '../needs.ts'
+import { skippingClock } from '../virtualTime.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'tandem-contract-'))
 afterAll(() => rmSync(dir, { recursive: true, force: true }))
 
-const run = runner(join(dir, 'agents'), monotonicClock)
+const clock = skippingClock()
+const run = runner(join(dir, 'agents'), clock)
 const host = {
-  clock: monotonicClock,
+  clock,
   run,
   alone: (_name: string, work: () => Promise<unknown>) => work(),
 } as unknown as Host
@@ -143,22 +145,34 @@ describe.each(['resource.d', 'lsb', 'ocf'] as const)('%s', kind => {
 })
 
 describe('time limits', () => {
-  const quick: Operations = { ...usualOperations, startTimeoutMs: 700, stopTimeoutMs: 700, monitorTimeoutMs: 700 }
+  const limitMs = 30_000
+  const limits = { ...usualOperations, startTimeoutMs: limitMs, stopTimeoutMs: limitMs, monitorTimeoutMs: limitMs }
+  const sign = join(dir, 'hangs')
+  const hang = `: >${sign}; exec sleep 60`
+  beforeEach(() => {
+    const watch = setInterval(() => {
+      if (!existsSync(sign)) return
+      rmSync(sign)
+      clock.skip(limitMs)
+    }, 10)
+    return () => clearInterval(watch)
+  })
+
   test('a start that hangs: in-time; the resource is stopped', async () => {
-    const { result, state } = await runContract('ocf', { start: 'touch $state; sleep 60' }, {}, quick)
+    const { result, state } = await runContract('ocf', { start: `touch $state; ${hang}` }, {}, limits)
     expect(rulesOf(result)).toEqual(['in-time'])
     expect(result.breaches[0]).toMatchObject({
-      why: expect.stringContaining('still running after 0.7 s, killed'),
+      why: expect.stringContaining('still running after 30 s, killed'),
       fix: expect.stringContaining('start_timeout'),
     })
     expect(existsSync(state)).toBe(false)
   })
 
   test('a stop or monitor that hangs: in-time', async () => {
-    const stop = await runContract('ocf', { stop: '[ -e $state ] || exit 0; rm $state; sleep 60' }, {}, quick)
+    const stop = await runContract('ocf', { stop: `[ -e $state ] || exit 0; rm $state; ${hang}` }, {}, limits)
     expect(rulesOf(stop.result)).toEqual(['in-time'])
     expect(stop.result.breaches[0]?.fix).toContain('stop_timeout')
-    const monitor = await runContract('ocf', { up: 'sleep 60' }, {}, quick)
+    const monitor = await runContract('ocf', { up: hang }, {}, limits)
     expect([...new Set(rulesOf(monitor.result))]).toEqual(['in-time'])
     expect(monitor.result.breaches[0]?.fix).toContain('monitor_timeout')
   })
@@ -238,7 +252,7 @@ describe('a built-in agent that runs no program', () => {
 
   test('has a time limit as well', async () => {
     let nowMs = 0
-    const clock = { ...monotonicClock, nowMs: () => nowMs }
+    const clock = { ...host.clock, nowMs: () => nowMs }
     const slow = agent({
       async stop() {
         nowMs += 61_000
@@ -253,8 +267,9 @@ describe('a built-in agent that runs no program', () => {
   })
 })
 
-test.runIf(process.getuid?.() === 0)(
+test(
   'a script that other users can change is not run: monitor is unknown, start and stop fail',
+  needs('root'),
   async () => {
     const { bound, host: own, state } = make('resource.d', {})
     chmodSync(join(dir, bound.resource), 0o757)

@@ -8,6 +8,9 @@ import { hasData, safetyClass } from '../../src/resources/safetyClass.ts'
 import { translateResource } from '../../src/tools/export/agents.ts'
 import { type } from '../cli/fake.ts'
 import { read } from '../config/reading.ts'
+import { installed } from '../madeUpHost/host.ts'
+
+installed({})
 
 const { addressFacts: _, ...host } = hostFacts('/nowhere', () => undefined, 'alpha')
 const agentsIni = '[mysqlrole]\ndatabases = alpha=10.0.1.1:3307 beta=10.0.1.2:3307\n'

@@ -12,6 +12,9 @@ import { type Operations, usualOperations } from '../../src/config/operations.ts
 import { logName } from '../../src/system/logs.ts'
 import { explain, type Ran } from '../../src/system/ran.ts'
 import type { RunRequest } from '../../src/system/runner.ts'
+import { installed } from '../madeUpHost/host.ts'
+
+installed({})
 
 const exited = (code: number, output = ''): Ran => ({
   command: '/x status',

@@ -4,6 +4,9 @@ import { isProblem } from '../../src/agents/base/results.ts'
 import { bindContext, meaningOf, resolve } from '../../src/agents/resolve.ts'
 import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { settingsOf } from '../config/reading.ts'
+import { installed } from '../madeUpHost/host.ts'
+
+installed({})
 
 const context = (resource: string): BindContext => ({
   resource,

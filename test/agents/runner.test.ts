@@ -1,10 +1,11 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { logName, longestLog } from '../../src/system/logs.ts'
 import { endEarlier, type RunProgram, runner } from '../../src/system/runner.ts'
+import { eventually } from '../eventually.ts'
 
 let dir: string
 beforeEach(() => {
@@ -14,7 +15,7 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }))
 
 /** As a new manager, or a command beside it. */
 const newProcess = (): RunProgram => runner(join(dir, 'agents'), monotonicClock)
-const act = (run: RunProgram, action: string, script: string, timeoutMs = 10_000) =>
+const act = (run: RunProgram, action: string, script: string, timeoutMs = 60_000) =>
   run({ resource: 'svc', action, file: '/bin/sh', args: ['-c', script], timeoutMs, graceMs: 500 })
 
 describe('while a start runs', () => {
@@ -22,7 +23,7 @@ describe('while a start runs', () => {
   async function slowStart(run: RunProgram, name = 'first') {
     const [began, released] = [join(dir, `${name}-began`), join(dir, `${name}-released`)]
     const ran = act(run, 'start', `: >${began}; while [ ! -e ${released} ]; do sleep 0.05; done`)
-    await vi.waitUntil(() => existsSync(began))
+    await eventually(() => expect(existsSync(began)).toBe(true))
     return () => {
       writeFileSync(released, '')
       return ran
@@ -62,7 +63,7 @@ describe('while a start runs', () => {
 test('a new manager can end an order of the former one that never ends by itself', async () => {
   const began = join(dir, 'began')
   const order = act(newProcess(), 'off', `: >${began}; exec sleep 60`, 50_000)
-  await vi.waitUntil(() => existsSync(began))
+  await eventually(() => expect(existsSync(began)).toBe(true))
   await endEarlier(join(dir, 'agents'), monotonicClock)
   expect(await order).toMatchObject({ ok: false, end: { by: 'signal', signal: 'SIGTERM' } })
 })

@@ -14,6 +14,9 @@ import { monotonicClock } from '../../src/system/clock.ts'
 import { textFiles } from '../../src/system/durableFiles.ts'
 import { filesHere } from '../../src/system/program.ts'
 import { runner } from '../../src/system/runner.ts'
+import { installed } from '../madeUpHost/host.ts'
+
+installed({})
 
 let dir: string
 beforeEach(() => {

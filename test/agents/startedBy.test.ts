@@ -1,7 +1,7 @@
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Bound } from '../../src/agents/base/agent.ts'
 import type { Host } from '../../src/agents/base/host.ts'
 import { keys } from '../../src/agents/mysql/settings.ts'
@@ -12,6 +12,10 @@ import { monotonicClock } from '../../src/system/clock.ts'
 import { keepUnsaved, textFiles } from '../../src/system/durableFiles.ts'
 import { filesHere } from '../../src/system/program.ts'
 import { type RunRequest, runner } from '../../src/system/runner.ts'
+import { eventually } from '../eventually.ts'
+import { installed } from '../madeUpHost/host.ts'
+
+installed({})
 
 let dir: string
 let script: string
@@ -236,7 +240,7 @@ test('a monitor during a start does not change the record', async () => {
   writeFileSync(join(dir, 'slow'), '')
   const bound = bind()
   const starting = start(bound)
-  await vi.waitFor(() => expect(existsSync(join(dir, 'starting'))).toBe(true), 5_000)
+  await eventually(() => expect(existsSync(join(dir, 'starting'))).toBe(true))
   expect(await statusOf(bound)).toBe('stopped')
   rmSync(join(dir, 'slow'))
   expect(await starting).toEqual({ ok: true })

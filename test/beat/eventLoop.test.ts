@@ -1,7 +1,8 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { newLoadLimit, startAlarm } from '../../src/beat/eventLoop.ts'
+import { eventually } from '../eventually.ts'
 
 const nowMs = () => Number(process.hrtime.bigint()) / 1e6
 const ringAt = (atMs: number) => new Promise<number>(resolve => startAlarm(nowMs, () => resolve(nowMs())).set(atMs))
@@ -42,7 +43,7 @@ test('the alarm follows the latest instant, and does not ring after a stop', asy
   const startMs = nowMs()
   alarm.set(startMs + 5)
   alarm.set(startMs + 40)
-  await vi.waitFor(() => expect(rings.length).toBe(1), 5_000)
+  await eventually(() => expect(rings.length).toBe(1))
   expect(rings[0]).toBeGreaterThanOrEqual(startMs + 40)
   alarm.set(nowMs() + 5)
   alarm.stop()

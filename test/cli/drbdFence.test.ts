@@ -1,7 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { fenceAnswer, peerIn } from '../../src/features/drbd/fencePeer.ts'
 import type { NodeStatus, Status } from '../../src/protocol/status.ts'
+import { installed } from '../madeUpHost/host.ts'
 import { type, withDaemon } from './fake.ts'
+
+installed({})
 
 const node = (more: Partial<NodeStatus>): NodeStatus => ({
   name: 'beta.example.com',

@@ -78,7 +78,7 @@ describe('a user who is not root', () => {
 
   test('may not send orders: exit code 4 and the reason', async () => {
     const { code, err } = await start(['takeover'])
-    expect(code).toBe(4)
+    expect(code, err).toBe(4)
     expect(err).toContain('run this as root')
   })
 })

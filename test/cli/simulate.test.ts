@@ -7,7 +7,10 @@ import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { Model } from '../../src/common/model.ts'
 import { firstNodeOf, modelFromText } from '../../src/forecast/modelFromText.ts'
 import { presentOf } from '../forecast/models.ts'
+import { installed } from '../madeUpHost/host.ts'
 import { says, type, withDaemon } from './fake.ts'
+
+installed({})
 
 const page = readFileSync('docs/simulate.md', 'utf8')
 const blockAfter = (words: string): string =>

@@ -5,6 +5,7 @@ import type { HostFacts } from '../../src/config/inputs.ts'
 import type { AgentKey } from '../../src/config/operations.ts'
 import { checkSettings, type Reading, readSettings } from '../../src/config/readSettings.ts'
 import { renderProblems } from '../../src/config/render.ts'
+import { runs } from '../size.ts'
 import { anyHost, filesOf } from './reading.ts'
 
 const keys: readonly AgentKey[] = [
@@ -102,7 +103,7 @@ test.each([
 })
 
 describe('properties', () => {
-  const seeded = { seed: 1, numRuns: 300 }
+  const size = { numRuns: runs(300) }
   const letters = (...all: string[]) => fc.string({ unit: fc.constantFrom(...all), minLength: 1, maxLength: 8 })
   const blank = fc.constantFrom('', ' ', '\t', '  ', '\u00a0')
   const style = fc.record({
@@ -116,7 +117,7 @@ describe('properties', () => {
 
   property.prop(
     [letters('a', 'Z', 'ü', '=', '!', '\\s', 'x#', 'x;'), fc.array(style, { minLength: 3, maxLength: 3 })],
-    seeded,
+    size,
   )('blanks, quotes, comments, line ends and the case of keys do not change the meaning', (password, styles) => {
     const pairs = Object.entries({ password, retries: '7', start_timeout: '1.5m' })
     const lines = pairs.map(([key, value], at) => {
@@ -133,13 +134,13 @@ describe('properties', () => {
   })
 
   const wild = letters('QQ', '"', "'", '#', ';', ' ', '\\', '=', '“', '–', '\u200b', '\u00a0', '\u2028', '[', ']')
-  property.prop([wild], seeded)('no message shows a password, and a doubt never prevents a start', written => {
+  property.prop([wild], size)('no message shows a password, and a doubt never prevents a start', written => {
     const text = `[sql]\npassword = ${written}\n`
     expect(printed(text)).not.toContain('QQ')
     if (check(text).problems.every(({ code }) => code !== 'HA405')) expect(passwordOf(start(text))).toBeDefined()
   })
 
-  property.prop([fc.constantFrom('\u200b', '\u00ad', '\u2060', '\u200e'), fc.nat()], seeded)(
+  property.prop([fc.constantFrom('\u200b', '\u00ad', '\u2060', '\u200e'), fc.nat()], size)(
     'an invisible character is named wherever it is',
     (character, number) => {
       const clean = '[sql]\npassword = "ab"\nuser = me\nretries = 3\n'

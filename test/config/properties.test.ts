@@ -8,10 +8,9 @@ import type { ConfigNote, ConfigProblem } from '../../src/config/problem.ts'
 import { readSettings } from '../../src/config/readSettings.ts'
 import { renderProblems } from '../../src/config/render.ts'
 import { linesOf } from '../../src/config/text.ts'
+import { runs } from '../size.ts'
 import { printed, someCluster } from './printing.ts'
 import { anyHost, filesOf } from './reading.ts'
-
-const seed = 694
 
 const pieces = [
   ...Object.keys(directives),
@@ -80,7 +79,7 @@ function expectInside(finding: ConfigProblem | ConfigNote, files: ConfigFiles): 
 }
 
 describe('any text', () => {
-  test.prop([anyText, anyText, anyText, anyText], { seed, numRuns: 1_500 })(
+  test.prop([anyText, anyText, anyText, anyText], { numRuns: runs(1_500) })(
     'is read, and all problems have a place in it',
     (haCf, haResources, authKeys, agentsIni) => {
       const files = filesOf({ haCf, haResources, authKeys, agentsIni })
@@ -93,18 +92,18 @@ describe('any text', () => {
     },
   )
 
-  test.prop([anyText], { seed, numRuns: 500 })('in haresources alone', haResources => {
+  test.prop([anyText], { numRuns: runs(500) })('in haresources alone', haResources => {
     const files = filesOf({ haResources })
     const { problems } = readSettings(files, anyHost)
     for (const problem of problems) expectInside(problem, files)
   })
 
-  test.prop([anyText], { seed, numRuns: 500 })('in agents.ini alone', agentsIni => {
+  test.prop([anyText], { numRuns: runs(500) })('in agents.ini alone', agentsIni => {
     const files = filesOf({ agentsIni })
     for (const finding of readSettings(files, anyHost).problems) expectInside(finding, files)
   })
 
-  test.prop([fc.stringMatching(/^[\w!$%&()+,.@~ -]{9,40}$/)], { seed, numRuns: 500 })(
+  test.prop([fc.stringMatching(/^[\w!$%&()+,.@~ -]{9,40}$/)], { numRuns: runs(500) })(
     'no message contains a password',
     words => {
       const agentKeys = () => [{ name: 'password', kind: 'secret', default: undefined, summary: '' }] as const
@@ -126,7 +125,7 @@ describe('any text', () => {
     },
   )
 
-  test.prop([fc.stringMatching(/^[!-"$-~]{6,80}$/)], { seed, numRuns: 500 })(
+  test.prop([fc.stringMatching(/^[!-"$-~]{6,80}$/)], { numRuns: runs(500) })(
     'no message contains a key of authkeys',
     key => {
       for (const authKeys of [`auth 1\n1 sha1 ${key}\n`, `auth 1\n1 crc ${key}\n`, `auth 1\n1 sha256 ${key}\n`]) {
@@ -146,7 +145,7 @@ describe('any text', () => {
 })
 
 describe('any cluster', () => {
-  test.prop([someCluster], { seed, numRuns: 300 })('can be printed and read again', cluster => {
+  test.prop([someCluster], { numRuns: runs(300) })('can be printed and read again', cluster => {
     const { files, host, expected } = printed(cluster)
     const { settings, problems } = readSettings(files, host)
     expect(problems.filter(({ level }) => level === 'error')).toEqual([])

@@ -6,10 +6,9 @@ import { renderProblems } from '../../src/config/render.ts'
 import { decode, linesOf } from '../../src/config/text.ts'
 import { editableText, savedLike } from '../../src/files/editing.ts'
 import { withNode, withoutNode } from '../../src/tools/change/editNodes.ts'
+import { runs } from '../size.ts'
 import { anyHost, filesOf, goodHaCf, goodKeys, type Texts } from './reading.ts'
 import { encodings, lineEnds } from './variants.ts'
-
-const seed = 694
 
 const clean = {
   haCf: `# für alle\n${goodHaCf}\nping 10.0.0.1 # router\nalert mail ops@example.com\nrespawn root /bin/app -v\n`,
@@ -34,7 +33,7 @@ const someStyle = fc.record({
   hasLastEnd: fc.boolean(),
 })
 
-test.prop([someFile, someStyle], { seed, numRuns: 200 })(
+test.prop([someFile, someStyle], { numRuns: runs(200) })(
   'encoding, line ends and blanks change nothing',
   (file, style) => {
     const text = (style.hasLastEnd ? clean[file] : clean[file].trimEnd())
@@ -49,7 +48,7 @@ test.prop([someFile, someStyle], { seed, numRuns: 200 })(
   },
 )
 
-test.prop([someFile, fc.infiniteStream(fc.constantFrom(...lineEnds))], { seed, numRuns: 200 })(
+test.prop([someFile, fc.infiniteStream(fc.constantFrom(...lineEnds))], { numRuns: runs(200) })(
   'mixed line ends give the same settings, or are named',
   (file, ends) => {
     const { settings, problems } = check({ [file]: clean[file].replace(/\n+/g, () => ends.next().value) })
@@ -63,7 +62,7 @@ test.prop([someFile, fc.infiniteStream(fc.constantFrom(...lineEnds))], { seed, n
 
 const oddCharacters = [...'\u200b\u200e\u2060\u00ad\u001b\0\ufffd“”‘’–—−…：']
 
-test.prop([someFile, fc.nat(), fc.constantFrom(...oddCharacters)], { seed, numRuns: 500 })(
+test.prop([someFile, fc.nat(), fc.constantFrom(...oddCharacters)], { numRuns: runs(500) })(
   'an odd character anywhere changes nothing, or is named',
   (file, place, character) => {
     const at = place % clean[file].length
@@ -85,7 +84,7 @@ const someBytes = fc
   )
   .map(bytes => Buffer.from(bytes))
 
-test.prop([someFile, someBytes], { seed, numRuns: 200 })(
+test.prop([someFile, someBytes], { numRuns: runs(200) })(
   'any bytes after a file are read; a check accepts only what a start reads alike',
   (file, bytes) => {
     const files = filesOf({ ...clean, [file]: textIn(Buffer.concat([Buffer.from(clean[file]), bytes])) })
@@ -96,11 +95,11 @@ test.prop([someFile, someBytes], { seed, numRuns: 200 })(
   },
 )
 
-test.prop([someBytes], { seed, numRuns: 2_000 })('an edit that changes nothing keeps every byte', bytes => {
+test.prop([someBytes], { numRuns: runs(2_000) })('an edit that changes nothing keeps every byte', bytes => {
   expect(savedLike(bytes, editableText(bytes))).toEqual(bytes)
 })
 
-test.prop([someEncoding, fc.constantFrom('\n', '\r\n', '\r')], { seed, numRuns: 200 })(
+test.prop([someEncoding, fc.constantFrom('\n', '\r\n', '\r')], { numRuns: runs(200) })(
   'an edit keeps encoding and line ends',
   (encode, end) => {
     const saved = (text: string): Buffer => encode(text.replaceAll('\n', end))

@@ -1,25 +1,13 @@
+/** A healthy node keeps its address through short cuts, and through the death or pause of a peer, at whichever instant. */
 import { expect, test } from 'vitest'
 import { isLive } from '../../src/forecast/hosts/machine.ts'
 import { act } from '../simulator/faults.ts'
 import { readSetting } from '../simulator/story.ts'
 import { SimulatedWorld } from '../simulator/world.ts'
-
-/** Whether the address of alpha expires while its links are cut for that long. */
-function expires(words: string, seed: number, cutMs: number): boolean {
-  const world = new SimulatedWorld(readSetting(`world seed=${seed} ${words} groups=web:10.0.0.9`))
-  const cuts = world.files.nodes.slice(1).map(peer => `cut alpha ${peer}`)
-  act(world, 'start all')
-  world.run(10_000 + 17 * seed) // each seed begins at another point between two renewals
-  for (const cut of cuts) act(world, cut)
-  world.after(cutMs, () => act(world, 'heal'))
-  for (const endMs = world.nowMs + 4_000; world.nowMs < endMs; world.run(world.nowMs + 10))
-    if (!isLive(world.hosts[0]!.machine.instances.get('10.0.0.9')!, world.nowMs)) return true
-  return false
-}
+import { seedsThatExpire } from './shortCuts.ts'
 
 test('a renewal that gave a short lease or none is repeated soon, so an address outlasts a short cut', () => {
-  const seeds = Array.from({ length: 200 }, (_, at) => at + 1)
-  expect(seeds.filter(seed => expires('nodes=3 keepalive=0.2 warntime=1.5 deadtime=4', seed, 1_100))).toEqual([])
+  expect(seedsThatExpire(200)).toEqual([])
 })
 
 test.each(['pings=gateway policy=ask', 'policy=take', 'nodes=3'])(

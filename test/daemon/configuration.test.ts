@@ -8,6 +8,9 @@ import { nothingSaved } from '../../src/core/state.ts'
 import { heartbeatSettings } from '../../src/daemon/state/settingsFor.ts'
 import { filesCopy, readPresent, settingsAtStart } from '../../src/files/configuration.ts'
 import { settingsOf } from '../config/reading.ts'
+import { installed } from '../madeUpHost/host.ts'
+
+installed({})
 
 let folder = ''
 let [configDir, stateDir] = ['', '']

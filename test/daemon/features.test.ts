@@ -39,6 +39,6 @@ test('a feature that is opened after the history learns of the records from befo
   const stamp = { v: 1, time: '2026-01-01T00:00:00.000Z', atMs: 60_000, boot: '01234567', node: 'alpha' }
   const { features } = await open([{ ...stamp, code: 'job-done', level: 'debug', text: 'stopped', group: 'web', job }])
   await expect
-    .poll(() => features.flatMap(feature => feature.problems?.() ?? []), { timeout: 10_000 })
+    .poll(() => features.flatMap(feature => feature.problems?.() ?? []))
     .toMatchObject([{ code: 'SLOW-STOP' }])
 })

@@ -3,12 +3,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, expect, test, vi } from 'vitest'
+import { afterEach, expect, test } from 'vitest'
 import type { ToBeat } from '../../src/beat/lines.ts'
 import type { Event } from '../../src/core/events.ts'
 import { type HeartbeatClient, openHeartbeatClient } from '../../src/daemon/heartbeat/heartbeatClient.ts'
 import type { StateFile, StoredState } from '../../src/daemon/state/stateFile.ts'
-import { withTimeLimit } from '../../src/system/clock.ts'
 import { readJsonLines } from '../../src/system/jsonLines.ts'
 import { settingsOf } from '../config/reading.ts'
 import { eventually } from '../eventually.ts'
@@ -148,12 +147,16 @@ test('the generation of a running heartbeat process is saved if the former manag
 })
 
 test('a new heartbeat process waits at most a second for a disk that hangs', async () => {
+  const limitsMs: (number | undefined)[] = []
   const { told, log, say } = await play({
-    save: (_, withinMs = Number.POSITIVE_INFINITY) =>
-      withTimeLimit(new Promise(() => {}), withinMs, 'the disk does not answer'),
+    async save(_, withinMs) {
+      limitsMs.push(withinMs)
+      throw new Error('the disk does not answer')
+    },
   })
   say(hello)
-  await vi.waitFor(() => expect(told).toHaveLength(1), 5_000)
+  await eventually(() => expect(told).toHaveLength(1))
+  expect(limitsMs[0]).toBeLessThanOrEqual(1_000)
   expect(told[0]).toMatchObject({ type: 'settings', settings: { genGuessed: true } })
   expect(log).toContain(
     'the generation (count of starts) cannot be saved (the disk does not answer): check the disk; heartbeats start anyway',

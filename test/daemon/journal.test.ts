@@ -1,10 +1,11 @@
-import { execFileSync } from 'node:child_process'
-import { closeSync, constants, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type Journal, openJournal } from '../../src/daemon/host/journal.ts'
+import { monotonicClock, pause } from '../../src/system/clock.ts'
 import { eventually } from '../eventually.ts'
+import { hangingFile, inVirtualTime } from '../virtualTime.ts'
 
 let dir: string
 let out: string
@@ -61,13 +62,15 @@ test('lines are written in the background, and a disk that hangs delays neither 
   journal.use(logging)
   journal.say('info', 'one')
   await eventually(() => expect(readFileSync(join(dir, 'log'), 'utf8')).toContain('one'))
-  // Opening a pipe without a reader blocks, like a disk that hangs.
   const hanging = join(dir, 'hanging')
-  execFileSync('mkfifo', [hanging])
-  journal.use({ ...logging, logfile: hanging })
-  journal.say('info', 'two')
-  await vi.waitFor(() => expect(out).toContain('hanging cannot be written: the disk does not answer'), 10_000)
-  journal.say('info', 'three')
-  journal.flush()
-  closeSync(openSync(hanging, constants.O_RDONLY | constants.O_NONBLOCK))
+  const answerAgain = hangingFile(hanging)
+  await inVirtualTime(async () => {
+    journal.use({ ...logging, logfile: hanging })
+    journal.say('info', 'two')
+    await pause(monotonicClock, 10_000)
+    expect(out).toContain('hanging cannot be written: the disk does not answer')
+    journal.say('info', 'three')
+    journal.flush()
+  })
+  answerAgain()
 })

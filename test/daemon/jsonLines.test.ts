@@ -19,7 +19,7 @@ test('a connection gives whole values, also if a character is split or a line is
   const long = 'é'.repeat(100_000)
   const bytes = Buffer.from(`1\n"é"\nnonsense\n"${long}"\n`)
   peer.write(bytes.subarray(0, 4))
-  await expect.poll(() => got, { timeout: 20_000 }).toEqual([1])
+  await expect.poll(() => got).toEqual([1])
   peer.end(bytes.subarray(4))
   await once(client, 'close')
   expect(got).toEqual([1, 'é', 'not a line of JSON: nonsense', long])

@@ -5,6 +5,9 @@ import { expect, test } from 'vitest'
 import type { GroupName } from '../../src/common/types.ts'
 import { openLocalResources, safely } from '../../src/daemon/resources/localResources.ts'
 import { settingsOf } from '../config/reading.ts'
+import { installed } from '../madeUpHost/host.ts'
+
+installed({})
 
 test('an operation is ended after the time limit in agents.ini', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'tandem-machine-'))

@@ -17,6 +17,7 @@ import { keepMetricsFile, type MetricsFile } from '../../src/features/metrics/me
 import type { DrillRecord } from '../../src/protocol/drill.ts'
 import type { Status } from '../../src/protocol/status.ts'
 import { metrics, metricsText } from '../../src/views/metrics.ts'
+import { eventually } from '../eventually.ts'
 import { type Core, db, newCore, wellCore } from './cores.ts'
 
 const story = (name: string): Status =>
@@ -140,10 +141,7 @@ describe('the metrics file', () => {
   let dir: string
   let said: string[]
   let file: MetricsFile
-  const until = async (condition: () => boolean): Promise<void> => {
-    for (let i = 0; i < 400 && !condition(); i++) await new Promise(resolve => setTimeout(resolve, 20))
-    expect(condition()).toBe(true)
-  }
+  const until = (condition: () => boolean) => eventually(() => expect(condition()).toBe(true))
   beforeEach(() => {
     dir = mkdtempSync(join(tmpdir(), 'tandem-metrics-'))
     said = []

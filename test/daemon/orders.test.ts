@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Order } from '../../src/core/events.ts'
 import { Orders, type Result } from '../../src/daemon/control/orders.ts'
+import { eventually } from '../eventually.ts'
 import { beta, type Core, db, web, wellCore } from './cores.ts'
 
 interface Given {
@@ -98,8 +99,12 @@ describe('takeover', () => {
 
   test('has code 5 if it is not done in time', async () => {
     const given = give(wellCore(), { verb: 'takeover', scope: 'all' }, true, 1)
-    await new Promise(resolve => setTimeout(resolve, 50))
-    expect(given.result()).toMatchObject({ code: 5, text: expect.stringContaining('still in progress after 0.001 s') })
+    await eventually(() =>
+      expect(given.result()).toMatchObject({
+        code: 5,
+        text: expect.stringContaining('still in progress after 0.001 s'),
+      }),
+    )
   })
 })
 

@@ -4,6 +4,9 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { builtins } from '../../src/agents/builtins.ts'
 import { scriptFinder } from '../../src/files/readFiles.ts'
+import { installed } from '../madeUpHost/host.ts'
+
+installed({})
 
 test('built-in agents exist on every host; a script only if it is there and executable', () => {
   const dir = mkdtempSync(join(tmpdir(), 'tandem-read-'))

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Respawn } from '../../src/config/settings.ts'
 import { keepRespawning, type Respawned } from '../../src/daemon/host/respawn.ts'
+import { eventually } from '../eventually.ts'
 
 let dir: string
 let told: string[]
@@ -30,10 +31,7 @@ const lives = (pid: number): boolean => {
     return false
   }
 }
-const until = async (what: () => boolean): Promise<void> => {
-  for (let i = 0; i < 400 && !what(); i++) await new Promise(resolve => setTimeout(resolve, 20))
-  expect(what()).toBe(true)
-}
+const until = (what: () => boolean) => eventually(() => expect(what()).toBe(true))
 
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'tandem-respawn-'))

@@ -3,11 +3,9 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import type { Service } from '../../src/daemon/host/service.ts'
+import { openService, type Service } from '../../src/daemon/host/service.ts'
 
 let monotonicMs = 0
-vi.mock('../../src/system/clock.ts', () => ({ nowMs: () => monotonicMs }))
-const { openService } = await import('../../src/daemon/host/service.ts')
 
 function advance(ms: number): void {
   for (let passed = 0; passed < ms; passed += 10) {
@@ -22,8 +20,9 @@ describe('the service manager', () => {
   beforeEach(() => {
     told = []
     vi.useFakeTimers()
+    vi.spyOn(process.hrtime, 'bigint').mockImplementation(() => BigInt(monotonicMs * 1e6))
   })
-  afterEach(() => vi.useRealTimers())
+  afterEach(() => void vi.restoreAllMocks().useRealTimers())
 
   test('is told that the daemon is ready, and gives it a whole deadtime for its first work', () => {
     const service = open()

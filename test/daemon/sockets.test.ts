@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type ControlSockets, openControl } from '../../src/daemon/control/sockets.ts'
+import { needs } from '../needs.ts'
 
 let runDir: string
 let sockets: ControlSockets
@@ -104,7 +105,7 @@ describe('control sockets', () => {
     expect(asked).toEqual(code === 0 ? [request] : [])
   })
 
-  test.runIf(process.getuid?.() === 0)('a group can be let in to read, and shut out again', async () => {
+  test('a group can be let in to read, and shut out again', needs('root'), async () => {
     const group = () => statSync(join(runDir, 'monitor.sock')).gid
     await sockets.letRead('daemon')
     expect(group()).toBe(1)

@@ -1,8 +1,7 @@
-import { execFileSync } from 'node:child_process'
-import { closeSync, constants, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
 import { toWire } from '../../src/beat/lines.ts'
 import { readFromBeat } from '../../src/beat/readLine.ts'
 import { storedOf } from '../../src/daemon/state/savedState.ts'
@@ -10,6 +9,7 @@ import { openStateFile } from '../../src/daemon/state/stateFile.ts'
 import { clocks } from '../../src/system/clock.ts'
 import { eventually } from '../eventually.ts'
 import { quiet, unmarked } from '../membership/beat-world.ts'
+import { hangingFile, inVirtualTime } from '../virtualTime.ts'
 import { beta, newCore, web } from './cores.ts'
 
 const folders: string[] = []
@@ -146,16 +146,17 @@ describe('the state file', () => {
   test('rejects saves in time on a disk that hangs, and writes all of them when it answers', async () => {
     const path = folder()
     const disk = await openStateFile(path)
-    // Opening a pipe without a reader blocks, like a disk that hangs.
-    const hanging = join(path, 'state.json.new')
-    execFileSync('mkfifo', [hanging])
+    const answerAgain = hangingFile(join(path, 'state.json.new'))
     const told: string[] = []
-    disk.watch(why => told.push(why))
-    await expect(disk.save({ generation: 1 }, 50)).rejects.toThrow('the disk does not answer')
-    await expect(disk.save({ epochCeiling: 16 }, 50)).rejects.toThrow('the disk does not answer')
-    expect(await disk.test()).toBe('the disk does not answer')
-    await vi.waitFor(() => expect(told).toEqual(['the disk does not answer']), 10_000)
-    closeSync(openSync(hanging, constants.O_RDONLY | constants.O_NONBLOCK))
+    const firstTold = new Promise(resolve => disk.watch(why => resolve(told.push(why))))
+    await inVirtualTime(async () => {
+      await expect(disk.save({ generation: 1 }, 50)).rejects.toThrow('the disk does not answer')
+      await expect(disk.save({ epochCeiling: 16 }, 50)).rejects.toThrow('the disk does not answer')
+      expect(await disk.test()).toBe('the disk does not answer')
+      await firstTold
+    })
+    expect(told).toEqual(['the disk does not answer'])
+    answerAgain()
     await eventually(async () => expect(await disk.test()).toBeUndefined())
     expect((await openStateFile(path)).kept).toMatchObject({ generation: 1, epochCeiling: 16 })
   })

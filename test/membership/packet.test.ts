@@ -16,6 +16,7 @@ import { codebook } from '../../src/membership/codebook.ts'
 import type { Datagram, Echo } from '../../src/membership/datagram.ts'
 import { decode, encode, keyIdOf, longestBytes, shortestBytes, tagBytes } from '../../src/membership/packet.ts'
 import type { ReportCache } from '../../src/membership/report.ts'
+import { runs } from '../size.ts'
 
 function hash(text: string): number {
   let sum = 0x811c9dc5
@@ -402,7 +403,7 @@ describe('for any heartbeat or bytes', () => {
         { maxLength: 6 },
       ),
     ],
-    { numRuns: 300 },
+    { numRuns: runs(300) },
   )('the cache of reports does not change the result of decoding', rounds => {
     const reportCache: ReportCache = new Map()
     for (const [datagram, changes, how] of rounds) {
@@ -419,12 +420,12 @@ describe('for any heartbeat or bytes', () => {
     expect(read().report.claims).toBe(read().report.claims)
   })
 
-  property.prop([fc.uint8Array({ maxLength: 1500 })], { numRuns: 2000 })('random bytes are refused', bytes => {
+  property.prop([fc.uint8Array({ maxLength: 1500 })], { numRuns: runs(2000) })('random bytes are refused', bytes => {
     expect(decode(big, bytes)).toHaveProperty('refused')
   })
 
   property.prop([datagrams, fc.array(fc.tuple(fc.nat(1500), fc.nat(255)), { maxLength: 8 }), fc.nat(1500)], {
-    numRuns: 2000,
+    numRuns: runs(2000),
   })(
     'changed and cut bytes give a value or a refusal; a value is written as the same bytes',
     (datagram, changes, cut) => {

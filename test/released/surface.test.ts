@@ -5,8 +5,11 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { installed } from '../madeUpHost/host.ts'
 import { releases } from './releases.ts'
 import { listOf, surfaceOf } from './surface.ts'
+
+installed({})
 
 const released = new Set(releases.flatMap(release => readFileSync(listOf(release), 'utf8').trimEnd().split('\n')))
 const missingIn = (surface: readonly string[]): string[] => [...released].filter(line => !surface.includes(line))

@@ -7,10 +7,11 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { onTestFinished } from 'vitest'
+import { onTestFinished, type TestOptions } from 'vitest'
 import { drbdEvents } from '../../../src/agents/drbd/events.ts'
 import { absorbLine, type DrbdState, type DrbdStates } from '../../../src/agents/drbd/state.ts'
 import { findProgram } from '../../../src/system/program.ts'
+import { needs, ofHost, program } from '../../needs.ts'
 import { type FakeHost, fakeHost } from './fakeDrbd.ts'
 
 export interface Peer {
@@ -85,10 +86,12 @@ export const refusal = (code: number, reason: string, details?: string): { code:
 })
 
 /** TANDEM_DRBDADM names another drbdadm than the installed one. */
-const drbdadm = process.env['TANDEM_DRBDADM'] ?? findProgram('drbdadm') ?? ''
+const drbdadm = (): string => process.env['TANDEM_DRBDADM'] ?? findProgram('drbdadm') ?? ''
 /** With the module 8.4 installed, drbdadm reads only the configuration of that version. */
-export const hasDrbdadm =
-  drbdadm !== '' && !/KERNEL_VERSION=8/.test(spawnSync(drbdadm, ['--version'], { encoding: 'utf8' }).stdout)
+export function needsDrbdadm(): TestOptions {
+  const version = drbdadm() && spawnSync(drbdadm(), ['--version'], { encoding: 'utf8' }).stdout
+  return needs(program(drbdadm(), 'drbd-utils'), ofHost(!/KERNEL_VERSION=8/.test(version), 'kernel without DRBD 8.4'))
+}
 
 export function testFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'tandem-drbd-'))
@@ -109,7 +112,7 @@ export function runDrbdadm(
   more: Readonly<Record<string, string>> = {},
 ): { code: number; output: string } {
   const env = { ...process.env, __DRBD_NODE__: 'alpha', ...more }
-  const { status, stdout, stderr } = spawnSync(drbdadm, ['-c', file, ...args], { encoding: 'utf8', env })
+  const { status, stdout, stderr } = spawnSync(drbdadm(), ['-c', file, ...args], { encoding: 'utf8', env })
   return { code: status ?? -1, output: stderr + stdout }
 }
 

@@ -8,6 +8,7 @@ import { keys } from '../../../src/agents/mysql/settings.ts'
 import { type KeyValue, operationsWith } from '../../../src/config/operations.ts'
 import { hostFacts } from '../../../src/files/readFiles.ts'
 import { haCfWith, read } from '../../config/reading.ts'
+import { needs } from '../../needs.ts'
 
 let dir: string
 let file: string
@@ -26,7 +27,6 @@ replication_password = 'other; one'
 `
 const readWith = (own: Readonly<Record<string, KeyValue>>) =>
   readCredentials('mysqlrole::main', operationsWith(new Map(Object.entries(own)), keys))
-const isRoot = process.getuid?.() === 0
 
 test('without an option file, the keys of agents.ini count', () => {
   expect(readWith({ password: 'x' })).toEqual({
@@ -38,7 +38,7 @@ test('without an option file, the keys of agents.ini count', () => {
   })
 })
 
-describe.runIf(isRoot)('an option file', () => {
+describe('an option file', needs('root'), () => {
   test.each([
     ['ssl-ca = /missing/ca.pem', 'there is no file "/missing/ca.pem"'],
     ['ssl_ca = ca.pem', 'write full paths'],

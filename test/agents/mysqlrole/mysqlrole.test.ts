@@ -17,7 +17,10 @@ import type { GroupName, NodeId, Outcome } from '../../../src/common/types.ts'
 import { operationsWith } from '../../../src/config/operations.ts'
 import { type Clock, monotonicClock } from '../../../src/system/clock.ts'
 import type { TextFiles } from '../../../src/system/durableFiles.ts'
+import { installed } from '../../madeUpHost/host.ts'
 import { goodVariables, healthyRow, healthySighting, orphanRow } from './fixtures.ts'
+
+installed({})
 
 interface FakeDatabase {
   databases: readonly string[]

@@ -10,6 +10,8 @@ import { operationsWith } from '../../../src/config/operations.ts'
 import { checkSettings, readSettings } from '../../../src/config/readSettings.ts'
 import { hostFacts } from '../../../src/files/readFiles.ts'
 import { filesOf } from '../../config/reading.ts'
+import { needs } from '../../needs.ts'
+import { runs } from '../../size.ts'
 
 let dir = ''
 let file = ''
@@ -51,13 +53,12 @@ const savings: Readonly<Record<string, (text: string) => string | Buffer>> = {
   'UTF-16, big-endian': text => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
 }
 
-describe.runIf(process.getuid?.() === 0)('an option file', () => {
+describe('an option file', needs('root'), () => {
   const password = fc.string({ unit: fc.constantFrom(...'aü à#;="\'\\'), minLength: 1, maxLength: 8 })
   const blank = fc.constantFrom('', ' ', '\t')
   const end = fc.constantFrom('\n', '\r\n', '\r', '\n\n', ' # was "x"\n', '\n; “a” – b\n')
   property.prop([password, blank, end, fc.boolean(), fc.constantFrom(...Object.keys(savings))], {
-    seed: 1,
-    numRuns: 150,
+    numRuns: runs(150),
   })(
     'means the same with any encoding, line end, comment and case of names',
     (secret, gap, lineEnd, isUpper, saving) => {
@@ -76,7 +77,7 @@ describe.runIf(process.getuid?.() === 0)('an option file', () => {
   )
 
   const pieces = fc.constantFrom('QQ', ...'"\'#; \\=“–\u200b\u00a0[]\r')
-  property.prop([fc.string({ unit: pieces, maxLength: 8 })], { seed: 1, numRuns: 150 })(
+  property.prop([fc.string({ unit: pieces, maxLength: 8 })], { numRuns: runs(150) })(
     'never has its password shown, and no doubt about it prevents a start',
     written => {
       const { said, starts } = outcome(`[client]\npassword = ${written}\n`)

@@ -1,10 +1,5 @@
-import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createServer, type RequestListener, type Server } from 'node:http'
-import { createServer as createSecure } from 'node:https'
 import { createServer as createTcp } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { BindContext, Bound } from '../../../src/agents/base/agent.ts'
 import type { Host } from '../../../src/agents/base/host.ts'
@@ -25,7 +20,7 @@ async function listening(server: { listen: Server['listen']; address: Server['ad
   return (server.address() as { port: number }).port
 }
 const serving = (listener: RequestListener) => listening(createServer(listener))
-const ask = (port: number, timeoutMs = 5_000, scheme = 'http', certificate = true) =>
+const ask = (port: number, timeoutMs = 20_000, scheme = 'http', certificate = true) =>
   askWeb({ url: new URL(`${scheme}://127.0.0.1:${port}/nagios/`), timeoutMs, certificate })
 
 describe('a request', () => {
@@ -79,23 +74,6 @@ describe('a request', () => {
     })
     const answer = await ask(port)
     expect('text' in answer && answer.text.length).toBeGreaterThanOrEqual(512 * 1024)
-  })
-
-  const openssl = spawnSync('openssl', ['version']).status === 0
-  if (!openssl) console.warn('NOT TESTED: a self-signed certificate; openssl is not installed')
-  test.runIf(openssl)('refuses a self-signed certificate unless any certificate is accepted', async () => {
-    const dir = mkdtempSync(join(tmpdir(), 'tandem-webui-'))
-    closing.push(() => rmSync(dir, { recursive: true }))
-    const words = ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-subj', '/CN=localhost', '-days', '2']
-    expect(spawnSync('openssl', [...words, '-keyout', 'key', '-out', 'cert'], { cwd: dir }).status).toBe(0)
-    const [key, cert] = ['key', 'cert'].map(name => readFileSync(join(dir, name)))
-    const port = await listening(createSecure({ key: key!, cert: cert! }, (_, response) => void response.end('safe')))
-    expect(await ask(port, 5_000, 'https')).toEqual({
-      failure: expect.stringContaining(
-        'its certificate is self-signed; install a valid one, or write "certificate = off"',
-      ),
-    })
-    expect(await ask(port, 5_000, 'https', false)).toEqual({ status: 200, text: 'safe' })
   })
 })
 
@@ -193,32 +171,6 @@ describe('the resource', () => {
 })
 
 describe('the port', () => {
-  /** The real `ss`. */
-  const hostWithSs = {
-    async run({ file, args = [] }: RunRequest) {
-      const { status, stdout } = spawnSync(file, [...args], { encoding: 'utf8' })
-      return { ok: status === 0, end: { by: 'exit', code: status }, output: stdout, command: file }
-    },
-  } as unknown as Host
-
-  const lacksSs = spawnSync('ss', ['-V']).error !== undefined // of Debian's iproute2
-  test.skipIf(lacksSs)('names the program that uses the port', async () => {
-    const server = createTcp()
-    await new Promise<void>(resolve => void server.listen(0, '127.0.0.1', resolve))
-    const { port } = server.address() as { port: number }
-    const url = new URL(`http://10.0.0.9:${port}/nagios/`)
-    expect(await checkPort(hostWithSs, 'web', url)).toEqual([
-      {
-        level: 'error',
-        text: expect.stringMatching(
-          new RegExp(`^port ${port} is used by .*process ${process.pid}\\); stop that program`),
-        ),
-      },
-    ])
-    await new Promise(resolve => server.close(resolve))
-    expect(await checkPort(hostWithSs, 'web', url)).toEqual([])
-  })
-
   test.each([
     ['http://a/', 'sport = :80'],
     ['https://a/', 'sport = :443'],

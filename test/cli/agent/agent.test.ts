@@ -5,9 +5,12 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { controlsSame } from '../../../src/cli/agent/typedResource.ts'
 import { goodHaCf, goodKeys } from '../../config/reading.ts'
+import { installed } from '../../madeUpHost/host.ts'
+import { needs } from '../../needs.ts'
 import { says, type, withDaemon } from '../fake.ts'
 
-const isRoot = process.getuid?.() === 0
+installed({})
+
 const story = JSON.parse(readFileSync(new URL('../status/stories/all-well.json', import.meta.url), 'utf8'))
 let dir = ''
 let runDir = ''
@@ -49,7 +52,7 @@ describe('controlsSame', () => {
 })
 
 describe('agent test', () => {
-  test.runIf(isRoot)('a script that keeps the contract', async () => {
+  test('a script that keeps the contract', needs('root'), async () => {
     const { code, out, err } = await agent('test', 'web::b')
     expect([code, err]).toEqual([0, ''])
     expect(out).toMatch(/^resource {3}web::b\nagent {6}resource script .*resource\.d\/web$/m)
@@ -59,7 +62,7 @@ describe('agent test', () => {
     expect(existsSync(state('web'))).toBe(false)
   })
 
-  test.runIf(isRoot)('one that breaks it: the rule, its answer, and how to correct it', async () => {
+  test('one that breaks it: the rule, its answer, and how to correct it', needs('root'), async () => {
     const { code, out } = await agent('test', 'odd')
     expect(code).toBe(1)
     expect(out).toMatch(/^monitor {2}say that it is running .* BREAKS stopped: "up"$/m)
@@ -70,7 +73,7 @@ describe('agent test', () => {
     for (const line of out.split('\n')) expect(line.length).toBeLessThanOrEqual(Math.max(80, runDir.length + 40))
   })
 
-  test.runIf(isRoot)('as JSON', async () => {
+  test('as JSON', needs('root'), async () => {
     const { code, out } = await agent('test', 'odd', '--json')
     expect(code).toBe(1)
     expect(JSON.parse(out)).toMatchObject({
@@ -137,7 +140,7 @@ describe('agent test', () => {
     })
   })
 
-  test.runIf(isRoot)('a resource that runs is not stopped without --accept-outage', async () => {
+  test('a resource that runs is not stopped without --accept-outage', needs('root'), async () => {
     writeFileSync(state('web'), '')
     const { code, err } = await agent('test', 'web')
     expect(code).toBe(4)
@@ -147,7 +150,7 @@ describe('agent test', () => {
     expect(existsSync(state('web'))).toBe(false)
   })
 
-  test.runIf(isRoot)('Ctrl-C stops it first', async () => {
+  test('Ctrl-C stops it first', needs('root'), async () => {
     const places = ['--run-dir', runDir, 'agent', 'test', 'web', '--config-dir', dir]
     const { code, out, err } = await type(['tandem', ...places], {
       onOut: (text, interrupt) => {

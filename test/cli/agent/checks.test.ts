@@ -7,7 +7,11 @@ import { readSettings } from '../../../src/config/readSettings.ts'
 import { hostFacts, readFiles } from '../../../src/files/readFiles.ts'
 import { isFreeOfData } from '../../../src/resources/safetyClass.ts'
 import { goodHaCf, goodKeys } from '../../config/reading.ts'
+import { installed } from '../../madeUpHost/host.ts'
+import { needs } from '../../needs.ts'
 import { type } from '../fake.ts'
+
+installed({})
 
 let dir = ''
 const write = (name: string, text: string, mode = 0o644) => writeFileSync(join(dir, name), text, { mode })
@@ -33,9 +37,8 @@ function writeIni(forWeb: string) {
 }
 afterEach(() => rmSync(dir, { recursive: true }))
 
-const isUser = process.getuid?.() !== 0 // only root may test agents, and own their scripts
-
-describe.skipIf(isUser)('commands', { timeout: 60_000 }, () => {
+// Only root may test agents, and own their scripts.
+describe('commands', needs('root'), () => {
   test('agent test runs only the check of healthy::', async () => {
     const sick = await tandem('agent', 'test', 'healthy::proxy')
     expect(sick).toMatchObject({ code: 1, out: expect.stringMatching(/the check fails on this host.*exit code 1/s) })

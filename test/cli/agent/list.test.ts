@@ -4,6 +4,9 @@ import { resolve } from '../../../src/agents/resolve.ts'
 import { type AgentFiles, catalog } from '../../../src/cli/agent/list.ts'
 import { readMetaData } from '../../../src/cli/agent/metaData.ts'
 import type { GroupName, NodeId } from '../../../src/common/types.ts'
+import { installed } from '../../madeUpHost/host.ts'
+
+installed({})
 
 /** @param paths executable if they end in `*` */
 function diskOf(...paths: readonly string[]): AgentFiles {

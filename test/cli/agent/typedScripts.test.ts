@@ -13,7 +13,12 @@ import type { NodeId } from '../../../src/common/types.ts'
 import { openFencePrograms } from '../../../src/daemon/fencing/fenceProgram.ts'
 import { monotonicClock } from '../../../src/system/clock.ts'
 import { goodHaCf, goodKeys } from '../../config/reading.ts'
+import { eventually } from '../../eventually.ts'
+import { installed } from '../../madeUpHost/host.ts'
+import { needs } from '../../needs.ts'
 import { type Shown, type } from '../fake.ts'
+
+installed({})
 
 let dir = ''
 let web = ''
@@ -28,9 +33,9 @@ beforeEach(() => {
   writeFileSync(join(dir, 'authkeys'), goodKeys, { mode: 0o600 })
   host = createHost({ runDir: join(dir, 'run'), leaseSeconds: 0, report: () => {} })
 })
-afterEach(() => {
+afterEach(async () => {
   host.close()
-  rmSync(dir, { recursive: true })
+  await eventually(() => rmSync(dir, { recursive: true })) // a record may still be written in the background
 })
 
 const clean = (): string => `#!/bin/sh
@@ -86,7 +91,7 @@ describe.each([...cannotRun, ...failsLater])('a script with %s', (what, make, ca
     expect(isFatal ? out : out.slice(out.indexOf('live checks'))).toContain(cause)
   })
 
-  test.runIf(process.getuid?.() === 0)('agent test names the cause', async () => {
+  test('agent test names the cause', needs('root'), async () => {
     const tested = await tandem('agent', 'test', 'web', '--accept-two-holders')
     expect(oneLine(tested)).toContain(cause)
     expect(tested.code).not.toBe(0)

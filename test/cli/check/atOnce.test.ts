@@ -5,6 +5,9 @@ import { expect, onTestFinished, test } from 'vitest'
 import { withHost } from '../../../src/cli/check/live.ts'
 import { monotonicClock } from '../../../src/system/clock.ts'
 import { type RunRequest, runner } from '../../../src/system/runner.ts'
+import { installed } from '../../madeUpHost/host.ts'
+
+installed({})
 
 test('a check of the manager does not read what a command asks at the same time', async () => {
   const runDir = mkdtempSync(join(tmpdir(), 'tandem-at-once-'))

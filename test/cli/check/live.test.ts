@@ -1,5 +1,3 @@
-/** `tandem check --live` on a host with a service address and a file system. */
-import { spawnSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +8,10 @@ import { might } from '../../../src/agents/base/results.ts'
 import { systemd } from '../../../src/agents/systemd/systemd.ts'
 import { look } from '../../../src/cli/check/live.ts'
 import { goodHaCf, goodKeys } from '../../config/reading.ts'
+import { installed } from '../../madeUpHost/host.ts'
 import { type } from '../fake.ts'
+
+installed({})
 
 let dir = ''
 beforeEach(() => {
@@ -38,23 +39,6 @@ async function factsOf(node: string, change: (facts: Record<string, unknown>) =>
 }
 
 describe('tandem check --live', () => {
-  const lacksIp = spawnSync('ip', ['-V']).error !== undefined // of Debian's iproute2
-  test.skipIf(lacksIp)('shows whether each resource could start, and compares with the other node', async () => {
-    const facts = await factsOf('beta', one => {
-      one['groupsDigest'] = 7
-    })
-    const { out, code } = await tandem('check', '--live', '--facts', facts)
-    expect(out).toContain('live checks on alpha:')
-    expect(out).toMatch(/10\.0\.0\.100\/24\/lo +can start here\n/)
-    expect(out).toMatch(
-      /mnt::none::bind +can start here, with warnings\n +warning: \S+\/mnt does not exist; the first start creates it/,
-    )
-    expect(out).toMatch(
-      /compared with beta \(from .*beta\.json\): errors\n +error: haresources differs between alpha and beta/,
-    )
-    expect(code).toBe(1)
-  })
-
   test('looks here for the programs that the other node needs', async () => {
     const facts = await factsOf('beta', one => {
       one['programs'] = { [`${dir}/check_own`]: '1', [`${dir}/nodeinfo`]: '2' }

@@ -7,7 +7,10 @@ import { fc, test as property } from '@fast-check/vitest'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type Facts, factsFromFile, factsSchema } from '../../../src/cli/check/facts.ts'
 import { goodHaCf, goodKeys } from '../../config/reading.ts'
+import { installed } from '../../madeUpHost/host.ts'
 import { type } from '../fake.ts'
+
+installed({})
 
 let dir = ''
 let file = ''
@@ -48,9 +51,7 @@ const saving = fc.constantFrom<(text: string) => string | Buffer>(
   text => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
 )
 const path = fc.string({ unit: fc.constantFrom(...'a/ü{}"\\ “') })
-property.prop([path, fc.nat(4), fc.boolean(), around, around, fc.constantFrom('\n', '\r\n', '\r'), saving], {
-  seed: 1,
-})(
+property.prop([path, fc.nat(4), fc.boolean(), around, around, fc.constantFrom('\n', '\r\n', '\r'), saving])(
   'layout, order of keys, text around them, line ends and encoding do not change facts',
   (target, indent, isSorted, before, after, end, save) => {
     const facts = factsOf('beta', { links: { '/etc/x': target } })

@@ -5,7 +5,10 @@ import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { progressBar, progressText, report } from '../../../src/features/mysql/repair.ts'
 import { findPair } from '../../../src/features/mysql/switchover.ts'
+import { installed } from '../../madeUpHost/host.ts'
 import { newTerminal, type } from '../fake.ts'
+
+installed({})
 
 const dir = mkdtempSync(join(tmpdir(), 'tandem-mysql-cli-'))
 afterAll(() => rmSync(dir, { recursive: true }))

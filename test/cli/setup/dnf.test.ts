@@ -1,16 +1,16 @@
-/** What `tandem setup` does on the RHEL family, with the real rpm. `npm run suite -- rpm` runs the whole command with the real dnf. */
-import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, describe, expect, test } from 'vitest'
 import { type Remote, runProgram } from '../../../src/remote/remote.ts'
 import { installSteps } from '../../../src/tools/setup/install.ts'
-import { packInstalledRpm } from '../../../src/tools/setup/installedRpm.ts'
 import { inspect, type Machine } from '../../../src/tools/setup/machine.ts'
 import type { Pair } from '../../../src/tools/setup/networks.ts'
 import { findPackage } from '../../../src/tools/setup/ownPackage.ts'
 import { readServices, suggestServices } from '../../../src/tools/setup/services.ts'
+import { installed } from '../../madeUpHost/host.ts'
+
+installed({})
 
 const folder = mkdtempSync(join(tmpdir(), 'tandem-dnf-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
@@ -80,54 +80,3 @@ test('a Debian has no package for a RHEL', async () =>
   expect(await findPackage(undefined, rhel({ name: 'alpha', installer: 'apt' }), rhel())).toMatch(
     /beta installs with dnf, but alpha with apt\n.*--package tandem-.*\.rpm/,
   ))
-
-const hasRpm = spawnSync('rpmbuild', ['--version']).status === 0 && process.getuid?.() === 0
-
-describe.skipIf(!hasRpm)('with the real rpm', () => {
-  const env = { PATH: process.env['PATH'], HOME: folder }
-  const rpm = (...args: string[]) => spawnSync('rpm', args, { env, encoding: 'utf8' })
-  const file = join(folder, 'RPMS/aarch64/tandem-1.2-3.aarch64.rpm')
-  beforeAll(() => {
-    const spec = `Name: tandem\nVersion: 1.2\nRelease: 3\nSummary: -\nLicense: MIT\n%description
-%install\nmkdir -p %{buildroot}/opt/t; cd %{buildroot}/opt/t; printf abcde >'a b'; : >empty; echo 1 >a-b; ln -s empty link
-%files\n/opt/t\n`
-    writeFileSync(join(folder, 'spec'), spec)
-    const defines = ['--define', `_topdir ${folder}`, '--define', '_binary_payload w9.gzdio']
-    execFileSync('rpmbuild', ['-bb', '--target', 'aarch64', ...defines, join(folder, 'spec')], { env, stdio: 'pipe' })
-  }, 90_000)
-
-  function install(name: string, from: string): string {
-    const root = join(folder, name)
-    mkdirSync(root)
-    expect(rpm('--root', root, '-i', '--nodeps', '--ignorearch', from)).toMatchObject({ status: 0 })
-    return root
-  }
-  async function packAgain(root: string): Promise<string> {
-    writeFileSync(`${root}.rpm`, await packInstalledRpm(remoteWith(), 'tandem', root))
-    return `${root}.rpm`
-  }
-
-  test('an installed package is packed again, and so is that copy', async () => {
-    const copy = await packAgain(install('second', await packAgain(install('first', file))))
-    expect(rpm('-K', copy).stdout).toContain('digests OK')
-    expect(rpm('-qp', '--dump', copy).stdout).toBe(rpm('-qp', '--dump', file).stdout)
-  })
-
-  test('a changed file fails the checksum, and a missing one is named', async () => {
-    const root = install('changed', file)
-    writeFileSync(join(root, 'opt/t/a b'), 'edcba')
-    expect(rpm('-K', await packAgain(root)).stdout).toContain('NOT OK')
-    rmSync(join(root, 'opt/t/empty'))
-    expect(await packInstalledRpm(remoteWith(), 'tandem', root)).toContain('opt/t/empty')
-    expect(await packInstalledRpm(remoteWith(), 'other', root)).toBe('package other is not installed')
-  })
-
-  test('--package takes an RPM for the architecture of the machine', async () => {
-    expect(await findPackage(file, rhel(), rhel({ architecture: 'aarch64' }))).toMatchObject({ version: '1.2-3' })
-    expect(await findPackage(file, rhel(), rhel())).toContain('a Node.js for aarch64, but beta is x86_64')
-    expect(await findPackage(join(folder, 'spec'), rhel(), rhel())).toMatch(
-      /is not the package of Tandem.*\n.*noarch\.rpm/,
-    )
-    expect(await findPackage(join(folder, 'none'), rhel(), rhel())).toContain('no such file')
-  })
-})

@@ -3,6 +3,8 @@ import { fc, test as prop } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
 import { pluginOutput } from '../../../src/cli/status/plugin.ts'
 import type { Status } from '../../../src/protocol/status.ts'
+import { runs } from '../../size.ts'
+import { inVirtualTime } from '../../virtualTime.ts'
 import { says, type, withDaemon } from '../fake.ts'
 
 const folder = new URL('./stories/', import.meta.url)
@@ -56,15 +58,16 @@ describe('tandem status --plugin', () => {
   test('a daemon that does not answer is CRITICAL, before Nagios gives up after 10 s', () =>
     withDaemon(
       () => undefined,
-      async ({ runDir }) => {
-        const startedMs = performance.now()
-        const { code, out } = await plugin(runDir)
-        expect([code, out]).toEqual([
-          2,
-          expect.stringMatching(/^TANDEM CRITICAL - no answer from the daemon within 5 s/),
-        ])
-        expect(performance.now() - startedMs).toBeLessThan(9_000)
-      },
+      ({ runDir }) =>
+        inVirtualTime(async () => {
+          const startedMs = performance.now()
+          const { code, out } = await plugin(runDir)
+          expect([code, out]).toEqual([
+            2,
+            expect.stringMatching(/^TANDEM CRITICAL - no answer from the daemon within 5 s/),
+          ])
+          expect(performance.now() - startedMs).toBeLessThan(9_000)
+        }),
     ))
 
   test('a wrong option is UNKNOWN', async () => {
@@ -93,14 +96,13 @@ describe('the format of the monitoring-plugins guidelines', () => {
     for (const group of status.groups) check(pluginOutput(status, group.name)[1])
   })
 
-  prop.prop([fc.string({ maxLength: 3_000, unit: 'grapheme' }), fc.constantFrom('ok', 'degraded', 'down')])(
-    'whatever a script has said',
-    (why, state) => {
-      const base = load('crowded')
-      const groups = base.groups.map(group => ({ ...group, why: `${why}|${why}` }))
-      check(pluginOutput({ ...base, state, headline: `DEGRADED: x${why}`, groups })[1])
-    },
-  )
+  prop.prop([fc.string({ maxLength: 3_000, unit: 'grapheme' }), fc.constantFrom('ok', 'degraded', 'down')], {
+    numRuns: runs(100),
+  })('whatever a script has said', (why, state) => {
+    const base = load('crowded')
+    const groups = base.groups.map(group => ({ ...group, why: `${why}|${why}` }))
+    check(pluginOutput({ ...base, state, headline: `DEGRADED: x${why}`, groups })[1])
+  })
 
   test('the age of the last heartbeat has warntime and deadtime as limits', () => {
     const status = load('all-well')

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { renderStatus } from '../../../src/cli/status/renderStatus.ts'
 import { clean } from '../../../src/common/untrustedText.ts'
 import type { GroupState, NodeState, Status } from '../../../src/protocol/status.ts'
+import { runs } from '../../size.ts'
 
 const folder = new URL('./stories/', import.meta.url)
 const stories = readdirSync(folder)
@@ -120,14 +121,17 @@ const trouble = fc.record({
   fix: words,
 })
 
-prop.prop([
-  words,
-  fc.array(nodeState, { minLength: 2, maxLength: 2 }),
-  fc.array(groupState, { maxLength: 3 }),
-  fc.array(trouble, { maxLength: 9 }),
-  words,
-  fc.integer({ min: 80, max: 100 }),
-])(
+prop.prop(
+  [
+    words,
+    fc.array(nodeState, { minLength: 2, maxLength: 2 }),
+    fc.array(groupState, { maxLength: 3 }),
+    fc.array(trouble, { maxLength: 9 }),
+    words,
+    fc.integer({ min: 80, max: 100 }),
+  ],
+  { numRuns: runs(100) },
+)(
   'names every fault and every command to type, and cuts off no reason, whatever has happened',
   (headline, nodes, groups, problems, why, width) => {
     const base = load('crowded')

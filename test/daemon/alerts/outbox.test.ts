@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { openAlertFile } from '../../../src/features/alerts/outbox.ts'
+import { eventually } from '../../eventually.ts'
 
 let dir: string
 let said: string[]
@@ -19,8 +19,7 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }))
 test('waiting messages survive a restart', async () => {
   expect(await open('alerts.json').load()).toEqual({ queued: [], told: [] })
   open('alerts.json').save(content)
-  for (let i = 0; i < 200 && (await open('alerts.json').load()).queued.length === 0; i++) await sleep(20)
-  expect(await open('alerts.json').load()).toEqual({ version: 1, ...content })
+  await eventually(async () => expect(await open('alerts.json').load()).toEqual({ version: 1, ...content }))
   expect(said).toEqual([])
 })
 
@@ -29,9 +28,12 @@ test('a damaged file and a folder that cannot be written are logged, once', asyn
   expect(await open('alerts.json').load()).toEqual({ queued: [], told: [] })
   expect(said).toEqual([expect.stringContaining('cannot be read')])
   const file = open('missing/alerts.json')
-  for (let i = 0; i < 3; i++) {
-    file.save(content)
-    await sleep(50)
+  // Each write turns the content into text when it begins, which is after the failure of the one before.
+  let begun = 0
+  const counted = { ...content, toJSON: () => ({ ...content, number: ++begun }) }
+  for (let i = 1; i <= 3; i++) {
+    file.save(counted)
+    await eventually(() => expect(begun).toBe(i))
   }
   expect(said.slice(1)).toEqual([expect.stringContaining('a restart of tandemd loses undelivered alerts')])
 })

@@ -2,16 +2,16 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { FenceDevice } from '../../../src/config/settings.ts'
 import { startAttempt } from '../../../src/daemon/fencing/attempt.ts'
 import { type CallDevice, openFencePrograms, sayDevice } from '../../../src/daemon/fencing/fenceProgram.ts'
 import { openPowerSwitch, openProvenFile } from '../../../src/daemon/fencing/powerSwitch.ts'
-import { monotonicClock as clock } from '../../../src/system/clock.ts'
-import { findProgram } from '../../../src/system/program.ts'
 import { eventually } from '../../eventually.ts'
+import { skippingClock } from '../../virtualTime.ts'
 import { beta } from '../cores.ts'
 
+const clock = skippingClock()
 let dir: string
 let call: CallDevice
 beforeEach(() => {
@@ -22,7 +22,7 @@ beforeEach(() => {
 })
 afterEach(() => eventually(() => rmSync(dir, { recursive: true, force: true })))
 
-const usual = { timeoutMs: 10_000 }
+const usual = { timeoutMs: 60_000 }
 const plug = (): string => readFileSync(join(dir, 'plug'), 'utf8').trim()
 
 /** `fault` is what the program does for `off`, and `answer` for `status`. */
@@ -39,7 +39,7 @@ tr '\\0' '\\n' </proc/$$/environ >${dir}/environment
 case $action,$fault in
   status,lies) exit 2 ;;
   *,silent) sleep 600 & echo $! >>${dir}/children; wait ;;
-  off,late) (sleep 1; echo off >${dir}/plug) & exit 1 ;;
+  off,late) exit 1 ;;
   off,fails) echo off >${dir}/plug; exit 1 ;;
   off,) echo off >${dir}/plug ;;
   status,*) if [ "$(cat ${dir}/plug)" = off ]; then exit 2; fi ;;
@@ -88,17 +88,23 @@ test.each([
   expect(readFileSync(join(dir, 'input'), 'utf8')).toBe('password=new\naction=status\n')
 })
 
+async function hangingChild(): Promise<number> {
+  await eventually(() => expect(readFileSync(join(dir, 'children'), 'utf8')).toMatch(/\d\n/))
+  return Number(readFileSync(join(dir, 'children'), 'utf8'))
+}
+
 test('a silent program is killed after its time limit, with its children', async () => {
-  const { code, text } = await call(fencePlug({ fault: 'silent' }), 'status', { timeoutMs: 500 })
-  expect({ code, text }).toEqual({ code: undefined, text: expect.stringContaining('still running after 0.5 s') })
-  const child = Number(readFileSync(join(dir, 'children'), 'utf8'))
+  const answer = call(fencePlug({ fault: 'silent' }), 'status', usual)
+  const child = await hangingChild()
+  clock.skip(usual.timeoutMs)
+  expect(await answer).toMatchObject({ code: undefined, text: expect.stringContaining('still running after 60 s') })
   await eventually(() => expect(() => process.kill(child, 0)).toThrow())
 })
 
 test('an order ends when it is cancelled, and a cancelled one does not begin', async () => {
   const controller = new AbortController()
   const order = call(fencePlug({ fault: 'silent' }), 'off', { timeoutMs: 60_000, cancel: controller.signal })
-  await vi.waitFor(() => expect(existsSync(join(dir, 'children'))).toBe(true), 5_000)
+  await hangingChild()
   controller.abort()
   expect((await order).code).toBe(undefined)
   expect(await call(fencePlug(), 'off', { ...usual, cancel: controller.signal })).toMatchObject({ code: undefined })
@@ -131,23 +137,16 @@ async function attempt(device: FenceDevice): Promise<string> {
 
 test.each([
   ['works', {}],
-  ['is late', { fault: 'late' }],
   ['reports a failure, but did it', { fault: 'fails' }],
 ])('a device that %s: the node is fenced', async (_, parameters) => {
   expect(await attempt(fencePlug(parameters))).toBe('fenced')
   expect(plug()).toBe('off')
 })
 
-const lacksAgents = findProgram('fence_dummy') === undefined
-
-test.skipIf(lacksAgents)('fence_dummy of Debian (skipped unless the package fence-agents is installed)', async () => {
-  const device: FenceDevice = {
-    program: 'fence_dummy',
-    parameters: new Map([
-      ['type', 'file'],
-      ['status_file', join(dir, 'plug')],
-    ]),
-  }
-  expect(await attempt(device)).toBe('fenced')
-  expect(plug()).toBe('off')
+test('a device that is late: the node is fenced', async () => {
+  const result = attempt(fencePlug({ fault: 'late' }))
+  await eventually(() => expect(readFileSync(join(dir, 'input'), 'utf8')).toMatch(/action=off\n.*action=status\n/s))
+  writeFileSync(join(dir, 'plug'), 'off')
+  clock.skip(3_000) // the pause before the next order
+  expect(await result).toBe('fenced')
 })

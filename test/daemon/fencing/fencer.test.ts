@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { NodeId } from '../../../src/common/types.ts'
 import type { FenceDevice, FenceWay } from '../../../src/config/settings.ts'
 import type { Cluster } from '../../../src/core/state.ts'
@@ -283,10 +283,7 @@ test('a test has found a wrong "off": the earlier "on" no longer counts, and is 
   await world.hear(5)
   await world.silence(deadS + 20)
   expect(world.events.join()).not.toContain('fenced')
-  await vi.waitFor(
-    () => expect(JSON.parse(readFileSync(join(stateDir, 'fencing.json'), 'utf8')).on).toEqual({}),
-    10_000,
-  )
+  await eventually(() => expect(JSON.parse(readFileSync(join(stateDir, 'fencing.json'), 'utf8')).on).toEqual({}))
 })
 
 test('a power switch that does not answer is shown at once, and asked again after 30 s', async () => {

@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { NodeId } from '../../../src/common/types.ts'
 import type { Cluster } from '../../../src/core/state.ts'
 import type { CallDevice } from '../../../src/daemon/fencing/fenceProgram.ts'
@@ -247,7 +247,7 @@ test.each([
   void world.operator.answer({ verb: 'fence-prove', node: 'beta' }, () => undefined)
   while (!world.events.includes('disarm')) await world.clock.advance(500)
   // It is on the disk before the order, which takes a second.
-  await vi.waitFor(() => expect(readFileSync(join(stateDir, 'fencing.json'), 'utf8')).toContain('swapped'), 5_000)
+  await eventually(() => expect(readFileSync(join(stateDir, 'fencing.json'), 'utf8')).toContain('swapped'))
   expect(world.events).not.toContain('off beta')
   const after = await newWorld(undefined, { boot: 'second', wallMs })
   for (let second = 0; second < 120; second++) await after.clock.advance(1_000)

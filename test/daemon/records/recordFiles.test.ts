@@ -1,20 +1,10 @@
-import { execFileSync } from 'node:child_process'
-import {
-  closeSync,
-  constants,
-  existsSync,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { openRecords, readRecords, recordPaths } from '../../../src/files/recordFiles.ts'
 import type { HistoryRecord } from '../../../src/protocol/record.ts'
+import { hangingFile, inVirtualTime } from '../../virtualTime.ts'
 
 const folders: string[] = []
 function folder(): string {
@@ -60,7 +50,7 @@ describe('records', () => {
     const records = await openRecords(dir, { delayMs: 1 })
     records.add(record(1))
     expect(existsSync(recordPaths(dir).current)).toBe(false) // never in the way of what happens
-    await expect.poll(async () => (await readRecords(dir, all)).records.length, { timeout: 5_000 }).toBe(1)
+    await expect.poll(async () => (await readRecords(dir, all)).records.length).toBe(1)
   })
 
   test('are selected by group, code, age, level and number', async () => {
@@ -99,13 +89,13 @@ describe('records', () => {
   test('on a disk that hangs delay neither a reader nor the end of the process', async () => {
     const dir = folder()
     const records = await openRecords(dir, { delayMs: 1 })
-    // Opening a pipe without a reader blocks, like a disk that hangs.
-    const { current } = recordPaths(dir)
-    execFileSync('mkfifo', [current])
-    records.add(record(1))
-    await expect(records.list(all)).rejects.toThrow('the disk does not answer')
-    expect(records.flushNow()).toBe('the disk does not answer')
-    closeSync(openSync(current, constants.O_RDONLY | constants.O_NONBLOCK))
+    const answerAgain = hangingFile(recordPaths(dir).current)
+    await inVirtualTime(async () => {
+      records.add(record(1))
+      await expect(records.list(all)).rejects.toThrow('the disk does not answer')
+      expect(records.flushNow()).toBe('the disk does not answer')
+    })
+    answerAgain()
   })
 
   test('survive a crash while the files are being replaced', async () => {

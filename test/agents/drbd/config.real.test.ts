@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import type { NodeId } from '../../../src/common/types.ts'
 import { bindDrbd, fakeHost } from './fakeDrbd.ts'
-import { configFile, hasDrbdadm, mesh, oneVolume, runDrbdadm, testFolder, threeHosts } from './nine.ts'
+import { configFile, mesh, needsDrbdadm, oneVolume, runDrbdadm, testFolder, threeHosts } from './nine.ts'
 
 const careful = 'options { auto-promote no; quorum majority; }'
 const handler = 'handlers { fence-peer "/usr/bin/tandem-drbd-fence"; }'
@@ -31,7 +31,7 @@ async function advice(resource: string, common = careful, isLoaded = true): Prom
 
 const matching = (...texts: readonly RegExp[]): readonly unknown[] => texts.map(text => expect.stringMatching(text))
 
-describe.skipIf(!hasDrbdadm)('the configuration of DRBD 9', () => {
+describe('the configuration of DRBD 9', needsDrbdadm(), () => {
   test.each<[string, string, readonly RegExp[]]>([
     ['a third host without a disk', threeHosts() + mesh, []],
     ['three disks', threeHosts('') + mesh, []],
