@@ -5,6 +5,9 @@ import { basename, join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { createHost } from '../../src/agents/host.ts'
 import { writeDurably } from '../../src/system/durableFiles.ts'
+import { installed } from '../madeUpHost/host.ts'
+
+installed({})
 
 const steps: string[] = []
 /** The real functions; records syncs and renames in order. */

@@ -7,7 +7,10 @@ import { createHost } from '../../src/agents/host.ts'
 import { clientMissing } from '../../src/agents/mysql/clientPrograms.ts'
 import { ownInstaller } from '../../src/system/installAdvice.ts'
 import { explain } from '../../src/system/ran.ts'
+import { installed } from '../madeUpHost/host.ts'
 import { fakeChildren } from './fakes.ts'
+
+installed({})
 
 function newHost() {
   const runDir = mkdtempSync(join(tmpdir(), 'tandem-host-'))

@@ -78,6 +78,7 @@ export function enterBareHost(): void {
 
 /** For the rest of this file, the host has these shell scripts, and it is known that all other programs are missing. */
 export function installed(scripts: Readonly<Record<string, string>>): void {
+  takeComplaints() // the imports of the file were loaded before this call
   for (const [path, text] of Object.entries(scripts)) write(root + path, `#!/bin/sh\n${text}\n`, 0o755)
   guard.enter({ ...places, isDescribed: true, path: [`${root}/usr/sbin`, `${root}/usr/bin`, links] })
 }
