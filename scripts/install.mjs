@@ -18,7 +18,7 @@ const words = text => text.trim().split(/\s+/)
 export const forChange = {
   installed: [
     ...forDaemons,
-    ...words(`nftables haproxy resource-agents fence-agents mariadb-server shellcheck curl openssl jq rpm
+    ...words(`nftables haproxy resource-agents fence-agents mariadb-server shellcheck libcrypt-rijndael-perl curl openssl jq rpm
       user-mode-linux drbd-utils kmod e2fsprogs systemd systemd-sysv dbus xfsprogs btrfs-progs nagios4-core
       mmdebstrap lintian dpkg-dev debhelper chromium fonts-inter fonts-dejavu-core`),
   ],
@@ -34,7 +34,7 @@ const forPcs = words('dacite dateutil lxml openssl pkg-resources pycurl pyparsin
 export const forAll = {
   installed: [
     ...forChange.installed,
-    ...words(`rpmlint gpg gpg-agent gearman-job-server gearman-tools libcrypt-rijndael-perl mon openssh-server rsync sudo
+    ...words(`rpmlint gpg gpg-agent gearman-job-server gearman-tools mon openssh-server rsync sudo
       dbus-daemon postgresql ansible-core systemd-container apache2 bsd-mailx iptables binutils
       keepalived corosync pacemaker pacemaker-cli-utils`),
   ],
