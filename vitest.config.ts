@@ -1,13 +1,9 @@
 import { defineConfig } from 'vitest/config'
 
 /** What `npm test` runs of the integration tests, in about a minute. The project `long` has the others. */
-const quick = [
-  'beat',
-  'agent-test',
-  'recipes',
-  'lab-*',
-  'node-{life,links,log,mistakes,operator-stop,recovery,unready}',
-].map(name => `test/integration/${name}.test.ts`)
+const quick = ['beat', 'agent-test', 'recipes', 'lab-*', 'node-{life,links,log,recovery,unready}'].map(
+  name => `test/integration/${name}.test.ts`,
+)
 
 /** Its builds keep a processor busy, so it runs apart from the other long tests. */
 const npm = 'test/integration/npm-install.test.ts'
