@@ -128,7 +128,8 @@ describe('ocf:heartbeat:anything', { ...needs('resource-agents'), timeout: 240_0
       const onAlpha = (): Promise<unknown> => untilStatus(alpha, 'the group', runs('svc::web', 'alpha'), limitMs)
       await onAlpha()
       const before = [await copies(alpha), await names(alpha)]
-      expect(before).toEqual([[expect.any(String)], [expect.stringMatching(longName)]])
+      const given = ['3e9415d7', 'd90248b0'].includes(release) ? longName : shortName
+      expect(before).toEqual([[expect.any(String)], [expect.stringMatching(given)]])
       for (const node of [alpha, beta]) await killAll(node)
       for (const node of [alpha, beta]) startDaemon(lab, node)
       await onAlpha()

@@ -27,14 +27,6 @@ export const recipeFile = (name: string): string =>
 
 export const bothAddresses = `${service.ipv4}/24/eth0 ${service.ipv6}/64/eth0`
 
-/** For `describe.skipIf`: prints what is not tested if one of these programs is missing. Each has a package of the given name. */
-export function lacks(packages: Readonly<Record<string, string>>): boolean {
-  const missing = Object.keys(packages).filter(program => !existsSync(`/usr/sbin/${program}`))
-  for (const program of missing)
-    console.warn(`NOT TESTED: ${program} is missing; type: apt-get install ${packages[program]}`)
-  return missing.length > 0
-}
-
 export let holders: Holders
 
 /** Each test gets new hosts, and `holders` watches them. The switch is the ping node of the recipe. */
