@@ -75,6 +75,8 @@ export interface ModelGroup {
   readonly resources: readonly ModelResource[]
   /** The line has the word `data=none`. */
   readonly noData?: true
+  /** All groups that mount a device of this one, the leader first. */
+  readonly sharesDevice?: readonly string[]
 }
 
 export interface ModelResource {

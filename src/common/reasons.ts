@@ -114,6 +114,10 @@ const texts = {
     rule: 'When a healthy:: check of a group fails on its node, the group goes to the first other node of its line in haresources where the checks pass. If there is none, it stays.',
     because: (owner, former) => `a health check failed on ${former}, and passed on ${owner}`,
   },
+  'same-device': {
+    rule: 'Groups that mount the same device must run on the same node. One of them moves as any group does, and the others follow it.',
+    because: owner => `a group that mounts the same device belongs to ${owner}`,
+  },
 } as const satisfies Readonly<Record<string, Text>>
 
 export type Reason = keyof typeof texts

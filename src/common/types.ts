@@ -109,6 +109,8 @@ export interface Group {
   readonly resources: readonly Resource[]
   /** Its line in haresources has the word `data=none`. */
   readonly noData?: true
+  /** All groups that mount a device of this one, itself included. The first leads the others: see `core/sharedDevices.ts`. */
+  readonly sharesDevice?: readonly GroupName[]
 }
 
 /** The number of a move of a group. Epochs are compared by counter, then by `minter`, the node that decided the move. */

@@ -2,8 +2,8 @@
 import { isHealthCheck, type Resource } from '../common/types.ts'
 import { withoutPasswords } from '../common/untrustedText.ts'
 import { type IniKey, isDefault, meantSection, type Pieces, piecesOf, readIni } from './agentsIniSections.ts'
-import { doubtAbout } from './agentsIniValues.ts'
-import { oddCharacterIn, sayOdd } from './characters.ts'
+import { doubtAbout, oddCharacterOf } from './agentsIniValues.ts'
+import { oddCharacterIn, perhapsMeant, sayOdd } from './characters.ts'
 import { checkForms } from './check.ts'
 import { type Covered, type ProgramFacts, reportIdleKeys, reportIntervals, reportPrograms } from './checkUse.ts'
 import type { HostFacts, SourceFile } from './inputs.ts'
@@ -198,9 +198,12 @@ function readValues(keys: readonly IniKey[], pieces: Pieces, context: AgentsIniC
     const isPassword = rule?.kind === 'secret'
     const isCheck = rule?.name === 'check'
     if (rule || key.text === nameKey.name) {
-      const doubt = doubtAbout(written, isPassword ? 'the password' : `the value of ${key.text}`, isPassword)
+      const holder = isPassword ? 'the password' : `the value of ${key.text}`
+      const doubt = doubtAbout(written, holder, isPassword, isPassword || rule?.kind === 'text')
+      const odd = doubt ? undefined : oddCharacterOf(written.text, holder, isPassword, written.quote !== '')
       // A message that points to a value shows it.
       if (doubt && value.text !== '') diagnostics.doubt(doubt.code, isPassword ? key : value, doubt)
+      if (odd) diagnostics.warning('HA417', isPassword ? key : value, perhapsMeant(odd))
     }
     if (!rule && key.text === nameKey.name) {
       if (checkShortName({ key, value }, pieces, diagnostics)) values.set(nameKey.name, value.text)

@@ -1,5 +1,5 @@
 /** Finds the value in a line of agents.ini, between quotes or before a comment, and says if it is in doubt. */
-import { oddCharacterIn, sayOdd } from './characters.ts'
+import { oddCharacterIn, sayOdd, withoutMeant } from './characters.ts'
 import { commentAt } from './check.ts'
 import type { Code, ProblemText } from './problem.ts'
 
@@ -46,7 +46,8 @@ function closingQuote(written: string): number | undefined {
   if (first === undefined) return undefined
   const rest = written.slice(first + 1)
   const isComment = /^(\s|[#;]\s)/.test(rest) && rest.split(quote).length % 2 === 1
-  return isComment ? first : ends.at(-1)!.index
+  // An empty value is an error, and the release d90248b0 has run `"" # "a"`.
+  return isComment && first > 1 ? first : ends.at(-1)!.index
 }
 
 /**
@@ -57,8 +58,10 @@ export function doubtAbout(
   value: WrittenValue,
   holder: string,
   isSecret: boolean,
+  isFreeText: boolean,
 ): (ProblemText & { readonly code: Code }) | undefined {
-  const odd = oddCharacterOf(value.text, holder, isSecret, value.quote !== '')
+  const mayBeMeant = isFreeText && !openQuote(value.text, holder) // `"abc”` lacks its closing quote
+  const odd = oddCharacterOf(mayBeMeant ? withoutMeant(value.text) : value.text, holder, isSecret, value.quote !== '')
   if (odd) return { code: 'HA417', ...odd }
   const unclear = unclearQuotes(value, holder) ?? (isSecret ? cutOff(value, holder) : undefined)
   return unclear && { code: 'HA416', ...unclear }

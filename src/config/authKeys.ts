@@ -39,7 +39,12 @@ export function readAuthKeys(file: SourceFile, allowInsecure: boolean, diagnosti
     const words = wordsOf(line, index + 1, 'secret')
     const [first, ...rest] = words
     if (!first) continue
-    checkCharacters(line, words.slice(0, line[(words[2]?.endColumn ?? 0) - 1] === '\ufeff' ? 4 : 3), diagnostics)
+    checkCharacters(
+      line,
+      words.slice(0, line[(words[2]?.endColumn ?? 0) - 1] === '\ufeff' ? 4 : 3),
+      diagnostics,
+      (_, at) => at === 2 && /^(md5|sha1)$/i.test(words[1]!.text),
+    )
     if (first.text.toLowerCase() === 'auth') {
       const chosen = readAuth(first, rest, diagnostics)
       if (chosen && send) reportDuplicate('auth', send.at, chosen.at, diagnostics)

@@ -52,6 +52,20 @@ export function oddCharacterIn(text: string): OddCharacter | undefined {
   return { index: found.index, character, kind, name: `${name} (${more})`, fix }
 }
 
+/**
+ * The text without the characters that a name may really have, such as the dash of `/srv/Büro–Nord`: those that can be seen, and
+ * the joiners of Persian words and of emoji. At the beginning of a value they are the work of a word processor: `–v`, `name=“web”`.
+ */
+export const withoutMeant = (text: string): string =>
+  text.replace(/(?<!^|^["'-]|=|::)(?!(?<=\s)\S\w)[^ -~]/gu, one =>
+    /\u200c|\u200d|\ufe0f/.test(one) || ['quote', 'dash', 'lookalike'].includes(oddCharacterIn(one)?.kind ?? '')
+      ? ''
+      : one,
+  )
+
+/** For a character that `withoutMeant` removes. */
+export const perhapsMeant = (said: ProblemText): ProblemText => ({ ...said, fix: `if it is not meant, ${said.fix}` })
+
 export const codeOf = (character: string): string =>
   `U+${character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0')}`
 

@@ -53,7 +53,6 @@ export function checkConflicts(
   )
   checkAddresses(rows, taken, diagnostics)
   checkSharedResources(rows, diagnostics)
-  checkSharedDevices(rows, diagnostics)
 }
 
 /** Checks that no two groups have the same name, or names with the same checksum: heartbeats identify a group by that checksum. */
@@ -136,25 +135,6 @@ function checkSharedResources(rows: readonly GroupLine[], diagnostics: Diagnosti
         diagnostics.warning('HA213', word, { text: `the resource "${word.text}" is written twice`, ...advice })
       }
       seen.set(word.text, first ?? { row, line: word.line })
-    }
-  }
-}
-
-/** Groups can run on different nodes, and a file system that two nodes mount is destroyed. That holds for btrfs subvolumes too. */
-function checkSharedDevices(rows: readonly GroupLine[], diagnostics: Diagnostics): void {
-  const seen = new Map<string, { readonly row: GroupLine; readonly word: Word }>()
-  for (const row of rows) {
-    for (const { word, resource } of row.placed) {
-      const [device = '', , fstype = ''] = resource.agent === 'Filesystem' ? resource.args : []
-      if (!/^(\/dev\/(?!shm)|(PART)?(LABEL|UUID)=|-[LU])/.test(device) || /^(gfs2|ocfs2)$/.test(fstype)) continue
-      const first = seen.get(device) ?? { row, word }
-      seen.set(device, first)
-      if (first.row === row || first.word.text === word.text) continue
-      diagnostics.error('HA213', word, {
-        text: `two groups mount "${device}"`,
-        why: `line ${first.word.line} has it too; if the groups run on different nodes, both write to it and destroy it`,
-        fix: 'write all mounts of one device on one line',
-      })
     }
   }
 }

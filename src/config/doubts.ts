@@ -1,6 +1,6 @@
 /** Finds what makes a line of ha.cf, haresources or authkeys mean something else than it seems to. No message quotes a secret. */
 import { isPasswordName } from '../common/untrustedText.ts'
-import { codeOf, oddCharacterIn, sayOdd } from './characters.ts'
+import { codeOf, oddCharacterIn, perhapsMeant, sayOdd, withoutMeant } from './characters.ts'
 import type { Word } from './lines.ts'
 import { type Diagnostics, rangeOf } from './problem.ts'
 
@@ -8,12 +8,20 @@ import { type Diagnostics, rangeOf } from './problem.ts'
  * Reports the first word with a typographic or invisible character. Typographic spaces separate words, as they seem to.
  *
  * @param words those words of the line that have an effect.
+ * @param isFreeText whether the word is a path, an argument or the like. Such a character may be meant there, and gets a warning.
  */
-export function checkCharacters(line: string, words: readonly Word[], diagnostics: Diagnostics): void {
+export function checkCharacters(
+  line: string,
+  words: readonly Word[],
+  diagnostics: Diagnostics,
+  isFreeText: (word: Word, index: number) => boolean,
+): void {
   if (!/[^\t -~]/.test(line)) return
   for (const [index, word] of words.entries()) {
     const odd = oddCharacterIn(word.text)
-    if (odd) return diagnostics.doubt('HA007', word, sayOdd(odd, 'the word'))
+    const wrong = odd && isFreeText(word, index) ? oddCharacterIn(withoutMeant(word.text)) : odd
+    if (wrong) return diagnostics.doubt('HA007', word, sayOdd(wrong, 'the word'))
+    if (odd) diagnostics.warning('HA007', word, perhapsMeant(sayOdd(odd, 'the word')))
     const next = words[index + 1]
     const gap = next && line.slice(word.endColumn - 1, next.column - 1)
     if (next && /^\ufeff+$/.test(gap!)) {

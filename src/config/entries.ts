@@ -36,7 +36,12 @@ function readEntry(line: string, number: number, diagnostics: Diagnostics): Entr
   if (!word) return undefined
   const directive = directiveOf(word, words.slice(1), diagnostics)
   const hasEffect = directive && directives[directive].support.is !== 'unneeded'
-  checkCharacters(line, hasEffect ? words : words.slice(0, 1), diagnostics)
+  checkCharacters(
+    line,
+    hasEffect ? words : words.slice(0, 1),
+    diagnostics,
+    (_, at) => at > 0 && directive !== undefined && freeTextFrom[directive] !== undefined,
+  )
   if (!directive) return undefined
   // In lists such as `node a,b` a comma separates values. In lines such as `respawn` it is part of a word, so split only at blanks.
   const values = (directives[directive].takes === 'line' ? wordsOf(line, number, 'blank') : words).slice(1)

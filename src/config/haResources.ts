@@ -13,6 +13,7 @@ import { writableByOthers } from './permissions.ts'
 import { closestWord, type Diagnostics } from './problem.ts'
 import { addressAgents, bareAddress, type ResourceWord, readBareIpv6, readResourceWord } from './resourceWord.ts'
 import { readServiceAddress } from './serviceAddress.ts'
+import { checkSharedDevices } from './sharedDevices.ts'
 import { linesOf } from './text.ts'
 
 /** The resource scripts that came with Heartbeat. Used for the suggestion "did you mean ...?" if a name is misspelt. */
@@ -66,16 +67,22 @@ export function readHaResources(text: string, context: HaResourcesContext, diagn
     before = line
   }
   checkConflicts(rows, unread, context.taken, diagnostics)
+  const sharers = checkSharedDevices(rows, diagnostics)
   const takeover = readTakeoverNodes(rows, context, diagnostics)
   const { self, host } = context
   const runsHere = ({ home }: GroupLine): boolean => self === undefined || home === self || takeover.includes(self)
   for (const { placed } of rows.filter(runsHere)) for (const one of placed) checkHere(one, host, diagnostics)
-  return rows.map(({ home, name, placed, noData }) => ({
-    name: name.text as GroupName,
-    homes: [home, ...takeover.filter(node => node !== home)],
-    resources: placed.map(({ resource }) => resource),
-    ...(noData && { noData }),
-  }))
+  return rows.map(row => {
+    const { home, name, placed, noData } = row
+    const sharesDevice = sharers.get(row)
+    return {
+      name: name.text as GroupName,
+      homes: [home, ...takeover.filter(node => node !== home)],
+      resources: placed.map(({ resource }) => resource),
+      ...(noData && { noData }),
+      ...(sharesDevice && { sharesDevice }),
+    }
+  })
 }
 
 function readTakeoverNodes(
@@ -124,12 +131,20 @@ function* joinedLines(text: string, context: HaResourcesContext, diagnostics: Di
 
 function checkLine(line: string, number: number, words: readonly Word[], diagnostics: Diagnostics): void {
   checkLineSeparators(line, number, diagnostics)
-  checkCharacters(line, words, diagnostics)
+  checkCharacters(line, words, diagnostics, hasPlainAgent)
   const last = words.at(-1)
-  if (last === undefined || !line.includes('#') || !last.text.includes('::') || last.text.endsWith('\\')) return
-  const isAddress = addressAgents.includes(last.text.split('::')[0]!) || last.text.startsWith('[') || readBareIpv6(last)
-  if (!isAddress) checkHash(line, last, diagnostics)
+  if (last && line.includes('#') && hasFreeArguments(last) && !last.text.endsWith('\\'))
+    checkHash(line, last, diagnostics)
 }
+
+/** Whether the word is a resource with arguments, and no address. */
+const hasFreeArguments = (word: Word): boolean =>
+  word.text.includes('::') &&
+  !addressAgents.includes(word.text.split('::')[0]!) &&
+  !word.text.startsWith('[') &&
+  !readBareIpv6(word)
+
+const hasPlainAgent = (word: Word): boolean => hasFreeArguments(word) && /^[!-~]+$/.test(word.text.split('::')[0]!)
 
 /** Reports a continued line that begins with a node, unless a resource has the same name. */
 function checkJoin(first: Word, { nodes, host }: HaResourcesContext, diagnostics: Diagnostics): void {

@@ -36,13 +36,15 @@ const duration = (ms: number | undefined, otherwiseMs: number): Duration => ({
 export function toModel(settings: Settings, measured: Measurements = {}): Model {
   const { nodes, witness, timing, deadpingMs, ipfail, autoFailback, splitPolicy } = settings
   const [groupName, resourceName] = [uniqueNames(), uniqueNames()]
-  const groups = settings.groups.map(({ name, homes, resources, noData }) => ({
-    name: groupName(name),
+  const names = new Map(settings.groups.map(({ name }) => [name, groupName(name)]))
+  const groups = settings.groups.map(({ name, homes, resources, noData, sharesDevice }) => ({
+    name: names.get(name)!,
     homes,
     resources: resources.map(one =>
       resourceOf(settings, one, isHealthCheck(one) ? withoutPasswords(one.name) : resourceName(one.name), measured),
     ),
     ...(noData && { noData }),
+    ...(sharesDevice && { sharesDevice: sharesDevice.map(one => names.get(one)!) }),
   }))
   const served = groups.flatMap(({ resources }) => resources.flatMap(({ network }) => network ?? []))
   return {

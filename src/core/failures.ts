@@ -18,10 +18,12 @@ import {
 import { claimOf } from './claims.ts'
 import type { GroupFailures, Saved } from './events.ts'
 import { successors } from './hosting.ts'
+import { leaderOf } from './sharedDevices.ts'
 import { type Cluster, withGroup } from './state.ts'
 
 /** The node that gets a group after a resource has failed too often here; undefined: no other node can take it. */
 export function successorAfterFailures(c: Cluster, group: Group): NodeId | undefined {
+  if (leaderOf(c, group) !== undefined) return undefined
   const { givenUp, live } = c.groups.get(group.name)!.run
   const { self } = c.config
   const failedOn = group.homes.filter(

@@ -19,6 +19,7 @@ import { mayTakeNewest, startsHereFirst } from './newestData.ts'
 import type { Note } from './note.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
 import { waitsForOrder } from './retries.ts'
+import { leaderOf, sharersOf, staysForNow, withSharers } from './sharedDevices.ts'
 import { isFree, silence } from './silence.ts'
 import { isReleasedBy, obstacles } from './starting.ts'
 import { acceptanceOf, type Cluster, groupOf, isUnmoved, nextCounter, withGroup } from './state.ts'
@@ -51,9 +52,17 @@ const rules: readonly (readonly [because: Reason, to: To])[] = [
   ['failback', homeThatIsBack],
 ]
 
+/** A group that follows another one has only these. */
+const followerRules: typeof rules = [
+  ['adopted', foundHere],
+  ['duplicate-address', homeOfDuplicate],
+  ['same-device', ownerOfLeader],
+]
+
 /** Moves the group if one of the rules says so. The move is put off until this node has reserved a number for it on disk. */
 export function assign(c: Cluster, group: Group, nowMs: number): readonly [Cluster, Note?] {
   if (c.lagging || isInMaintenance(c, group.name) || (c.standing.isolated && c.leaving === undefined)) return [c] // rule: no-move-in-maintenance
+  if (isHeldBySharer(c, group)) return [c]
   if (isElsewhere(c, group)) return [c] // rule: no-move-from-unlisted-node
   const state = c.groups.get(group.name)!
   if (!state.run.known && isUnmoved(c, group)) return [c] // wait for the status check: a group that already runs here stays
@@ -62,12 +71,28 @@ export function assign(c: Cluster, group: Group, nowMs: number): readonly [Clust
   const move = moveDue(c, group, nowMs)
   const counter = move && nextCounter(c, state.assignment)
   if (counter === undefined) return [c]
-  const now: Assignment = { ...move!, epoch: { counter, minter: c.config.self }, by: 'policy' }
+  const now: Assignment = {
+    ...move!,
+    epoch: { counter, minter: c.config.self },
+    by: byWhom(state.assignment, move!.because),
+  }
   const decision = decisionOf(c, group, now)
   const note: Note = { code: 'assigned', group: group.name, was: state.assignment, now, mintedHere: true, decision }
   const run = now.owner === c.config.self ? forgetFailures(state.run) : withoutReturn(state.run)
   return [withGroup(c, group.name, { ...state, run, assignment: now }), note]
 }
+
+/** A group would not start elsewhere while one that mounts its device is in maintenance, or must start here first. */
+const isHeldBySharer = (c: Cluster, group: Group): boolean =>
+  sharersOf(c, group).some(
+    one =>
+      isInMaintenance(c, one.name) ||
+      (ownerOf(c, group) === c.config.self && !leaderOf(c, group) && startsHereFirst(c, one)),
+  )
+
+/** An earlier release sends a follower home without its leader, again and again. It leaves the move of an operator alone. */
+const byWhom = (was: Assignment, because: Reason): Assignment['by'] =>
+  because === 'same-device' && was.because === 'failback' ? 'operator' : 'policy'
 
 const withoutReturn = (run: Run): Run =>
   run.retry.returnTo === undefined ? run : { ...run, retry: { ...run.retry, returnTo: undefined } }
@@ -80,7 +105,7 @@ const isElsewhere = (c: Cluster, group: Group): boolean =>
   [...c.members.peers.values()].some(peer => peer.health !== 'dead' && isOnUnlistedNode(c, group, peer))
 
 function moveDue(c: Cluster, group: Group, nowMs: number): Pick<Assignment, 'owner' | 'because'> | undefined {
-  for (const [because, to] of rules) {
+  for (const [because, to] of leaderOf(c, group) ? followerRules : rules) {
     const owner = to(c, group, nowMs)
     if (owner !== undefined) return { owner, because }
   }
@@ -157,7 +182,7 @@ export const isAnyUnseen = (c: Cluster): boolean => [...c.members.peers.values()
 /** After both nodes were off: this node takes the group if it has the newest data. */
 function hasNewestData(c: Cluster, group: Group): NodeId | undefined {
   const { self } = c.config
-  if (ownerOf(c, group) === self || !mayTakeNewest(c, group)) return undefined
+  if (ownerOf(c, group) === self || !withSharers(c, group).some(one => mayTakeNewest(c, one))) return undefined
   return group.homes.includes(self) && canRun(c, group, self) ? self : undefined
 }
 
@@ -177,6 +202,19 @@ function takenFrom(isSo: (owner: Peer) => boolean): To {
     const [best] = [...candidates(c, group), ...lastResorts(c, group)] // rule: failed-node-is-last-resort
     return best === c.config.self ? best : undefined
   }
+}
+
+/** A follower goes to the owner of its leader. Both nodes make that move, because one of them may run an earlier release. */
+function ownerOfLeader(c: Cluster, group: Group): NodeId | undefined {
+  const leader = leaderOf(c, group)!
+  const [from, to] = [ownerOf(c, group), ownerOf(c, leader)]
+  const { self } = c.config
+  if (from === to || (from !== self && to !== self) || staysForNow(c, group, leader)) return undefined
+  const other = c.members.peers.get(from === self ? to : from)
+  if (other === undefined || other.health === 'unseen') return undefined
+  if (other.left || other.health === 'dead') return to === self && hasReleased(c, group, other) ? to : undefined
+  const agrees = claimOf(c, leader, other.node)?.assignment.owner === to
+  return agrees && claimOf(c, group, other.node) !== undefined ? to : undefined
 }
 
 /** A node that was isolated still says so in the first heartbeats that arrive from it. By this time it has heard this node. */

@@ -12,6 +12,7 @@ import type { Group, GroupName } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
 import type { ClusterConfig, Saved } from './events.ts'
+import { withSharers } from './sharedDevices.ts'
 import { seemsOff, silence, waitsUnfenced } from './silence.ts'
 import { acceptanceOf, type Cluster } from './state.ts'
 import { isPair, partners } from './votes.ts'
@@ -94,7 +95,10 @@ const isInContact = ({ gen, health, doubtful }: Peer): boolean => gen > 0 && hea
 const isNewestThere = ({ members }: Cluster, { name }: Group): boolean =>
   [...members.peers.values()].some(({ report }) => report?.claims.get(name)?.newest)
 
-function hasStarted(c: Cluster, { name, resources }: Group): boolean {
+/** Groups that mount one device have the same data. */
+const hasStarted = (c: Cluster, group: Group): boolean => withSharers(c, group).some(one => runsAnywhere(c, one))
+
+function runsAnywhere(c: Cluster, { name, resources }: Group): boolean {
   if (c.groups.get(name)!.run.up === resources.length) return true
   return [...c.members.peers.values()].some(({ health, report }) => {
     const state = report?.claims.get(name)?.state

@@ -26,6 +26,7 @@ import {
   whyOtherFiles,
   whyOtherLine,
 } from './refusals.ts'
+import { leaderOf, sharersOf, whyNotAlone, withSharers } from './sharedDevices.ts'
 import { accepting, whyNotTaken } from './starting.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
 import { maintainedText } from './suspensionOrders.ts'
@@ -105,8 +106,9 @@ function groupsOf(c: Cluster, order: Exclude<Order, SuspensionOrder>): readonly 
       case 'unstandby':
       case 'fence-confirm':
         return false
-      case 'clear':
       case 'move':
+        return order.group === group.name || sharersOf(c, group).some(({ name }) => name === order.group)
+      case 'clear':
       case 'stop':
       case 'start':
         return order.group === group.name
@@ -116,7 +118,7 @@ function groupsOf(c: Cluster, order: Exclude<Order, SuspensionOrder>): readonly 
 }
 
 function inScope(c: Cluster, group: Group, scope: Scope): boolean {
-  const athome = group.homes[0] === c.config.self
+  const athome = (leaderOf(c, group) ?? group).homes[0] === c.config.self
   return scope === 'all' || (scope === 'local' ? athome : !athome)
 }
 
@@ -258,6 +260,7 @@ export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Verdi
   const against =
     whyBlocked(c, group) ??
     whyNever(c, group, to) ??
+    whyNotAlone(c, group, to) ??
     (c.standing.isolated ? isolatedText(c.standing.isolated) : undefined) ??
     whyNotNow(c, group, to) ?? // rule: move-needs-able-node
     (startsHereFirst(c, group) && to !== c.config.self ? newestHereText(c, group, to) : undefined) ?? // rule: no-move-before-newest-data-ran
@@ -268,7 +271,8 @@ export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Verdi
         whyNotToSick(c, group, to) ??
         unreadyText(c, group, to, order.accept)))
   if (against !== undefined) return [c, refuse(against)]
-  const informed = to === c.config.self && !isThere ? { ...c, accepted: accepting(c, [group], order.accept) } : c
+  const informed =
+    to === c.config.self && !isThere ? { ...c, accepted: accepting(c, withSharers(c, group), order.accept) } : c
   const sticks = assignment.owner === to && assignment.by === 'operator' // rule: move-to-owner-is-remembered
   const given = sticks ? informed : give(informed, group, to, 'moved')
   if (given === undefined) return [c, refuse(noEpoch)]

@@ -15,6 +15,7 @@ import type { Risk } from './events.ts'
 import { hasChecks, isUnchecked, isUnhealthy } from './health.ts'
 import { canRun, whyUnable } from './hosting.ts'
 import { mayHaveData, startsThereFirst } from './newestData.ts'
+import { sharersOf } from './sharedDevices.ts'
 import { silenceFor, silences, type Text } from './silence.ts'
 import { acceptanceOf, type Cluster, keyOnBoot, type Silence } from './state.ts'
 import { byMajority, isPair, knowsWeStart, safeUntilMs, supportedAtMs } from './votes.ts'
@@ -176,6 +177,27 @@ interface Obstacle extends Text {
  * the group meanwhile, so only the obstacles marked `always` apply.
  */
 export function obstacles(c: Cluster, group: Group, goesOn = isToRestart(c, group)): readonly Obstacle[] {
+  const own = ownObstacles(c, group, goesOn)
+  if (goesOn || group.sharesDevice === undefined) return own
+  return [...own, ...sharersOf(c, group).flatMap(sharer => obstaclesThrough(c, sharer))]
+}
+
+/** These do not show that another node may hold a group. */
+const onlyForItself: readonly string[] = ['stale', 'unchecked']
+
+/** A group starts only where all groups that mount its device could start. So they are never on two nodes, just as one group is not. */
+function obstaclesThrough(c: Cluster, sharer: Group): readonly Obstacle[] {
+  const cause = `${sharer.name} mounts the same device`
+  const found = ownObstacles(c, sharer, false)
+    .filter(({ code }) => !onlyForItself.includes(code))
+    .map((one): Obstacle => ({ ...one, says: (now, node) => `${cause}: ${one.says(now, node, sharer)}` }))
+  const { owner } = c.groups.get(sharer.name)!.assignment
+  if (owner === c.config.self) return found
+  const says = (): string => `${cause}, and belongs to ${owner}; waits until both groups belong to one node`
+  return [...found, { code: 'same-device', node: owner, says, passes: true }]
+}
+
+function ownObstacles(c: Cluster, group: Group, goesOn: boolean): readonly Obstacle[] {
   const found: Obstacle[] = []
   for (const peer of c.members.peers.values()) {
     const constraint = against(caseOf(c, group, peer, goesOn), goesOn)

@@ -162,11 +162,12 @@ const settingOf = (model: Model): Setting => ({
   nodes: model.nodes as readonly NodeId[],
   ...(model.witness !== undefined && { witness: model.witness as NodeId }),
   timing: model.timing,
-  groups: model.groups.map(({ name, homes, resources, noData }) => ({
+  groups: model.groups.map(({ name, homes, resources, noData, sharesDevice }) => ({
     name: name as GroupName,
     homes: homes as readonly NodeId[],
     resources: resources.map(resourceIn),
     ...(noData && !model.present?.groups.find(group => group.name === name)?.mayHaveData && { noData }),
+    ...(sharesDevice && { sharesDevice: sharesDevice as readonly GroupName[] }),
   })),
   links: model.networks.filter(({ heartbeats }) => heartbeats).map(({ name }) => name),
   splitPolicy: model.splitPolicy,

@@ -53,7 +53,7 @@ describe('a doubtful password is refused by check, and keeps its meaning for a s
     ['“hush”', 'typographic quote', '“hush”'],
     ['‘hush’ # x', 'typographic quote', '‘hush’'],
     ['"hush”', 'typographic quote', '"hush”'],
-    ['hush–1', 'en dash', 'hush–1'],
+    ['–hush', 'en dash', '–hush'],
     ['"hush\u200b"', 'zero-width space', 'hush\u200b'],
     ['"hush\u00a01"', 'non-breaking space', 'hush\u00a01'],
     ['hush\ufffd', 'not UTF-8', 'hush\ufffd'],

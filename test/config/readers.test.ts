@@ -67,7 +67,8 @@ test.prop([someFile, fc.nat(), fc.constantFrom(...oddCharacters)], { numRuns: ru
   (file, place, character) => {
     const at = place % clean[file].length
     const { settings, problems } = check({ [file]: clean[file].slice(0, at) + character + clean[file].slice(at) })
-    if (settings) expect(settings).toEqual(check({}).settings)
+    // Inside a path or an argument it may be meant, and is named in a warning.
+    if (settings && !problems.some(({ code }) => code === 'HA007')) expect(settings).toEqual(check({}).settings)
     else
       expect(problems).toContainEqual(
         expect.objectContaining({ code: 'HA007', line: linesOf(clean[file].slice(0, at)).length }),
