@@ -40,7 +40,7 @@ export function reportIntervals(all: readonly Covered[], diagnostics: Diagnostic
     const { monitorIntervalMs, check } = one.operations
     const startsPrograms = check ? check.target.by === 'command' : !inForce(one, 'check')
     if (monitorIntervalMs === 'off') {
-      if (isHealthCheck(one.resource)) off.set(line, one.resource)
+      if (isHealthCheck(one.resource) && inForce(one, 'check')) off.set(line, one.resource)
     } else if (monitorIntervalMs < 1_000 && startsPrograms && (check || !one.resource.address)) short.add(line)
   }
   for (const [{ value }, { name }] of off)
@@ -119,8 +119,21 @@ export function reportHealthChecks(
       })
   }
   const words = wrong.size === 0 ? [] : wordsByLine(haResources).flat()
-  for (const [name, problem] of wrong)
-    diagnostics.error('HA231', words.find(({ text }) => text.replace(/\\$/, '') === name) ?? wholeFile, problem)
+  for (const [name, problem] of wrong) {
+    const at = words.find(({ text }) => text.replace(/\\$/, '') === name) ?? wholeFile
+    // For the release d90248b0 it is a script, which only another node may have.
+    diagnostics[operations.get(name)?.check === undefined ? 'doubt' : 'error']('HA231', at, problem)
+  }
 }
+
+/** Without a check, `healthy` is no health check: it means a script, as it does for the release d90248b0. */
+export const withoutIdleChecks = (group: Group, operations: ReadonlyMap<string, Operations>): Group => ({
+  ...group,
+  resources: group.resources.map(resource =>
+    isHealthCheck(resource) && operations.get(resource.name)?.check === undefined
+      ? { ...resource, facts: { isReplaced: true } }
+      : resource,
+  ),
+})
 
 const healthName = /^\w[\w.@-]*$/

@@ -7,7 +7,7 @@ import type { Group } from '../common/types.ts'
 import { isStorage } from '../resources/safetyClass.ts'
 import { type AgentsIniContext, readAgentsIni } from './agentsIni.ts'
 import { readAuthKeys } from './authKeys.ts'
-import { reportHealthChecks } from './checkUse.ts'
+import { reportHealthChecks, withoutIdleChecks } from './checkUse.ts'
 import type { TakenAddresses } from './conflicts.ts'
 import { sayFence } from './fence.ts'
 import { type HaCf, readHaCf } from './haCf.ts'
@@ -167,7 +167,13 @@ function settle(haCf: HaCf, groups: readonly Group[], keys: Keys, operations: Op
   const rest = { ...ofHaCf, timing, logging: { ...haCf.logging, ...(shortNames.size > 0 && { shortNames }) } }
   const digests = { configDigest: configDigest(haCf, operations), groupsDigest: groupsDigest(haCf, groups, operations) }
   if (haCf.self === haCf.witness) return { ...rest, fences: new Map(), groups, operations, keys, ...digests }
-  return { ...rest, groups: groups.map(group => withLimits(group, operations)), operations, keys, ...digests }
+  return {
+    ...rest,
+    groups: groups.map(group => withLimits(withoutIdleChecks(group, operations), operations)),
+    operations,
+    keys,
+    ...digests,
+  }
 }
 
 /** Adds retries, failover_limit and forget_after to each resource for which agents.ini changes one of them. */

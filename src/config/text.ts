@@ -31,9 +31,15 @@ function encodingOf(bytes: Uint8Array): Encoding | 'UTF-32' {
   if (a === 0xff && b === 0xfe) return 'UTF-16LE'
   if (a === 0xfe && b === 0xff) return 'UTF-16BE'
   // Without a mark: the file begins with ASCII, in which every other byte is zero.
-  if (a && b === 0 && c !== 0) return 'UTF-16LE'
-  if (a === 0 && b && d !== 0) return 'UTF-16BE'
+  if (a && b === 0 && c !== 0 && endsLinesWide(bytes, 0)) return 'UTF-16LE'
+  if (a === 0 && b && d !== 0 && endsLinesWide(bytes, 1)) return 'UTF-16BE'
   return 'UTF-8'
+}
+
+/** False if the file has line ends, but none of two bytes: then it only has a stray zero. `low`: the place of the low byte. */
+function endsLinesWide(bytes: Uint8Array, low: number): boolean {
+  const isEnd = (byte: number): boolean => byte === 0x0a || byte === 0x0d
+  return !bytes.includes(0x0a) || bytes.some((byte, at) => isEnd(byte) && at % 2 === low && bytes[at ^ 1] === 0)
 }
 
 /**

@@ -122,7 +122,8 @@ function readSource(name: string): SourceFile {
 }
 
 function readNodeInfo(configDir: string): string | undefined {
-  const first = linesOf(readSource(join(configDir, 'nodeinfo')).text ?? '')[0]?.trim()
+  const [line = ''] = (readSource(join(configDir, 'nodeinfo')).text ?? '').split('\n')
+  const first = linesOf(line.trim())[0]?.trim() // the release d90248b0 takes a CR before the name for a blank
   return first === '' ? undefined : first
 }
 

@@ -110,9 +110,9 @@ describe('healthy::', () => {
 
   test.each([
     [`${section}monitor_interval = 500ms\nfall = 2\n`, line, []],
-    ['', line, ['error HA231 1:34']],
-    ['[healthy::proxy]\nmonitor_interval = 1s\n', line, ['error HA231 1:34']],
-    [section.replace('proxy', 'prxy'), line, ['error HA231 1:34', 'warning HA408 1:2']],
+    ['', line, ['warning HA231 1:34']],
+    ['[healthy::proxy]\nmonitor_interval = 1s\n', line, ['warning HA231 1:34']],
+    [section.replace('proxy', 'prxy'), line, ['warning HA231 1:34', 'warning HA408 1:2']],
     [section.replace('http', 'htp'), line, ['error HA419 2:9']],
     [`${section}monitor_interval = off\n`, line, ['error HA419 3:20']],
     ['[healthy]\ncheck = tcp://web:1\n', line, []],
