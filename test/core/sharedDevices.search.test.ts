@@ -9,6 +9,7 @@ import { checkRecovery } from '../simulator/recovery.ts'
 import { faultsEndMs, scheduleOf } from '../simulator/schedule.ts'
 import { readSetting } from '../simulator/story.ts'
 import { SimulatedWorld } from '../simulator/world.ts'
+import { rounds } from '../size.ts'
 
 const tied = (setting: Setting): Setting => ({
   ...setting,
@@ -83,9 +84,9 @@ describe.each(['alpha', 'beta'])('a pair in which the follower has the home %s',
 })
 
 // Without fencing, a cut network may run even one group twice.
-test('under 100 schedules of faults with fencing, the device is never on two nodes, and all groups run in the end', () => {
+test('under random faults with fencing, the device is never on two nodes, and all groups run in the end', () => {
   const failures: string[] = []
-  for (let nth = (seed * 10_000) % 900_000, played = 0; played < 100; nth++) {
+  for (let nth = (seed * 10_000) % 900_000, played = 0; played < rounds({ short: 30, long: 300 }); nth++) {
     const { setting, faults } = scheduleOf(nth)
     const { groups, nodes, fencing } = setting
     // Every fourth seed expects each group to move by its own carrier.
