@@ -3,7 +3,7 @@ import { afterAll, afterEach, expect, vi } from 'vitest'
 import { enterBareHost, takeComplaints } from './host.ts'
 
 /** Other variables, such as SUDO_USER, NO_COLOR or SSH_AUTH_SOCK, would change what Tandem does. */
-const kept = /^(PATH|TMPDIR|TZ|LC_ALL|TEST|MODE|DEV|PROD|SSR|BASE_URL|UPDATE.*|VITEST.*|NODE_.*|TANDEM_.*)$/
+const kept = /^(PATH|TMPDIR|TZ|LC_ALL|RETELL|TEST|MODE|DEV|PROD|SSR|BASE_URL|VITEST.*|NODE_.*|TANDEM_.*)$/
 for (const name of Object.keys(process.env)) if (!kept.test(name)) delete process.env[name]
 process.env['HOME'] = '/nonexistent'
 process.umask(0o022)
