@@ -4,9 +4,8 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { bundled } from './simulator/bundled.ts'
+import { retell } from './simulator/story.ts'
 
-const { retell } = await bundled<typeof import('./simulator/story.ts')>(new URL('simulator/story.ts', import.meta.url))
 const folder = new URL('./stories/', import.meta.url)
 
 describe('stories', () => {
