@@ -5,14 +5,14 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { networkInterfaces, tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import { runCheck } from '../../../src/agents/check/check.ts'
 import { inTime } from '../../../src/agents/check/inTime.ts'
 import { wasKilled } from '../../../src/common/types.ts'
 import { operationsWith } from '../../../src/config/operations.ts'
+import { monotonicClock } from '../../../src/system/clock.ts'
 import { runner } from '../../../src/system/runner.ts'
 import { needs, ofHost } from '../../needs.ts'
-import { skippingClock } from '../../virtualTime.ts'
 
 const ends: (() => unknown)[] = []
 afterEach(() => {
@@ -28,11 +28,9 @@ function folder() {
   return dir
 }
 
-const clock = skippingClock()
-
 /** Only a command gets a host that can start programs. */
 function ask(check: string, more = {}, cancel?: AbortSignal) {
-  const run = check.startsWith('command') ? runner(folder(), clock) : undefined
+  const run = check.startsWith('command') ? runner(folder(), monotonicClock) : undefined
   const host = { run, use: (tool: () => unknown) => tool() } as never
   return runCheck(settings(check, more).check!, 'web', host, cancel)
 }
@@ -116,9 +114,11 @@ describe('a command', () => {
 
   test('is killed with its children at the limit, which is not the killed start of a resource', async () => {
     const file = join(folder(), 'pid')
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'hrtime', 'performance'], shouldAdvanceTime: true })
+    ends.push(vi.useRealTimers)
     const answer = ask(hanging(file))
     await expect.poll(() => readFileSync(file, 'utf8')).toMatch(/\d\n/)
-    clock.skip(20_000)
+    await vi.advanceTimersByTimeAsync(20_000)
     const why = await answer
     expect(why).toBe('sh: no end within 20 s')
     expect(wasKilled(why!)).toBe(false)
