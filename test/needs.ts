@@ -31,7 +31,7 @@ export const chosen = (isChosen: unknown): Need => (isChosen ? undefined : { kin
 function lackOf(need: Need): Lack | undefined {
   if (typeof need !== 'string') return need
   if (need === 'long form') return isLong ? undefined : { kind: 'form', why: 'only in the long form' }
-  return lackOf(need === 'root' ? ofHost(process.getuid?.() === 0, 'root') : program(isInstalled(need), need))
+  return lackOf(need === 'root' ? ofHost(process.geteuid?.() === 0, 'root') : program(isInstalled(need), need))
 }
 
 /** A program is not missed by a test that would not run anyway. */

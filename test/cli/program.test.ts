@@ -12,7 +12,7 @@ const folder = mkdtempSync(join(tmpdir(), 'tandem-program-'))
 const program = join(folder, 'tandem.cjs')
 const servers: Server[] = []
 const unprivilegedId = 65_534
-const isRoot = process.getuid?.() === 0
+const isRoot = process.geteuid?.() === 0
 
 beforeAll(async () => {
   chmodSync(folder, 0o755)

@@ -46,9 +46,17 @@ function madeUp(file, verb = 'looked for') {
   return host.root + path
 }
 
-/** The files of the system belong to root, whoever runs the tests. */
+// Whoever runs the tests is root on the made-up host. Only `geteuid` tells the truth, for tests that need the real rights.
+const { getuid } = process
+process.getuid = () => (getuid() === host?.uid ? 0 : getuid())
+
+function ownedByRoot(result) {
+  if (result instanceof fs.Stats && result.uid === host?.uid) result.uid = 0
+  if (result instanceof fs.Stats && result.gid === host?.gid) result.gid = 0
+  return result
+}
+
 function asOnHost(result) {
-  if (result instanceof fs.Stats) return Object.assign(result, { uid: 0, gid: 0 })
   return typeof result === 'string' && result.startsWith(host.root) ? result.slice(host.root.length) : result
 }
 
@@ -70,6 +78,15 @@ for (const name of 'access exists lstat open opendir readdir readFile readlink r
   redirect(fs.promises, name)
 }
 redirect(fs.realpathSync, 'native')
+
+for (const name of ['statSync', 'lstatSync', 'fstatSync']) {
+  const real = fs[name]
+  fs[name] = (...args) => ownedByRoot(real(...args))
+}
+for (const name of ['stat', 'lstat']) {
+  const real = fs.promises[name]
+  fs.promises[name] = (...args) => real(...args).then(ownedByRoot)
+}
 
 /** Keeps the folders that a test has made, and puts the programs of the made-up host in place of those of the system. */
 function searchPath(path = '/usr/bin') {

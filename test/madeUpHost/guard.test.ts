@@ -44,6 +44,7 @@ test('a test may say what is installed, and all else is then missing', () => {
 
 test('the other facts of the host are made up too, also for a child process', () => {
   expect([hostname(), inNode('os.hostname()')]).toEqual(['made-up', 'made-up\n'])
+  expect(process.getuid?.()).toBe(0)
   expect(Object.keys(networkInterfaces())).toEqual(['lo', 'eth0'])
   expect(readFileSync('/etc/hosts', 'utf8')).toBe('127.0.0.1 localhost\n::1 localhost\n')
   expect(execSync('umask; date +%Z', { encoding: 'utf8' })).toBe('0022\nUTC\n')

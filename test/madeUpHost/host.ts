@@ -33,6 +33,8 @@ const [root, complaints, traps, links] = ['root', 'complaints', 'traps', 'basics
 const places = {
   root,
   complaints,
+  uid: process.geteuid?.(),
+  gid: process.getegid?.(),
   guard: join(folder, 'guard.cjs'),
   own: [tmpdir(), ...['../..', '../../node_modules'].map(path => realpathSync(new URL(path, import.meta.url)))],
 }

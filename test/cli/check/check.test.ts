@@ -6,7 +6,6 @@ import { describeSettings, runCheck } from '../../../src/cli/check/check.ts'
 import { hostFacts, readFiles, scriptFinder } from '../../../src/files/readFiles.ts'
 import { goodHaCf, goodKeys, goodResources, haCfWith, settingsOf } from '../../config/reading.ts'
 import { installed } from '../../madeUpHost/host.ts'
-import { needsNow } from '../../needs.ts'
 
 installed({})
 
@@ -33,10 +32,9 @@ const check = async (format: 'text' | 'json' | 'gcc' = 'json') => {
 }
 
 describe('runCheck', () => {
-  test('shows the settings that it has read', async context => {
+  test('shows the settings that it has read', async () => {
     const output = await check('text')
     expect(output).toContain(`${dir}: `)
-    needsNow(context, 'root') // the files of another user are refused
     expect(output).toContain('alpha (this one), beta')
   })
 
@@ -55,7 +53,7 @@ describe('runCheck', () => {
     expect((await check())[0]).toMatchObject({ file: join(dir, 'ha.cf'), code: 'HA103', column: 11 })
   })
 
-  test('agents.ini is read with the others, and in the same forms', async context => {
+  test('agents.ini is read with the others, and in the same forms', async () => {
     write('agents.ini', '[web]\nretries = 1\nretrys = 1\npassword = x\n', 0o640)
     const path = join(dir, 'agents.ini')
     const about = (await check()).filter(({ file }: { file: string }) => file === path)
@@ -66,7 +64,6 @@ describe('runCheck', () => {
     ])
     expect(await check('gcc')).toContain(`${path}:3:1: error: unknown key "retrys": web has no such key; did you mean`)
     write('agents.ini', '[web]\nretries = 1\nmonitor_interval = 60\n')
-    needsNow(context, 'root') // the files of another user are refused
     expect(await check('text')).toContain(' web: monitor_interval 60 s, retries 1\n')
   })
 
