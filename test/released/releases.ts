@@ -19,13 +19,6 @@ const root = process.cwd()
 export const history = (release: Release): Need =>
   ofHost(spawnSync('git', ['cat-file', '-e', `${release}^{commit}`], { cwd: root }).status === 0, 'full git history')
 
-/** For `describe.skipIf`. A shallow clone or an unpacked archive lacks the history; this then prints what is not tested. */
-export function lacksRelease(release: Release): boolean {
-  if (spawnSync('git', ['cat-file', '-e', `${release}^{commit}`], { cwd: root }).status === 0) return false
-  console.warn(`NOT TESTED: the release ${release}: the git history lacks this commit; type: git fetch --unshallow`)
-  return true
-}
-
 /** The folder with the files of the release, built by its own script: `bin/` and `dist/` work. Later calls reuse the folder. */
 export function builtRelease(release: Release): string {
   const tree = join(cacheFolder(), release)
