@@ -3,6 +3,11 @@
 /** `npm test`, for a contributor. */
 export const quick = [['unit'], ['integration']]
 
+/** Of the tests with real daemons, those for the parts that no unit test can reach: the kernel, the launchers, the release. */
+const scenes =
+  `agents-addresses agents-address-upkeep agents-contract agents-exact-lease agents-filesystem launchers last-resort
+  node-checks node-exact-lease node-failures node-fencing node-lease-changes node-sick released-in-place`.split(/\s+/)
+
 /**
  * `.ci/run`, for each change, after `npm test`. One stage follows the other; inside a stage, `width` lines run side by side. So
  * nothing that computes runs beside a test in real time.
@@ -24,7 +29,7 @@ export const change = [
     about: 'real daemons',
     width: 1,
     lines: [
-      ['long', 'node-exact-lease', 'node-fencing', 'released-pair'],
+      ['long', ...scenes],
       ['mysql', '--times', '1', '--only', 'nodes'],
       ['page', '--short', 'live'],
       ['lab', '--only', 'fencing by board: the active node loses its power'],

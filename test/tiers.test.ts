@@ -2,6 +2,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fc } from '@fast-check/vitest'
 import { afterAll, describe, expect, test } from 'vitest'
 import { outcomeOf, totalOf } from '../scripts/outcomes.mjs'
 import { readWords, suites } from '../scripts/suites.mjs'
@@ -9,6 +10,7 @@ import { change, everything, quick } from '../scripts/tiers.mjs'
 import { nothing, planOf, tableOf, withVerdict } from '../scripts/verdicts.mjs'
 import config from '../vitest.config.ts'
 import { installed } from './madeUpHost/host.ts'
+import { seed } from './seed.ts'
 
 installed({})
 
@@ -121,4 +123,11 @@ describe('the tiers', () => {
     expect([config.test, ...projects].filter(one => 'retry' in one)).toEqual([])
     expect(filesWith(/\bretry: *\d/)).toEqual([])
   })
+
+  test('fast-check has the seed of all tests', () => expect(fc.readConfigureGlobal().seed).toBe(seed))
+
+  test('all chance comes from the seed', () => expect(filesWith(/Math\.random\(\)/)).toEqual(['test/layers.test.ts']))
+
+  test('a test is left out only by test/needs.ts', () =>
+    expect(filesWith(/\.(skipIf|runIf)\(|\b(test|describe)\.(skip|only|todo)\b|NOT TESTED/)).toEqual([]))
 })

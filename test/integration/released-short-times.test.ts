@@ -17,6 +17,7 @@ import {
   pidOf,
   powerLoss,
   restartBeat,
+  startDaemon,
   switchOn,
   type TestNode,
   untilStatus,
@@ -26,7 +27,6 @@ import {
   holders,
   otherThan,
   recipeFile,
-  startAsUnit,
   startPair,
   untilSettled,
   useWatchedNodes,
@@ -41,7 +41,7 @@ const onBeta =
 async function upgradeInPlace(node: TestNode): Promise<void> {
   signal(pidOf(node, 'tandemd')!, 'SIGUSR2')
   await ended(node.daemon!)
-  startAsUnit(lab, node)
+  startDaemon(lab, node)
   await untilStatus(node, 'the new manager', () => true)
   await restartBeat(node)
 }
@@ -66,7 +66,7 @@ describe('with a release', needs('nftables', history('d90248b0')), () => {
         await powerLoss(lab, from)
         await holders.untilOnly(otherThan(from).name)
         await switchOn(lab)
-        startAsUnit(programs(from), from)
+        startDaemon(programs(from), from)
       }
       await holders.untilOnly((await untilSettled()).name)
       expect(withTwoHolders(await holders.since(beganMs))).toEqual([])

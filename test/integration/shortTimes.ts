@@ -44,8 +44,6 @@ export function useWatchedNodes(): void {
   })
 }
 
-export const startAsUnit = startDaemon
-
 export function startPair(files: Files, programsOf = (_: TestNode): NodeLab => lab): void {
   for (const node of [alpha, beta]) configure(node, files)
   for (const node of [alpha, beta]) startDaemon(programsOf(node), node)
