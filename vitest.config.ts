@@ -1,7 +1,7 @@
 import { defineConfig } from 'vitest/config'
 
-/** What `npm test` runs of the integration tests, in about a minute. The project `long` has the others. */
-const quick = ['beat', 'agent-test', 'recipes', 'lab-*', 'node-{life,links,log,recovery,unready}'].map(
+/** What `npm test` runs of the integration tests. The project `long` has the others. */
+const quick = ['agent-test', 'recipes', 'lab-*', 'node-{life,links,log,recovery,returns,unready}'].map(
   name => `test/integration/${name}.test.ts`,
 )
 
@@ -52,15 +52,15 @@ const withoutDaemons = (ending: string, others: string[] = []) => ({
   expect: { poll: { timeout: 20_000 } },
 })
 
+const onMadeUpHost = {
+  env: { ...env, TZ: 'UTC', LC_ALL: 'C.UTF-8' },
+  globalSetup: 'test/madeUpHost/folder.ts',
+  setupFiles: ['test/fixSeed.ts', 'test/madeUpHost/setup.ts'],
+}
+
 const projects = [
-  {
-    name: 'unit',
-    ...withoutDaemons('test', ['**/*.{search,real}.test.ts']),
-    env: { ...env, TZ: 'UTC', LC_ALL: 'C.UTF-8' },
-    globalSetup: 'test/madeUpHost/folder.ts',
-    setupFiles: ['test/fixSeed.ts', 'test/madeUpHost/setup.ts'],
-  },
-  { name: 'searches', ...withoutDaemons('search.test') },
+  { name: 'unit', ...withoutDaemons('test', ['**/*.{slow,real}.test.ts']), ...onMadeUpHost },
+  { name: 'slow', ...withoutDaemons('slow.test'), ...onMadeUpHost },
   { name: 'programs', ...withoutDaemons('real.test') },
   { name: 'integration', include: quick, ...realTime },
   {

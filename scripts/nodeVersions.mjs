@@ -19,7 +19,7 @@ export async function stepsOnVersions({ options, files }) {
     // The launchers take the first `node` in the PATH.
     const env = { TANDEM_TEST_NODE: path, PATH: `${dirname(path)}:${process.env.PATH}` }
     const ofLaunchers = testStep(`launchers on Node.js ${version}`, ['long'], ['test/integration/launchers'], env)
-    const ofUnits = testStep(`unit on Node.js ${version}`, ['unit', 'programs'], unitTests, env)
+    const ofUnits = testStep(`unit on Node.js ${version}`, ['unit', 'slow', 'programs'], unitTests, env)
     // vitest needs Node.js 20, so for 18 the bundles are searched instead.
     const ofBundles = testStep('functions of Node.js 18', ['bundles'], [], {
       TANDEM_OPTIONS: JSON.stringify({ oldest: path, newest: found.get('newest')?.path ?? process.execPath }),

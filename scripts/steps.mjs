@@ -23,7 +23,7 @@ const reportOf = name => `${results}/${name.replaceAll(/\W+/g, '-').slice(0, 100
 export function testStep(name, projects, files = [], env = {}) {
   const report = reportOf(name)
   // The projects with thousands of tests get a line for each file. The others get one for each test, and print their figures.
-  const isLarge = projects.some(project => ['unit', 'searches', 'programs', 'integration', 'long'].includes(project))
+  const isLarge = projects.some(project => ['unit', 'slow', 'programs', 'integration', 'long'].includes(project))
   const printing = isLarge ? ['--reporter=default'] : ['--reporter=verbose', '--disable-console-intercept']
   const reporters = [...printing, '--reporter=json', `--outputFile.json=${report}`]
   return { name, command: vitest(...projects.map(one => `--project=${one}`), ...reporters, ...files), env, report }

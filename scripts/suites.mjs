@@ -53,7 +53,7 @@ export const suites = {
     },
   },
   unit: { about: 'unit tests and stories, on a made-up host', skipsBuild: true },
-  searches: { about: 'the unit tests that compute for long', skipsBuild: true, options: form },
+  slow: { about: 'the unit tests that take seconds, such as the searches', skipsBuild: true, options: form },
   programs: { about: 'tests without daemons that need an installed program, or real time', options: form },
   sim: {
     about: 'schedules of the simulator, from all families of faults',
@@ -93,10 +93,18 @@ export const suites = {
   integration: { about: 'the tests with real daemons that npm test runs', needs: 'root' },
   long: { about: 'the other tests with real daemons', needs: 'root', projects: ['long', 'long-npm'] },
   'short-times': {
-    about: 'the long forms of the suite long: the exact lease, HAProxy, the short turn, and the other products',
+    about:
+      'the long forms of the suite long: the exact lease, HAProxy, the short turn, files of releases, other products',
     needs: 'root',
     projects: ['long'],
-    files: ['node-exact-lease', 'node-lease-changes', 'recipe-haproxy', 'node-fence-turn', 'bench-products'],
+    files: [
+      'node-exact-lease',
+      'node-lease-changes',
+      'recipe-haproxy',
+      'node-fence-turn',
+      'released-files',
+      'bench-products',
+    ],
     options: form,
   },
   busy: {

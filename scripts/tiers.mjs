@@ -5,7 +5,7 @@ export const quick = [['unit'], ['integration']]
 
 /** Of the tests with real daemons, those for the parts that no unit test can reach: the kernel, the launchers, the release. */
 const scenes =
-  `agents-addresses agents-address-upkeep agents-contract agents-exact-lease agents-filesystem launchers last-resort
+  `agents-addresses agents-address-upkeep agents-contract agents-exact-lease agents-filesystem integration/beat launchers last-resort
   node-checks node-exact-lease node-failures node-fencing node-lease-changes node-sick released-in-place`.split(/\s+/)
 
 /**
@@ -18,7 +18,7 @@ export const change = [
     width: 2,
     lines: [
       ['deb', '--no-machines'],
-      ['searches', '--short'],
+      ['slow', '--short'],
       ['checks'],
       ['sim', '--seeds', '100'],
       ['mutants', '--sample', '5', '--seeds', '1000'],
@@ -51,7 +51,7 @@ export const everything = {
   workflow: {},
   unit: {},
   programs: { short },
-  searches: { short },
+  slow: { short },
   integration: {},
   sim: { long: ['--seeds', '10000'], short: ['--seeds', '400'] },
   exhaustive: { long: ['--states', '500000'], short: ['--states', '20000'] },

@@ -1,4 +1,4 @@
-/** Plays two seeds of simulator/reloads.ts. reloads.search.test.ts plays many. */
+/** Plays two seeds of simulator/reloads.ts. reloads.slow.test.ts plays many. */
 import { expect, test } from 'vitest'
 import { seedsWithOutage } from './simulator/reloads.ts'
 

@@ -1,4 +1,4 @@
-/** Tests the parts of the simulator, and plays a few seeds. sim.search.test.ts plays many. */
+/** Tests the parts of the simulator, and plays a few seeds. sim.slow.test.ts plays many. */
 import { expect, test } from 'vitest'
 import { EventQueue } from '../src/forecast/hosts/virtualTime.ts'
 import { readFault, writeFault } from './simulator/faults.ts'

@@ -11,6 +11,7 @@ import { monotonicClock } from '../../src/system/clock.ts'
 import { textFiles } from '../../src/system/durableFiles.ts'
 import { fileName } from '../../src/system/logs.ts'
 import { type RunRequest, runner } from '../../src/system/runner.ts'
+import { installed } from '../madeUpHost/host.ts'
 
 const root = mkdtempSync(`${tmpdir()}/tandem-ocf-`)
 afterAll(() => rmSync(root, { recursive: true }))
@@ -41,6 +42,8 @@ case $1 in start) echo up >$state ;; stop) rm -f $state ;; monitor) [ -e $state 
     writeFileSync(`${dir}/${fileName(resource)}.${ending}`, text)
   return { host, calls, disk, leave, states: () => readdirSync(disk) }
 }
+
+installed({})
 
 describe('the instance name', () => {
   const resource = 'ocf::test:db::password=hunter2'

@@ -1,4 +1,4 @@
-/** A healthy node keeps its address. heldAddresses.search.test.ts tries many more instants. */
+/** A healthy node keeps its address. heldAddresses.slow.test.ts tries many more instants. */
 import { expect, test } from 'vitest'
 import { seedsThatExpire } from './shortCuts.ts'
 

@@ -1,4 +1,4 @@
-/** Plays two seeds of the simulation of fencing. fencing.search.test.ts plays more. */
+/** Plays two seeds of the simulation of fencing. fencing.slow.test.ts plays more. */
 import { expect, test } from 'vitest'
 import { nothing, playSeed } from './main.ts'
 

@@ -1,4 +1,4 @@
-/** What test/released/surface.test.ts cannot see without the history and without daemons. */
+/** What test/released/surface.slow.test.ts cannot see without the history and without daemons. */
 import { spawnSync } from 'node:child_process'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

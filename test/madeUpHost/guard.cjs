@@ -1,5 +1,5 @@
 /**
- * Hides the real host from one process of Node.js: the folders of the system lead into a made-up host, and each attempt to or
+ * Hides the real host from one process of Node.js: the folders of the system lead into a made-up host, and each attempt to find or
  * start a program that is not listed here is written down. It is CommonJS, so that child processes can load it with `--require`.
  */
 const childProcess = require('node:child_process')
