@@ -1,7 +1,7 @@
 /** Reacts to `ip monitor`: when another program changes an interface, an address or a route that a service address depends on. */
 import { subnetContains } from '../../common/hostNetwork.ts'
 import { type NetworkEvent, readAdded, readEvent } from './ipOutput.ts'
-import { isHere, type KeeperState } from './keeperState.ts'
+import { isHere, type KeeperState, whereItIs } from './keeperState.ts'
 import { checkNow, correctLateOrder, renewalLimitMs } from './renew.ts'
 import { find } from './serviceAddress.ts'
 import { upkeepNow } from './upkeep.ts'
@@ -61,8 +61,18 @@ export function watchAddresses(state: KeeperState): AddressWatch {
     const cancel = clock.after(delayMs, async () => {
       upkeep = undefined
       upkeepIn((await inTurn(() => upkeepNow(state))) ? upkeepEveryMs : againMs)
+      suspectUnseen()
     })
     upkeep = { atMs, cancel }
+  }
+
+  /** `ip monitor` misses a removal while it starts, which takes a while on a busy host, and when the kernel drops events. */
+  function suspectUnseen(): void {
+    const unseen = [...held.values()]
+      .filter(one => isHere(one) && whereItIs(one, interfaces.values()) === undefined)
+      .filter(({ validUntilMs = Number.POSITIVE_INFINITY }) => validUntilMs > clock.nowMs()) // a renewal finds those that expired
+    if (unseen.length > 0) state.unconfirmed = true // or a renewal that comes before the check would add it again
+    suspect(unseen.map(({ placed }) => placed.address))
   }
 
   // After the length of a lease, the one that a late order gave is over anyway.

@@ -20,6 +20,18 @@ describe('changes by other programs', () => {
     expect(fake.kernel.has('10.9.0.9')).toBe(true)
   })
 
+  test.each([
+    ['before it listens', 0, 300],
+    ['among too many events', 1_000, 30_000],
+  ])('a removal that ip monitor misses %s is found by the next look at the network', async (_, atMs, lookMs) => {
+    fake = fakeKeeper(0)
+    await fake.soon(fake.keeper.add([nine], undefined), atMs)
+    fake.kernel.entries.length = 0
+    await fake.clock.advance(lookMs)
+    expect(fake.types()).toEqual(['taken-away', 'restored'])
+    expect(fake.kernel.has('10.9.0.9')).toBe(true)
+  })
+
   test('a removed address is not added again if it may be held for less than a second', async () => {
     await fake.soon(fake.keeper.add([nine], fake.inMs(2_500)), 1_600)
     fake.kernel.entries.length = 0
