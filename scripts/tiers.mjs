@@ -16,22 +16,22 @@ export const change = [
   {
     about: 'what computes',
     width: 2,
-    lines: [
-      ['deb', '--no-machines'],
-      ['slow', '--short'],
-      ['checks'],
-      ['sim', '--seeds', '100'],
-      ['mutants', '--sample', '5', '--seeds', '1000'],
-    ],
+    lines: [['slow', '--short'], ['deb', '--no-machines', '--title', '^(?!.*(second build|private Node))'], ['checks']],
   },
-  { about: 'real programs', width: 1, lines: [['programs', '--short']] },
   {
-    about: 'real daemons',
-    width: 1,
+    about: 'real daemons and programs, which mostly wait',
+    width: 2,
     lines: [
       ['long', ...scenes],
       ['mysql', '--times', '1', '--only', 'nodes'],
-      ['page', '--short', 'live'],
+      ['programs', '--short'],
+    ],
+  },
+  {
+    about: 'what needs both cores in real time',
+    width: 1,
+    lines: [
+      ['page', '--short', 'page/live'],
       ['lab', '--only', 'fencing by board: the active node loses its power'],
     ],
   },

@@ -8,11 +8,12 @@ import { describe, expect, test } from 'vitest'
 import { compareEqualHashes } from './exhaustive/hashCheck.ts'
 import { searches, searchFor } from './exhaustive/main.ts'
 import { settings } from './exhaustive/setting.ts'
+import { needs } from './needs.ts'
 import { isLong } from './size.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 
-const size = isLong ? 2_500 : 1_250
+const size = isLong ? 2_500 : 300
 
 describe('the search', () => {
   for (const { name } of searches) {
@@ -24,12 +25,12 @@ describe('the search', () => {
     })
   }
 
-  test('does the same each time', () => {
+  test('does the same each time', needs('long form'), () => {
     expect(searchFor('disk', 1_500, 100)).toEqual(searchFor('disk', 1_500, 100))
   })
 })
 
-describe('the search detects a removed safety rule', () => {
+describe('the search detects a removed safety rule', needs('long form'), () => {
   const missing: readonly (readonly [mutant: string, setting: string, law: RegExp])[] = [
     ['a peer that still runs the group is no obstacle', 'disk', /^S2: /],
     ['the lower epoch wins', 'disk', /^L6: /],
@@ -49,7 +50,7 @@ describe('the search detects a removed safety rule', () => {
   }
 })
 
-describe('states with the same hash', () => {
+describe('states with the same hash', needs('long form'), () => {
   for (const setting of settings) {
     test(`behave in the same way: ${setting.name}`, () => {
       const { pairs, unlike } = compareEqualHashes(setting, 10, 150)

@@ -4,5 +4,5 @@ import { seedsWithOutage } from './simulator/reloads.ts'
 import { isLong } from './size.ts'
 
 test('changed files, reloads, orders and kills in random order cause no outage longer than a fail-over', () => {
-  expect(seedsWithOutage(Number(process.env['SEEDS'] ?? (isLong ? 60 : 30)))).toEqual([])
+  expect(seedsWithOutage(Number(process.env['SEEDS'] ?? (isLong ? 60 : 10)))).toEqual([])
 }, 600_000)

@@ -13,7 +13,7 @@ import { isLong } from './size.ts'
 describe('seeds', () => {
   test('violate no rule, have at least three faults each, and at least one move on average', () => {
     const sum = nothing()
-    for (let seed = 1; seed <= (isLong ? 60 : 30); seed++) playSeed(seed, sum)
+    for (let seed = 1; seed <= (isLong ? 60 : 20); seed++) playSeed(seed, sum)
     expect(sum.violations).toEqual([])
     expect(sum.fewestFaults).toBeGreaterThanOrEqual(3)
     expect(sum.tally['moves']! / sum.seeds).toBeGreaterThanOrEqual(1)

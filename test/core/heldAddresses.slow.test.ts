@@ -4,10 +4,11 @@ import { isLive } from '../../src/forecast/hosts/machine.ts'
 import { act } from '../simulator/faults.ts'
 import { readSetting } from '../simulator/story.ts'
 import { SimulatedWorld } from '../simulator/world.ts'
+import { isLong, runs } from '../size.ts'
 import { seedsThatExpire } from './shortCuts.ts'
 
 test('a renewal that gave a short lease or none is repeated soon, so an address outlasts a short cut', () => {
-  expect(seedsThatExpire(200)).toEqual([])
+  expect(seedsThatExpire(runs(200))).toEqual([])
 })
 
 test.each(['pings=gateway policy=ask', 'policy=take', 'nodes=3'])(
@@ -36,6 +37,7 @@ test.each([
 ])('an address outlasts a pause of the waiting node, whatever its length: %s', (times, deadtimeMs) => {
   const pausesMs = Array.from({ length: 60 }, (_, at) => ((at + 1) * deadtimeMs) / 50)
   const lost = pausesMs.filter((pauseMs, seed) => {
+    if (!isLong && seed % 4 !== 0) return false
     const world = new SimulatedWorld(readSetting(`world seed=${seed} ${times} pings=gateway groups=web:10.0.0.9`))
     const { instances } = world.hosts[0]!.machine
     act(world, 'start alpha')

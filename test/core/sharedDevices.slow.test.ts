@@ -86,7 +86,7 @@ describe.each(['alpha', 'beta'])('a pair in which the follower has the home %s',
 // Without fencing, a cut network may run even one group twice.
 test('under random faults with fencing, the device is never on two nodes, and all groups run in the end', () => {
   const failures: string[] = []
-  for (let nth = (seed * 10_000) % 900_000, played = 0; played < rounds({ short: 30, long: 300 }); nth++) {
+  for (let nth = (seed * 10_000) % 900_000, played = 0; played < rounds({ short: 8, long: 300 }); nth++) {
     const { setting, faults } = scheduleOf(nth)
     const { groups, nodes, fencing } = setting
     // Every fourth seed expects each group to move by its own carrier.

@@ -9,10 +9,13 @@ import { nothingSaved } from '../../src/core/state.ts'
 import { boot } from '../../src/core/step.ts'
 import { coreConfig } from '../../src/daemon/state/settingsFor.ts'
 import { filesCopy, type ReadFiles, readPresent, settingsAtStart } from '../../src/files/configuration.ts'
+import { installed } from '../madeUpHost/host.ts'
 import { needs } from '../needs.ts'
 import { oddities, writeConfiguration } from './configurations.ts'
 import { readerOf } from './readers.ts'
 import { history, type Release, releases } from './releases.ts'
+
+installed({ '/usr/bin/curl': 'exit 0', '/usr/sbin/nft': 'exit 0' })
 
 /** What `check` refuses although a release has accepted it, and the wrong result that this corrects. */
 const newRefusals: Partial<Record<Code, string>> = {
