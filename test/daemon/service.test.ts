@@ -144,6 +144,31 @@ test('systemd tries to start each unit for at least a minute, even if it fails q
   }
 })
 
+// The suite `deb` shows these effects under the real systemd.
+test.each([
+  ['tandemd', 'RuntimeDirectoryPreserve=yes', 'the last-resort stop reads there what still runs'],
+  ['tandemd', 'KillMode=process', 'the resources outlive a restart'],
+  ['tandemd', 'OOMPolicy=continue', 'a killed resource does not end the daemon'],
+  ['tandemd', 'ExecStop=/usr/lib/tandem/bin/service-stop $MAINPID', 'a restart stops no resource'],
+  ['tandemd', 'Upholds=tandem-beat.service', 'a node with resources sends heartbeats'],
+  ['tandemd', 'RestartPreventExitStatus=6', 'wrong files lead to the last-resort stop at once'],
+  ['tandemd', 'WantedBy=multi-user.target', 'it starts at the boot'],
+  ...['tandemd', 'tandem-beat'].flatMap(unit => [
+    [unit, 'Restart=always', 'it comes back after a crash'],
+    [unit, 'WatchdogSignal=SIGKILL', 'it ends although it hangs'],
+    [unit, 'ExecStopPost=-+/usr/lib/tandem/bin/ended', 'the last-resort stop watches each end'],
+    [unit, 'OnFailure=tandem-last-resort.service', 'the resources stop if it fails for good'],
+    [unit, 'Nice=-10', 'a busy host does not delay it'],
+  ]),
+  ['tandem-beat', 'AmbientCapabilities=CAP_NET_BIND_SERVICE', 'it can open port 694'],
+  ['tandem-beat', 'Before=tandemd.service', 'at a shutdown the heartbeats outlast the resources'],
+  ['tandem-watchdog', 'DefaultDependencies=no', 'a shutdown that hangs is still reset'],
+  ['tandem-watchdog', 'KillSignal=SIGINT', 'a stop switches the device off'],
+])('%s has %s, so that %s', (unit, line) => {
+  const lines = readFileSync(`debian/tandem.${unit}.service`, 'utf8').split('\n')
+  expect(lines.filter(one => one.startsWith(line.replace(/=.*/, '=')))).toEqual([line])
+})
+
 test('the units start the files that the package installs', () => {
   const installed = readFileSync('debian/tandem.install', 'utf8')
   for (const unit of ['tandem-beat', 'tandemd', 'tandem-last-resort', 'tandem-watchdog']) {

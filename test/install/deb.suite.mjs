@@ -151,6 +151,17 @@ describe('deb', needs('root', 'mmdebstrap', 'lintian', 'dpkg-dev', 'debhelper'),
     )
   })
 
+  test('it has installed each bundle of the build, and each program that is not for npm or Heartbeat', () => {
+    const elsewhere = ['tandem-systemd', 'tandem-drbd-fence', 'hb_takeover', 'hb_standby', 'cl_status']
+    const wanted = [
+      ...readdirSync('dist').filter(name => /^tandem.*\.cjs$|^page\.html/.test(name)),
+      ...readdirSync('bin').filter(name => !elsewhere.includes(name)),
+    ]
+    const found = readdirSync(join(tree, 'usr/lib/tandem'), { recursive: true }).map(path => basename(path))
+    const lacking = wanted.filter(name => !found.includes(name))
+    must(lacking.length === 0, `debian/tandem.install lacks ${lacking.join(', ')}`)
+  })
+
   test('the package has no file in common with heartbeat, and has all manual pages', () => {
     const files = from =>
       new Set(from.split('\n').flatMap(line => / \.(\/.*[^/])$/.exec(line.split(' -> ')[0])?.[1] ?? []))

@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { Link } from '../../src/config/settings.ts'
@@ -70,6 +71,28 @@ async function startPair(links: (name: HostName) => Link[]): Promise<{ alice: No
   await Promise.all([untilHeard(alice!), untilHeard(bob!)])
   return { alice: alice!, bob: bob! }
 }
+
+test('bin/watchdog is told how long the groups may run: up to a deadtime, or the limit of the manager', async () => {
+  const { alice } = await startPair(name => [linksOf['ucast']!(name)])
+  const socket = connect(join(alice.beat.runDir, 'watchdog.sock'))
+  onTestFinished(() => void socket.destroy())
+  const toldMs: number[] = []
+  createInterface({ input: socket }).on('line', line => toldMs.push(Number(line.split(' ')[0])))
+  const untilTold = (limit: () => object, isMet: (ms: number) => boolean) =>
+    vi.waitFor(() => {
+      alice.manager.send({ type: 'alive', turnMs: nowMs(), calm: false, ...limit() })
+      expect(toldMs.slice(-1).filter(isMet), String(toldMs)).toHaveLength(1)
+    }, patienceMs)
+  await untilTold(
+    () => ({}),
+    ms => ms > timing.deadtimeMs / 2,
+  )
+  await untilTold(
+    () => ({ takenAtMs: nowMs() + 500 }),
+    ms => ms > 0 && ms <= 500,
+  )
+  expect(Math.max(...toldMs)).toBeLessThanOrEqual(timing.deadtimeMs)
+})
 
 describe('two heartbeat processes hear each other', () => {
   test.each(Object.keys(linksOf))('over %s', async kind => {

@@ -405,6 +405,15 @@ describe('the last-resort stop', () => {
     expect(told).toEqual([])
   })
 
+  test.each([0, 1, 2])('tells the peers nothing if of three stops in a group number %i fails', async failing => {
+    state('failed')
+    const told = await heartbeats()
+    const stops = [0, 1, 2].map(at => stopOf(program(`stop${at}`, `exit ${Number(at === failing)}`), 'stop'))
+    hold(holding({ a: stops }, process.pid))
+    expect((await run()).text).toContain('could NOT be stopped: 1.')
+    expect(told).toEqual([])
+  })
+
   test('does not start the daemon after an operator has stopped it, although a group could not be stopped', async () => {
     state('inactive')
     hold(holding({ a: [stopOf(noting('web'), 'stop')] }, 999_999_999))
