@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { beforeAll, beforeEach, expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
-import { signal } from '../hosts/shell.ts'
+import { peek, signal } from '../hosts/shell.ts'
 import {
   ended,
   misbehave,
@@ -97,6 +97,9 @@ test('a group fails on beta: one node reports it, and the other one does if the 
   await untilStatus(alpha, 'the group on alpha', runs('svc::db', 'alpha'), patienceMs)
   const isWaiting = (status: Status): boolean => status.problems.some(({ code }) => code === 'ALERT')
   await untilStatus(beta, 'a waiting message', isWaiting, patienceMs)
+  // Each node looks in its own time. If beta died before alpha has looked, alpha would put both into one message.
+  const hasCopy = (): boolean => /"by":"beta"/.test(peek(join(alpha.stateDir, 'alerts.json')) ?? '')
+  await until('the copy of the message on alpha', patienceMs, hasCopy)
   expect(isWaiting((await status(alpha))!)).toBe(false)
   rmSync(join(lab.dir, 'alpha.down'))
   await powerLoss(lab, beta)
