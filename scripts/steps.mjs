@@ -40,9 +40,6 @@ export const leftOut = (step, lack) =>
     ? step
     : { ...step, lack, command: step.report === undefined ? ['true'] : [...step.command, '--testNamePattern=^$'] }
 
-const stars = '*'.repeat(78)
-export const notTested = (what, why) => console.log(`${stars}\n  NOT TESTED: ${what}. ${why}\n${stars}`)
-
 const maxOutput = 500_000
 
 /**

@@ -2,7 +2,7 @@
 import { cpSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { latestRelease as release } from '../../test/released/releases.ts'
-import { notTested, root } from '../steps.mjs'
+import { root } from '../steps.mjs'
 import { configure } from './forming.mjs'
 
 const nodes = ['alpha', 'beta']
@@ -53,24 +53,21 @@ export async function otherWays(guests, scene) {
     must(/^HTTP\/1.1 200.*<\/html>$/s.test(page), page.slice(0, 200))
   }
 
-  if (run('git', ['cat-file', '-e', release], { allow: true, quiet: false }).status !== 0)
-    notTested(`the upgrade from ${release}`, 'The git history lacks this commit; type: git fetch --unshallow')
-  else
-    await check(`the package of ${release} is upgraded without an interruption, and the pair fails over`, async () => {
-      const old = join(work, release)
-      run('sh', ['-ec', 'mkdir "$1"; git archive "$2" | tar -x -C "$1"', 'sh', old, release])
-      symlinkSync(join(root, 'node_modules'), join(old, 'node_modules'))
-      run(process.execPath, ['scripts/deb.mjs'], { cwd: old })
-      const file = readdirSync(join(old, 'dist/deb')).find(name => /^tandem_.*_all\.deb$/.test(name))
-      const install = `dpkg -i ${shared(join(old, 'dist/deb', file))}`
-      await formWith({ alpha: install, beta: install })
-      for (const node of ['beta', 'alpha']) {
-        const upgrade = `apt-get install -y -q --no-install-recommends ${former} && ${restart} && sync`
-        await uninterrupted('alpha', () => sh(node, upgrade, slowly))
-        await sh(node, `dpkg-deb --info ${former} md5sums | cmp - /var/lib/dpkg/info/tandem.md5sums`)
-      }
-      await failOver('alpha', 'beta')
-    })
+  await check(`the package of ${release} is upgraded without an interruption, and the pair fails over`, async () => {
+    const old = join(work, release)
+    run('sh', ['-ec', 'mkdir "$1"; git archive "$2" | tar -x -C "$1"', 'sh', old, release])
+    symlinkSync(join(root, 'node_modules'), join(old, 'node_modules'))
+    run(process.execPath, ['scripts/deb.mjs'], { cwd: old })
+    const file = readdirSync(join(old, 'dist/deb')).find(name => /^tandem_.*_all\.deb$/.test(name))
+    const install = `dpkg -i ${shared(join(old, 'dist/deb', file))}`
+    await formWith({ alpha: install, beta: install })
+    for (const node of ['beta', 'alpha']) {
+      const upgrade = `apt-get install -y -q --no-install-recommends ${former} && ${restart} && sync`
+      await uninterrupted('alpha', () => sh(node, upgrade, slowly))
+      await sh(node, `dpkg-deb --info ${former} md5sums | cmp - /var/lib/dpkg/info/tandem.md5sums`)
+    }
+    await failOver('alpha', 'beta')
+  })
 
   if (withNode === undefined) return
   await check('installed with npm, and with a private Node.js: each takes over from the other', async () => {

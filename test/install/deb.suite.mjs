@@ -22,6 +22,7 @@ import { diskFolder, inTree, must, run, seconds, unpackDebian } from '../../scri
 import { inspectNode } from '../../scripts/privateNode.mjs'
 import { forMachines } from '../machines/forMachines.ts'
 import { chosen, has, needs, needsNow, ofHost } from '../needs.ts'
+import { history, latestRelease } from '../released/releases.ts'
 import { endAtFirstFailure, options, stage } from '../suite.ts'
 
 const { suite = 'trixie', only = '' } = options
@@ -206,7 +207,8 @@ describe('deb', needs('root', 'mmdebstrap', 'lintian', 'dpkg-dev', 'debhelper'),
       guests = await openGuests({ disks, keep: options.keep, tree })
     })
 
-    const scenes = { forming, protection, page, faults, mistakes, upgrading, moving, lastResort, leaving, otherWays }
+    const scenes = { forming, protection, page, faults, mistakes, upgrading, moving, lastResort, leaving }
     for (const [name, play] of Object.entries(scenes)) test(name, () => play(guests, scene))
+    test('otherWays', needs(history(latestRelease)), () => otherWays(guests, scene))
   })
 })
