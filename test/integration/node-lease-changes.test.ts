@@ -50,9 +50,9 @@ async function startPair(): Promise<void> {
 
 const tables = () => run(inNetwork(alpha.host.place, ['nft', 'list', 'tables']))
 
-/** Pings the address from the switch. The result ends that, and returns the numbers of the requests that were skipped. */
-function watchAnswers(): () => Promise<number[]> {
-  const [file, ...args] = inNetwork(lab.lan, ['ping', '-n', '-i', '0.02', vip])
+/** Pings the address from the switch. The result ends that, and returns the requests without an answer, and when they were sent. */
+function watchAnswers(): () => Promise<string[]> {
+  const [file, ...args] = inNetwork(lab.lan, ['ping', '-n', '-D', '-i', '0.02', vip])
   const ping = spawn(file!, args)
   onTestFinished(() => void ping.kill())
   let output = ''
@@ -66,7 +66,13 @@ function watchAnswers(): () => Promise<number[]> {
     ping.kill()
     await once(ping, 'close')
     const all = new Set(answered())
-    return Array.from({ length: Math.max(...all) }, (_, at) => at + 1).filter(seq => !all.has(seq))
+    const timeOf = (seq: number): string => {
+      const [, seconds] = new RegExp(`\\[([\\d.]+)].* icmp_seq=${seq} `).exec(output) ?? []
+      return seconds === undefined ? '' : ` after ${new Date(1000 * Number(seconds)).toISOString()}`
+    }
+    return Array.from({ length: Math.max(...all) }, (_, at) => at + 1)
+      .filter(seq => !all.has(seq))
+      .map(seq => `${seq}${timeOf(seq - 1)}`)
   }
 }
 
