@@ -19,18 +19,18 @@ export const change = [
     lines: [['slow', '--short'], ['deb', '--no-machines', '--title', '^(?!.*(second build|private Node))'], ['checks']],
   },
   {
-    about: 'real daemons and programs, which mostly wait',
+    about: 'real daemons, which mostly wait',
     width: 2,
     lines: [
       ['long', ...scenes],
       ['mysql', '--times', '1', '--only', 'nodes'],
-      ['programs', '--short'],
     ],
   },
   {
     about: 'what needs both cores in real time',
     width: 1,
     lines: [
+      ['programs', '--short'],
       ['page', '--short', 'page/live'],
       ['lab', '--only', 'fencing by board: the active node loses its power'],
     ],
