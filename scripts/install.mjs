@@ -36,7 +36,7 @@ export const forAll = {
     ...forChange.installed,
     ...words(`rpmlint gpg gpg-agent gearman-job-server gearman-tools mon openssh-server rsync sudo
       dbus-daemon postgresql ansible-core systemd-container apache2 bsd-mailx iptables binutils
-      keepalived corosync pacemaker pacemaker-cli-utils`),
+      keepalived corosync pacemaker pacemaker-cli-utils nfs-kernel-server nfs-common`),
   ],
   unpacked: [
     ...forChange.unpacked,
