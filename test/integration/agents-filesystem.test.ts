@@ -455,9 +455,10 @@ describe('a file system on a disk', withDisk, () => {
     const inDirectory = startUser(`cd ${point}; READY; exec sleep 602`)
     const withFile = startUser(`exec 3>${point}/file; READY; exec sleep 603`)
     expect(await ext4().stop(host)).toEqual({ ok: true })
-    expect(notes.join()).toContain(
-      `is busy, so Tandem sends SIGTERM to sleep (${inDirectory}, cwd ${point}), sleep (${withFile}, fd 3`,
-    )
+    const named = [`sleep (${inDirectory}, cwd ${point})`, `sleep (${withFile}, fd 3 ${point}/file)`]
+    // Process numbers start again at pid_max, so the younger process can come first.
+    if (withFile < inDirectory) named.reverse()
+    expect(notes.join()).toContain(`is busy, so Tandem sends SIGTERM to ${named.join(', ')}`)
     expect([inDirectory, withFile].filter(alive)).toEqual([])
   })
 
@@ -465,7 +466,8 @@ describe('a file system on a disk', withDisk, () => {
     await ext4().start(host, noLease)
     const stubborn = startUser(`trap "" TERM; exec 3>${point}/file; READY; while :; do sleep 0.2; done`)
     expect(await ext4().stop(host)).toEqual({ ok: true })
-    expect(notes.join()).toContain(`SIGKILL to sh (${stubborn}, fd 3`)
+    // Its `sleep` is named too, and before it if the process numbers have just started again.
+    expect(notes.find(note => note.includes('sends SIGKILL to'))).toContain(`sh (${stubborn}, fd 3`)
     expect(alive(stubborn)).toBe(false)
   })
 
