@@ -116,6 +116,11 @@ const table = {
     time,
     'after its start, a node waits at most this long for the first heartbeat of another node, and then treats that node as dead. The default depends on deadtime: 12 s for a deadtime of up to 6 s, twice deadtime for one of up to 10 s, and otherwise the same as deadtime',
   ),
+  exact_lease: one(
+    'on|off',
+    truth,
+    'only with a deadtime below 4 * keepalive + 2.6 s: whether Tandem uses nftables to silence the service addresses of this node before another node may take them. Default: on\n\noff: with such a deadtime, addresses have no lease, as on a host without nftables. If tandemd is killed or hangs, two nodes may then have the same address.\n\nThis line may differ between the nodes',
+  ),
   udpport: one(
     'PORT',
     wholeNumber(1, 65_535),
@@ -139,7 +144,12 @@ const table = {
   auto_failback: one(
     'on|off|legacy',
     failback,
-    'whether a group returns to its home, the first node of its line in haresources, after a fail-over. Default: off\n\non: the group returns when its home has been up for deadtime. legacy means the same.\n\noff: the group stays on the new node until you move it.',
+    'whether a group returns to its home, the first node of its line in haresources, after a fail-over. Default: off\n\non: the group returns when its home has been up for deadtime, or for failback_delay. legacy means the same.\n\noff: the group stays on the new node until you move it.',
+  ),
+  failback_delay: one(
+    'TIME',
+    time,
+    'only with auto_failback on: the least time for which the home of a group must have been up and healthy before the group returns. A time that is not longer than deadtime has no effect. Default: deadtime',
   ),
   nice_failback: one(
     'on|off',

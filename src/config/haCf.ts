@@ -1,14 +1,15 @@
 /** Turns ha.cf into settings. A directive with rules of its own, such as `node` or `fence`, has a file beside this one. */
 import { readAlerts } from './alerts.ts'
 import { directives } from './directives.ts'
-import { type Entry, lastOf, readEntries, readLast } from './entries.ts'
+import { type Entry, readEntries, readLast } from './entries.ts'
+import { readFailback } from './failback.ts'
 import { fencesFailedStop, readFences } from './fence.ts'
 import { readFenceTurn } from './fenceTurn.ts'
 import type { HostFacts } from './inputs.ts'
 import { peersOf, readLinks } from './links.ts'
 import { readNodes, readSpares, refuseTooManyNodes } from './nodes.ts'
 import { hasPings, readDeadping, readPings } from './pings.ts'
-import { type Diagnostics, wholeFile } from './problem.ts'
+import type { Diagnostics } from './problem.ts'
 import { readIpfail, readRespawns } from './respawn.ts'
 import type { AddressFacts } from './serviceAddress.ts'
 import type { Settings } from './settings.ts'
@@ -45,6 +46,7 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
     ...(witness && { witness }),
     ...(reversed && { reversed }),
     timing,
+    exactLease: readLast(entries, 'exact_lease') ?? true,
     links,
     pings,
     deadpingMs: readDeadping(entries, timing, diagnostics),
@@ -52,7 +54,7 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
     splitPolicy: readSplitPolicy(entries, nodes, pinged, diagnostics),
     ...(unfencedTakeover === undefined ? {} : { unfencedTakeover }),
     spares: readSpares(entries, able, host.nodeName, diagnostics),
-    autoFailback: readFailback(entries, diagnostics),
+    ...readFailback(entries, timing, diagnostics),
     allowInsecureAuth: readLast(entries, 'allow_insecure_auth') ?? false,
     logging: {
       logfile: readLast(entries, 'logfile'),
@@ -77,37 +79,6 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
   }
   const fenceTurnMs = readFenceTurn(entries, haCf, diagnostics)
   return fenceTurnMs === undefined ? haCf : { ...haCf, fenceTurnMs }
-}
-
-const failbackChoices =
-  'write "auto_failback off" to keep a group where it is after a fail-over, or "auto_failback on" to move it back'
-
-function readFailback(entries: readonly Entry[], diagnostics: Diagnostics): boolean {
-  const old = lastOf(entries, 'nice_failback')
-  if (old) {
-    const why = 'its meaning depends on the version of Heartbeat'
-    const fix = failbackChoices
-    diagnostics.warning('HA152', old, {
-      text: 'nice_failback has no effect',
-      why,
-      fix,
-    })
-  }
-  const written = readLast(entries, 'auto_failback')
-  const at = lastOf(entries, 'auto_failback')
-  if (at && written === 'legacy') {
-    diagnostics.warning('HA151', at, {
-      text: 'auto_failback legacy means on',
-      why: 'Tandem has no legacy mode',
-      fix: 'write auto_failback on',
-    })
-  }
-  if (!old && !entries.some(entry => entry.directive === 'auto_failback')) {
-    const why = 'Heartbeat would move a group back to its home node'
-    const fix = failbackChoices
-    diagnostics.warning('HA150', wholeFile, { text: 'auto_failback is missing, so it is off', why, fix })
-  }
-  return written === true || written === 'legacy'
 }
 
 function readFacility(entries: readonly Entry[]): string | undefined {

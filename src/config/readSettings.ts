@@ -212,7 +212,8 @@ function configDigest(haCf: HaCf, operations: OperationsByResource): number {
   const fences = [...haCf.fences].flatMap(([node, ways]) => ways.map(way => `fence ${sayFence(node, way)}`))
   if (haCf.fencesFailedStop) fences.push('failed_stop fence')
   const data = haCf.unfencedTakeover === undefined ? [] : [`unfenced_takeover ${haCf.unfencedTakeover}`]
-  return fnv1a([...words, ...(limits.length > 0 ? ['agents', ...limits] : []), ...fences, ...data].join(' '))
+  const delay = haCf.failbackDelayMs === undefined ? [] : [`failback_delay ${haCf.failbackDelayMs}`]
+  return fnv1a([...words, ...(limits.length > 0 ? ['agents', ...limits] : []), ...fences, ...data, ...delay].join(' '))
 }
 
 /** A hash of all groups, by which nodes compare haresources. The order of the groups does not matter. */

@@ -95,6 +95,8 @@ export interface Settings {
   /** The node that only votes on which nodes are dead, and never runs groups. Undefined: there is no such node. */
   readonly witness?: NodeId
   readonly timing: Timing
+  /** False with `exact_lease off`. Whether this node has the exact lease is in `timing`. */
+  readonly exactLease: boolean
   readonly links: readonly Link[]
   readonly pings: readonly PingNode[]
   /** A ping node that has not answered for this long counts as dead. */
@@ -116,6 +118,11 @@ export interface Settings {
   /** How each resource is monitored, started and stopped, by the name of the resource in haresources. */
   readonly operations: ReadonlyMap<string, Operations>
   readonly autoFailback: boolean
+  /**
+   * `failback_delay`: the least time for which a home must have been up and healthy before a group returns. Undefined if the line
+   * is missing or has no effect, so it is longer than deadtime.
+   */
+  readonly failbackDelayMs?: number
   readonly keys: Keys
   readonly logging: Logging
   readonly respawn: readonly Respawn[]

@@ -2,7 +2,7 @@
 import { sayDuration as say } from '../common/duration.ts'
 import { type LeaseKind, leaseFor, shortestDeadtimeMs } from '../common/lease.ts'
 import type { NodeId, Timing } from '../common/types.ts'
-import { type Entry, lastOf } from './entries.ts'
+import { type Entry, lastOf, readLast } from './entries.ts'
 import type { Word } from './lines.ts'
 import { type Diagnostics, wholeFile } from './problem.ts'
 import { time, writeDuration as write } from './values.ts'
@@ -52,7 +52,11 @@ export function readTiming(
   // write.
   const isComplete = !entries.some(entry => !entry.isValid && isTime(entry.directive))
   const keepaliveMs = isComplete ? usableKeepalive(written, diagnostics) : undefined
-  const lease = leaseHere(keepaliveMs ?? written.keepalive.ms, deadtime.ms, whyNoExactLease)
+  const times = { keepaliveMs: keepaliveMs ?? written.keepalive.ms, deadtimeMs: deadtime.ms }
+  const lease = leaseHere(times, readLast(entries, 'exact_lease') === false, whyNoExactLease)
+  const leaseLine = lastOf(entries, 'exact_lease')
+  if (leaseLine && isComplete && leaseFor(times, true) !== 'exact')
+    diagnostics.note('HA112', leaseLine, `exact_lease: no exact lease is used with a deadtime of ${say(deadtime.ms)}`)
   const warntimeMs = keepaliveMs && usableWarntime(written, keepaliveMs, stopsAlone, lease, diagnostics)
   return {
     keepaliveMs: keepaliveMs ?? written.keepalive.ms,
@@ -65,14 +69,20 @@ export function readTiming(
 
 interface Lease {
   readonly kind: LeaseKind
-  /** Why these times have no exact lease, although they would allow one. */
-  readonly whyNotExact?: string
+  /** Why these times have no exact lease, although they would allow one, and how to get it. */
+  readonly notExact?: { readonly why: string; readonly fix: string }
 }
 
-function leaseHere(keepaliveMs: number, deadtimeMs: number, tryExact?: () => string | undefined): Lease {
-  const kind = leaseFor({ keepaliveMs, deadtimeMs }, tryExact !== undefined)
-  const whyNotExact = kind === 'exact' ? tryExact!() : undefined
-  return whyNotExact === undefined ? { kind } : { kind: 'none', whyNotExact }
+function leaseHere(
+  times: Pick<Timing, 'keepaliveMs' | 'deadtimeMs'>,
+  isOff: boolean,
+  tryExact?: () => string | undefined,
+): Lease {
+  const kind = leaseFor(times, tryExact !== undefined)
+  if (kind !== 'exact') return { kind }
+  if (isOff) return { kind: 'none', notExact: { why: 'ha.cf turns it off', fix: 'remove "exact_lease off"' } }
+  const why = tryExact!()
+  return why === undefined ? { kind } : { kind: 'none', notExact: { why, fix: 'make nftables work' } }
 }
 
 /** The default of initdead, as in Heartbeat. */
@@ -157,18 +167,18 @@ function usableWarntime(
   // Do not warn about warntime if there is already a warning about deadtime: following its advice corrects both.
   const isExplained = risks.length > 0 && isLate
   if (isExplained && isChanged) risks.push(`warntime ${say(used)} is used`)
-  const fix = lease.whyNotExact === undefined ? enough : `${enough}; or make nftables work, and type: tandem reload`
+  const fix = lease.notExact === undefined ? enough : `${enough}; or ${lease.notExact.fix}, and type: tandem reload`
   if (risks.length > 0)
     diagnostics.warning('HA125', at, { text: `deadtime ${say(d)} is short`, why: risks.join('; '), fix })
   if (isChanged && !isExplained) reportWarntime(warntime, used, deadtime, isLate, diagnostics)
   return used
 }
 
-function risksOf(deadtimeMs: number, { kind, whyNotExact }: Lease, stopsAlone: boolean): string[] {
+function risksOf(deadtimeMs: number, { kind, notExact }: Lease, stopsAlone: boolean): string[] {
   const crash = stopsAlone ? 'if tandemd is killed, or hangs on an isolated node' : 'if tandemd is killed'
   return [
     ...(kind === 'none' ? [`${crash}, two nodes might have the same address`] : []),
-    ...(whyNotExact === undefined ? [] : [`the exact lease would prevent that, but ${whyNotExact}`]),
+    ...(notExact === undefined ? [] : [`the exact lease would prevent that, but ${notExact.why}`]),
     ...(deadtimeMs < 1_000 ? ['a busy host can pause for longer, and would then count as dead'] : []),
   ]
 }

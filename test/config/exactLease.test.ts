@@ -40,3 +40,24 @@ test('a witness needs no nftables', () => {
 test('a node without addresses has no exact lease', () => {
   expect(read({ haCf: short, haResources: 'alpha apache2\n' }, works).settings?.timing).not.toHaveProperty('exactLease')
 })
+
+test('exact_lease off is like a host without nftables, which is not even tried', () => {
+  const whyNoExactLease = vi.fn(() => undefined)
+  const { settings, problems } = read({ haCf: `${short}exact_lease off\n`, haResources }, { whyNoExactLease })
+  const without = read({ haCf: short, haResources }, fails).settings!
+  expect([settings!.exactLease, without.exactLease]).toEqual([false, true])
+  expect([settings!.timing, settings!.configDigest]).toEqual([without.timing, without.configDigest])
+  expect(whyNoExactLease).not.toHaveBeenCalled()
+  expect(problems).toMatchObject([
+    {
+      level: 'warning',
+      why: expect.stringMatching(/but ha.cf turns it off$/),
+      fix: 'write deadtime 3 or more; or remove "exact_lease off", and type: tandem reload',
+    },
+  ])
+})
+
+test.each(['on', 'off'])('exact_lease %s gets a note where the times need no such lease', value => {
+  const { problems, notes } = read({ haCf: `${goodHaCf}exact_lease ${value}\n` }, works)
+  expect([problems, notes]).toMatchObject([[], [{ code: 'HA112', line: 7 }]])
+})

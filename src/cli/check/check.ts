@@ -69,7 +69,7 @@ function factsFor(configDir: string, node: string | undefined): HostFacts {
 
 /** Summarises the settings in a few lines, so that an operator can compare them with what was intended. */
 export function describeSettings(settings: Settings): string {
-  const { links, timing, groups, pings, spares } = settings
+  const { links, timing, groups, pings, spares, failbackDelayMs } = settings
   const rows: readonly (readonly [string, string])[] = [
     ['nodes', describeNodes(settings)],
     ['links', links.map(link => (link.kind === 'mcast' ? link.name : `${link.name} port ${link.port}`)).join(', ')],
@@ -81,7 +81,7 @@ export function describeSettings(settings: Settings): string {
     [
       'failback',
       settings.autoFailback
-        ? 'on: a group returns to its home node'
+        ? `on: a group returns to its home node${failbackDelayMs ? `, once that has been up and healthy for ${say(failbackDelayMs)}` : ''}`
         : 'off: a group stays where it is after a fail-over',
     ],
     ...(pings.length > 0 ? [['ping', describePings(settings)] as const] : []),

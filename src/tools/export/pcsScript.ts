@@ -21,6 +21,11 @@ const differences: readonly (readonly [applies: (settings: Settings) => boolean,
     'Pacemaker has no setting like "split_policy wait" or "unfenced_takeover no". To make it wait for an operator, enable fencing without a device, and confirm each failure with "pcs stonith confirm".',
   ],
   [
+    ({ failbackDelayMs }) => failbackDelayMs !== undefined,
+    'The "failback_delay" line is left out: a group returns as soon as its home is back. To choose the moment yourself, raise resource-stickiness, and type "pcs resource relocate run".',
+  ],
+  [({ exactLease }) => !exactLease, 'The "exact_lease" line is left out. In Pacemaker, addresses never have a lease.'],
+  [
     ({ alerts }) => alerts.length > 0,
     'The "alert" lines are left out. Pacemaker calls alert agents with other variables; see "pcs alert create".',
   ],
