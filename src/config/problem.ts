@@ -324,6 +324,8 @@ export const codes = {
   HA418: 'option file that may be misread',
   HA419: 'check that is written wrongly, or cannot take effect',
   HA420: 'program of a check that cannot be started',
+  HA421: 'healthy:: check that measures another node',
+  HA422: 'check that may be misread',
 } as const
 
 export type Code = keyof typeof codes

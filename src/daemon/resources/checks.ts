@@ -9,6 +9,7 @@ import type { Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { Clock } from '../../system/clock.ts'
 import { steadyRun } from './monitors.ts'
+import { ending, repeat } from './repeat.ts'
 
 interface Verdict {
   /** Undefined: there is no verdict yet. */
@@ -78,24 +79,24 @@ export function startChecks(options: ChecksOptions): Checks {
       return check === undefined || everyMs === 'off' ? [] : { resource, check, everyMs }
     })
   const all = new Map(mine.map(group => [group, checkedIn(group)]))
+  const { ended, end } = ending()
   const parts = [
-    watchHealth(options, all),
+    watchHealth(options, all, ended),
     ...[...all].flatMap(([group, own]) =>
-      own.filter(({ resource }) => !isHealthCheck(resource)).map(one => watchResource(options, group, one)),
+      own.filter(({ resource }) => !isHealthCheck(resource)).map(one => watchResource(options, group, one, ended)),
     ),
   ]
-  return {
-    results: () => parts.flatMap(part => part.results()),
-    end() {
-      for (const part of parts) part.end()
-    },
-  }
+  return { results: () => parts.flatMap(results => results()), end }
 }
 
 /** The core may put off a start until the first verdict, so a long interval does not apply before it. */
 const firstVerdictEveryMs = 1_000
 
-function watchHealth(options: ChecksOptions, all: ReadonlyMap<Group, readonly Checked[]>): Checks {
+function watchHealth(
+  options: ChecksOptions,
+  all: ReadonlyMap<Group, readonly Checked[]>,
+  ended: AbortSignal,
+): Checks['results'] {
   const { clock, memory } = options
   const groups = [...all]
     .map(([{ name }, own]) => ({ group: name, own: own.filter(({ resource }) => isHealthCheck(resource)) }))
@@ -117,8 +118,8 @@ function watchHealth(options: ChecksOptions, all: ReadonlyMap<Group, readonly Ch
   }
 
   tell()
-  const ends = [...distinct].map(([key, one]) =>
-    repeat(clock, 0, async ended => {
+  for (const [key, one] of distinct)
+    atIntervals(clock, ended, 0, async () => {
       const why = await options.run(one.check, one.resource.name, ended)
       if (ended.aborted) return one.everyMs
       const before = verdictOf(one)
@@ -131,24 +132,18 @@ function watchHealth(options: ChecksOptions, all: ReadonlyMap<Group, readonly Ch
       )
         tell()
       return next.passes === undefined ? Math.min(one.everyMs, firstVerdictEveryMs) : one.everyMs
-    }),
-  )
-  return {
-    results: () => groups.flatMap(({ group, own }) => own.map(one => resultOf(group, one, verdictOf(one)))),
-    end() {
-      for (const end of ends) end()
-    },
-  }
+    })
+  return () => groups.flatMap(({ group, own }) => own.map(one => resultOf(group, one, verdictOf(one))))
 }
 
-function watchResource(options: ChecksOptions, group: Group, one: Checked): Checks {
+function watchResource(options: ChecksOptions, group: Group, one: Checked, ended: AbortSignal): Checks['results'] {
   const { resource, check, everyMs } = one
   const at = group.resources.indexOf(resource)
   const running = () => steadyRun(options.state(), group, at)
   let verdict = noVerdict
   /** The state of the group for which the failures are counted. After a restart of the resource they begin anew. */
   let countedIn = running()
-  const end = repeat(options.clock, everyMs, async ended => {
+  atIntervals(options.clock, ended, everyMs, async () => {
     const before = running()
     if (before !== countedIn) verdict = noVerdict
     countedIn = before
@@ -164,10 +159,7 @@ function watchResource(options: ChecksOptions, group: Group, one: Checked): Chec
       options.say(`${resource.name} of ${group.name} might have failed: ${why}; Tandem checks it again`)
     return everyMs
   })
-  return {
-    results: () => (running() ? [resultOf(group.name, one, running() === countedIn ? verdict : noVerdict)] : []),
-    end,
-  }
+  return () => (running() ? [resultOf(group.name, one, running() === countedIn ? verdict : noVerdict)] : [])
 }
 
 const resultOf = (group: GroupName, { resource, check }: Checked, { passes, why }: Verdict): CheckResult => ({
@@ -179,20 +171,11 @@ const resultOf = (group: GroupName, { resource, check }: Checked, { passes, why 
   ...(why !== undefined && { why }),
 })
 
-/**
- * Repeats `look`, which returns the interval. That counts from the beginning of the look, but a slow service still gets a quarter
- * of it as a rest. Returns a function that ends the repetition.
- */
-function repeat(clock: Clock, firstMs: number, look: (ended: AbortSignal) => Promise<number>): () => void {
-  const ended = new AbortController()
-  async function round(): Promise<void> {
+/** The interval that `look` returns counts from its beginning, but a slow service still gets a quarter of it as a rest. */
+function atIntervals(clock: Clock, ended: AbortSignal, firstMs: number, look: () => Promise<number>): void {
+  repeat(clock, ended, firstMs, async () => {
     const beganMs = clock.nowMs()
-    const everyMs = await look(ended.signal)
-    if (!ended.signal.aborted) cancel = clock.after(Math.max(everyMs / 4, beganMs + everyMs - clock.nowMs()), round)
-  }
-  let cancel = clock.after(firstMs, round)
-  return () => {
-    ended.abort()
-    cancel()
-  }
+    const everyMs = await look()
+    return Math.max(everyMs / 4, beganMs + everyMs - clock.nowMs())
+  })
 }

@@ -11,6 +11,7 @@ import { isInMaintenance } from '../../core/suspension.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { holds, type Run } from '../../resources/run.ts'
 import type { Clock } from '../../system/clock.ts'
+import { ending, onEnd, repeat } from './repeat.ts'
 
 export interface MonitorOptions {
   readonly groups: readonly Group[]
@@ -47,13 +48,16 @@ export function startMonitors(options: MonitorOptions): () => void {
       return resource.address || isHealthCheck(resource) || everyMs === 'off' ? [] : [{ group, at, everyMs }]
     }),
   )
+  const { ended, end } = ending()
   // Spread the first checks over the interval, so that a hundred resources are not all checked at once.
-  const ends = watched.map(({ group, at, everyMs }, nth) =>
-    watch(options, group, at, everyMs, (everyMs * (nth + 1)) / watched.length),
-  )
-  return () => {
-    for (const end of ends) end()
-  }
+  for (const [nth, one] of watched.entries()) watch(options, one, (one.everyMs * (nth + 1)) / watched.length, ended)
+  return end
+}
+
+interface Watched {
+  readonly group: Group
+  readonly at: number
+  readonly everyMs: number
 }
 
 /** The state of the group, if its resource `at` should work now: it runs, and the group is neither changing nor in maintenance. */
@@ -63,44 +67,35 @@ export function steadyRun(state: Cluster, { name }: Group, at: number): Run | un
   return runs && !isInMaintenance(state, name) ? run : undefined
 }
 
-function watch(options: MonitorOptions, group: Group, at: number, everyMs: number, firstMs: number): () => void {
-  const { clock } = options
+function watch(options: MonitorOptions, { group, at, everyMs }: Watched, firstMs: number, ended: AbortSignal): void {
   const { name } = group.resources[at]!
   let doubts = 0
   /** Why the resource could not be checked; logged once. */
   let blindWhy: string | undefined
-  let ended = false
-  let looking = false
   let told = false
-  const lookForCopy = options.isUnit?.(group, at) ? copyFinder(options, group, at, () => ended) : undefined
+  const lookForCopy = options.isUnit?.(group, at) ? copyFinder(options, group, at, ended) : undefined
   const running = (): Run | undefined => steadyRun(options.state(), group, at)
 
-  async function look(): Promise<void> {
-    looking = true
+  async function look(): Promise<number> {
     const wasTold = told
     told = false
     const before = running()
     if (before === undefined) doubts = 0
     else judge(before, await options.monitor(group, at))
     await lookForCopy?.()
-    looking = false
-    if (ended) return
-    const again = told || (wasTold && doubts > 0 && doubts < doubtsMax)
-    told = again
-    cancel = clock.after(again ? secondLookMs : everyMs, look)
+    told ||= wasTold && doubts > 0 && doubts < doubtsMax
+    return told ? secondLookMs : everyMs
   }
 
   /** The resource may have stopped: checks it now, and once more if the result is unclear. */
   function nudge(): void {
-    if (ended || running() === undefined) return
+    if (ended.aborted || running() === undefined) return
     told = true
-    if (looking) return
-    cancel()
-    cancel = clock.after(0, look)
+    lookNow()
   }
 
   function judge(before: Run, { status, why, blind, isBroken }: Seen): void {
-    if (ended || running() !== before) return // discard the result: monitoring has ended, or the group changed during the check
+    if (ended.aborted || running() !== before) return // discard the result: monitoring has ended, or the group changed during the check
     if (blind) {
       // Do not report a failure. The core would try to stop the resource, but whatever prevents the check also prevents a stop.
       if (why !== blindWhy) options.say(`${name} of ${group.name} cannot be checked: ${why}`)
@@ -116,17 +111,12 @@ function watch(options: MonitorOptions, group: Group, at: number, everyMs: numbe
     else if (status !== 'running') options.post({ type: 'resource-failed', group: group.name, at, why: reason })
   }
 
-  let cancel = clock.after(firstMs, look)
-  const unfollow = options.follow?.(group, at, nudge)
-  return () => {
-    ended = true
-    unfollow?.()
-    cancel()
-  }
+  const lookNow = repeat(options.clock, ended, firstMs, look)
+  onEnd(ended, options.follow?.(group, at, nudge))
 }
 
 /** Returns a function that checks once whether the resource runs here although its group does not. */
-function copyFinder(options: MonitorOptions, group: Group, at: number, hasEnded: () => boolean): () => Promise<void> {
+function copyFinder(options: MonitorOptions, group: Group, at: number, ended: AbortSignal): () => Promise<void> {
   const { name } = group.resources[at]!
   let doubts = 0
   let isFound = false
@@ -138,7 +128,7 @@ function copyFinder(options: MonitorOptions, group: Group, at: number, hasEnded:
   return async () => {
     const before = idle()
     const seen = before && (await options.monitor(group, at))
-    if (hasEnded()) return
+    if (ended.aborted) return
     const mayRun = seen !== undefined && idle() === before && seen.status !== 'stopped' && !seen.blind
     doubts = mayRun ? doubts + 1 : 0
     const isSure = seen?.status === 'running' || seen?.isBroken === true

@@ -18,6 +18,7 @@ import { copiesInCluster } from './clusterView.ts'
 import type { LocalResources, ReportingResource } from './localResources.ts'
 import { startMonitors } from './monitors.ts'
 import { type ReadinessChecks, startReadinessChecks, startShortageChecks } from './readiness.ts'
+import { ending, repeat } from './repeat.ts'
 
 export interface PeriodicChecksOptions {
   readonly settings: Settings
@@ -165,33 +166,33 @@ interface Look {
  */
 export function startDataReports({ reporting, clock, state, say }: DataReportsOptions): DataReports {
   const looks = new Map<string, Look>()
-  let ended = false
-  const movedAtMs = new Map<string, number>()
-  const cancels = new Map<string, () => void>()
+  const { ended, end } = ending()
 
-  async function look(one: ReportingResource): Promise<void> {
-    const stand = presenceOf(state(), one)
-    const next = await one.tend(() => (ended ? 'leave-alone' : presenceOf(state(), one)))
-    if (ended) return
-    const before = looks.get(one.resource)
-    for (const problem of next.problems)
-      if (!before?.told.problems.includes(problem)) say(`${one.resource}: ${problem}`)
-    looks.set(one.resource, { told: { ...next, group: one.group }, stand })
-    const nowMs = clock.nowMs()
-    if (before !== undefined && before.stand !== stand) movedAtMs.set(one.resource, nowMs)
-    const fresh = nowMs - (movedAtMs.get(one.resource) ?? Number.NEGATIVE_INFINITY) < movedMs
-    wait(one, stand, nowMs + (fresh ? Math.min(one.everyMs, movedEveryMs) : one.everyMs))
+  function watch(one: ReportingResource): void {
+    let movedAtMs = Number.NEGATIVE_INFINITY
+    let dueAtMs = Number.NEGATIVE_INFINITY
+    repeat(clock, ended, 0, async () => {
+      const before = looks.get(one.resource)
+      const stand = presenceOf(state(), one)
+      const hasMoved = before !== undefined && before.stand !== stand
+      if (clock.nowMs() >= dueAtMs || (hasMoved && stand !== 'leave-alone')) {
+        await look(one, stand)
+        if (hasMoved) movedAtMs = clock.nowMs()
+        const isFresh = clock.nowMs() - movedAtMs < movedMs
+        dueAtMs = clock.nowMs() + (isFresh ? Math.min(one.everyMs, movedEveryMs) : one.everyMs)
+        const now = presenceOf(state(), one)
+        if (now !== stand && now !== 'leave-alone') return 0
+      }
+      return Math.min(dueAtMs - clock.nowMs(), noticeMs)
+    })
   }
 
-  /** Asks the resource again at `untilMs`, or earlier if it has finished starting or stopping on this node. */
-  function wait(one: ReportingResource, stand: GroupPresence, untilMs: number): void {
-    const leftMs = untilMs - clock.nowMs()
-    const now = presenceOf(state(), one)
-    if (leftMs <= 0 || (now !== stand && now !== 'leave-alone')) return void look(one)
-    cancels.set(
-      one.resource,
-      clock.after(Math.min(leftMs, noticeMs), () => wait(one, stand, untilMs)),
-    )
+  async function look(one: ReportingResource, stand: GroupPresence): Promise<void> {
+    const next = await one.tend(() => (ended.aborted ? 'leave-alone' : presenceOf(state(), one)))
+    if (ended.aborted) return
+    for (const problem of next.problems)
+      if (!looks.get(one.resource)?.told.problems.includes(problem)) say(`${one.resource}: ${problem}`)
+    looks.set(one.resource, { told: { ...next, group: one.group }, stand })
   }
 
   function current(one: ReportingResource): [string, Look['told']][] {
@@ -202,20 +203,13 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
     return [[one.resource, { group, problems, lines: ['the last data check is outdated; a new one follows soon'] }]]
   }
 
-  for (const one of reporting)
-    cancels.set(
-      one.resource,
-      clock.after(0, () => void look(one)),
-    )
+  reporting.forEach(watch)
   return {
     reports: () => new Map(reporting.flatMap(one => current(one))),
     lacking: group =>
       reporting.flatMap(one => current(one)).find(([, told]) => told.group === group && told.lacking !== undefined)?.[1]
         .lacking,
-    end() {
-      ended = true
-      for (const cancel of cancels.values()) cancel()
-    },
+    end,
   }
 }
 

@@ -11,6 +11,7 @@ import type { Cluster } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { type Clock, pause } from '../../system/clock.ts'
+import { ending, onEnd, repeat } from './repeat.ts'
 
 export interface ReadinessOptions {
   readonly groups: readonly Group[]
@@ -68,12 +69,11 @@ const hasError = (problems: readonly StatusProblem[] = []): boolean => problems.
 export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks {
   const { groups, clock, state, ready, follow, say } = options
   const found = new Map<GroupName, readonly Found[]>()
-  const soon = new Map<GroupName, () => void>()
   /** For each group: when its last check ended (never, while one runs), and the failure after which it was last checked. */
   const checkedAtMs = new Map<GroupName, number>()
   const checkedFailure = new Map<GroupName, number>()
   const mine = groups.filter(({ homes }) => homes.includes(state().config.self))
-  let ended = false
+  const { ended, end } = ending()
 
   const isIdle = ({ name }: Group): boolean => {
     const now = state()
@@ -93,7 +93,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
     const problems: Found[] = []
     const { failedAtMs } = state().groups.get(group.name)!.run.retry
     for (const [at, { name }] of group.resources.entries()) {
-      if (ended || !isIdle(group)) return
+      if (ended.aborted || !isIdle(group)) return
       if (!isWanted(name)) continue
       const hindrances = await ready(group, at)
       problems.push(
@@ -107,7 +107,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
         })),
       )
     }
-    if (ended || !isIdle(group)) return // discard the results: meanwhile the checks were ended, or the group is no longer idle here
+    if (ended.aborted || !isIdle(group)) return // discard the results: meanwhile the checks were ended, or the group is no longer idle here
     const known = new Set(found.get(group.name)?.map(({ text }) => text))
     for (const { text } of problems) if (!known.has(text)) say(text)
     found.set(group.name, problems)
@@ -125,7 +125,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
     if (state().unready.has(group) && !isTried) options.post({ type: 'unready', group, is: false })
   }
 
-  function watch(): void {
+  function watch(): number {
     for (const group of mine) {
       const { failedAtMs, startOf } = state().groups.get(group.name)!.run.retry
       const problems = found.get(group.name) ?? []
@@ -135,7 +135,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
       if (hasFailed) void look(group)
       else if (ageMs >= (hasError(problems) ? errorAgainMs : warningAgainMs)) void look(group, problems)
     }
-    cancelWatch = clock.after(watchMs, watch)
+    return watchMs
   }
 
   const isUnreadyElsewhere = ({ name }: Group): boolean =>
@@ -145,30 +145,35 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
 
   async function awaitPeers(leaving: readonly Group[]): Promise<void> {
     const untilMs = clock.nowMs() + peerLimitMs
-    while (!ended && clock.nowMs() < untilMs && leaving.some(isUnreadyElsewhere)) await pause(clock, peerPollMs)
+    while (!ended.aborted && clock.nowMs() < untilMs && leaving.some(isUnreadyElsewhere)) await pause(clock, peerPollMs)
   }
 
-  async function round(): Promise<void> {
+  async function round(): Promise<number> {
     for (const group of mine) {
       if (isIdle(group)) await look(group)
       else forget(group)
     }
-    if (!ended) cancel = clock.after(everyMs, round)
+    return everyMs
   }
 
-  /** Called when a resource of the group has changed. The last result might be wrong now, so the group is checked again soon. */
-  function changed(group: Group): void {
-    if (ended || soon.has(group.name) || !found.has(group.name)) return
-    const again = async (): Promise<void> => {
-      soon.delete(group.name)
+  /** When a resource of the group has changed, the last result might be wrong. So the group is checked again soon. */
+  function followChanges(group: Group): void {
+    let isChanged = false
+    const lookNow = repeat(clock, ended, Number.POSITIVE_INFINITY, async () => {
+      isChanged = false
       await look(group)
+      return isChanged ? soonMs : Number.POSITIVE_INFINITY
+    })
+    function changed(): void {
+      isChanged = found.has(group.name)
+      if (isChanged) lookNow(soonMs)
     }
-    soon.set(group.name, clock.after(soonMs, again))
+    for (const at of group.resources.keys()) onEnd(ended, follow?.(group, at, changed))
   }
 
-  let cancel = clock.after(firstMs, round)
-  let cancelWatch = clock.after(watchMs, watch)
-  const ends = mine.flatMap(group => group.resources.map((_, at) => follow?.(group, at, () => changed(group))))
+  repeat(clock, ended, firstMs, round)
+  repeat(clock, ended, watchMs, watch)
+  mine.forEach(followChanges)
   return {
     problems: (isTold = () => false) =>
       mine
@@ -180,19 +185,14 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
       const idle = wanted.filter(group => mine.includes(group) && isIdle(group))
       await awaitPeers(wanted.filter(({ name }) => state().groups.get(name)!.run.live > 0))
       if (idle.length === 0) return
-      let end = (): void => {}
+      let cancel = (): void => {}
       const limit = new Promise<void>(resolve => {
-        end = clock.after(nowLimitMs, resolve)
+        cancel = clock.after(nowLimitMs, resolve)
       })
       await Promise.race([Promise.all(idle.map(group => look(group))), limit])
-      end()
-    },
-    end() {
-      ended = true
       cancel()
-      cancelWatch()
-      for (const end of [...ends, ...soon.values()]) end?.()
     },
+    end,
   }
 }
 
@@ -258,8 +258,8 @@ export function startShortageChecks(
   post: (event: Extract<Event, { type: 'flags' }>) => void,
 ): ShortageChecks {
   let found: readonly Shortage[] = []
-  let ended = false
-  async function round(): Promise<void> {
+  const { ended, end } = ending()
+  repeat(clock, ended, firstMs, async () => {
     const before = found
     found = await look()
     // The figures in the text change from check to check.
@@ -268,14 +268,7 @@ export function startShortageChecks(
     for (const shortage of found.filter(isNew)) say(shortage.text)
     const flags = flagsOf(found)
     if (flags.join() !== flagsOf(before).join()) post({ type: 'flags', flags })
-    if (!ended) cancel = clock.after(found.length > 0 ? shortageAgainMs : everyMs, round)
-  }
-  let cancel = clock.after(firstMs, round)
-  return {
-    found: () => found,
-    end() {
-      ended = true
-      cancel()
-    },
-  }
+    return found.length > 0 ? shortageAgainMs : everyMs
+  })
+  return { found: () => found, end }
 }
