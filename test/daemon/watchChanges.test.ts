@@ -1,18 +1,22 @@
 /** beta has the checked files of a `tandem push` that was typed on alpha, and alpha already uses them. */
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { watchChanges } from '../../src/daemon/reload/watchChanges.ts'
 import { saveChange } from '../../src/files/change.ts'
+import type { FileSet } from '../../src/files/sharedFiles.ts'
 
-const dir = mkdtempSync(join(tmpdir(), 'tandem-catch-up-'))
+let dir: string
+beforeEach(() => {
+  dir = mkdtempSync(join(tmpdir(), 'tandem-catch-up-'))
+})
 afterEach(() => {
   vi.useRealTimers()
   rmSync(dir, { recursive: true })
 })
 
-test('beta leaves the change to the command, until alpha has restarted, also if it never seemed dead', async () => {
+async function interrupted(files: FileSet, reload: () => readonly object[] = () => []) {
   const nodes = ['alpha', 'beta']
   const digests = { nodeCount: 2, configDigest: 2, groupsDigest: 1 }
   const alpha = { node: 'alpha', health: 'up', boot: 'first', report: { ...digests, nodes } }
@@ -23,14 +27,33 @@ test('beta leaves the change to the command, until alpha has restarted, also if 
     stateDir: dir,
     settings: () => ({ nodes, configDigest: 1, groupsDigest: 1 }) as never,
     state: () => ({ members: { peers: new Map([['alpha', alpha]]) } }) as never,
-    reload: async () => undefined,
+    reload: async () => ({ problems: reload() as never }),
     say: (_, text) => said.push(text),
   })
-  const prepared = { files: {}, from: {}, digests }
+  const prepared = { files, from: {}, digests }
   await saveChange(dir, { id: '1', name: 'push', advice: '', by: 'alpha', time: '', prepared })
   await vi.advanceTimersByTimeAsync(10_000)
+  return { alpha, said }
+}
+
+test('beta leaves the change to the command, until alpha has restarted, also if it never seemed dead', async () => {
+  const { alpha, said } = await interrupted({})
   expect(said).toEqual([])
   alpha.boot = 'second'
   await vi.advanceTimersByTimeAsync(2_000)
   expect(said).toEqual(['alpha uses the files of the interrupted change "push"; this node installs them too'])
+})
+
+test('beta gets its files back if its release cannot read the new ones', async () => {
+  const haCf = (): string => readFileSync(join(dir, 'ha.cf'), 'utf8')
+  writeFileSync(join(dir, 'ha.cf'), 'old')
+  const seen: string[] = []
+  const { alpha } = await interrupted({ 'ha.cf': { base64: btoa('new'), mode: 0o644 } }, () => {
+    seen.push(haCf())
+    return [{ level: 'error' }]
+  })
+  alpha.boot = 'second'
+  await vi.advanceTimersByTimeAsync(2_000)
+  vi.useRealTimers()
+  await vi.waitFor(() => expect([...seen, haCf()]).toEqual(['new', 'old']), 4_000)
 })

@@ -11,6 +11,11 @@ export type Reader = typeof readPresent
 
 export async function readerOf(release: Release): Promise<Reader> {
   const places = ['src/files/configuration.ts', 'src/daemon/files/configuration.ts']
+  return (await moduleOf<{ readPresent: Reader }>(release, places)).readPresent
+}
+
+/** Loads a source file of a release: the first of `places` that it has. */
+export async function moduleOf<Exports>(release: Release, places: readonly string[]): Promise<Exports> {
   const entry = places.map(path => join(builtRelease(release), path)).find(existsSync)!
   const folder = mkdtempSync(join(tmpdir(), 'tandem-reader-'))
   try {
@@ -25,7 +30,7 @@ export async function readerOf(release: Release): Promise<Reader> {
       logLevel: 'error',
       define: { 'import.meta.url': '"file:///"' },
     })
-    return createRequire(import.meta.url)(outfile).readPresent
+    return createRequire(import.meta.url)(outfile)
   } finally {
     rmSync(folder, { recursive: true })
   }

@@ -4,6 +4,7 @@
  * A command can end between the reloads of two nodes, because one of them dies. Each node has the checked files by then. So if a
  * peer already uses the new files, this node installs them too, and the nodes do not keep different settings.
  */
+import type { ConfigProblem } from '../../config/problem.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Level } from '../../core/noteText.ts'
 import type { Cluster } from '../../core/state.ts'
@@ -25,7 +26,7 @@ interface Surroundings {
   readonly settings: () => Settings
   readonly state: () => Cluster | undefined
 
-  readonly reload: () => Promise<unknown>
+  readonly reload: () => Promise<{ readonly problems: readonly ConfigProblem[] }>
   readonly say: (level: Level, text: string) => void
 }
 
@@ -82,8 +83,12 @@ export function watchChanges({ configDir, stateDir, settings, state, reload, say
     if (ahead === undefined || editedSince(configDir, from, files) !== undefined) return
     turn = { id: change.id, atMs: performance.now() + againMs }
     say('info', `${ahead} uses the files of the interrupted change "${change.name}"; this node installs them too`)
+    const present = readNamed(configDir, Object.keys(files))
     await writeShared(configDir, files)
-    await reload()
+    const { problems } = await reload()
+    // Another release may have checked the files. The next start must not find lines that this one cannot read.
+    if (problems.some(({ level }) => level === 'error'))
+      await writeShared(configDir, Object.fromEntries(Object.keys(files).map(name => [name, present[name] ?? null])))
   }
 
   const failed = (error: Error): void => say('ERROR', `the files of a change cannot be installed: ${error.message}`)

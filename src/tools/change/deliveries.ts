@@ -9,6 +9,7 @@ import { differenceOf } from './difference.ts'
 import { Failure, Lost, type Member } from './member.ts'
 import type { Checked } from './nodeSide.ts'
 import type { Step } from './plan.ts'
+import { refuseOldDaemons, refuseUnreadable } from './releases.ts'
 import type { Session } from './session.ts'
 
 export interface Delivery {
@@ -44,6 +45,7 @@ export const travelling = (files: FileSet, named: readonly string[], isWitness: 
 
 /** Prints the differences and the result of the checks. Rejects if the files must not be delivered. */
 export async function prepareDeliveries(nodes: readonly Member[], wish: Wish, session: Session): Promise<Delivery[]> {
+  refuseOldDaemons(nodes)
   const compared = nodes.map(to => {
     const wanted = wish.filesFor(to)
     const differing = Object.keys(wanted).filter(name => versionOf(wanted[name]) !== versionOf(to.files[name]))
@@ -52,6 +54,7 @@ export async function prepareDeliveries(nodes: readonly Member[], wish: Wish, se
   if (!session.flags.overwrite) await refuseToOverwrite(compared, wish, session)
   await showDifferences(compared, session)
   const checks = await Promise.all(compared.map(({ to, files }) => to.ask('check', { files })))
+  for (const [at, { to, files }] of compared.entries()) await refuseUnreadable(to, files, checks[at]!, session)
   judge(new Map(nodes.map((node, at) => [node.name, checks[at]!])), wish.witness, session)
   return compared.map(({ to, wanted, files, present }, at) => {
     const { digests } = checks[at]!

@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import about from '../../../package.json' with { type: 'json' }
 import { runCheck } from '../../cli/check/check.ts'
 import { ask } from '../../cli/frame/client.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
@@ -25,6 +26,8 @@ import { whyNotHeard } from './contact.ts'
 export interface Snapshot {
   /** The name that this host has in a cluster. */
   readonly hostName: string
+  /** Of the installed release. Those that call themselves 0.1.0 do not send it. */
+  readonly version?: string | undefined
   readonly files: FileSet
   readonly past: PastVersions
   readonly change: Change | undefined
@@ -69,6 +72,7 @@ export const requests = {
     const interfaces = readInterfaces(shown.stdout)
     return {
       hostName: hostFacts(configDir, () => undefined).nodeName.toLowerCase(),
+      version: about.version,
       files: readShared(configDir, more),
       past: readPastVersions(stateDir),
       change: readChange(stateDir),

@@ -7,6 +7,7 @@ import { installStep, prepareDeliveries, travelling } from './deliveries.ts'
 import { nodesIn } from './editNodes.ts'
 import { Failure, inSafeOrder, type Member } from './member.ts'
 import { carryOut, refuseIfBusy } from './plan.ts'
+import { isEarlier, refuseUnreadable } from './releases.ts'
 import type { Session } from './session.ts'
 
 export async function push(session: Session): Promise<void> {
@@ -33,6 +34,9 @@ export async function push(session: Session): Promise<void> {
     const { errors } = await here.ask('check', { files: {} })
     if (errors.length > 0)
       throw new Failure(`the files have errors:\n  ${errors.join('\n  ')}\nNothing was changed.`, exit.failed)
+    // The files may have been copied by hand, to a node whose daemon is stopped and would not start with them.
+    for (const node of members.filter(one => isEarlier(one, here)))
+      await refuseUnreadable(node, {}, await node.ask('check', { files: {} }), session)
     return terminal.out(`Nothing to do: ${names} use the same files.\n`)
   }
 

@@ -9,6 +9,7 @@ import { textOf, versionOf, withText } from '../../files/sharedFiles.ts'
 import { installStep } from './deliveries.ts'
 import { Failure, inSafeOrder, type Member } from './member.ts'
 import { carryOut, refuseIfBusy, type Step } from './plan.ts'
+import { refuseOldDaemons } from './releases.ts'
 import type { Session } from './session.ts'
 
 interface NewKey {
@@ -46,6 +47,7 @@ export async function rotateKey(session: Session): Promise<void> {
   const { settings, here } = session
   const members = inSafeOrder(await session.members())
   refuseIfBusy(members, 'key rotate')
+  refuseOldDaemons(members)
   const begun = members.find(({ change }) => change !== undefined)?.change?.key
   const known = begun === undefined ? undefined : members.map(node => lineOfKey(keysOf(node), begun)).find(Boolean)
   const number = begun ?? freeNumber(keysOf(here), settings.keys.send)
