@@ -1,0 +1,78 @@
+/** The prober against the kernel of another host. */
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import {
+  type EchoAnswer,
+  type LinkAnswer,
+  type LinkProbe,
+  openProber,
+  type Prober,
+} from '../../src/daemon/network/prober.ts'
+import { monotonicClock } from '../../src/system/clock.ts'
+import { realChild } from '../../src/system/longLived.ts'
+import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
+import { nowMs, run } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
+
+const hardware = '02:00:00:00:00:02'
+
+describe('the prober', needs('root'), () => {
+  let here: Place
+  let there: Place
+  let prober: Prober
+  beforeAll(async () => {
+    ;[here, there] = await Promise.all([newPlace(), newPlace()])
+    const addresses = (n: number): string =>
+      `ip addr add 10.9.0.${n}/24 dev eth0; for a in fd09 fe80; do ip addr add $a::${n}/64 dev eth0 nodad; done; ip link set eth0 up`
+    const cable = `ip link add eth0 type veth peer name eth0 address ${hardware} netns ${there.pid}`
+    await run(inNetwork(here, ['sh', '-ec', `${cable}; ${addresses(1)}`]))
+    const proxy =
+      'cd /proc/sys/net/ipv6/conf; echo 1 | tee all/forwarding eth0/proxy_ndp; ip neigh add proxy fd09::7 dev eth0'
+    await run(
+      inNetwork(there, ['sh', '-ec', `${addresses(2)}; echo 0 >/proc/sys/net/ipv4/neigh/eth0/proxy_delay; ${proxy}`]),
+    )
+    prober = openProber(monotonicClock, (file, args, events) =>
+      realChild('nsenter', inNetwork(here, [file, ...args]).slice(1), events),
+    )
+    // The kernel needs a moment until a new interface sends IPv6.
+    await run(inNetwork(here, ['ping', '-c1', '-w10', 'fd09::2']))
+  })
+  afterAll(async () => {
+    prober?.close()
+    await Promise.all([here?.close(), there?.close()])
+  })
+
+  const ask = (probe: Omit<LinkProbe, 'device'>, device = 'eth0'): Promise<LinkAnswer | string> =>
+    new Promise(resolve => prober.link({ ...probe, device }, resolve, resolve))
+
+  test.each([
+    ['10.9.0.2', 64],
+    ['fd09::2', 0],
+    ['fe80::2%eth0', 0],
+  ])('gets an echo from %s', async (address, ttl) => {
+    const beforeMs = Math.floor(nowMs())
+    const echo = new Promise<EchoAnswer>(resolve => prober.echo(address, resolve))
+    const afterMs = nowMs()
+    expect(await echo).toEqual({ ttl, sentAtMs: expect.toSatisfy(ms => ms >= beforeMs && ms <= afterMs) })
+  })
+
+  test.each([
+    [{ address: '10.9.0.2' }, hardware],
+    [{ address: '10.9.0.2', from: '10.9.0.1' }, hardware],
+    [{ address: '10.9.0.2', from: '10.9.0.1', to: hardware }, hardware],
+    [{ address: 'fd09::2' }, hardware],
+    [{ address: 'fd09::2', from: 'fd09::1' }, hardware],
+    [{ address: 'fe80::2%eth0' }, hardware],
+    [{ address: 'fd09::2', to: hardware }, ''],
+  ])('gets an answer to %j', async (probe, hardware) => {
+    expect(await ask(probe)).toMatchObject({ hardware, isByOther: false })
+  })
+
+  test('knows the answer of a proxy for neighbour discovery', async () => {
+    expect(await ask({ address: 'fd09::7' })).toMatchObject({ isByOther: true })
+  })
+
+  test.each(['10.9.0.2', 'fd09::2'])('says why it cannot ask for %s, and goes on', async address => {
+    expect(await ask({ address }, 'eth9')).toBe('No such device')
+    expect(await ask({ address })).toMatchObject({ hardware })
+  })
+})
