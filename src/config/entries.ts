@@ -1,10 +1,10 @@
 /** Parses ha.cf into directives with their values, and checks each line without regard to the others. */
 import { type Directive, type DirectiveRule, directives, isDirective, renamed, type ValueOf } from './directives.ts'
 import { checkCharacters, checkHash, checkLineSeparators } from './doubts.ts'
-import { type Word, wordsOf } from './lines.ts'
+import { type Word, wordAt, wordsOf } from './lines.ts'
 import { closestWord, type Diagnostics, rangeOf } from './problem.ts'
 import { linesOf } from './text.ts'
-import { time } from './values.ts'
+import { word as anyWord, time } from './values.ts'
 
 export interface Entry {
   readonly directive: Directive
@@ -28,9 +28,10 @@ export function readEntries(text: string, diagnostics: Diagnostics): Entry[] {
   return entries
 }
 
-function readEntry(line: string, number: number, diagnostics: Diagnostics): Entry | undefined {
-  if (line === '') return undefined
-  checkLineSeparators(line, number, diagnostics)
+function readEntry(typed: string, number: number, diagnostics: Diagnostics): Entry | undefined {
+  if (typed === '') return undefined
+  checkLineSeparators(typed, number, diagnostics)
+  const line = withSignReported(typed, number, diagnostics)
   const words = wordsOf(line, number, 'comma')
   const [word] = words
   if (!word) return undefined
@@ -48,6 +49,40 @@ function readEntry(line: string, number: number, diagnostics: Diagnostics): Entr
   const written = { directive, word, values, isValid: true }
   const entry = hasEffect ? withDoubtsReported(written, line, diagnostics) : written
   return checkEntry(entry, diagnostics) ? entry : { ...entry, isValid: false }
+}
+
+const signAfter = (directive: Directive, sign: string) => ({
+  text: `"${sign}" between ${directive} and its value`,
+  why: 'ha.cf separates them by a blank',
+})
+
+/**
+ * Reports `=` or `:` after a directive. Returns the line to go on with: after an error without the sign, so that no consequences
+ * are reported. A line with which tandemd has always started stays as it is.
+ */
+function withSignReported(line: string, number: number, diagnostics: Diagnostics): string {
+  const [start = '', name = '', gap, sign = ''] = /^\s*([\w-]+)(\s*)(:?=+|:(?!:))/.exec(line) ?? []
+  const lower = name.toLowerCase()
+  const directive = isDirective(lower) ? lower : renamed.get(lower)
+  if (directive === undefined) return line
+  const { takes, read, support } = directives[directive]
+  const [before, rest] = [start.slice(0, -sign.length), line.slice(start.length)]
+  const at = wordAt(sign, number, before.length + 1)
+  const values = wordsOf(rest, number, 'blank').map(({ text }) => text)
+  // The words of a program may have a password.
+  const fix = freeTextFrom[directive] ? `remove the "${sign}"` : ['write', directive, ...values].join(' ')
+  const message = { ...signAfter(directive, sign), fix }
+  const isAlone = /^(\s|$)/.test(rest)
+  const isRefused = gap === '' || (isAlone && sign === '=' && takes !== 'line')
+  // The last value counts, and any word is a name of a cluster.
+  const works = takes === 'one' && read === anyWord && (isAlone || directive === 'cluster')
+  if (isRefused) diagnostics.error('HA107', at, message)
+  else if (works || support.is === 'unneeded' || support.is === 'ignored') {
+    diagnostics.warning('HA107', at, message)
+    return line
+  } else diagnostics.doubt('HA107', at, message)
+  if (!isRefused && !diagnostics.isStrict) return line
+  return values.length === 0 ? '' : `${before}${' '.repeat(sign.length)}${rest}`
 }
 
 /** The directives whose values can contain a `#`, and the index of the first such value. */
@@ -149,17 +184,6 @@ function directiveOf(name: Word, values: readonly Word[], diagnostics: Diagnosti
     })
     return modern
   }
-  const equals = name.text.indexOf('=')
-  const before = lower.slice(0, equals)
-  if (equals > 0 && isDirective(before)) {
-    const fix = `write ${before} ${name.text.slice(equals + 1)}`.trimEnd()
-    diagnostics.error('HA107', name, {
-      text: `"=" between ${before} and its value`,
-      why: 'ha.cf separates them by a blank',
-      fix,
-    })
-    return undefined
-  }
   // The operator may have written a blank in place of the underscore, such as `auto failback` for `auto_failback`.
   const joined = `${name.text}${values[0]?.text}`.toLowerCase().replaceAll('_', '')
   const known = Object.keys(directives)
@@ -187,11 +211,7 @@ function checkEntry(entry: Entry, diagnostics: Diagnostics): boolean {
       .filter(value => value !== equals)
       .map(value => value.text)
       .join(' ')}`
-    diagnostics.error('HA107', equals, {
-      text: `"=" between ${directive} and its value`,
-      why: 'ha.cf separates them by a blank',
-      fix,
-    })
+    diagnostics.error('HA107', equals, { ...signAfter(directive, '='), fix })
     return false
   }
   return values.map((value, index) => checkValue(value, values[index - 1], entry, diagnostics)).every(Boolean)
