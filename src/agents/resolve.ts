@@ -11,6 +11,7 @@ import type { Host } from './base/host.ts'
 import { isProblem, type ResourceProblem } from './base/results.ts'
 import { builtin } from './builtins.ts'
 import { ocf, ocfPath, parseOcf, translate } from './ocf/ocf.ts'
+import { argumentFault } from './scripts/addressArgument.ts'
 import { lacksStatus, lsb, resourceD } from './scripts/scripts.ts'
 import { hasOwnDefinition, runsSystemd, unitExists, unitName } from './systemd/lookup.ts'
 import { systemd } from './systemd/systemd.ts'
@@ -62,7 +63,10 @@ export function scriptFault(resource: Resource, context: BindContext, files: Fil
   const ours = builtinFor(resource)
   if ((ours && !mayYield(resource, ours)) || agent === 'systemd') return undefined
   const [first] = agentsFor(resource, context, files)
-  if (first !== undefined && !isProblem(first)) return faultOfScript(first) ?? skippedLink(agent, first, context)
+  if (first !== undefined && !isProblem(first)) {
+    const text = first.kind === 'resource.d' && first.from !== undefined ? beginningOf(first.from) : ''
+    return faultOfScript(first) ?? argumentFault(resource, text) ?? skippedLink(agent, first, context)
+  }
   if (agent !== 'ocf') return first ? undefined : deadLink([...scriptPlaces(agent, context), `/etc/init.d/${agent}`])
   const written = parseOcf(args)
   return isProblem(written) ? undefined : programFault(ocfPath(written))

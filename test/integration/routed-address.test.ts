@@ -151,8 +151,8 @@ describe('the script', inOrder, () => {
 
   test('a start with a wrong token fails, and says why', async () => {
     set('fault', '')
-    settle(alpha, 'token=wrong\npatience=1\n')
-    expect(await script('start')).toMatch(/401.*has not confirmed within 1 s.*\(1\)$/)
+    settle(alpha, 'token=wrong\n')
+    expect(await script('start')).toMatch(/refused the login \(401\).*\(1\)$/)
     expect([get('server'), await script('status')]).toEqual(['beta', 'stopped (0)'])
     settle(alpha)
   })
