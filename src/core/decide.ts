@@ -34,11 +34,13 @@ import {
 } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
 import { byMajority, exemptToSave, updateExempt } from './votes.ts'
+import { everReleased, isReleased, updateYields } from './yielding.ts'
 
 export function decide(c: Cluster, nowMs: number): Next<Cluster, Effect> {
   const effects: Effect[] = []
   let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat: false } // rule: no-decision-on-old-tick
   next = updateExempt(updateNewest(updateNoData(next)), nowMs)
+  next = updateYields(next, nowMs, effects)
   for (const group of c.config.groups) {
     next = expireFailures(next, group, nowMs)
     next = retry(next, group, nowMs, effects)
@@ -57,6 +59,7 @@ export function decide(c: Cluster, nowMs: number): Next<Cluster, Effect> {
 export function wanted(c: Cluster, group: Group): Want {
   const { run, assignment } = c.groups.get(group.name)!
   if (c.standby || c.leaving !== undefined || c.standing.isolated || isStoppedByOperator(c, group.name)) return 'stop' // rule: stop-on-standby-isolation-or-order
+  if (isReleased(c, group)) return 'stop' // rule: release-without-carrier
   if (assignment.owner === c.config.self && run.givenUp !== undefined)
     return !c.lagging && successorAfterFailures(c, group) ? 'stop' : 'stay' // rule: failed-group-stops-only-for-successor
   if (assignment.owner === c.config.self) {
@@ -131,7 +134,7 @@ function ask(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     if (nowMs < nextAskMs(c, peer)) continue
     const before = outside.inquiries.get(peer.node) ?? neverAsked
     outside = { ...outside, inquiries: new Map(outside.inquiries).set(peer.node, { ...before, askedAtMs: nowMs }) }
-    effects.push({ type: 'ask', node: peer.node, groups: askedAbout(c, peer.node) })
+    effects.push({ type: 'ask', node: peer.node, groups: askedAbout(c, peer.node), released: everReleased(c) })
   }
   return outside === c.outside ? c : { ...c, outside }
 }

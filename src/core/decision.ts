@@ -11,6 +11,7 @@ import { type Decision, eventId, type Move, type NodeView, type Rejected } from 
 import { silence as silenceOf, silenceText } from './silence.ts'
 import { type Cluster, groupOf } from './state.ts'
 import { byMajority, pingedAtMs, votesAgainst } from './votes.ts'
+import { isRival } from './yielding.ts'
 
 /**
  * Records the facts behind a move.
@@ -131,6 +132,9 @@ function rejectedFor(c: Cluster, group: Group, now: Assignment): readonly Reject
 function whyNotStay(c: Cluster, group: Group, was: NodeId, { owner, because }: Assignment): string {
   const { failed } = c.groups.get(group.name)!.run
   const text = becauseOf(because, owner, was)
+  const former = c.members.peers.get(was)
+  if (because === 'owner-dead' && former !== undefined && isRival(c, former))
+    return `no address of the group answered, and ${was} was ${deathOf(c, was)}; its host may have been alive`
   if (because === 'owner-dead') return `${text}: ${deathOf(c, was)}`
   if (because === 'unhealthy') return `${was} ${sickText(c, group, was)}`
   const isFailure = because === 'start-failed' || because === 'resource-failed'

@@ -255,8 +255,16 @@ export type Effect =
    * turn that then begins, if it is a short one.
    */
   | { readonly type: 'fence'; readonly node: NodeId; readonly holdOffMs: number; readonly shortMs?: number }
-  /** Ask on the service network whether that node is alive, and whether any machine holds the addresses of these groups. */
-  | { readonly type: 'ask'; readonly node: NodeId; readonly groups: readonly GroupName[] }
+  /**
+   * Ask on the service network whether that node is alive, and whether any machine holds the addresses of these groups. For the
+   * groups in `released`, the addresses on interfaces with carrier are enough.
+   */
+  | {
+      readonly type: 'ask'
+      readonly node: NodeId
+      readonly groups: readonly GroupName[]
+      readonly released: readonly GroupName[]
+    }
   /** Check whether another machine answers for an address of these groups, which run here. */
   | { readonly type: 'watch'; readonly groups: readonly GroupName[] }
   | { readonly type: 'answer'; readonly id: number; readonly answer: Answer }

@@ -25,6 +25,7 @@ import { isReleasedBy, obstacles } from './starting.ts'
 import { acceptanceOf, type Cluster, groupOf, isUnmoved, nextCounter, withGroup } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
 import { voteAgeMs } from './votes.ts'
+import { letsPeerGoFirst } from './yielding.ts'
 
 type To = (c: Cluster, group: Group, nowMs: number) => NodeId | undefined
 
@@ -227,7 +228,8 @@ function hasReleased(c: Cluster, group: Group, owner: Peer): boolean {
   // otherwise the two nodes would take it from each other without end.
   if (owner.health !== 'dead') return !c.standing.startsNothing && isReleasedBy(c, group, owner)
   if (silence(c, owner) === 'disarmed') return false
-  return isFree(c, group, owner) || c.accepted.has(acceptanceOf('two-holders', group.name, owner)) // rule: no-takeover-from-unclear-silence
+  const isOurs = isFree(c, group, owner) && !letsPeerGoFirst(c, group, owner)
+  return isOurs || c.accepted.has(acceptanceOf('two-holders', group.name, owner)) // rule: no-takeover-from-unclear-silence
 }
 
 /** This node may give away a group that it owns, unless it has the newest data and has not started the group yet. */

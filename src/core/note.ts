@@ -49,6 +49,8 @@ export type Note =
   | { readonly code: 'group-stuck'; readonly group: GroupName; readonly resource: string }
   | { readonly code: 'both-hold'; readonly group: GroupName; readonly node: NodeId }
   | { readonly code: 'both-hold-over'; readonly group: GroupName; readonly node: NodeId }
+  /** This node has no carrier for the group and cannot tell that to `node`, so it stops the group. */
+  | { readonly code: 'yields'; readonly group: GroupName; readonly node: NodeId }
   | { readonly code: 'not-saved'; readonly why: string }
   | { readonly code: 'saved-again' }
   | { readonly code: 'config-differs'; readonly node: NodeId; readonly what: 'settings' | 'groups' | 'files' | 'nodes' }

@@ -137,6 +137,11 @@ export function textOf(note: Note): Line {
       }
     case 'both-hold-over':
       return { level: 'info', text: `${note.group} no longer runs on both ${note.node} and this node` }
+    case 'yields':
+      return {
+        level: 'ERROR',
+        text: `this node has no carrier for the addresses of ${note.group}, and does not hear ${note.node}; it stops the group, so that ${note.node} can take it`,
+      }
     case 'not-saved':
       return {
         level: 'CRIT',

@@ -18,6 +18,7 @@ import { listsOtherNodes, silence } from './silence.ts'
 import type { Cluster } from './state.ts'
 import { isInMaintenance, updateSilentHolders } from './suspension.ts'
 import { exemptToReport } from './votes.ts'
+import { isRival } from './yielding.ts'
 
 export function report(before: Cluster, c: Cluster, nowMs: number): Next<Cluster, Effect> {
   const effects: Effect[] = []
@@ -123,6 +124,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
 
 function hold(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   if (nowMs < nextHoldAtMs(c)) return c
+  const hasRival = [...c.members.peers.values()].some(peer => isRival(c, peer))
   const restore = c.config.groups.filter(group => {
     const { run } = c.groups.get(group.name)!
     const want = wanted(c, group)
@@ -130,6 +132,9 @@ function hold(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     // run on without a failed resource (`stay`), and groups that surely run only here while haresources differs (`isSurelyHere`).
     const isSurelyHere = isOnlyHere(c, group) && areReportsFresh(c) && whyOtherFiles(c, group) === undefined // rule: no-address-back-with-other-files
     const keeps = (want === 'run' && run.failed === undefined) || want === 'stay' || isSurelyHere
+    // The lease may have ended without this node knowing yet. Beside a rival, that must first count as a lapse.
+    const isUnjudged = run.job === undefined && !c.lapsed.has(group.name) && hasRival
+    if (isUnjudged) return false // rule: lapse-is-judged-before-return
     // In maintenance, do not add a missing address again: an operator may have removed it by hand.
     return keeps && run.job?.op !== 'stop' && !isInMaintenance(c, group.name) // rule: no-lease-renewal-while-stopping
   })

@@ -19,6 +19,7 @@ import { sharersOf } from './sharedDevices.ts'
 import { silenceFor, silences, type Text } from './silence.ts'
 import { acceptanceOf, type Cluster, keyOnBoot, type Silence } from './state.ts'
 import { byMajority, isPair, knowsWeStart, safeUntilMs, supportedAtMs } from './votes.ts'
+import { isReleased, letsPeerGoFirst } from './yielding.ts'
 
 /** The facts for deciding whether one peer prevents this node from starting one group. */
 interface Case {
@@ -86,6 +87,13 @@ const constraints: readonly Constraint[] = [
       `waits for the first heartbeat of ${node}; if none arrives, this node starts the group after initdead (${exactSeconds(c.config.timing.initdeadMs)})`,
     passes: true,
   },
+  {
+    code: 'released',
+    when: ({ c, group }) => isReleased(c, group),
+    says: (_, node) =>
+      `this node has no carrier for its addresses and does not hear ${node}, so it leaves the group to ${node} for some seconds`,
+    passes: true,
+  },
   // The entries below advise an override, which does not lift a failed stop. A fence does, so with fence lines they come first.
   { ...blockedOnDead, when: x => !x.c.config.fencing && blockedOnDead.when(x) },
   ...Object.entries(silences).map(([code, text]) => ({
@@ -93,6 +101,14 @@ const constraints: readonly Constraint[] = [
     code,
     when: ({ silence }: Case) => silence === code, // rule: silent-peer-forbids-start
   })),
+  {
+    code: 'goes-second',
+    of: 'dead',
+    when: ({ c, group, peer }) => letsPeerGoFirst(c, group, peer), // rule: rivals-wait-differently
+    says: (_, node) =>
+      `${node} is silent but may be alive, and may be about to start the group; this node waits some seconds to see whether it does`,
+    override: 'two-holders',
+  },
   {
     code: 'unwritable',
     of: 'dead',

@@ -65,6 +65,8 @@ export interface Cluster {
   readonly verdicts: ReadonlyMap<GroupName, { readonly why: string | undefined; readonly wavers: boolean }>
   /** Groups that run here without one of their addresses. */
   readonly lapsed: ReadonlySet<GroupName>
+  /** Groups that this node may have to leave to a silent peer; see `yielding.ts`. */
+  readonly yields: ReadonlyMap<GroupName, Yield>
   /** Set during a shutdown. `leftAtMs`: when all groups were stopped. `giveUpAtMs`: when to exit even if no peer confirms that. */
   readonly leaving:
     | { readonly sinceMs: number; readonly leftAtMs: number | undefined; readonly giveUpAtMs: number }
@@ -95,6 +97,14 @@ export interface Cluster {
   readonly lagging: boolean
   /** Something waits until a peer acknowledges a heartbeat of this node, such as a start. So `decide` runs at every heartbeat. */
   readonly awaitsHeartbeat: boolean
+}
+
+export interface Yield {
+  /** What the group has lost here, and when. */
+  readonly cause: 'carrier' | 'lease'
+  readonly sinceMs: number
+  /** Until when this node keeps the group stopped for the lost carrier. Missing: it has not released the group yet. */
+  readonly untilMs?: number
 }
 
 export interface PendingFence {

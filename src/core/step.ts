@@ -24,6 +24,7 @@ import { report } from './report.ts'
 import { nextAskMs } from './silence.ts'
 import { type Cluster, initialAssignment, nextSaveMs, noEffects, nothingKnown } from './state.ts'
 import { silentHoldersAtStart } from './suspension.ts'
+import { nextYieldMs } from './yielding.ts'
 
 /** The state when the manager starts: no other node has been heard yet, and every group may still be running here. */
 export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluster {
@@ -66,6 +67,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     outdated: new Set(),
     verdicts: new Map(),
     lapsed: new Set(),
+    yields: new Map(),
     leaving: undefined,
     lastReport: undefined,
     nextJob: 1,
@@ -98,7 +100,7 @@ export function step(before: Cluster, event: Event, nowMs: number): Next<Cluster
 
 /** When `step` needs the next `tick` event. An earlier tick does no harm. */
 export function nextStepMs(c: Cluster): number {
-  let atMs = Math.min(nextHoldTickMs(c), nextSaveMs(c), nextDuplicateLookMs(c))
+  let atMs = Math.min(nextHoldTickMs(c), nextSaveMs(c), nextDuplicateLookMs(c), nextYieldMs(c))
   for (const { againAtMs } of c.fencing.values()) if (againAtMs > c.decidedAtMs) atMs = Math.min(atMs, againAtMs)
   for (const peer of c.members.peers.values()) {
     atMs = Math.min(atMs, nextAskMs(c, peer))

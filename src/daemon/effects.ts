@@ -19,7 +19,7 @@ export function performer(parts: NodeParts, onExit: () => void): (effect: Effect
       case 'save':
         return disk.save(effect.saved)
       case 'ask':
-        return network.ask(effect.node, effect.groups)
+        return network.ask(effect.node, effect.groups, effect.released)
       case 'watch':
         return network.watch(effect.groups)
       case 'fence':

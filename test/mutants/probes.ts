@@ -19,4 +19,40 @@ export const probeMutants: readonly Mutant[] = [
   { name: 'an old round of probes outlasts the stop of an operator', rule: 'order-ends-takeover', becomes: '' },
   { name: 'an old round of probes outlasts the probing', rule: 'takeover-ends-with-probing', becomes: 'return true' },
   { name: 'a slow round of probes never counts', rule: 'slow-round-counts', becomes: 'return 0' },
+  { name: 'a node without carrier keeps its group beside a silent peer', rule: 'release-without-carrier', becomes: '' },
+  {
+    name: 'a released group stays down although nobody has taken it',
+    rule: 'release-is-limited',
+    part: '<= c.decidedAtMs',
+    becomes: '=== never',
+  },
+  {
+    name: 'a group is released for a peer that is off',
+    rule: 'no-release-for-dead-peer',
+    part: 'isDead',
+    becomes: 'false',
+  },
+  {
+    name: 'an old loss of carrier stops a group when the peer dies',
+    rule: 'old-fault-releases-nothing',
+    becomes: 'return was',
+  },
+  {
+    name: 'two nodes wait equally long for a silent address',
+    rule: 'rivals-wait-differently',
+    becomes: 'when: () => false,',
+  },
+  {
+    name: 'a node whose lease has ended does not let its peer go first',
+    rule: 'absent-node-goes-second',
+    part: 'lapse.sinceMs',
+    becomes: 'never',
+  },
+  {
+    name: 'after an isolation of both, both wait equally long',
+    rule: 'home-goes-first-after-absence',
+    part: '2 * answerAgeMs(config.timing)',
+    becomes: '0',
+  },
+  { name: 'an address comes back before its lapse is known', rule: 'lapse-is-judged-before-return', becomes: '' },
 ]

@@ -29,7 +29,7 @@ export interface NetworkWatch {
   /** Called each time the core has processed all waiting events. */
   look(members: Cluster['members']): void
   /** Checks whether that silent node is alive, or another host has addresses of these groups. Posts the result. */
-  ask(node: NodeId, groups: readonly GroupName[]): void
+  ask(node: NodeId, groups: readonly GroupName[], released: readonly GroupName[]): void
   /** Checks whether another host also uses the addresses of these groups, which run here. */
   watch(groups: readonly GroupName[]): void
   /** Takes a line of `ip -o monitor address link`; undefined: the program has ended. */
@@ -150,9 +150,9 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
       hardware?.look(members.peers)
       rehearsals?.look(members)
     },
-    ask(node, groups) {
+    ask(node, groups, released) {
       peerCheck ??= openCheck()
-      peerCheck.ask(node, groups)
+      peerCheck.ask(node, groups, released)
     },
     watch: groups => duplicates.watch(groups),
     monitorLine,

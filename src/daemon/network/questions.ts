@@ -115,6 +115,19 @@ export function questionsFor(
   ]
 }
 
+/**
+ * Those addresses of one group whose interface has carrier here; all if there is none. A node serves all addresses of a group or
+ * none, so these tell about the others, and a node that has lost one cable can still serve its other networks.
+ */
+export function withCarrier(
+  group: readonly ServiceAddress[],
+  { network, isService }: Surroundings,
+): readonly ServiceAddress[] {
+  const connected = group.filter(one => one.device !== 'lo' && isRunning(interfaceOf(one, network, isService)))
+  const isUnplugged = (one: ServiceAddress): boolean => interfaceOf(one, network, isService)?.carrier === false
+  return connected.length === 0 ? group : group.filter(one => !isUnplugged(one))
+}
+
 const connect = (of: AddressOwner, address: string): PeerQuestion => ({ how: 'connect', of, address })
 
 export const deviceOf = (question: PeerQuestion): string | undefined =>

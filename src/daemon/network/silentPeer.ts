@@ -30,6 +30,7 @@ import {
   questionsFor,
   type Surroundings,
   wayTo,
+  withCarrier,
 } from './questions.ts'
 
 /** The result of a check of a silent node. `atMs`: when the check began, by the monotonic clock. */
@@ -77,7 +78,7 @@ export interface PeerCheck {
    * Starts to check whether the silent node is alive or the addresses of these groups are in use. That usually takes one keepalive,
    * but between 0.5 s and 1 s. Does nothing while a check of the same node is running.
    */
-  ask(node: NodeId, groups: readonly GroupName[]): void
+  ask(node: NodeId, groups: readonly GroupName[], released?: readonly GroupName[]): void
   /** The probes that such a check would send now. */
   questions(node: NodeId, groups: readonly GroupName[], known: Knowledge): readonly PeerQuestion[]
   /** The known addresses of the node itself, without service addresses and those of this host. */
@@ -148,9 +149,19 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
     return { ...around, shared: [...new Set(shared)] }
   }
 
-  function questions(node: NodeId, groups: readonly GroupName[], known: Knowledge): readonly PeerQuestion[] {
+  function questions(
+    node: NodeId,
+    groups: readonly GroupName[],
+    known: Knowledge,
+    released: readonly GroupName[] = [],
+  ): readonly PeerQuestion[] {
     const around = { ...surroundings(), answersAcross: (address: string) => known.across.includes(address) }
-    const wanted = inTurn(groups.map(name => services.get(name) ?? []))
+    const wanted = inTurn(
+      groups.map(name => {
+        const all = services.get(name) ?? []
+        return released.includes(name) ? withCarrier(all, around) : all
+      }),
+    )
     return questionsFor(wanted, addressesOf(node, known), around).map(one => {
       if (one.how !== 'arp') return one
       const from = sourceAddress(one.device, around.network.interfaces, isService)
@@ -188,7 +199,7 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
     start()
   }
 
-  function ask(node: NodeId, groups: readonly GroupName[]): void {
+  function ask(node: NodeId, groups: readonly GroupName[], released: readonly GroupName[] = []): void {
     if (closed || underWay.has(node) || clock.nowMs() < restsUntilMs) return
     let blockedMs = 0
     const check = { cancel(): void {}, mine: new Set<string>() }
@@ -211,11 +222,11 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
     }
 
     const atMs = clock.nowMs()
-    const first = questions(node, groups, knowledge())
+    const first = questions(node, groups, knowledge(), released)
     // Node.js does not show interfaces without an address or without carrier. So `ip` must have listed them before the first probe.
     if (listed === noNetwork || decisive(first).some(({ how }) => how === 'not'))
       return list(isListed => {
-        if (isListed || clock.nowMs() - atMs < longestRoundMs) begin(questions(node, groups, knowledge()))
+        if (isListed || clock.nowMs() - atMs < longestRoundMs) begin(questions(node, groups, knowledge(), released))
         else end(atMs, { is: 'unable', why: 'ip addr show did not end in time' })
       })
     begin(first)

@@ -1,0 +1,119 @@
+/**
+ * When two living nodes do not hear each other, one of them leaves a group to the other for a while.
+ *
+ * Both then judge by probes alone, and a silent address tells both the same. So the node that has been out of the race waits for
+ * longer than the other one needs to take the group. A node that cannot serve a group stops it for that time, because it has no
+ * other way to say so. If nobody has taken the group by then, the usual rules apply again.
+ */
+import type { Group, GroupName } from '../common/types.ts'
+import { deadtimeOf, type Peer } from '../membership/membership.ts'
+import { holds } from '../resources/run.ts'
+import { hasData } from '../resources/safetyClass.ts'
+import { carrierWaitMs } from './connectivity.ts'
+import type { Effect } from './events.ts'
+import { answerAgeMs, isSilent, longestRoundMs, policyTowards, silence } from './silence.ts'
+import { acceptanceOf, type Cluster, note, type Yield } from './state.ts'
+import { isInMaintenance } from './suspension.ts'
+import { byMajority, voteAgeMs } from './votes.ts'
+
+const never = Number.NEGATIVE_INFINITY
+
+/** The peer, if probes decide about its silence. Otherwise a majority, a power switch or ha.cf does. */
+function probedPeer(c: Cluster): Peer | undefined {
+  const [peer] = c.members.peers.values()
+  if (peer === undefined || byMajority(c) || c.config.fencing || peer.left) return undefined
+  return policyTowards(c, peer) === 'ask' ? peer : undefined
+}
+
+/** By this time after its last answer, the peer has taken a silent address if it ever will, also on a busy host. */
+const peerNeedsMs = (c: Cluster, peer: Peer): number =>
+  deadtimeOf(c.members, peer) + 3 * c.config.timing.keepaliveMs + longestRoundMs
+
+/** A port that renegotiates is back sooner. */
+const releaseAtMs = ({ config: { timing } }: Cluster, { sinceMs }: Yield): number =>
+  sinceMs + Math.min(carrierWaitMs(timing), timing.deadtimeMs)
+
+export function updateYields(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
+  if (c.yields.size + c.lapsed.size + c.connectivity.noCarrier.size === 0) return c
+  const peer = probedPeer(c)
+  const yields = new Map<GroupName, Yield>()
+  for (const group of c.config.groups) {
+    const was = c.yields.get(group.name)
+    const update = c.connectivity.noCarrier.has(group.name) ? withoutCarrier : withoutLease
+    const now = peer && update(c, group, peer, was, nowMs)
+    if (now === undefined) continue
+    yields.set(group.name, now)
+    if (was?.untilMs === undefined && (now.untilMs ?? never) > nowMs)
+      effects.push(note({ code: 'yields', group: group.name, node: peer!.node }))
+  }
+  const isSame = yields.size === c.yields.size && [...yields].every(([name, one]) => c.yields.get(name) === one)
+  return isSame ? c : { ...c, yields }
+}
+
+function withoutLease(c: Cluster, group: Group, _: Peer, was: Yield | undefined, nowMs: number): Yield | undefined {
+  const before = was?.cause === 'lease' ? was : undefined
+  if (c.lapsed.has(group.name)) return before ?? { cause: 'lease', sinceMs: nowMs }
+  return holds(c.groups.get(group.name)!.run) ? undefined : before
+}
+
+function withoutCarrier(c: Cluster, group: Group, peer: Peer, was: Yield | undefined, nowMs: number): Yield {
+  const { run, assignment } = c.groups.get(group.name)!
+  const { timing, unfencedTakeover, self } = c.config
+  const over: Yield = { cause: 'carrier', sinceMs: was?.sinceMs ?? nowMs, untilMs: never }
+  if (was?.cause !== 'carrier') {
+    const isDead = peer.health === 'dead' && c.outside.inquiries.get(peer.node)?.outcome === 'silent'
+    return isDead ? over : { cause: 'carrier', sinceMs: nowMs } // rule: no-release-for-dead-peer
+  }
+  if (was.untilMs === never) return was
+  if (!isSilent(c, peer)) {
+    // A peer that has heard of it for so long gets the group in the usual way, or cannot do better.
+    const hasHeard = c.members.traces.get(peer.node)!.saidAtMs - was.sinceMs > carrierWaitMs(timing) + voteAgeMs(timing)
+    return hasHeard || was.untilMs !== undefined ? over : was // rule: old-fault-releases-nothing
+  }
+  if (was.untilMs !== undefined) {
+    const isStopping = holds(run) && nowMs < was.untilMs
+    return isStopping ? { ...was, untilMs: nowMs + peerNeedsMs(c, peer) } : was
+  }
+  const isTaken = !c.standing.disarmed && (unfencedTakeover !== false || !hasData(group))
+  if (!isTaken || isInMaintenance(c, group.name) || assignment.owner !== self || !holds(run)) return was
+  return nowMs < releaseAtMs(c, was) ? was : { ...was, untilMs: nowMs + peerNeedsMs(c, peer) }
+}
+
+/** Whether this node keeps the group stopped, so that the silent peer finds no address of it. */
+export function isReleased(c: Cluster, { name }: Group): boolean {
+  if ((c.yields.get(name)?.untilMs ?? never) <= c.decidedAtMs) return false // rule: release-is-limited
+  const peer = probedPeer(c)
+  return peer !== undefined && !c.accepted.has(acceptanceOf('two-holders', name, peer))
+}
+
+/** The groups that this node has released, and may take up again on the networks that it still has. */
+export const everReleased = ({ yields }: Cluster): readonly GroupName[] =>
+  [...yields].flatMap(([name, { untilMs = never }]) => (untilMs === never ? [] : name))
+
+/** Only the host of the silent peer answers, so its tandemd may be drawing the same conclusion from the same silence. */
+export const isRival = (c: Cluster, peer: Peer): boolean => ['alive', 'deserted'].includes(silence(c, peer))
+
+/**
+ * Whether it is the turn of the silent peer to start the group. That is so after a lapse of the lease, a start, a pause or an
+ * isolation of this node which the peer has not heard of. If both have been away, the home of the group comes first.
+ */
+export function letsPeerGoFirst(c: Cluster, group: Group, peer: Peer): boolean {
+  if (peer !== probedPeer(c) || !isRival(c, peer)) return false
+  const { members, config } = c
+  const lapse = c.yields.get(group.name)
+  const backAtMs = Math.max(lapse?.cause === 'lease' ? lapse.sinceMs : never, members.bornAtMs, members.wokeAtMs) // rule: absent-node-goes-second
+  if (backAtMs <= members.traces.get(peer.node)!.saidAtMs) return false
+  const hadTurn = (c.outside.inquiries.get(peer.node)?.answeredAtMs ?? never) > backAtMs + config.timing.deadtimeMs
+  const behindHomeMs = group.homes[0] === config.self ? 0 : 2 * answerAgeMs(config.timing) // rule: home-goes-first-after-absence
+  return !hadTurn && members.turnAtMs < backAtMs + peerNeedsMs(c, peer) + behindHomeMs
+}
+
+/** When a release begins or ends. */
+export function nextYieldMs(c: Cluster): number {
+  let atMs = Number.POSITIVE_INFINITY
+  for (const one of c.yields.values()) {
+    const dueMs = one.untilMs ?? (one.cause === 'carrier' ? releaseAtMs(c, one) : never)
+    if (dueMs > c.decidedAtMs) atMs = Math.min(atMs, dueMs)
+  }
+  return atMs
+}
