@@ -12,6 +12,7 @@ import { filesHere } from '../system/program.ts'
 import { runner } from '../system/runner.ts'
 import { announcer, frameSender } from './address/announcer.ts'
 import { type Gate, openGate } from './address/gate.ts'
+import { renewer } from './address/gateFrames.ts'
 import { isAboutInterface } from './address/ipOutput.ts'
 import { addressKeeper } from './address/keeper.ts'
 import type { AddressReport, Sysctl } from './address/keeperState.ts'
@@ -107,8 +108,10 @@ function createGate(timing: Timing, clock: Clock, spawnChild: SpawnChild, note: 
   // A complaint must arrive before the end of its answer, so both use one pipe. Without HOME, nft would save its history in `/`.
   const args = ['-c', 'HOME=/nonexistent exec nft --interactive 2>&1']
   const inShell: SpawnChild = (_file, _args, events) => spawnChild('sh', args, events)
-  const nft = longLived({ file: 'nft', args: [], clock, replaceAfter: 2_000, spawnChild: inShell })
-  return openGate({ clock, timing, nft, note })
+  const nft = longLived({ file: 'nft', args: [], clock, replaceAfter: 100, spawnChild: inShell })
+  const perl = longLived({ file: 'perl', args: ['-e', renewer], clock, spawnChild })
+  perl.wake()
+  return openGate({ clock, timing, nft, renewer: perl, note })
 }
 
 function createKeeper(

@@ -72,6 +72,7 @@ export async function openManager(
   const groupHistory = newGroupHistory()
   const watchService = ({ timing }: Settings): void => service.watch(timing.deadtimeMs, () => present.node?.poke())
   let lostLease: StatusProblem | undefined
+  let changesLease: Present['node']
 
   function runNode(fileWarnings: FileWarnings, was: Settings, oldFiles: boolean, bridged?: Known): void {
     const { settings } = present
@@ -100,8 +101,10 @@ export async function openManager(
       ],
       onRound() {
         service.alive()
-        if (present.node?.whyLeaseFails() !== undefined) setImmediate(giveUpExactLease)
+        const why = present.node?.whyLeaseFails()
+        if (why !== undefined) void useExactLease(why)
       },
+      useExactLease: whyNot => void useExactLease(whyNot),
       onHeldGroups: heldFile.tell,
       onSystemdUnits,
       onExit: exit,
@@ -110,16 +113,26 @@ export async function openManager(
     watchService(settings)
   }
 
-  /** An address without a lease is better than none. A reload tries nftables again. */
-  function giveUpExactLease(): void {
-    const { node, settings } = present
-    const why = node!.whyLeaseFails()
-    if (why === undefined || isReloading() || present.isEnding || node!.state().leaving) return
-    lostLease = lostLeaseProblem(why)
-    journal.say(...lineOf(lostLease))
-    node!.detach()
-    present.settings = { ...settings, timing: withoutExactLease(settings.timing) }
-    runNode(present.fileWarnings!, settings, node!.state().config.oldFiles === true)
+  /** An address without a lease is better than none. Clients notice neither change. A reload takes the lease up again too. */
+  async function useExactLease(whyNot: string | undefined): Promise<void> {
+    const [node, was] = [present.node!, present.settings]
+    const isOver = (): boolean =>
+      present.node !== node || present.isEnding === true || node.state().leaving !== undefined
+    const isNews = whyNot === undefined ? lostLease !== undefined : was.timing.exactLease
+    if (!isNews || changesLease === node) return
+    changesLease = node
+    await untilSaved(node)
+    if (whyNot !== undefined && !isOver()) await node.giveUpExactLease()
+    while (isReloading()) await sleep(20)
+    if (isOver()) return
+    lostLease = whyNot === undefined ? undefined : lostLeaseProblem(whyNot)
+    if (lostLease !== undefined) journal.say(...lineOf(lostLease))
+    node.detach()
+    present.settings = {
+      ...was,
+      timing: lostLease ? withoutExactLease(was.timing) : { ...was.timing, exactLease: true },
+    }
+    runNode(present.fileWarnings!, was, node.state().config.oldFiles === true)
   }
 
   function replaceNode(next: Settings, { problems, files }: ReadFiles, bridged: Known | undefined): void {

@@ -33,6 +33,8 @@ export interface Node extends ReloadableNode, RunningNode, NodeOrders {
   readonly bridging: Bridging
   /** Why the exact lease has been failing for seconds; undefined if it works, or if there is none. */
   whyLeaseFails(): string | undefined
+  /** See `AddressKeeper`. */
+  giveUpExactLease(): Promise<void>
   /** Runs the core once although nothing has happened. This shows the watchdog of systemd that the process still works. */
   poke(): void
   /** Stops this object, for a reload or a restart. The resources and the heartbeat process keep running for the next one. */
@@ -138,6 +140,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     stopRemoved: next => stopRemoved(next, resources, loop, text => journal.say('info', text), node.bridging),
     bridging,
     whyLeaseFails: resources.leases.whyLeaseFails,
+    giveUpExactLease: resources.leases.giveUpExactLease,
     leave: () => post({ type: 'leave' }),
     poke: () => post({ type: 'tick' }),
     detach,

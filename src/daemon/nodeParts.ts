@@ -43,6 +43,8 @@ export interface NodeOptions {
   readonly otherProblems: () => readonly StatusProblem[]
   /** Called each time the core has processed all waiting events. */
   readonly onRound: () => void
+  /** Keeps the addresses without the exact lease for this reason; undefined: takes it up again. A new node replaces this one. */
+  readonly useExactLease: (whyNot: string | undefined) => void
   /** Called when the set of groups that run (or might still run) on this node may have changed. */
   readonly onHeldGroups: (held: HeldGroups) => void
   /** Called once with the systemd units that are resources of this node. */

@@ -7,9 +7,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { keyOf, renewer } from '../../src/agents/address/gateFrames.ts'
 import { exactLeaseTrial } from '../../src/agents/address/gateRules.ts'
 import { createHost } from '../../src/agents/host.ts'
 import { lateEndMs, leaseMs, leaseSeconds } from '../../src/common/lease.ts'
+import type { Timing } from '../../src/common/types.ts'
 import { raisePriority } from '../../src/daemon/host/leaseInUse.ts'
 import { nowMs } from '../../src/system/clock.ts'
 import { realChild } from '../../src/system/longLived.ts'
@@ -34,26 +36,32 @@ let client: typeof server
 let dir: string
 let host: ReturnType<typeof createHost>
 let reports: { type: string; text: string }[]
-/** While this is set, the renewals for nft are kept here in place of being sent. */
+/** While this is set, the frames that set the timers are kept here in place of being sent. A ticket has only two frames. */
 let heldBack: string[] | undefined
+/** While this is set, nft gets its commands this late. */
+let nftDelayMs: number | undefined
 
 const onServer = (script: string) => run(inNetwork(server, ['sh', '-ec', script]))
 const onClient = (script: string) => run(inNetwork(client, ['sh', '-ec', script]))
 const now = (script: string) =>
   execFileSync('nsenter', [`--net=${server.netns}`, 'sh', '-c', script], { encoding: 'utf8' })
 
-function newManager(): void {
+function newManager(times: Timing = timing): void {
   host?.close()
   host = createHost({
     runDir: dir,
-    leaseSeconds: leaseSeconds(timing),
-    exactLease: timing,
+    leaseSeconds: leaseSeconds(times),
+    exactLease: times,
     report: report => void reports.push(report),
     spawnChild(file, args, events) {
       const child = realChild('nsenter', [`--net=${server.netns}`, file, ...args], events)
       return {
         ...child,
-        write: text => (heldBack && text.startsWith('flush set') ? void heldBack.push(text) : child.write(text)),
+        write(text) {
+          if (heldBack && (text.match(/\bf0/g) ?? []).length > 2) heldBack.push(text)
+          else if (nftDelayMs && text.startsWith('add table')) setTimeout(() => child.write(text), nftDelayMs)
+          else child.write(text)
+        },
       }
     },
     sysctl: {
@@ -68,6 +76,7 @@ beforeEach(async () => {
   dir = mkdtempSync(join(tmpdir(), 'tandem-exact-'))
   reports = []
   heldBack = undefined
+  nftDelayMs = undefined
   server = await newPlace()
   client = await newPlace()
   const up = (n: number) =>
@@ -153,10 +162,10 @@ test('a renewal that reaches the kernel late revives nothing', withNft, async ()
   const late: string[] = []
   heldBack = late
   void host.addresses.renew(whole())
-  await until('a renewal for nft', patienceMs, () => late.length > 0)
+  await until('a renewal', patienceMs, () => late.length > 0)
   host.close()
   await past(untilMs)
-  await expect(run(inNetwork(server, ['nft', '-f', '-']), late[0])).rejects.toThrow('No such file')
+  await run(inNetwork(server, ['perl', '-e', renewer]), late[0])
   expect(await pings(v4.address)).toBe(false)
   expect(await isThere(v4.address)).toBe(true)
 })
@@ -243,17 +252,94 @@ test(
     await run(inNetwork(server, ['nft', ...args]), input)
     expect(await onServer('nft list ruleset')).toBe(foreign)
     expect(await host.addresses.add([v4, v6], whole())).toEqual({ ok: true })
-    const saved = await onServer('nft list ruleset')
-    for (const ruleset of [foreign, saved]) {
+    const saved = [await onServer('nft list ruleset'), await onServer('nft --stateless list ruleset')]
+    expect(await host.addresses.add([other], whole())).toEqual({ ok: true })
+    const count = async (text: string) => (await onServer('nft list ruleset')).split(text).length - 1
+    for (const ruleset of [foreign, ...saved]) {
       await run(inNetwork(server, ['nft', '-f', '-']), `flush ruleset\n${ruleset}`)
       await host.addresses.renew(whole())
-      const rules = await onServer('nft list ruleset')
-      expect(rules.match(/ : goto leased/g)).toHaveLength(3)
-      expect(rules.match(/0x00000002 timeout/g)).toHaveLength(2)
+      await expect.poll(() => count(' : goto leased')).toBe(5)
+      await expect.poll(() => count(`${keyOf(2).toString(16)} timeout`)).toBe(2)
     }
-    expect(await host.addresses.remove([v4, v6])).toEqual({ ok: true })
+    expect(await host.addresses.remove([v4, v6, other])).toEqual({ ok: true })
     await expect.poll(() => onServer('nft list ruleset')).toBe(foreign)
     expect(changes()).toEqual([])
+  },
+)
+
+test('a ruleset can be loaded again that was saved after the lease had grown', withNft, async () => {
+  await startBriefly(v4)
+  await host.addresses.renew(whole())
+  await onServer('rules=$(nft list ruleset); echo "flush ruleset; $rules" | nft -f -')
+})
+
+test('is renewed beside a firewall that drops all on lo', withNft, async () => {
+  const hooks = ['prerouting', 'input', 'output', 'postrouting']
+  const drop = (hook: string) => `chain ${hook} { type filter hook ${hook} priority -300; ip daddr 127.0.0.0/8 drop; }`
+  await onServer(`nft 'table inet filter { ${hooks.map(drop).join('; ')}; }'`)
+  const untilMs = await startBriefly(v4)
+  keepRenewing()
+  await past(untilMs)
+  expect([await resolves(v4.address), await pings(v4.address), changes()]).toEqual([true, true, []])
+})
+
+test('says why it fails if lo is down', withNft, async () => {
+  await startBriefly(v4)
+  await onServer('ip link set lo down')
+  keepRenewing()
+  await until('the reason', patienceMs, () => host.addresses.whyLeaseFails() !== undefined)
+  expect(host.addresses.whyLeaseFails()).toBe('cannot send on lo: Network is down')
+})
+
+test.for([
+  ['bridge', 'ip link add top type bridge; ip link set eth0 master top'],
+  ['macvlan', 'ip link add top link eth0 type macvlan'],
+] as const)('covers a %s that is made again, and the ARP that the host sends', withNft, async ([, make]) => {
+  const onTop = { ...v4, device: 'top' }
+  const build = () => onServer(`ip addr flush eth0; ${make}; ip addr add 10.9.0.1/24 dev top; ip link set top up`)
+  await build()
+  await answers('10.9.0.1')
+  await startBriefly(onTop, { ...other, device: 'lo', prefix: 32 })
+  await onServer('ip link del top')
+  await build()
+  await onClient('ip neigh flush all')
+  const untilMs = await startBriefly(onTop)
+  await answers(v4.address)
+  host.close()
+  await past(untilMs)
+  expect([await resolves(v4.address), await isThere(v4.address)]).toEqual([false, true])
+  await onServer(`ip neigh flush all; ping -c 1 -W 0.2 -I ${v4.address} 10.9.0.2 || true`)
+  expect(await onClient(`ip neigh show to ${v4.address}`)).not.toContain('lladdr')
+})
+
+test('a lease that has ended only in the kernel counts as a lapse, and the address stays', withNft, async () => {
+  await startBriefly(v4)
+  await host.addresses.renew(whole())
+  await onServer(`nft delete element inet tandem leases '{ ${keyOf(2)} }'`)
+  expect(await pings(v4.address)).toBe(false)
+  await host.addresses.renew(whole())
+  expect([changes(), await pings(v4.address)]).toEqual([['expired', 'restored'], true])
+})
+
+test('an address stays while nft needs longer than a lifetime for another one', withNft, async () => {
+  const short = { ...timing, keepaliveMs: 100, deadtimeMs: 2_000 }
+  newManager(short)
+  await startBriefly(v4)
+  keepRenewing()
+  nftDelayMs = 2_500
+  expect(await host.addresses.add([other], whole())).toEqual({ ok: true })
+  expect(changes()).toEqual([])
+})
+
+test(
+  'giving it up keeps an address that still has it for ever, and removes one that has lost it',
+  withNft,
+  async () => {
+    await past(await startBriefly(other))
+    await startBriefly(v4)
+    await host.addresses.giveUpExactLease()
+    expect(await onServer(`ip -o addr show to ${v4.address}`)).toContain('valid_lft forever')
+    expect([await pings(v4.address), await isThere(other.address)]).toEqual([true, false])
   },
 )
 

@@ -42,9 +42,9 @@ const firewall = `table inet filter {
 
 const daemonsOf = (node: TestNode): number[] => [pidOf(node, 'tandemd')!, pidOf(node, 'beat')!]
 
-function nftOf(node: TestNode): number[] {
-  const pids = processesOf(node.host).flatMap(({ pid, command }) => (/^(\S*\/)?nft /.test(command) ? pid : []))
-  expect(pids, `nft on ${node.name}`).not.toEqual([])
+function renewerOf(node: TestNode): number[] {
+  const pids = processesOf(node.host).flatMap(({ pid, command }) => (command === 'tandem-lease' ? pid : []))
+  expect(pids, `tandem-lease on ${node.name}`).not.toEqual([])
   return pids
 }
 
@@ -60,13 +60,13 @@ const faults: Record<string, (node: TestNode) => Promise<() => unknown>> = {
     return () => startDaemon(lab, node)
   },
   'both daemons are frozen': async node => freeze(daemonsOf(node)),
-  // nft stops first and goes on first, so that it finds renewals in its pipe that are out of date.
-  async 'nft and both daemons are frozen'(node) {
-    const thawNft = freeze(nftOf(node))
+  // tandem-lease stops first and goes on first, so that it finds renewals in its pipe that are out of date.
+  async 'tandem-lease and both daemons are frozen'(node) {
+    const thawRenewer = freeze(renewerOf(node))
     await sleep(250)
     const thawDaemons = freeze(daemonsOf(node))
     return async () => {
-      thawNft()
+      thawRenewer()
       await sleep(300)
       thawDaemons()
     }

@@ -76,25 +76,27 @@ function watchAnswers(): () => Promise<string[]> {
   }
 }
 
-const nftOfAlpha = (): number | undefined => {
+const childOfAlpha = (name: 'nft' | 'tandem-lease'): number | undefined => {
   const pid = pidOf(alpha, 'tandemd')
   const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').map(Number)
-  return children.find(child => peek(`/proc/${child}/comm`) === 'nft\n')
+  return children.find(child => peek(`/proc/${child}/comm`) === `${name}\n`)
 }
 
 test(
-  'reloads between both kinds of lease, restarts of both daemons, a frozen nft and the death of the peer cost no packet',
+  'reloads between both kinds of lease and none, restarts of both daemons, frozen helpers and the death of the peer cost no packet',
   withNft,
   async () => {
     await startPair()
     expect(log(alpha)).toContain('service addresses have an exact lease of')
     const [lost, ofBeta] = [watchAnswers(), logMark(beta)]
-    for (const times of [exact, 'keepalive 1\ndeadtime 10\n', exact]) {
+    for (const times of [exact, 'keepalive 1\ndeadtime 10\n', exact, `${exact}exact_lease off\n`, exact]) {
       for (const node of [alpha, beta]) {
         configure(node, filesWith(times))
         expect((await type(node, 'reload')).code).toBe(0)
       }
       await untilStatus(alpha, 'all is well', well)
+      if (times.includes('off'))
+        await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toContain('valid_lft forever')
       await outlast([alpha, beta], deadtimeMs)
       await expect.poll(async () => (await tables()).includes('tandem')).toBe(times === exact)
     }
@@ -110,7 +112,7 @@ test(
     signal(newBeat, 'SIGCONT')
     await untilStatus(alpha, 'all is well', well)
     await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toMatch(/valid_lft [0-3]sec/)
-    signal(nftOfAlpha()!, 'SIGSTOP')
+    for (const name of ['nft', 'tandem-lease'] as const) signal(childOfAlpha(name)!, 'SIGSTOP')
     await outlast([alpha, beta], deadtimeMs)
     expect(ofBeta()).not.toMatch(/is dead|Running IPaddr2/)
     await powerLoss(lab, beta)
@@ -168,8 +170,10 @@ test(
   async () => {
     await startPair()
     await runIn(alpha.host, ['sh', '-c', 'mount --bind /bin/false "$(command -v nft)"'])
-    signal(nftOfAlpha()!, 'SIGKILL')
-    await untilStatus(alpha, 'the warning', ({ problems }) => problems.some(({ code }) => code === 'LEASE'))
+    const lost = watchAnswers()
+    signal(childOfAlpha('nft')!, 'SIGKILL')
+    await run(inNetwork(alpha.host.place, ['nft', 'add table inet other'])) // Tandem then writes its rules again
+    await untilStatus(alpha, 'the warning', ({ problems }) => problems.some(({ code }) => code === 'LEASE'), 40_000)
     await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toContain('valid_lft forever')
     await untilStatus(alpha, 'the address on alpha', runs('lb', 'alpha'))
     expect((await type(alpha, 'reload')).code).toBe(0)
@@ -181,5 +185,6 @@ test(
     await untilStatus(alpha, 'no warning', ({ problems }) => problems.length === 0)
     await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toMatch(/valid_lft [0-3]sec/)
     expect(await hasAddress(beta, vip)).toBe(false)
+    expect(await lost(), log(alpha)).toEqual([])
   },
 )

@@ -1,6 +1,6 @@
 /** A released node beside a new one: at `deadtime 1`, and with files that only the new one understands. */
 import { describe, expect, test } from 'vitest'
-import { withTwoHolders } from '../hosts/holders.ts'
+import { silences, unanswered, withTwoHolders } from '../hosts/holders.ts'
 import { nowMs, signal } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import { history, latestRelease, type Release, withRelease } from '../released/releases.ts'
@@ -14,17 +14,20 @@ import {
   misbehave,
   type NodeLab,
   outlast,
+  patienceMs,
   pidOf,
   powerLoss,
   restartBeat,
   startDaemon,
   switchOn,
   type TestNode,
+  until,
   untilStatus,
 } from './nodeLab.ts'
 import {
   bothAddresses,
   holders,
+  nft,
   otherThan,
   recipeFile,
   startPair,
@@ -38,10 +41,10 @@ const onBeta =
   (node: TestNode): NodeLab =>
     node === beta ? withRelease(lab, release) : lab
 
-async function upgradeInPlace(node: TestNode): Promise<void> {
+async function upgradeInPlace(node: TestNode, programs: NodeLab = lab): Promise<void> {
   signal(pidOf(node, 'tandemd')!, 'SIGUSR2')
   await ended(node.daemon!)
-  startDaemon(lab, node)
+  startDaemon(programs, node)
   await untilStatus(node, 'the new manager', () => true)
   await restartBeat(node)
 }
@@ -73,7 +76,7 @@ describe('with a release', needs('nftables', history('d90248b0')), () => {
     },
   )
 
-  test('at deadtime 1 with the exact lease, an upgrade in place neither stops nor moves the group', async () => {
+  test('at deadtime 1 with the exact lease, an upgrade in place loses no request, nor does the way back', async () => {
     const files = { haCf: recipeFile('ha.cf'), haresources: `alpha name=lb ${bothAddresses} svc::web\n` }
     startPair(files, () => withRelease(lab, latestRelease))
     expect(await untilSettled()).toBe(alpha)
@@ -84,11 +87,36 @@ describe('with a release', needs('nftables', history('d90248b0')), () => {
       expect(await untilSettled()).toBe(alpha)
       await untilStatus(node, 'the exact lease', ({ lease }) => lease?.kind === 'exact')
     }
+    for (const programs of [withRelease(lab, latestRelease), lab]) {
+      await upgradeInPlace(alpha, programs)
+      await until('the tables', patienceMs, async () => (await nft(alpha, 'list tables')).includes('tandem'))
+      expect(await untilSettled()).toBe(alpha)
+    }
+    const seen = await holders.since(beganMs)
+    expect(unanswered(seen, 'alpha'), silences(seen, 'alpha').join(', ')).toBe(0)
     expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
     order(lab, beta, 'takeover')
     await holders.untilOnly('beta')
     expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
   })
+
+  test.each(['newer', 'older'])(
+    'a manager that is %s than a killed one continues the lease in its tables',
+    async is => {
+      const [first, second] = is === 'newer' ? [withRelease(lab, 'ae836c3c'), lab] : [lab, withRelease(lab, 'ae836c3c')]
+      const haCf = 'keepalive 2\ndeadtime 10\nbcast eth0\nping 10.77.0.254\nauto_failback off\nnode alpha beta\n'
+      startPair({ haCf, haresources: `alpha name=lb ${bothAddresses}\n` }, () => first)
+      expect(await untilSettled()).toBe(alpha)
+      const beganMs = await holders.untilOnly('alpha')
+      signal(pidOf(alpha, 'tandemd')!, 'SIGKILL')
+      await ended(alpha.daemon!)
+      startDaemon(second, alpha)
+      expect(await untilSettled()).toBe(alpha)
+      await outlast(alpha, 10_000)
+      const seen = await holders.since(beganMs)
+      expect(unanswered(seen, 'alpha'), silences(seen, 'alpha').join(', ')).toBe(0)
+    },
+  )
 
   test('beside d90248b0, healthy::, check and data=none harm nothing, and work when both nodes are new', async () => {
     const programs = onBeta('d90248b0')

@@ -1,11 +1,12 @@
 /** What the keeper does with the addresses on its interfaces when they have an exact lease: see gate.ts. */
+import { spanText } from '../../common/duration.ts'
 import type { Interface } from '../../common/hostNetwork.ts'
 import { leaseMarginMs } from '../../common/lease.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
 import type { ServiceAddress } from '../base/addresses.ts'
 import type { Gate } from './gate.ts'
 import { changeAndShow, deleteLine, replaceLine } from './ipBatch.ts'
-import { type Held, isHere, type KeeperState, keepSecondaries, unguard, whereItIs } from './keeperState.ts'
+import { type Held, isHere, type KeeperState, keepSecondaries, syncInTurn, unguard, whereItIs } from './keeperState.ts'
 import { findAnywhere } from './serviceAddress.ts'
 
 const leasedHere = ({ held }: KeeperState): readonly Held[] =>
@@ -23,7 +24,7 @@ export async function removeEnded(state: KeeperState, gate: Gate): Promise<boole
   if (fresh.length > 0 && gate.isAmple()) {
     gate.open(fresh)
     for (const address of fresh) state.longLeased.delete(address)
-    await gate.sync()
+    await syncInTurn(state, gate)
   }
   const ended = here.filter(one => gate.isClosed(one.placed.address) || !(gate.knows(one.placed.address) || isNew(one)))
   if (ended.length === 0) return false
@@ -93,7 +94,23 @@ export async function bridgeNow(state: KeeperState, gate: Gate, goneByMs: number
   const nowMs = state.clock.nowMs()
   const seconds = Math.floor((goneByMs - nowMs - leaseMarginMs(0)) / 1_125)
   const open = leasedHere(state).filter(({ placed }) => gate.answersUntilMs(placed.address) > nowMs)
-  if (seconds < 1 || open.length === 0) return
+  if (seconds >= 1 && open.length > 0) await release(state, gate, open, seconds)
+}
+
+/** Takes all leases away from the addresses that this node may still have, and removes the others. */
+export async function keepWithoutLease(state: KeeperState, gate: Gate): Promise<void> {
+  gate.allow(Number.NEGATIVE_INFINITY) // closes those whose lease has ended
+  await removeEnded(state, gate)
+  await release(
+    state,
+    gate,
+    leasedHere(state).filter(one => (one.validUntilMs ?? Number.POSITIVE_INFINITY) > state.clock.nowMs()),
+    undefined,
+  )
+}
+
+/** Gives the addresses this lifetime, and only then takes them out of the tables. */
+async function release(state: KeeperState, gate: Gate, open: readonly Held[], seconds: number | undefined) {
   const after = await changeAndShow(state.ip, open.map(({ placed }) => replaceLine(placed, seconds)).join(''))
   if ('noAnswer' in after) return
   state.isBridged = true
@@ -105,4 +122,22 @@ export async function bridgeNow(state: KeeperState, gate: Gate, goneByMs: number
   }
   gate.forget(open.map(({ placed }) => placed.address))
   await gate.sync()
+}
+
+/** A renewal was too late for the kernel, but not for the core. The addresses answer again by themselves, but the lapse counts. */
+export function reportSilent(state: KeeperState, addresses: readonly string[], sinceMs: number): void {
+  const { held, clock, report } = state
+  const silent = addresses.flatMap(address => held.get(address) ?? []).filter(isHere)
+  for (const one of silent) {
+    const { address, device } = one.placed
+    const text = `${address} has stopped answering on ${device}, because Tandem did not renew its lease in time`
+    held.set(address, { ...one, gone: text })
+    report({ type: 'expired', address, device, text })
+  }
+  for (const one of silent) {
+    const { address, device } = one.placed
+    held.set(address, one)
+    const text = `${address} is back on ${device}, after ${spanText(clock.nowMs() - sinceMs)}`
+    report({ type: 'restored', address, device, text })
+  }
 }

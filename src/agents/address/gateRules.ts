@@ -3,42 +3,74 @@
  * whole or not at all.
  *
  * A map sends the packets of each service address to the chain of its class. The chains ask a set of timers: elements that the kernel
- * forgets at their timeout. So a renewal is equally short for one address and for a thousand.
+ * forgets at their timeout. The frames of gateFrames.ts set them.
+ *
+ * No command adds or deletes an `element`: for that, `nft` first reads the interval sets of all tables, which can take seconds.
  */
 import { exactSeconds } from '../../common/duration.ts'
+import { type GateClass, timers } from '../../common/exactLease.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { findProgram, fixedEnvironment, resultNow } from '../../system/program.ts'
+import { arpHardware, ipProtocol, keyOf, offsets, timerSet } from './gateFrames.ts'
 
-/** leased: answers while the lease runs. maintained: also while the longer one runs. closed: does not answer. */
-export type GateClass = 'leased' | 'maintained' | 'closed'
+type Timer = keyof typeof timers
 
-/** guard: when it is over, the tables drop nothing any more. So they do no harm if they are left behind. */
-export type Timer = 'guard' | 'lease' | 'longer'
-const keys: Readonly<Record<Timer, number>> = { guard: 1, lease: 2, longer: 4 }
-const timers = Object.keys(keys) as readonly Timer[]
+export interface Build {
+  readonly classes: ReadonlyMap<string, GateClass>
+  readonly versions: readonly number[]
+  readonly lengthsMs: readonly number[]
+  /** The tables are those of a release that renewed by transactions. Its timers count until they are over. */
+  readonly hasFormerTimers: boolean
+}
+
+const formerSet = 'timers'
 
 /** nft can look up only what it takes from a packet. This expression gives the key, whatever the mark of the packet is. */
-const runs = (timer: Timer): string => `meta mark and ${keys[timer]} or ${keys[timer]} @timers`
+const lookUp = (key: number, set: string): string => `meta mark and ${key} or ${key} @${set}`
 
-/** A look-up during a renewal can miss both the old and the new timer. The second one finds the new timer. */
-const passes = (timer: Timer): readonly string[] => [`${runs(timer)} accept`, `${runs(timer)} accept`]
+function classChains({ hasFormerTimers }: Build): Readonly<Record<GateClass, readonly string[]>> {
+  const during = (timer: Timer, action: string): readonly string[] => [
+    `${lookUp(keyOf(timers[timer]), timerSet)} ${action}`,
+    ...(hasFormerTimers ? [`${lookUp(timers[timer], formerSet)} ${action}`] : []),
+  ]
+  return {
+    closed: during('guard', 'counter name silenced drop'),
+    leased: [...during('lease', 'accept'), 'goto closed'],
+    maintained: [...during('longer', 'accept'), 'goto leased'],
+  }
+}
 
-const classChains: Readonly<Record<GateClass, readonly string[]>> = {
-  closed: [`${runs('guard')} counter name silenced drop`],
-  leased: [...passes('lease'), 'goto closed'],
-  maintained: [...passes('longer'), 'goto leased'],
+const part = (name: keyof typeof offsets): string => `@nh,${8 * offsets[name]},32`
+
+function renewalChains({ versions, lengthsMs }: Build): Readonly<Record<string, readonly string[]>> {
+  // An update keeps the timeout with which the timer was added. If it has more left than that, a saved ruleset cannot be loaded.
+  const setTo = (ms: number): string =>
+    `add @${timerSet} { meta mark timeout 1m } update @${timerSet} { meta mark timeout ${ms}ms }`
+  return {
+    lengths: [...lengthsMs.map(ms => `${part('length')} ${ms} ${setTo(ms)} drop`), 'drop'],
+    renewal: [
+      `${versions.map(version => `${part('version')} != ${version}`).join(' ')} drop`,
+      `meta mark set ${part('timer')} meta mark > ${keyOf(timers.longer)} goto lengths`,
+      `meta mark set ${part('ticket')} meta mark @${timerSet} meta mark set ${part('timer')} goto lengths`,
+      'drop',
+    ],
+  }
 }
 
 /**
  * Packets are checked before and after all address translation, so that forwarded traffic is covered too. The answer of neighbour
- * discovery has the service address as its source.
+ * discovery has the service address as its source. No chain names an interface, and the frames end before a firewall sees them.
  */
 const tables = [
   {
     name: 'inet tandem',
     families: [4, 6],
     hooks: {
-      'prerouting priority -450': ['ip daddr vmap @addresses4', 'ip6 daddr vmap @addresses6'],
+      'prerouting priority -450': [
+        `iif lo ip protocol ${ipProtocol} ip ttl 1 goto renewal`,
+        'ip daddr vmap @addresses4',
+        'ip6 daddr vmap @addresses6',
+      ],
       'postrouting priority 450': ['ip saddr vmap @addresses4', 'ip6 saddr vmap @addresses6'],
     },
   },
@@ -46,7 +78,7 @@ const tables = [
     name: 'arp tandem',
     families: [4],
     hooks: {
-      'input priority -450': ['arp daddr ip vmap @addresses4'],
+      'input priority -450': [`iif lo arp htype ${arpHardware} goto renewal`, 'arp daddr ip vmap @addresses4'],
       'output priority 450': ['arp saddr ip vmap @addresses4'],
     },
   },
@@ -60,79 +92,50 @@ const chain = (place: string, rules: readonly string[], hook?: string): readonly
   ...rules.map(rule => `add rule ${place} ${rule}`),
 ]
 
-const elements = (set: string, list: readonly string[]): readonly string[] =>
-  list.length === 0 ? [] : [`add element ${set} { ${list.join(', ')} }`]
-
-function addressMap(table: string, family: 4 | 6, classes: ReadonlyMap<string, GateClass>): readonly string[] {
+function addressMap(table: string, family: 4 | 6, classes: Build['classes']): readonly string[] {
   const map = `${table} addresses${family}`
+  const add = (more: string): string => `add map ${map} { type ipv${family}_addr : verdict; ${more}}`
   const own = [...classes].filter(([address]) => address.includes(':') === (family === 6))
   const list = own.map(([address, its]) => `${address} : goto ${its}`)
-  return [`add map ${map} { type ipv${family}_addr : verdict; }`, `flush map ${map}`, ...elements(map, list)]
+  return [add(''), `flush map ${map}`, ...(list.length === 0 ? [] : [add(`elements = { ${list.join(', ')} }; `)])]
 }
 
 /** Makes the tables, or repairs them, and fills in the addresses. Running timers stay. */
-export const buildLine = (classes: ReadonlyMap<string, GateClass>): string =>
-  line([
-    ...tables.flatMap(({ name, families, hooks }) => [
+export function buildLine(build: Build): string {
+  const chains = Object.entries({ ...classChains(build), ...renewalChains(build) })
+  return line(
+    tables.flatMap(({ name, families, hooks }) => [
       `add table ${name}`,
       `add counter ${name} silenced`,
-      `add set ${name} timers { type mark; flags timeout; }`,
-      ...Object.entries(classChains).flatMap(([its, rules]) => chain(`${name} ${its}`, rules)),
-      ...families.flatMap(family => addressMap(name, family, classes)),
+      `add set ${name} ${timerSet} { type mark; flags dynamic, timeout; }`,
+      ...(build.hasFormerTimers ? [`add set ${name} ${formerSet} { type mark; flags timeout; }`] : []),
+      ...chains.flatMap(([its, rules]) => chain(`${name} ${its}`, rules)),
+      ...families.flatMap(family => addressMap(name, family, build.classes)),
       ...Object.entries(hooks).flatMap(([hook, rules]) => chain(`${name} ${hook.split(' ')[0]}`, rules, hook)),
     ]),
-    `add set ${tickets} { type mark; flags timeout; }`,
-  ])
+  )
+}
 
 /** `add` makes the command succeed where a table is missing. */
 export const removalLine = line(tables.flatMap(({ name }) => [`add table ${name}`, `delete table ${name}`]))
-
-const tickets = 'inet tandem tickets'
-
-export interface Ticket {
-  readonly id: number
-  readonly lastsMs: number
-}
-
-const addTicket = ({ id, lastsMs }: Ticket): string =>
-  `add element ${tickets} { ${id} timeout ${Math.ceil(lastsMs)}ms }`
-
-export const ticketLine = (ticket: Ticket): string => line([addTicket(ticket)])
-
-/**
- * Sets the timers. They count from the moment at which the kernel gets the command, which a frozen `nft` could delay for any time.
- * So the command also deletes a ticket that expires soon, and fails as a whole if that is gone.
- */
-export function renewalLine(leftMs: Readonly<Record<Timer, number>>, usedTicket: number, next: Ticket): string {
-  // A timeout of 0 would mean for ever.
-  const list = timers.flatMap(timer =>
-    leftMs[timer] < 1 ? [] : `${keys[timer]} timeout ${Math.floor(leftMs[timer])}ms`,
-  )
-  return line([
-    ...tables.flatMap(({ name }) => [`flush set ${name} timers`, ...elements(`${name} timers`, list)]),
-    addTicket(next),
-    `delete element ${tickets} { ${usedTicket} }`,
-  ])
-}
 
 export const listLine = 'list table inet tandem\n'
 
 const unitsMs: Readonly<Record<string, number>> = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 }
 
 /** Reads the answer to `listLine`: the class of each address, and the time that each timer has left. */
-export function readTable(text: string): {
-  readonly classes: ReadonlyMap<string, GateClass>
-  leftMs(timer: Timer): number
-} {
+export function readTable(text: string): Pick<Build, 'classes' | 'hasFormerTimers'> & { leftMs(timer: Timer): number } {
   const classes = [...text.matchAll(/([\da-f.:]+) : goto (leased|maintained|closed)/g)]
-  const set = /set timers \{[^}]*\}/.exec(text)?.[0] ?? ''
-  const running = [...set.matchAll(/(0x[\da-f]+) timeout \w+ expires (\w+)/g)]
+  function leftMs(set: string, key: number): number {
+    const elements = new RegExp(`set ${set} \\{[^}]*\\}`).exec(text)?.[0] ?? ''
+    const running = [...elements.matchAll(/(0x[\da-f]+) timeout \w+ expires (\w+)/g)]
+    const left = running.find(([, its]) => Number(its) === key)?.[2] ?? ''
+    return [...left.matchAll(/(\d+)(ms|[dhms])/g)].reduce((ms, [, n, unit]) => ms + Number(n) * unitsMs[unit!]!, 0)
+  }
   return {
     classes: new Map(classes.map(([, address, its]) => [address!, its as GateClass])),
-    leftMs(timer) {
-      const left = running.find(([, key]) => Number(key) === keys[timer])?.[2] ?? ''
-      return [...left.matchAll(/(\d+)(ms|[dhms])/g)].reduce((ms, [, n, unit]) => ms + Number(n) * unitsMs[unit!]!, 0)
-    },
+    hasFormerTimers: leftMs(formerSet, timers.guard) > 0,
+    leftMs: timer => Math.max(leftMs(timerSet, keyOf(timers[timer])), leftMs(formerSet, timers[timer])),
   }
 }
 
@@ -148,16 +151,14 @@ export function exactLeaseTrial(): { readonly args: readonly string[]; readonly 
     ['192.0.2.1', 'leased'],
     ['2001:db8::1', 'maintained'],
   ])
-  const input =
-    buildLine(classes) +
-    ticketLine({ id: 0, lastsMs: trialLimitMs }) +
-    renewalLine({ guard: 3_000, lease: 850, longer: 0 }, 0, { id: 1, lastsMs: 100 })
+  const input = buildLine({ classes, versions: [1], lengthsMs: [850], hasFormerTimers: false })
   return { args: ['--check', '--file', '-'], input }
 }
 
 /** Tries the exact lease on this host, and returns why it does not work; undefined: it works. Changes nothing. */
 export function whyNoExactLease(): string | undefined {
   if (findProgram('nft') === undefined) return notInstalled('nft', 'nftables')
+  if (findProgram('perl') === undefined) return notInstalled('perl')
   const { args, input } = exactLeaseTrial()
   const { status, stderr, error } = resultNow('nft', args, { input, env: fixedEnvironment(), timeout: trialLimitMs })
   if (status === 0) return undefined

@@ -10,7 +10,14 @@ import type { NoAnswer } from '../../system/longLived.ts'
 import type { AddressKeeper, ServiceAddress } from '../base/addresses.ts'
 import { failed, isProblem, type Seen } from '../base/results.ts'
 import { addTogether, noTimeLeft, planFor, removeNow } from './addRemove.ts'
-import { adoptLeases, bridgeNow, hasLongerLease, isLifetimeFresh } from './exactLease.ts'
+import {
+  adoptLeases,
+  bridgeNow,
+  hasLongerLease,
+  isLifetimeFresh,
+  keepWithoutLease,
+  reportSilent,
+} from './exactLease.ts'
 import { footingOf, type Surroundings } from './footing.ts'
 import type { Gate } from './gate.ts'
 import { changeAndShow, replaceLine, showWithRoutes } from './ipBatch.ts'
@@ -32,6 +39,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
   const { inTurn } = state.ip
   const watching = watchAddresses(state)
   const addInTurn = addTogether(state, inTurn)
+  gate?.onSilent((addresses, sinceMs) => reportSilent(state, addresses, sinceMs))
   let renewalWaits = false
   let isClosed = false
   /** The addresses that the latest renewal allows on this node. */
@@ -139,12 +147,15 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       state.allowUntil(holdUntilMs, longer)
       state.mayRestore = mayRestore
       lastRenewal = { allows: mayRestore }
-      if (gate && !state.isBridged) await gate.sync() // not in turn: the exact lease must not wait for `ip`
+      if (gate && !state.isBridged) await gate.renew() // not in turn: the exact lease must not wait for `ip`
       if (gate && isLifetimeFresh(state, gate)) return
       await renewInTurn()
     },
     async bridge(goneByMs) {
       if (gate) await inTurn(() => bridgeNow(state, gate, goneByMs))
+    },
+    async giveUpExactLease() {
+      if (gate) await inTurn(() => keepWithoutLease(state, gate))
     },
     whyLeaseFails: () => gate?.whyBroken(),
     look: async wanted => judgeAll(wanted, await lookAround([])),

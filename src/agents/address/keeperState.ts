@@ -268,13 +268,40 @@ export async function write(
     const addresses = placed.flatMap(({ address, lasts }) => (lasts ? [] : address))
     for (const address of addresses.filter(gate.isClosed)) state.unannounced.add(address)
     gate.open(addresses)
-    const failure = await gate.sync()
+    const failure = await syncInTurn(state, gate)
     if (failure !== undefined) return failure
   } else if (leased && gate) return { tooLate: true }
   return order<ShownInterfaces | { readonly tooLate: true }>(state, placed, leased, async (ip, lateMs) => {
     const seconds = leased ? (state.leaseSecondsNow(undefined, lateMs) ?? 0) : undefined
     return seconds !== undefined && seconds < 1 ? { tooLate: true } : changeAndShow(ip, lines(seconds))
   })
+}
+
+/** Waits for `gate.sync`. The caller has the turn of `ip`, so it must extend the lifetimes of the other addresses if `nft` is slow. */
+export async function syncInTurn(state: KeeperState, gate: Gate): Promise<NoAnswer | undefined> {
+  const { clock, held, leaseSeconds } = state
+  const done = gate.sync()
+  for (;;) {
+    const outcome = await new Promise<NoAnswer | undefined | 'slow'>(resolve => {
+      const cancel = clock.after(100 * leaseSeconds, () => resolve('slow'))
+      void done.then(resolve).then(cancel)
+    })
+    if (outcome !== 'slow') return outcome
+    const answers = ({ placed, validUntilMs = 0 }: Held): boolean =>
+      Math.min(validUntilMs, gate.answersUntilMs(placed.address)) > clock.nowMs()
+    const open = [...held.values()].filter(one => isHere(one) && answers(one))
+    if (open.length === 0) continue
+    // Look first: the command would add an address again that another program has removed.
+    const before = await changeAndShow(state.ip, '')
+    const there = 'noAnswer' in before ? [] : open.filter(one => whereItIs(one, before.interfaces))
+    const placed = there.map(one => one.placed)
+    const lines = placed.map(one => replaceLine(one, leaseSeconds)).join('')
+    const after = await order(state, placed, true, ip => changeAndShow(ip, lines))
+    for (const one of there) {
+      const shown = 'noAnswer' in after ? undefined : whereItIs(one, after.interfaces)
+      if (shown) state.hold(one.wanted, one.placed, shown, one.footing)
+    }
+  }
 }
 
 /** Called for addresses that are on no interface. They need no rules of the exact lease, unless a killed `ip` may yet add them. */

@@ -60,6 +60,8 @@ export interface AddressKeeper {
    * nothing until `shorten` is called.
    */
   bridge(goneByMs: number): Promise<void>
+  /** Keeps the addresses whose exact lease still runs without any lease, and without a gap. A new keeper must then replace this one. */
+  giveUpExactLease(): Promise<void>
   /** Why the exact lease has been failing for seconds; undefined if it works, or if there is none. */
   whyLeaseFails(): string | undefined
   /** The interface to which a start would add the address, or why it would fail. Changes nothing. */

@@ -4,10 +4,10 @@
  * Afterwards the node goes on announcing it until the addresses have their exact lease again.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { bridgingTimes } from '../../common/lease.ts'
+import { bridgingTimes, leaseMs } from '../../common/lease.ts'
 import type { Timing } from '../../common/types.ts'
 import type { Known } from '../../core/events.ts'
-import { bridgedUntilMs, holdsAddress } from '../../core/heldAddresses.ts'
+import { bridgedUntilMs, heldUntilMs, holdsAddress } from '../../core/heldAddresses.ts'
 import type { Cluster } from '../../core/state.ts'
 import { nowMs } from '../../system/clock.ts'
 import type { HeartbeatClient } from '../heartbeat/heartbeatClient.ts'
@@ -77,6 +77,13 @@ export function openBridging(
     return phase === 'bridged' ? { ...state().known, warntimeMs, deadtimeMs } : undefined
   }
 
+  /** What the former heartbeat process has left of a lease may look ample, but ends soon if the new one is slow to begin. */
+  async function untilLeaseIsNew(): Promise<void> {
+    const sinceMs = nowMs()
+    const isNew = (): boolean => heldUntilMs(state()) > sinceMs + leaseMs(timing) + timing.keepaliveMs
+    while (!isNew() && nowMs() < sinceMs + longer.deadtimeMs / 4) await sleep(10)
+  }
+
   if (timing.exactLease && known.deadtimeMs > timing.deadtimeMs) {
     void heartbeat.announce(announced(known))
     resumed = resume(heartbeat.leasesFit)
@@ -84,7 +91,8 @@ export function openBridging(
   heartbeat.onRestart({
     before: () => begin().then(finish),
     after() {
-      if (phase === 'bridged') resumed = resume(resources.shortenLeases(longer.deadtimeMs))
+      if (phase === 'bridged')
+        resumed = resume(untilLeaseIsNew().then(() => resources.shortenLeases(longer.deadtimeMs)))
     },
   })
   return { isNeeded, begin, cancel, finish }

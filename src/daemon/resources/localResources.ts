@@ -47,7 +47,7 @@ export interface LocalResources {
    */
   shortenLeases(knownDeadtimeMs: number | undefined): Promise<void>
   /** See `AddressKeeper`. */
-  readonly leases: Pick<AddressKeeper, 'bridge' | 'whyLeaseFails'>
+  readonly leases: Pick<AddressKeeper, 'bridge' | 'giveUpExactLease' | 'whyLeaseFails'>
   announce(group: GroupName): void
   /** Seconds until the lease of this service address ends unless it is renewed; undefined: it is not here, or does not expire. */
   leaseS(resource: string): number | undefined
