@@ -5,6 +5,7 @@ import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
+import { safetyClass } from '../../resources/safetyClass.ts'
 import { type Clock, monotonicClock } from '../../system/clock.ts'
 import { textFiles } from '../../system/durableFiles.ts'
 import { realProbe, type StartProbe } from '../../system/probe.ts'
@@ -19,11 +20,20 @@ import {
   watchCarrier,
 } from './interfaces.ts'
 import { isOwnAnswer } from './peerQuestions.ts'
-import { openPings } from './pings.ts'
-import { type ArpQuestion, answerIn, arpOptions, findingIn, type OnForeignHost, type ProbeResult } from './questions.ts'
+import { openPingNodes } from './pingNodes.ts'
+import { openProber } from './prober.ts'
+import {
+  type ArpQuestion,
+  answerIn,
+  arpOptions,
+  findingIn,
+  type OnForeignHost,
+  type ProbeResult,
+  wayTo,
+} from './questions.ts'
 import { type Rehearsals, startRehearsals } from './rehearsals.ts'
 import { mustBeSeen, rehearse, type Verdict } from './rehearse.ts'
-import { nothingKnown, openPeerCheck, type PeerCheck } from './silentPeer.ts'
+import { type Knowledge, nothingKnown, openPeerCheck, type PeerCheck } from './silentPeer.ts'
 
 export interface NetworkWatch {
   /** Called each time the core has processed all waiting events. */
@@ -38,6 +48,8 @@ export interface NetworkWatch {
   troubles(): readonly string[]
   /** What the rehearsal of a take-over has found; undefined: the first one is not over. Empty if no probes are needed. */
   verdict(): Verdict | undefined
+  /** The longest gap that comes again and again between the answers of the ping nodes, and whether it is too long. */
+  pingGaps(): { readonly gapMs: number; readonly isTooPoor: boolean }
   close(): void
 }
 
@@ -59,13 +71,6 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
   const { settings, runDir, post, say } = options
   const { groups } = settings
   let listed = noNetwork
-  const pings = openPings({
-    pings: settings.pings,
-    keepaliveMs: settings.timing.keepaliveMs,
-    post,
-    trouble: say,
-    isMine: address => isMine(address, updated(listed, activeInterfaces()).interfaces),
-  })
   // With `split_policy ask` and two nodes, this node probes a silent peer to see whether it is alive. With another policy it probes
   // only if the configuration files of the nodes differ, because then the more careful policy of the two applies. With fence lines
   // the power switch decides.
@@ -117,6 +122,33 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
   const hardwareOn = (device: string) => peer && hardware?.of(peer, device)
   const duplicates = watchDuplicates({ groups, post, hardwareOn, routers, onForeignHost })
   const isService = serviceTest(groups)
+  let members: Cluster['members'] | undefined
+  const network = () => updated(listed, activeInterfaces())
+  const prober = openProber()
+  const pings = openPingNodes({
+    prober,
+    pings: settings.pings,
+    timing: settings.timing,
+    post,
+    notes,
+    trouble: say,
+    onVerdict: options.onVerdict,
+    isMine: address => isMine(address, network().interfaces),
+    linkTo(address) {
+      const around = { network: network(), isService }
+      const { at, isDirect } = wayTo(address, around)
+      if (!isDirect || at?.mac === undefined) return undefined
+      if (address.includes(':')) return { device: at.device }
+      const from = sourceAddress(at.device, around.network.interfaces, isService)
+      return from === undefined ? undefined : { device: at.device, from }
+    },
+    mayFill: address => mayCountLink(settings, knowledge(), address),
+    heardAtMs() {
+      let atMs = Number.NEGATIVE_INFINITY
+      for (const trace of members?.traces.values() ?? []) atMs = Math.max(atMs, trace.heartbeatAtMs)
+      return atMs
+    },
+  })
   const withoutCarrier = new Set<string>()
   let outline: string | undefined
   const carrier = watchCarrier({
@@ -146,9 +178,10 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
   }
 
   return {
-    look(members) {
-      hardware?.look(members.peers)
-      rehearsals?.look(members)
+    look(now) {
+      members = now
+      hardware?.look(now.peers)
+      rehearsals?.look(now)
     },
     ask(node, groups, released) {
       peerCheck ??= openCheck()
@@ -157,16 +190,41 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
     watch: groups => duplicates.watch(groups),
     monitorLine,
     troubles: () => [...pings.troubles(), ...[...withoutCarrier].map(noCarrierText), ...foreignHosts.troubles()],
-    verdict: () => (rehearsals === undefined ? needsNothing : rehearsals.verdict()),
+    verdict() {
+      const rehearsed = rehearsals === undefined ? needsNothing : rehearsals.verdict()
+      const noTakeover = settings.nodes.length === 2 ? pings.whyTooPoor() : undefined
+      return noTakeover === undefined ? rehearsed : { noTakeover, ...rehearsed }
+    },
+    pingGaps: () => ({ gapMs: pings.gapMs(), isTooPoor: pings.whyTooPoor() !== undefined }),
     close() {
       carrier.close()
       pings.close()
+      prober.close()
       rehearsals?.close()
       peerCheck?.close()
       hardware?.close()
       duplicates.close()
     },
   }
+}
+
+/**
+ * Whether ARP or neighbour discovery may stand in for the echoes of that ping node. They do not show that IP packets pass, so a node
+ * whose firewall drops those goes on for a few seconds. Then its peer must not start: it needs a power switch, a majority or an
+ * operator, or its probes find this node by ARP too.
+ */
+export function mayCountLink(
+  { nodes, fences, splitPolicy, groups }: Pick<Settings, 'nodes' | 'fences' | 'splitPolicy' | 'groups'>,
+  known: Knowledge,
+  address: string,
+): boolean {
+  if (nodes.length !== 2 || fences.size > 0 || splitPolicy === 'wait') return true
+  if (splitPolicy === 'take') return false
+  // Before the first rehearsal there has been no peer.
+  const answersArp = known.answersArp ?? true
+  // Neighbour discovery passes the firewall of the host, as IP packets do.
+  if (address.includes(':')) return answersArp || groups.every(group => safetyClass(group) === 'at-least-one')
+  return answersArp && !groups.some(group => mustBeSeen(group, { ...known, answersArp }))
 }
 
 /** A line of `ip monitor` about an address that was added, renewed or removed. */

@@ -1,5 +1,6 @@
 /** Runs one `ping` program for each address of the ping nodes in ha.cf. A reply shows that this node can reach the network. */
 import { isMine } from '../../common/hostNetwork.ts'
+import { pingEveryMs } from '../../common/pingRule.ts'
 import type { PingNode } from '../../config/settings.ts'
 import { type Clock, monotonicClock } from '../../system/clock.ts'
 import { toInstall } from '../../system/installAdvice.ts'
@@ -13,10 +14,19 @@ export interface PingEvent {
   readonly atMs: number
 }
 
+export interface PingReply {
+  /** As written in ha.cf, where it may be a name. */
+  readonly address: string
+  readonly from: string
+  readonly atMs: number
+  readonly tookMs: number
+  readonly ttl: number
+}
+
 export interface PingsOptions {
   readonly pings: readonly PingNode[]
   readonly keepaliveMs: number
-  readonly post: (event: PingEvent) => void
+  readonly post: (event: PingEvent, reply: PingReply) => void
   /** Writes a problem to the log. Called only once for the same text. */
   readonly trouble: (text: string) => void
   readonly clock?: Clock
@@ -46,8 +56,6 @@ export interface Pings {
   close(): void
 }
 
-/** The shortest interval that ping allows to all users. */
-const shortestIntervalMs = 200
 /** At most this many output lines of one ping process are read per ping interval. */
 const linesMax = 50
 /** The log gets at most this many different messages about one address. */
@@ -77,7 +85,7 @@ interface Ping {
 function openPing(name: string, address: string, options: PingsOptions): Ping {
   const { clock = monotonicClock, spawnChild = realChild, dateMs = Date.now, isMine = isActiveHere } = options
   const { keepaliveMs, post } = options
-  const intervalMs = Math.max(keepaliveMs, shortestIntervalMs)
+  const intervalMs = pingEveryMs(keepaliveMs)
   const times = sendTimes(clock.nowMs, dateMs)
   let newestMs = Number.NEGATIVE_INFINITY
   let replies = 0
@@ -130,7 +138,7 @@ function openPing(name: string, address: string, options: PingsOptions): Ping {
     trouble = undefined
     if (atMs <= newestMs) return // a duplicate, or out of order
     newestMs = atMs
-    post({ type: 'ping', name, atMs })
+    post({ type: 'ping', name, atMs }, { address, from: line.from, atMs, tookMs: line.tookMs, ttl: line.ttl })
   }
 
   function readError(text: string): void {
@@ -185,6 +193,7 @@ export type PingLine =
   | {
       readonly type: 'reply'
       readonly from: string
+      readonly ttl: number
       /** When ping read the reply, by the wall clock. */
       readonly printedAtMs: number
       /** The time from sending the request until ping read the reply. Because of `-U`, it includes delays on this host. */
@@ -197,7 +206,7 @@ export type PingLine =
 
 /** Matches a valid reply, also a duplicate (`DUP!`). Other words after `ms` mark a damaged reply or a wrong sender. */
 const reply =
-  /^\[(\d{1,12}\.\d{1,6})\] \d+ bytes from (\S+): icmp_seq=\d+ (?:ident=\d+ )?ttl=\d+ time=(\d{1,9}(?:\.\d+)?) ms(?: \(DUP!\))?$/
+  /^\[(\d{1,12}\.\d{1,6})\] \d+ bytes from (\S+): icmp_seq=\d+ (?:ident=\d+ )?ttl=(\d+) time=(\d{1,9}(?:\.\d+)?) ms(?: \(DUP!\))?$/
 const other =
   /^(?:PING |--- |rtt |pipe \d|\d+ packets transmitted|$)|no answer yet for icmp_seq=\d+$|^(?:\[[\d.]+\] )?From \S+:? icmp_seq=/
 
@@ -206,11 +215,11 @@ const longestLine = 300
 
 export function readPingLine(line: string): PingLine {
   if (line.length > longestLine) return { type: 'invalid' }
-  const [, printed, from, took] = reply.exec(line) ?? []
+  const [, printed, from, ttl, took] = reply.exec(line) ?? []
   if (printed === undefined || from === undefined || took === undefined) {
     return { type: other.test(line) ? 'other' : 'invalid' }
   }
-  return { type: 'reply', from, printedAtMs: Number(printed) * 1_000, tookMs: Number(took) }
+  return { type: 'reply', from, ttl: Number(ttl), printedAtMs: Number(printed) * 1_000, tookMs: Number(took) }
 }
 
 /** Date.now() is rounded down to a millisecond. */

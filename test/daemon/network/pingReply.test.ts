@@ -14,7 +14,14 @@ describe('the output of iputils ping', () => {
     ['[1.5] 64 bytes from fd09::2: icmp_seq=1 ttl=64 time=0.098 ms (DUP!)', 'fd09::2', 1500, 0.098],
     ['[1.5] 64 bytes from 10.9.0.2: icmp_seq=2 ident=7 ttl=64 time=0.048 ms', '10.9.0.2', 1500, 0.048],
   ])('%s', (line, from, printedAtMs, tookMs) => {
-    expect(readPingLine(line)).toEqual({ type: 'reply', from, printedAtMs: expect.closeTo(printedAtMs, 3), tookMs })
+    const ttl = from.startsWith('fe80') ? 255 : 64
+    expect(readPingLine(line)).toEqual({
+      type: 'reply',
+      from,
+      ttl,
+      printedAtMs: expect.closeTo(printedAtMs, 3),
+      tookMs,
+    })
   })
 
   test.each([

@@ -1,0 +1,256 @@
+/**
+ * The ping nodes of ha.cf. `ping` asks each address steadily (`pings.ts`), and the prober helps when an answer is overdue
+ * (`prober.ts`). This file tells the core the answers that count (`pingAnswers.ts`), and judges their gaps (`pingGaps.ts`).
+ */
+import { isIP } from 'node:net'
+import * as v from 'valibot'
+import { tenths } from '../../common/duration.ts'
+import { hasPassedNoRouter, pingEveryMs, pingLimitMs, pingRetryMs } from '../../common/pingRule.ts'
+import type { Timing } from '../../common/types.ts'
+import { listed } from '../../common/words.ts'
+import { monotonicClock } from '../../system/clock.ts'
+import type { TextFiles } from '../../system/durableFiles.ts'
+import { type Answers, graceMs, nextProbe, noAnswers, skips, withEcho, withLinkAnswer } from './pingAnswers.ts'
+import { isPoor, noGaps, type PingGaps, usualGapMs, withGap } from './pingGaps.ts'
+import { openPings, type PingEvent, type PingReply, type PingsOptions } from './pings.ts'
+import type { LinkAnswer, LinkProbe, Prober } from './prober.ts'
+
+type OnLink = Pick<LinkProbe, 'device' | 'from'>
+
+export interface PingNodesOptions extends Omit<PingsOptions, 'keepaliveMs' | 'post' | 'isMine'> {
+  readonly timing: Timing
+  readonly prober: Prober
+  readonly post: (event: PingEvent) => void
+  readonly isMine: (address: string) => boolean
+  /** Where the address can be asked by ARP or neighbour discovery; undefined: it is behind a router. */
+  readonly linkTo: (address: string) => OnLink | undefined
+  /** Whether such answers may count for this address; see `Situation`. */
+  readonly mayFill: (address: string) => boolean
+  /** When the last heartbeat of a peer arrived. */
+  readonly heardAtMs: () => number
+  /** They survive a reload and a restart of tandemd. */
+  readonly notes: Pick<TextFiles, 'read' | 'write'>
+  /** Called when `whyTooPoor` begins or ends. */
+  readonly onVerdict: () => void
+}
+
+export interface PingNodes {
+  troubles(): readonly string[]
+  /** Why the ping nodes, taken together, would not do while the peer is silent; undefined: they would. */
+  whyTooPoor(): string | undefined
+  /** Their longest gap that has come again and again. */
+  gapMs(): number
+  close(): void
+}
+
+/** The prober sends at most this many rounds at once, and then one for each `refillMs`. */
+const burst = 40
+const refillMs = 80
+/** How long the way to a ping node is remembered. */
+const wayLastsMs = 5_000
+/** After so many requests without an answer, the ping node may have another hardware address. */
+const mostMissed = 12
+const page = 'pings'
+
+export function openPingNodes(options: PingNodesOptions): PingNodes {
+  const { timing, post, prober, notes, heardAtMs, onVerdict, clock = monotonicClock } = options
+  const limitMs = pingLimitMs(timing)
+  const retryMs = pingRetryMs(timing)
+  const beganMs = clock.nowMs()
+  const names = options.pings.map(({ name }) => name)
+  const outline = `${limitMs} ${names}`
+  const noted = names.length > 0 ? readNote(notes.read(page)) : {}
+  const isPeerSilent = (): boolean => clock.nowMs() - heardAtMs() >= timing.warntimeMs
+  /** Gaps around this time say nothing about the ping node: this process was late, or heartbeats began or ended. */
+  let disturbedAtMs = Number.NEGATIVE_INFINITY
+  let wasPeerSilent = true
+  /** Of all ping nodes together: the newest answer, and the gaps. */
+  let newestMs = Number.NEGATIVE_INFINITY
+  let gaps: PingGaps = noted.poor?.outline === outline ? { ...noted.poor.gaps, poorUntilMs: beganMs + 10_000 } : noGaps
+  let why: string | undefined
+  let cancelVerdict = (): void => {}
+  let isClosed = false
+  let written = JSON.stringify(noted)
+
+  function writeNote(): void {
+    const skipping = Object.fromEntries(addresses.flatMap(one => one.skipping()))
+    const text = JSON.stringify({ skipping, ...(why !== undefined && { poor: { outline, gaps } }) } satisfies Note)
+    if (text !== written) notes.write(page, `${text}\n`).catch(() => undefined) // the next tandemd learns it again
+    written = text
+  }
+
+  const poorText = (): string =>
+    `the answers of the ping node${names.length > 1 ? 's' : ''} ${listed(names)} have gaps of ${tenths(usualGapMs(gaps) / 1_000)}, and these times allow ${tenths(limitMs / 1_000)}; in ha.cf, write a ping node on the network of this host, or the times that "tandem timing" names`
+
+  function judge(): void {
+    cancelVerdict()
+    const is = isPoor(gaps, clock.nowMs())
+    if (is) cancelVerdict = clock.after(gaps.poorUntilMs - clock.nowMs() + 1, judge)
+    if (is === (why !== undefined)) return
+    why = is ? poorText() : undefined
+    if (why !== undefined) options.trouble(why)
+    writeNote()
+    onVerdict()
+  }
+
+  function lookAtPeer(): void {
+    if (isPeerSilent() === wasPeerSilent) return
+    wasPeerSilent = !wasPeerSilent
+    disturbedAtMs = clock.nowMs()
+  }
+
+  function count(name: string, atMs: number, arrivedAtMs: number): void {
+    post({ type: 'ping', name, atMs })
+    if (atMs <= newestMs) return
+    lookAtPeer()
+    const before = gaps
+    if (newestMs > disturbedAtMs) gaps = withGap(gaps, arrivedAtMs - newestMs, limitMs, clock.nowMs())
+    newestMs = atMs
+    if (gaps.poorUntilMs > before.poorUntilMs) judge()
+  }
+
+  function openAddress(name: string, given: string) {
+    const before = noted.skipping?.[given]
+    /** A name is looked up by `ping`. */
+    let address = isIP(given) === 0 ? before : given
+    let answers: Answers = before === undefined ? noAnswers : { ...noAnswers, skippedAtMs: beganMs, isNeighbour: true }
+    const trustedUntilMs = before === undefined ? Number.NEGATIVE_INFINITY : beganMs + graceMs
+    /** Only the answer to a request for the ping node alone counts: a switch may answer a broadcast from its cache. */
+    let known: { readonly hardware: string; readonly sinceMs: number; missed: number } | undefined
+    let way: { readonly atMs: number; readonly link: OnLink | undefined } | undefined
+    let isOwn = false
+    let sentAtMs = beganMs
+    let refilledAtMs = Number.NEGATIVE_INFINITY
+    let dueAtMs = Number.POSITIVE_INFINITY
+    let cancel = (): void => {}
+    let isSkipping = before !== undefined
+
+    function take(next: Answers, arrivedAtMs: number): void {
+      if (clock.nowMs() - dueAtMs > 2 * retryMs) disturbedAtMs = clock.nowMs()
+      const isNewer = next.atMs > answers.atMs
+      answers = next
+      if (isNewer) count(name, next.atMs, arrivedAtMs)
+      if (isSkipping !== (next.isNeighbour && skips(next, arrivedAtMs))) {
+        isSkipping = !isSkipping
+        writeNote()
+      }
+      plan()
+    }
+
+    function echoed(sentAtMs: number, tookMs: number, ttl: number): void {
+      const isNeighbour = address!.includes(':') || hasPassedNoRouter(ttl)
+      take(withEcho(answers, { sentAtMs, tookMs, isNeighbour }, timing), sentAtMs + tookMs)
+    }
+
+    function answered({ sentAtMs, hardware, isByOther }: LinkAnswer): void {
+      const nowMs = clock.nowMs()
+      if (isByOther || isClosed) return
+      known ??= { hardware, sinceMs: nowMs, missed: 0 }
+      if (sentAtMs - answers.tripMs <= known.sinceMs || (hardware !== '' && hardware !== known.hardware)) return
+      known.missed = 0
+      const situation = { timing, heardAtMs: heardAtMs(), mayFill: options.mayFill(address!), trustedUntilMs }
+      take(withLinkAnswer(answers, sentAtMs, situation), nowMs)
+    }
+
+    function next(): ReturnType<typeof nextProbe> {
+      const { atMs, needsEcho } = nextProbe(
+        { ...answers, atMs: Math.max(answers.atMs, firstMs) },
+        sentAtMs,
+        timing,
+        isPeerSilent(),
+      )
+      return { atMs: Math.max(atMs, refilledAtMs - (burst - 1) * refillMs), needsEcho }
+    }
+
+    function plan(): void {
+      cancel()
+      dueAtMs = next().atMs
+      cancel = clock.after(Math.max(1, Math.ceil(dueAtMs - clock.nowMs())), probe)
+    }
+
+    function probe(): void {
+      const nowMs = clock.nowMs()
+      if (nowMs - dueAtMs > 2 * retryMs) disturbedAtMs = nowMs
+      lookAtPeer()
+      const { needsEcho } = next()
+      sentAtMs = Math.max(nowMs, dueAtMs)
+      refilledAtMs = Math.max(refilledAtMs, nowMs) + refillMs
+      if (address !== undefined && (way === undefined || nowMs - way.atMs >= wayLastsMs)) {
+        isOwn ||= options.isMine(address)
+        way = { atMs: nowMs, link: options.linkTo(address) }
+      }
+      if (address !== undefined && !isOwn) send(address, way?.link, needsEcho)
+      plan()
+    }
+
+    function send(address: string, link: OnLink | undefined, needsEcho: boolean): void {
+      if (needsEcho || link === undefined)
+        prober.echo(address, ({ sentAtMs, ttl }) => isClosed || echoed(sentAtMs, clock.nowMs() - sentAtMs, ttl))
+      if (known !== undefined && ++known.missed > mostMissed) known = undefined
+      if (link !== undefined) prober.link({ ...link, address, to: known && (known.hardware || 'one') }, answered)
+    }
+
+    // `ping` needs a moment to start. But it may get no answer for a second from a router that skips echoes.
+    const firstMs = beganMs + (isSkipping ? -limitMs : pingEveryMs(timing.keepaliveMs))
+    plan()
+    return {
+      name,
+      given,
+      skipping: (): [string, string][] => (isSkipping && address !== undefined ? [[given, address]] : []),
+      replied({ from, atMs, tookMs, ttl }: PingReply): void {
+        if (isIP(given) === 0 && from !== address) {
+          address = from
+          way = undefined
+        }
+        echoed(atMs, tookMs, ttl)
+      },
+      close(): void {
+        cancel()
+      },
+    }
+  }
+
+  const addresses = options.pings.flatMap(({ name, addresses }) => addresses.map(one => openAddress(name, one)))
+  const pings = openPings({
+    ...options,
+    keepaliveMs: timing.keepaliveMs,
+    post: ({ name }, reply) => addresses.find(one => one.name === name && one.given === reply.address)!.replied(reply),
+  })
+  if (isPoor(gaps, beganMs)) {
+    why = poorText()
+    judge()
+  }
+  return {
+    troubles: pings.troubles,
+    whyTooPoor: () => why,
+    gapMs: () => usualGapMs(gaps),
+    close() {
+      isClosed = true
+      cancelVerdict()
+      pings.close()
+      for (const one of addresses) one.close()
+    },
+  }
+}
+
+type Note = v.InferOutput<typeof note>
+
+const numbers = v.array(v.number())
+const note = v.object({
+  /** The ping nodes that skip echoes: their addresses, by what ha.cf says. */
+  skipping: v.exactOptional(v.record(v.string(), v.string())),
+  poor: v.exactOptional(
+    v.object({
+      outline: v.string(),
+      gaps: v.object({ tooLongAtMs: v.pipe(numbers, v.readonly()), longestMs: v.pipe(numbers, v.readonly()) }),
+    }),
+  ),
+})
+
+function readNote(text: string | undefined): Note {
+  try {
+    return v.parse(note, JSON.parse(text ?? ''))
+  } catch {
+    return { skipping: {} }
+  }
+}

@@ -1,0 +1,217 @@
+/** The ping nodes beside a made-up router, at the times of a proxy pair. */
+import { beforeEach, describe, expect, test } from 'vitest'
+import { holdUntil, shortestLeaseMs } from '../../../src/common/lease.ts'
+import { pingLimitMs } from '../../../src/common/pingRule.ts'
+import type { Timing } from '../../../src/common/types.ts'
+import { openPingNodes, type PingNodes } from '../../../src/daemon/network/pingNodes.ts'
+import type { Prober } from '../../../src/daemon/network/prober.ts'
+import { timingOf } from '../../../src/tools/setup/times.ts'
+import { type FakeClock, fakeClock } from '../../agents/fakes.ts'
+import { seeded } from '../../seed.ts'
+
+const fast = timingOf('addresses')
+const address = '10.0.0.254'
+const usual = {
+  tripMs: 1,
+  /** The least time between two echoes. */
+  limitMs: 0,
+  loss: 0,
+  ttl: 64,
+  isOnLink: true,
+  passesIp: true,
+  answersUnicast: true,
+  mayFill: true,
+  hearsPeer: true,
+  isMine: false,
+}
+
+let clock: FakeClock
+let world: typeof usual
+let notes: Map<string, string>
+let heardAtMs: number
+/** When the newest probe was sent that the router has answered, and what the core was told. */
+let truthMs: number
+let toldMs: number
+let probes: number
+let verdicts: number
+let nodes: PingNodes
+
+beforeEach(() => {
+  clock = fakeClock()
+  world = { ...usual }
+  notes = new Map()
+  heardAtMs = truthMs = toldMs = Number.NEGATIVE_INFINITY
+  probes = verdicts = 0
+})
+
+function open(changes: Partial<typeof usual> = {}, timing: Timing = fast): void {
+  Object.assign(world, changes)
+  const random = seeded('lost packets')
+  let echoedMs = Number.NEGATIVE_INFINITY
+  function reply(isEcho: boolean, then: (sentAtMs: number) => void): void {
+    const sentAtMs = clock.nowMs()
+    if (random() < world.loss || (isEcho && (!world.passesIp || sentAtMs - echoedMs < world.limitMs))) return
+    if (isEcho) echoedMs = sentAtMs
+    if (random() < world.loss) return
+    clock.after(world.tripMs, () => {
+      truthMs = Math.max(truthMs, sentAtMs)
+      then(sentAtMs)
+    })
+  }
+  let lastLinkMs = 0
+  const prober: Prober = {
+    echo(_, answered) {
+      probes += 1
+      reply(true, sentAtMs => answered({ sentAtMs, ttl: world.ttl }))
+    },
+    link({ to }, answered) {
+      probes += 1
+      lastLinkMs = clock.nowMs()
+      if (to === undefined || world.answersUnicast)
+        reply(false, () => answered({ sentAtMs: lastLinkMs, hardware: '02:00:00:00:00:fe', isByOther: false }))
+    },
+    close() {},
+  }
+  nodes = openPingNodes({
+    pings: [{ name: 'gw', addresses: [address] }],
+    timing,
+    prober,
+    clock,
+    dateMs: clock.nowMs,
+    spawnChild(_, args, events) {
+      let cancel = (): void => {}
+      const ping = (): void => {
+        cancel = clock.after(1_000 * Number(args[args.indexOf('-i') + 1]) + 4, ping)
+        const line = (): string =>
+          `[${(clock.nowMs() / 1_000).toFixed(6)}] 64 bytes from ${address}: icmp_seq=1 ttl=${world.ttl} time=${world.tripMs} ms`
+        reply(true, () => events.line(line()))
+      }
+      cancel = clock.after(5, ping)
+      return { write() {}, kill: () => cancel() }
+    },
+    post({ atMs }) {
+      expect(atMs).toBeLessThanOrEqual(truthMs)
+      toldMs = Math.max(toldMs, atMs)
+    },
+    notes: { read: name => notes.get(name), write: async (name, text) => void notes.set(name, text) },
+    trouble() {},
+    onVerdict: () => void verdicts++,
+    isMine: () => world.isMine,
+    linkTo: () => (world.isOnLink ? { device: 'eth0', from: '10.0.0.1' } : undefined),
+    mayFill: () => world.mayFill,
+    heardAtMs: () => heardAtMs,
+  })
+}
+
+/** Lets the time pass, and returns the greatest age that the newest answer had for the core. */
+async function pass(ms: number): Promise<number> {
+  let oldestMs = 0
+  for (let passedMs = 0; passedMs < ms; passedMs += 20) {
+    if (world.hearsPeer && passedMs % 100 === 0) heardAtMs = clock.nowMs()
+    await clock.advance(20)
+    oldestMs = Math.max(oldestMs, clock.nowMs() - toldMs)
+  }
+  return oldestMs
+}
+
+test.each(['addresses', 'withoutData', 'usual'] as const)('times "%s": within the limit, a lease can be had', pace => {
+  const timing = timingOf(pace)
+  const silent = [{ heardAtMs: Number.NEGATIVE_INFINITY, safeUntilMs: 0 }]
+  expect(pingLimitMs(timing)).toBeLessThanOrEqual(timing.warntimeMs)
+  expect(holdUntil(silent, timing, 0, -pingLimitMs(timing))).toBeGreaterThanOrEqual(shortestLeaseMs(timing))
+})
+
+test.each(['addresses', 'withoutData', 'usual'] as const)('times "%s": a good router gets only pings', async pace => {
+  open({}, timingOf(pace))
+  await pass(30_000)
+  expect(probes).toBe(0)
+})
+
+test.each([
+  ['limited', { limitMs: 1_000 }, 8],
+  ['lossy', { loss: 0.1 }, 8],
+  ['lossy and behind a router', { loss: 0.1, isOnLink: false }, 8],
+  ['slow', { tripMs: 300 }, 26],
+])('a router that is %s leaves no gap, also when the peer falls silent', async (_, changes, perSecond) => {
+  open(changes)
+  await pass(3_000)
+  expect(await pass(30_000)).toBeLessThan(500)
+  expect(probes / 33).toBeLessThan(perSecond)
+  world.hearsPeer = false
+  expect(await pass(30_000)).toBeLessThan(500)
+  expect(verdicts).toBe(0)
+})
+
+test('a survivor goes on when the router ends its echoes', async () => {
+  open({ hearsPeer: false })
+  await pass(3_000)
+  world.passesIp = false
+  expect(await pass(60_000)).toBeLessThan(500)
+})
+
+test('after a reload, a limited router leaves no gap', async () => {
+  open({ limitMs: 1_000 })
+  await pass(3_000)
+  nodes.close()
+  open({ hearsPeer: false, passesIp: false })
+  heardAtMs = clock.nowMs()
+  expect(await pass(1_500)).toBeLessThan(500)
+})
+
+describe('a node that gets no more IP packets', () => {
+  test.each([
+    ['a good router: at once', {}, 0],
+    ['a limited router: after 4 s', { limitMs: 1_000 }, 4_000],
+    ['a limited router, if the peer would not find the node: at once', { limitMs: 1_000, mayFill: false }, 0],
+  ])('loses %s', async (_, changes, afterMs) => {
+    open(changes)
+    await pass(5_000)
+    const cutMs = clock.nowMs()
+    Object.assign(world, { passesIp: false, hearsPeer: false })
+    await pass(60_000)
+    expect(toldMs).toBeLessThanOrEqual(cutMs + afterMs)
+  })
+
+  test('loses the router also if heartbeats come over another cable', async () => {
+    open()
+    await pass(5_000)
+    world.passesIp = false
+    expect(await pass(6_000)).toBeGreaterThan(1_900)
+  })
+})
+
+test.each([
+  ['is behind a router', { isOnLink: false }],
+  ['is behind proxy ARP', { ttl: 63 }],
+  ['answers only from the cache of a switch', { answersUnicast: false }],
+])('a limited ping node that %s is too poor, steadily and over a reload, until it is better', async (_, changes) => {
+  open({ limitMs: 1_000, ...changes })
+  await pass(5_000)
+  expect(nodes.whyTooPoor()).toMatch(/ping node gw have gaps of 1\.[01] s, and these times allow 0\.5 s/)
+  await pass(60_000)
+  expect(verdicts).toBe(1)
+  expect(probes / 65).toBeLessThan(27)
+  nodes.close()
+  open()
+  expect(nodes.whyTooPoor()).toBeDefined()
+  world.limitMs = 0
+  await pass(15_000)
+  expect(nodes.whyTooPoor()).toBeUndefined()
+})
+
+test('a router that restarts is not too poor, and gets few probes meanwhile', async () => {
+  open()
+  await pass(3_000)
+  world.loss = 1
+  await pass(60_000)
+  expect(probes / 60).toBeLessThan(4)
+  world.loss = 0
+  await pass(3_000)
+  expect([verdicts, nodes.gapMs() < 500]).toEqual([0, true])
+})
+
+test('an address of this host is not probed', async () => {
+  open({ isMine: true })
+  await pass(3_000)
+  expect([probes, toldMs]).toEqual([0, Number.NEGATIVE_INFINITY])
+})

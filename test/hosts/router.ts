@@ -1,0 +1,83 @@
+/** An ordinary router as a ping node: it may be slow, limit its echoes, or lose packets. */
+import { join } from 'node:path'
+import { endInput, inNetwork, newPlace, type Place, startReady } from './place.ts'
+import { run } from './shell.ts'
+
+export type Manner = 'good' | 'limited' | 'shared limit' | 'lossy' | 'slow'
+
+const limit = 'limit rate over 1/second burst 1 packets'
+const loss = 'numgen random mod 10 0 drop'
+const chain = (hook: string, ...rules: string[]): string =>
+  `chain ${hook} { type filter hook ${hook} priority 0; ${rules.map(rule => `${rule};`).join(' ')} }`
+
+/** The rules for `nft -f` that give a host this manner, and count the probes that it gets. Only `openRouter` can be slow. */
+export function mannerRules(manner: Manner): string {
+  const echoes = { ip: 'icmp type echo-request', ip6: 'icmpv6 type echo-request' }
+  const limits = Object.entries(echoes).flatMap(([family, echo]) => {
+    if (manner === 'limited') return `${echo} meter ${family}_askers { ${family} saddr ${limit} } drop`
+    return manner === 'shared limit' ? `${echo} ${limit} drop` : []
+  })
+  const lost = manner === 'lossy' ? [loss] : []
+  const table = (family: string, ...inputs: string[]): string =>
+    `table ${family} manner\ndelete table ${family} manner\ntable ${family} manner {\n${chain('input', ...inputs)}\n${chain('output', ...lost)}\n}\n`
+  const counted = [echoes.ip, 'icmpv6 type { echo-request, nd-neighbor-solicit }'].map(probe => `${probe} counter`)
+  return (
+    table('inet', ...counted, ...lost, ...limits) +
+    table('arp', 'arp daddr ip != 10.77.0.100 arp operation request counter', ...lost)
+  )
+}
+
+export interface Router {
+  behave(manner: Manner): Promise<void>
+  /** How many echo requests, ARP requests and neighbour solicitations it has got since `behave`. */
+  asked(): Promise<number>
+  close(): Promise<void>
+}
+
+/** Connects a router to the bridge. It also answers for `beyond`, an address outside the subnet. */
+export async function openRouter(
+  lan: Place,
+  bridge: string,
+  addresses: readonly string[],
+  beyond: string,
+): Promise<Router> {
+  const place = await newPlace()
+  const batch = (at: Place, lines: readonly string[]) =>
+    run(inNetwork(at, ['ip', '-batch', '-']), `${lines.join('\n')}\n`)
+  const own = (device: string): string[] =>
+    addresses.map(one => `addr add ${one} dev ${device}${one.includes(':') ? ' nodad' : ''}`)
+  await batch(lan, [
+    `link add p-router type veth peer name eth0 netns ${place.pid}`,
+    `link set p-router master ${bridge} up`,
+  ])
+  await batch(place, ['link set lo up', `addr add ${beyond}/32 dev lo`, ...own('eth0'), 'link set eth0 up'])
+  const closers = [place.close]
+  return {
+    async behave(manner) {
+      await run(inNetwork(place, ['nft', '-f', '-']), mannerRules(manner))
+      if (manner !== 'slow') return
+      await batch(place, [
+        'addr flush dev eth0',
+        'link set eth0 arp off',
+        'link add far type veth peer name inner',
+        'link set far arp off up',
+        ...own('inner'),
+        'link set inner up',
+      ])
+      await run(
+        inNetwork(place, ['sh', '-c', 'for d in eth0 far; do echo 1 >/proc/sys/net/ipv6/conf/$d/disable_ipv6; done']),
+      )
+      const relay = await startReady(
+        inNetwork(place, ['perl', join(import.meta.dirname, 'delay.pl'), 'eth0', 'far', '300']),
+      )
+      closers.unshift(() => endInput(relay.process))
+    },
+    async asked() {
+      const counters = (await run(inNetwork(place, ['nft', 'list', 'ruleset']))).matchAll(/counter packets (\d+)/g)
+      return [...counters].reduce((sum, [, packets]) => sum + Number(packets), 0)
+    },
+    async close() {
+      for (const close of closers) await close()
+    },
+  }
+}
