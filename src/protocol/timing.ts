@@ -2,7 +2,7 @@
 
 /** One lower limit for deadtime. `measuredS` is the measurement that it comes from. */
 export interface Need {
-  readonly code: 'gap' | 'beat-delay' | 'lease' | 'stop'
+  readonly code: 'gap' | 'beat-delay' | 'lease' | 'stop' | 'ping'
   readonly measuredS: number
   readonly deadtimeS: number
   /** With `stop`: the group that stops most slowly. */

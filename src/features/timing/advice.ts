@@ -1,6 +1,7 @@
 /** Computes from the measurements of this node which deadtime is safe: the answer of `tandem timing`. Pure. */
 import { leaseFor, shortestDeadtimeMs } from '../../common/lease.ts'
-import type { Group } from '../../common/types.ts'
+import { suitsPingGap, warntimeForPingGap } from '../../common/pingRule.ts'
+import type { Group, Timing } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import { deadtimeForData } from '../../config/shortTimes.ts'
 import {
@@ -34,6 +35,15 @@ const leaseNeeds: Readonly<Record<Lease, (keepaliveMs: number, delayMs: number) 
     Math.max(shortestDeadtimeMs('exact', keepaliveMs), 3 * keepaliveMs + 100 + 1.5 * reserve.deadtime * delayMs),
 }
 
+/** The shortest deadtime with which that lease suits these gaps of the ping node. */
+function deadtimeForPingGap({ keepaliveMs, initdeadMs }: Timing, gapMs: number, lease: Lease): number {
+  const warntimeMs = warntimeForPingGap(gapMs)
+  const times = { keepaliveMs, warntimeMs, initdeadMs, ...(lease === 'exact' && { exactLease: true as const }) }
+  let deadtimeMs = roundUp(Math.max(warntimeMs + 1, shortestDeadtimeMs(lease, keepaliveMs)), 100)
+  while (!suitsPingGap({ ...times, deadtimeMs }, gapMs)) deadtimeMs += 100
+  return deadtimeMs
+}
+
 /** @param stopMs how long the group took to stop on this node; undefined: it was never stopped here. */
 export function timingReport(
   {
@@ -46,6 +56,7 @@ export function timingReport(
   }: Pick<Settings, 'self' | 'nodes' | 'witness' | 'pings' | 'timing' | 'groups'>,
   days: readonly Day[],
   stopMs: (group: Group) => number | undefined,
+  ping: { readonly gapMs: number; readonly isTooPoor: boolean } = { gapMs: 0, isTooPoor: false },
 ): TimingReport {
   const { keepaliveMs } = timing
   const peers = nodes.filter(node => node !== self).map(node => peerTiming(node, days))
@@ -60,6 +71,10 @@ export function timingReport(
     .map(group => ({ group: group.name, ms: stopMs(group) }))
   const [slowest] = stops.toSorted((a, b) => (b.ms ?? 0) - (a.ms ?? 0))
   const unmeasuredGroups = stops.flatMap(({ group, ms }) => (ms === undefined ? group : []))
+
+  // With more nodes, a majority takes the place of the ping node.
+  const pingGapMs = nodes.length === 2 ? ping.gapMs : 0
+  const isPingTooPoor = pingGapMs > 0 && ping.isTooPoor
 
   const needsWith = (warntimeMs: number, lease: Lease): readonly Need[] => {
     const need = (code: Need['code'], ms: number, neededMs: number) => ({
@@ -76,6 +91,7 @@ export function timingReport(
         ...need('lease', managerMs, leaseNeeds[lease](keepaliveMs, managerMs)),
         ...(lease === 'exact' && { isExact: true }),
       },
+      ...(pingGapMs > 0 ? [need('ping', pingGapMs, deadtimeForPingGap(timing, pingGapMs, lease))] : []),
       ...(slowest === undefined ? [] : [{ ...stop(slowest.ms), group: slowest.group }]),
     ]
   }
@@ -83,7 +99,10 @@ export function timingReport(
   const present = { keepaliveS: s(keepaliveMs), warntimeS: s(timing.warntimeMs), deadtimeS: s(timing.deadtimeMs) }
   const presentNeeds = needsWith(timing.warntimeMs, timing.exactLease ? 'exact' : 'lifetime')
   // A node that hears no other one may stop its groups after warntime. Then no gap may reach warntime either.
-  const isShort = Math.round(mostMs(presentNeeds)) > timing.deadtimeMs || (stopsAlone && gapMs >= timing.warntimeMs)
+  const isGapTooLong = (stopsAlone && gapMs >= timing.warntimeMs) || isPingTooPoor
+  // `tandem status` judges the ping node, without the reserve that new times get.
+  const isShort =
+    Math.round(mostMs(presentNeeds.filter(({ code }) => code !== 'ping'))) > timing.deadtimeMs || isGapTooLong
   const isEnough = measuredS >= enoughS && unmeasuredGroups.length === 0
   const verdict = isShort ? 'too-short' : isEnough ? 'safe' : 'unknown'
 
@@ -92,7 +111,8 @@ export function timingReport(
     // Few measurements can show that a time is too short, but never that a shorter one is safe.
     const least = isEnough ? { warntimeMs: 0, deadtimeMs: 0 } : timing
     // With three keepalives, one lost heartbeat causes no warning.
-    const warntimeMs = Math.max(roundUp(Math.max(reserve.warntime * gapMs, 3 * keepaliveMs), stepMs), least.warntimeMs)
+    const neededMs = Math.max(reserve.warntime * gapMs, 3 * keepaliveMs, warntimeForPingGap(pingGapMs))
+    const warntimeMs = Math.max(roundUp(neededMs, stepMs), least.warntimeMs)
     const needs = needsWith(warntimeMs, lease)
     const forCheck = [
       stopsAlone ? deadtimeForStop({ keepaliveMs, warntimeMs }, deletionMs + 1) : 0,

@@ -14,8 +14,9 @@ import { enoughS } from './advice.ts'
 
 const about = `
 A short deadtime makes a fail-over quick. If it is too short, a node that is only busy counts as
-dead. tandemd measures the gaps between heartbeats, its own delays, and how long groups take to
-stop. The command shows which deadtime each of them needs, and the lines to write in ha.cf.
+dead. tandemd measures the gaps between heartbeats and between the answers of ping nodes, its own
+delays, and how long groups take to stop. The command shows which deadtime each of them needs, and
+the lines to write in ha.cf.
 
 It calls a deadtime safe only after an hour of measurements. Each node measures for itself, so
 type the command on all nodes, and take the longest times.
@@ -55,6 +56,7 @@ const needWords: Readonly<Record<Need['code'], (need: Need) => readonly [what: s
     isExact ? 'so that the exact lease is renewed in time' : 'so that addresses can have a lease',
   ],
   stop: ({ group }) => [`stop of ${group}`, 'warntime, 2 keepalives and the stop'],
+  ping: () => ['gap of ping answers', 'warntime and the lease must last 1.5 times the gap'],
 }
 
 export function renderTiming(report: TimingReport, width: number): string {

@@ -1,15 +1,19 @@
 /** The questions of `tandem setup`. Each answer comes from an option, from the terminal, or from what the machines have. */
 import { existsSync, readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
+import { tenths } from '../../common/duration.ts'
 import { isMine } from '../../common/hostNetwork.ts'
+import { suitsPingGap } from '../../common/pingRule.ts'
 import { readCheck } from '../../config/check.ts'
 import { usualKeyFile } from '../../config/fencePrograms.ts'
 import { askPassword, askText } from '../../remote/questions.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { type Pair, readServiceAddress, type ServiceAddress, sayNetwork, sharedNetworks } from './networks.ts'
+import { pingGapMs } from './pingNode.ts'
 import { whyNoPing, whyNotUnused } from './probes.ts'
 import { findInstalled, isService, readServices, type Services, suggestServices } from './services.ts'
 import type { Wishes } from './texts.ts'
+import { timingOf } from './times.ts'
 
 export interface AnswerFlags {
   readonly address?: string
@@ -38,6 +42,8 @@ export interface Answers {
   /** The operator has declared that the services have no data. */
   readonly hasNoData?: boolean
   readonly ping: string | undefined
+  /** The measured gap between its answers. */
+  readonly pingGapMs?: number | undefined
   readonly fencing: Fencing
 }
 
@@ -107,19 +113,19 @@ export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: T
   if (typeof health === 'string') return health
   const data = await askData(services.words, flags.data, ask)
   if (typeof data === 'string') return data
-  const ping = await ask<{ address?: string }>({
+  const ping = await ask<PingNode>({
     about:
       'A node that reaches neither the other node nor the ping node is cut off, and stops its services.\nName a router that is always up, or none.',
     text: 'Ping node',
     option: '--ping ADDRESS',
     given: flags.ping,
     usual: pair[0].gateways.find(one => !one.startsWith('fe80:') && pair[1].gateways.includes(one)) ?? 'none',
-    read: text => readPing(text, pair),
+    read: text => readPing(text, pair, address),
   })
   if (typeof ping === 'string') return ping
   const fencing = await askFencing(pair, flags, ask, terminal)
   if (typeof fencing === 'string') return fencing
-  return { address, services, group, ...health, ...data, ping: ping.address, fencing }
+  return { address, services, group, ...health, ...data, ping: ping.address, pingGapMs: ping.gapMs, fencing }
 }
 
 const aboutCheck = `A health check keeps the address on a machine where the service works. Write tcp://127.0.0.1:80,
@@ -165,12 +171,22 @@ const askData = (words: readonly string[], given: string | undefined, ask: Ask) 
     read: text => (/^(none|no|n|yes|y)$/i.test(text) ? { hasNoData: /^n/i.test(text) } : 'write none or yes'),
   })
 
-async function readPing(text: string, pair: Pair): Promise<{ address?: string } | string> {
+interface PingNode {
+  readonly address?: string
+  readonly gapMs?: number
+}
+
+async function readPing(text: string, pair: Pair, service: ServiceAddress): Promise<PingNode | string> {
   if (text === 'none') return {}
   if (isIP(text) === 0) return `"${text}" is not an IP address; write the address of a router, or none`
   const owner = pair.find(({ interfaces }) => isMine(text, interfaces))
   if (owner) return `${text} is ${owner.name} itself; write a host outside the cluster, or none`
-  return (await whyNoPing(pair, text)) ?? { address: text }
+  const problem = await whyNoPing(pair, text)
+  if (problem !== undefined) return problem
+  const gapMs = await pingGapMs(pair, text, service.address)
+  return suitsPingGap(timingOf('usual'), gapMs)
+    ? { address: text, gapMs }
+    : `the answers of ${text} have gaps of ${tenths(gapMs / 1_000)}, too long for a ping node; write a host on the network of both machines, or none`
 }
 
 const aboutFencing = `Fencing protects data: a node switches the other one off before it takes over. Name the address of

@@ -1,13 +1,14 @@
 /** Chooses the times for the answers, and tries the exact lease, which the shortest ones need. */
 import { errorIn, exactLeaseTrial } from '../../agents/address/gateRules.ts'
-import { sayDuration } from '../../common/duration.ts'
+import { sayDuration, tenths } from '../../common/duration.ts'
+import { suitsPingGap } from '../../common/pingRule.ts'
 import { failureOf } from '../../remote/remote.ts'
 import type { Answers } from './answers.ts'
 import { installSteps } from './install.ts'
 import type { Machine } from './machine.ts'
 import { isService } from './services.ts'
 import type { Problem, Step } from './steps.ts'
-import { type Pace, timesOf } from './times.ts'
+import { type Pace, timesOf, timingOf } from './times.ts'
 
 export interface Choice {
   readonly pace: Pace
@@ -15,10 +16,14 @@ export interface Choice {
   readonly says: string
 }
 
-type Known = Pick<Answers, 'services' | 'ping' | 'hasNoData'>
+type Known = Pick<Answers, 'services' | 'ping' | 'pingGapMs' | 'hasNoData'>
 
-export const wantsExactLease = ({ services, ping }: Known): boolean =>
-  !services.words.some(isService) && ping !== undefined
+const suits = ({ pingGapMs = 0 }: Known, pace: Pace): boolean => suitsPingGap(timingOf(pace), pingGapMs)
+
+const hasOnlyAddresses = ({ services }: Known): boolean => !services.words.some(isService)
+
+export const wantsExactLease = (answers: Known): boolean =>
+  hasOnlyAddresses(answers) && answers.ping !== undefined && suits(answers, 'addresses')
 
 /** @param whyNoLease why the exact lease has failed its trial on a machine. */
 export function choosePace(answers: Known, whyNoLease: Problem): Choice {
@@ -27,7 +32,16 @@ export function choosePace(answers: Known, whyNoLease: Problem): Choice {
     says: `Times: the other node takes over after ${sayDuration(timesOf[pace].deadtimeMs)} of silence, because ${why}.`,
   })
   const [fastest, faster] = [timesOf.addresses, timesOf.withoutData].map(({ deadtimeMs }) => sayDuration(deadtimeMs))
-  if (answers.services.words.some(isService))
+  const wanted = hasOnlyAddresses(answers) ? 'addresses' : answers.hasNoData ? 'withoutData' : 'usual'
+  if (!suits(answers, wanted)) {
+    const isEnough = wanted === 'addresses' && suits(answers, 'withoutData')
+    const gaps = `the answers of the ping node ${answers.ping} have gaps of ${tenths(answers.pingGapMs! / 1_000)}`
+    return choice(
+      isEnough ? 'withoutData' : 'usual',
+      `${gaps}. A better one gives ${sayDuration(timesOf[wanted].deadtimeMs)}`,
+    )
+  }
+  if (!hasOnlyAddresses(answers))
     return answers.hasNoData
       ? choice('withoutData', 'you have declared that the services have no data')
       : choice('usual', `the services may have data. If they have none, --data none gives ${faster}`)

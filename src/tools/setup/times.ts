@@ -1,4 +1,5 @@
 /** The times that `tandem setup` can write into ha.cf. */
+import type { Timing } from '../../common/types.ts'
 
 /**
  * addresses: only addresses and checks, with a ping node and the exact lease. withoutData: services that the operator has declared
@@ -11,3 +12,10 @@ export const timesOf: Readonly<Record<Pace, { keepaliveMs: number; warntimeMs: n
   withoutData: { keepaliveMs: 250, warntimeMs: 1_000, deadtimeMs: 4_000 },
   usual: { keepaliveMs: 1_000, warntimeMs: 3_000, deadtimeMs: 10_000 },
 }
+
+/** These times as tandemd will use them. */
+export const timingOf = (pace: Pace): Timing => ({
+  ...timesOf[pace],
+  initdeadMs: 0,
+  ...(pace === 'addresses' && { exactLease: true }),
+})

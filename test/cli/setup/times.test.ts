@@ -1,5 +1,5 @@
 /** Which times `tandem setup` chooses for which answers, and what `tandem check` says about them. */
-import { expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { readInterfaces } from '../../../src/common/hostNetwork.ts'
 import { type AnswerFlags, collectAnswers } from '../../../src/tools/setup/answers.ts'
 import { filesFor, mistakesIn } from '../../../src/tools/setup/files.ts'
@@ -8,6 +8,20 @@ import { choosePace } from '../../../src/tools/setup/pace.ts'
 import { read } from '../../config/reading.ts'
 import { newTerminal } from '../fake.ts'
 
+/** The least time between two echoes of each ping node, and their hop limit. */
+let router: { everyMs: number; ttl: number }
+beforeEach(() => {
+  router = { everyMs: 0, ttl: 64 }
+})
+
+function pingOutput(words: readonly string[]): string {
+  const [intervalS = 1, count = 1] = ['-i', '-c'].map(option => Number(words[words.indexOf(option) + 1]) || undefined)
+  const stepS = Math.max(intervalS, router.everyMs / 1_000)
+  const line = (_: unknown, at: number): string =>
+    `[${(100 + at * stepS).toFixed(6)}] 64 bytes from ${words.at(-1)}: icmp_seq=${at} ttl=${router.ttl} time=0.2 ms\n`
+  return Array.from({ length: Math.ceil((count * intervalS) / stepS - 1e-6) }, line).join('')
+}
+
 /** Each has haproxy, and starts it at boot. */
 const pair = ['alpha', 'beta'].map((name, at) => {
   const link = {
@@ -15,7 +29,11 @@ const pair = ['alpha', 'beta'].map((name, at) => {
     flags: ['UP', 'LOWER_UP'],
     addr_info: [{ family: 'inet', local: `10.0.0.${at + 1}`, prefixlen: 24 }],
   }
-  const run = async () => ({ code: 0, stdout: 'haproxy.service enabled\n', stderr: '' })
+  const run = async (words: readonly string[]) => ({
+    code: 0,
+    stdout: words[0] === 'ping' ? pingOutput(words) : 'haproxy.service enabled\n',
+    stderr: '',
+  })
   const interfaces = readInterfaces(JSON.stringify([link]))
   return { name, installer: 'apt', gateways: ['10.0.0.254'], interfaces, remote: { name, run } }
 }) as unknown as Pair
@@ -109,4 +127,25 @@ test('files that know nothing of data=none keep their 4 s without a warning', as
   const { texts } = await setUp({ data: 'none' })
   const { problems } = read({ ...texts, haResources: 'alpha 10.0.0.100/24/eth0 nginx\n' }, withNftables)
   expect(problems.map(({ code }) => code)).not.toContain('HA164')
+})
+
+test.each([
+  ['10.0.0.254', 1_000, 64, '1'],
+  ['10.0.0.254', 1_000, 63, '10'],
+  ['192.0.2.1', 0, 60, '1'],
+  ['192.0.2.1', 500, 60, '4'],
+  ['192.0.2.1', 1_000, 60, '10'],
+])(
+  'the ping node %s, with an echo each %i ms and the hop limit %i, gets deadtime %s',
+  async (ping, everyMs, ttl, deadtime) => {
+    router = { everyMs, ttl }
+    const made = await setUp({ check, ping })
+    expect(made.deadtime).toBe(deadtime)
+    expect(made.says.includes(`ping node ${ping} have gaps`)).toBe(deadtime !== '1')
+  },
+)
+
+test('a ping node that is too poor for all times is refused', async () => {
+  router = { everyMs: 5_000, ttl: 60 }
+  await expect(setUp({ check, ping: '192.0.2.1' })).rejects.toThrow(/--ping: the answers of 192.0.2.1 have gaps of/)
 })

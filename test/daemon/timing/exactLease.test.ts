@@ -15,10 +15,16 @@ function report({
   times = 'deadtime 1',
   haResources = address,
   host = withNftables,
+  ping = { gapMs: 0, isTooPoor: false },
 }) {
   const beta = { measuredMs: 3_600_000, counts: { [gapMs]: 36_000 }, outages: 0, longestOutageMs: 0, links: {} }
   const day = { day: '2026-11-21', keepaliveMs: 100, peers: { beta }, beatDelayMs: 5, managerDelayMs }
-  return timingReport(settingsOf({ haCf: `keepalive 100ms\n${times}\n${rest}`, haResources }, host), [day], () => 400)
+  return timingReport(
+    settingsOf({ haCf: `keepalive 100ms\n${times}\n${rest}`, haResources }, host),
+    [day],
+    () => 400,
+    ping,
+  )
 }
 
 test('deadtime 1 is safe, also if the address is removed slowly', () => {
@@ -36,6 +42,18 @@ test('the status warns of a slow stop only if the lease does not end the group',
   }
   expect([codes(address), codes('alpha data=none 10.0.0.100/24/eth0 nginx\n')]).toEqual([[], ['SLOW-STOP']])
 })
+
+test('a ping node that is too poor gets times that suit it', () => {
+  const ping = { gapMs: 1_040, isTooPoor: true }
+  const { verdict, advice } = report({ ping })
+  expect([verdict, advice]).toEqual(['too-short', { warntimeS: 1.6, deadtimeS: 2.5 }])
+  expect(renderTiming(report({ ping }), 100)).toMatch(/gap of ping answers +1\.04 s +2\.5 s/)
+  const times = 'warntime 1600ms\ndeadtime 2500ms'
+  expect(report({ times, ping: { ...ping, isTooPoor: false } })).toMatchObject({ verdict: 'safe', advice })
+})
+
+test('a ping node that is slow but good enough changes no verdict', () =>
+  expect(report({ ping: { gapMs: 440, isTooPoor: false } }).verdict).toBe('safe'))
 
 test('without nftables it is too short', () =>
   expect(report({ host: { whyNoExactLease: () => 'nft is missing' } })).toMatchObject({
