@@ -9,6 +9,7 @@ import {
   claimStates,
   type Epoch,
   mostGroups,
+  mostNamedChecks,
   mostNodes,
   nodeFlags,
   type Suspension,
@@ -102,6 +103,8 @@ const isClaim = hasFields<Claim>({
   healthy: isMissingOr(isBoolean),
   noData: isMissingOr(isBoolean),
   wavering: isMissingOr(isBoolean),
+  rising: isMissingOr(isBoolean),
+  failing: isMissingOr(isWhole(2 ** mostNamedChecks - 1)),
   halts: isCounter,
   contents: isMissingOr(isDigest),
 })

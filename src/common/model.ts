@@ -25,6 +25,7 @@ export interface Model {
   readonly deadpingMs: number
   readonly ipfail: boolean
   readonly autoFailback: boolean
+  readonly failbackDelayMs?: number
   readonly splitPolicy: SplitPolicy
   readonly unfencedTakeover: boolean
   /** Empty if ha.cf has no `fence` lines. */

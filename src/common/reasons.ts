@@ -59,7 +59,7 @@ const texts = {
     because: (_, former) => `${former} failed to start it`,
   },
   failback: {
-    rule: 'With auto_failback on, a group returns to its home, the first node of its line in haresources, once that node has been up for a deadtime and is no worse connected than the present node. A group that an operator moved stays.',
+    rule: 'With auto_failback on, a group returns to its home, the first node of its line in haresources, once that node has been up and healthy for a deadtime, or for failback_delay, and is no worse connected than the present node. After each short stay at home it waits longer. A group that an operator moved stays.',
     because: owner => `${owner} is its home and came back (auto_failback)`,
   },
   'failback-order': {
@@ -111,7 +111,7 @@ const texts = {
     because: (owner, former) => `it failed on ${former} too, and ${owner} had its storage last`,
   },
   unhealthy: {
-    rule: 'When a healthy:: check of a group fails on its node, the group goes to the first other node of its line in haresources where the checks pass. If there is none, it stays.',
+    rule: 'When a healthy:: check of a group fails on its node, the group goes to the first other node of its line in haresources where the checks pass, or else to one where only a part of the same checks fails. If there is none, it stays.',
     because: (owner, former) => `a health check failed on ${former}, and passed on ${owner}`,
   },
   'same-device': {

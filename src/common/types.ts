@@ -161,8 +161,10 @@ export const claimFlags = [
   'healthy',
   /** haresources of this node has the word `data=none` for the group. */
   'noData',
-  /** The node is still healthy, but the latest run of a check has failed. */
+  /** A check that does not count as failing may do so soon: its latest run has failed, or it has no verdict yet. */
   'wavering',
+  /** The node is healthy, but a check has not yet passed `rise` times in a row, as after a start of the node. */
+  'rising',
 ] as const
 export type ClaimFlags = Readonly<Record<(typeof claimFlags)[number], boolean>>
 
@@ -173,7 +175,14 @@ export interface Claim extends ClaimFlags {
   readonly halts: Halts
   /** A hash of the resources of the group. Reported only while the configuration files of the nodes differ. */
   readonly contents?: number | undefined
+  /**
+   * Which `healthy::` checks fail there: one bit each, in the order of the line. Missing if none fails, if the group has only one
+   * check or more than `mostNamedChecks`, and from earlier releases.
+   */
+  readonly failing?: number | undefined
 }
+
+export const mostNamedChecks = 14
 
 /**
  * What operators have suspended for a limited time: all fail-over (`tandem disarm`), or everything that Tandem does to some

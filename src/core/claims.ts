@@ -42,7 +42,9 @@ export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim
     healthy: verdict !== undefined && verdict.why === undefined,
     noData: noData === true,
     wavering: verdict?.wavers === true,
+    rising: verdict?.rising === true,
     halts: halt.count,
+    ...(verdict?.failing !== undefined && { failing: verdict.failing }),
   }
 }
 

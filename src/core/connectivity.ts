@@ -213,6 +213,8 @@ export function isAsGood(c: Cluster, group: Group, node: NodeId): boolean {
   return is !== 'worse' && age === 'old' // rule: failback-needs-lasting-connectivity
 }
 
+export const isWorse = (c: Cluster, group: Group, node: NodeId): boolean => differenceTo(c, group, node).is === 'worse'
+
 export const lacksCarrier = (c: Cluster, group: Group, node: NodeId): boolean =>
   node === c.config.self
     ? c.connectivity.noCarrier.has(group.name)

@@ -33,6 +33,7 @@ import {
   withGroup,
 } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
+import { updateTravels } from './travels.ts'
 import { byMajority, exemptToSave, updateExempt } from './votes.ts'
 import { everReleased, isReleased, updateYields } from './yielding.ts'
 
@@ -44,9 +45,9 @@ export function decide(c: Cluster, nowMs: number): Next<Cluster, Effect> {
   for (const group of c.config.groups) {
     next = expireFailures(next, group, nowMs)
     next = retry(next, group, nowMs, effects)
-    const [assigned, moved] = assign(next, group, nowMs)
+    const [assigned, moved] = assign(updateTravels(next, group, nowMs), group, nowMs)
     if (moved !== undefined) effects.push(note(moved))
-    next = assigned
+    next = moved === undefined ? assigned : updateTravels(assigned, group, nowMs)
     next = advance(next, group, nowMs, effects)
   }
   next = ask(next, nowMs, effects)

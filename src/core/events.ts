@@ -204,9 +204,18 @@ export type Event =
   /**
    * The verdict of the `healthy::` checks of the group on this node. `why`: the check that fails, and what it found; undefined: all
    * pass. A new core knows no verdict, and needs the first one soon: it may put off the start of the group until then.
-   * `wavers`: all count as passing, but one has just failed, fewer than `fall` times.
    */
-  | { readonly type: 'health'; readonly group: GroupName; readonly why: string | undefined; readonly wavers?: boolean }
+  | {
+      readonly type: 'health'
+      readonly group: GroupName
+      readonly why: string | undefined
+      /** A check that does not count as failing has just failed, fewer than `fall` times, or has no verdict yet. */
+      readonly wavers?: boolean
+      /** All count as passing, but one has not yet passed `rise` times in a row. */
+      readonly rising?: boolean
+      /** The resources of all checks that fail, and the longest of their intervals. */
+      readonly failing?: { readonly names: readonly string[]; readonly everyMs: number }
+    }
   /** Whether a running group lacks one of its addresses, because this node did not renew it in time or an operator removed it. */
   | { readonly type: 'lapsed'; readonly group: GroupName; readonly is: boolean }
   /** All flags that the daemon measures, such as `lowDisk`. */
@@ -281,6 +290,8 @@ export interface ClusterConfig {
   readonly timing: Timing
   readonly groups: readonly Group[]
   readonly autoFailback: boolean
+  /** The least wait before a group returns to its home, if that is longer than deadtime. */
+  readonly failbackDelayMs?: number | undefined
   readonly fencing: boolean
   /** Only for two nodes with fencing: ha.cf lists them in reverse alphabetical order. The order decides which one fences first. */
   readonly reversed?: true

@@ -1,20 +1,92 @@
 /** What the `healthy::` checks of a group say about each node. A node where one of them fails is "sick" for users. */
-import { type Group, isHealthCheck, type Next, type NodeId } from '../common/types.ts'
+import {
+  type Claim,
+  type Group,
+  type GroupName,
+  isHealthCheck,
+  mostNamedChecks,
+  type Next,
+  type NodeId,
+} from '../common/types.ts'
+import { listed } from '../common/words.ts'
+import { describesOtherwise } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
 import type { Effect, Event } from './events.ts'
-import { type Cluster, note } from './state.ts'
+import { type Cluster, groupOf, note, type Verdict } from './state.ts'
 
 /** Stores the verdict of the checks on this node. Only a change between passing and failing is told. */
 export function learnVerdict(
   c: Cluster,
-  { group, why, wavers = false }: Extract<Event, { type: 'health' }>,
+  { group, why, wavers = false, rising = false, failing }: Extract<Event, { type: 'health' }>,
 ): Next<Cluster, Effect> {
+  if (!c.groups.has(group)) return [c, []]
   const before = c.verdicts.get(group)
-  if (!c.groups.has(group) || (before?.wavers === wavers && before.why === why)) return [c, []]
-  const next = { ...c, verdicts: new Map(c.verdicts).set(group, { why, wavers }) }
+  const now: Verdict = {
+    why,
+    wavers,
+    rising,
+    failing: bitsOf(groupOf(c, group), failing?.names),
+    everyMs: failing?.everyMs ?? 0,
+  }
+  if (Object.entries(now).every(([key, value]) => before?.[key as keyof Verdict] === value)) return [c, []]
+  const next = { ...c, verdicts: new Map(c.verdicts).set(group, now) }
   if ((before?.why === undefined) === (why === undefined)) return [next, []]
   return [next, [note(why === undefined ? { code: 'healthy', group } : { code: 'unhealthy', group, why })]]
 }
+
+export const checksOf = ({ resources }: Group): readonly string[] =>
+  resources.filter(isHealthCheck).map(({ name }) => name)
+
+/** These checks as `Claim.failing`. */
+function bitsOf(group: Group, names: readonly string[] = []): number | undefined {
+  const checks = checksOf(group)
+  if (checks.length < 2 || checks.length > mostNamedChecks) return undefined
+  return checks.reduce((bits, name, at) => bits + (names.includes(name) ? 2 ** at : 0), 0) || undefined
+}
+
+/** The checks that fail on that node; undefined: that is not known. A node with another line numbers other checks. */
+export function failingOn(c: Cluster, group: Group, node: NodeId): readonly string[] | undefined {
+  const { healthy, unhealthy, failing } = claimOf(c, group, node) ?? {}
+  if (!unhealthy) return healthy ? [] : undefined
+  const peer = c.members.peers.get(node)
+  if (peer !== undefined && describesOtherwise(c, group, peer)) return undefined
+  const checks = checksOf(group)
+  if (failing === undefined) return checks.length === 1 ? checks : undefined
+  return checks.filter((_, at) => failing & (2 ** at))
+}
+
+/** Is it known that each check that fails on `node` fails on `other` too? */
+export function isNoSicker(c: Cluster, group: Group, node: NodeId, other: NodeId): boolean {
+  if (isKnownWell(c, group, node)) return true
+  const [there, here] = [failingOn(c, group, node), failingOn(c, group, other)]
+  return there !== undefined && here !== undefined && there.every(name => here.includes(name)) // rule: refuge-has-no-other-sickness
+}
+
+/** Is `other` sick, and `node` healthy, or sick with only a part of the checks that fail on `other`? */
+export const isLessSick = (c: Cluster, group: Group, node: NodeId, other: NodeId): boolean =>
+  isUnhealthy(c, group, other) && isNoSicker(c, group, node, other) && !isNoSicker(c, group, other, node) // rule: refuge-is-less-sick
+
+/** Two nodes see the repair of what both need at most this far apart, besides the interval of the check. */
+const momentMs = 1_000
+
+/** Notes that a check has begun to pass on a peer while it fails here. It may test something that both nodes need. */
+export function learnRecovery(
+  c: Cluster,
+  name: GroupName,
+  node: NodeId,
+  was: Claim | undefined,
+  now: Claim,
+  nowMs: number,
+): Cluster {
+  const here = c.verdicts.get(name)
+  if (!was?.unhealthy || here?.why === undefined || !(now.healthy || now.unhealthy)) return c
+  const all = -1
+  if (((was.failing ?? all) & ~(now.healthy ? 0 : (now.failing ?? all)) & (here.failing ?? all)) === 0) return c
+  return { ...c, recoveries: new Map(c.recoveries).set(`${name}/${node}`, nowMs + here.everyMs + momentMs) }
+}
+
+export const hasJustRecovered = (c: Cluster, { name }: Group, node: NodeId): boolean =>
+  (c.recoveries.get(`${name}/${node}`) ?? Number.NEGATIVE_INFINITY) > c.decidedAtMs
 
 export const hasChecks = ({ resources }: Group): boolean => resources.some(isHealthCheck)
 
@@ -31,9 +103,17 @@ export const isUnchecked = (c: Cluster, group: Group, node: NodeId): boolean =>
 export const isKnownWell = (c: Cluster, group: Group, node: NodeId): boolean =>
   !hasChecks(group) || isHealthy(c, group, node)
 
-/** Words that follow the name of a sick node. Only that node knows what its check has found. */
-export function sickText(c: Cluster, { name, resources }: Group, node: NodeId): string {
-  const found = node === c.config.self ? c.verdicts.get(name)?.why : undefined
-  const checks = resources.filter(isHealthCheck).map(check => check.name)
-  return `is sick: ${found ?? `${checks.join(' or ') || 'a health check'} fails there`}`
+/** Which checks fail on a sick node. Only that node knows what they have found. */
+export function failingText(c: Cluster, group: Group, node: NodeId): string {
+  const failing = failingOn(c, group, node)
+  const found = node === c.config.self ? c.verdicts.get(group.name)?.why : undefined
+  const fail = (names: readonly string[]): string => `${listed(names)} ${names.length > 1 ? 'fail' : 'fails'}`
+  // What was found is of the first check that fails.
+  if (found !== undefined) return failing && failing.length > 1 ? `${found}; ${fail(failing.slice(1))} too` : found
+  if (failing?.length) return `${fail(failing)} there`
+  const checks = checksOf(group)
+  return `${checks.length > 1 ? `at least one of ${listed(checks)}` : (checks[0] ?? `a check of ${group.name}`)} fails there`
 }
+
+/** Words that follow the name of a sick node. */
+export const sickText = (c: Cluster, group: Group, node: NodeId): string => `is sick: ${failingText(c, group, node)}`

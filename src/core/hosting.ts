@@ -127,18 +127,26 @@ export const lacksCapacity = (c: Cluster, node: NodeId): boolean =>
 /**
  * The nodes that can run a group, the best first. They are in the order of `group.homes`, but some nodes go to the end, in
  * this order: those without a verdict of their health checks, those without carrier, those where a check found that the group could
- * not start, those short of disk space or memory, and sick ones. They stay in the list because these reports may be out of date.
+ * not start, those short of disk space or memory, and sick ones, the sickest last. They stay in the list because these reports
+ * may be out of date.
  */
 export function candidates(c: Cluster, group: Group, except?: NodeId): readonly NodeId[] {
   const able = group.homes.filter(node => node !== except && canRun(c, group, node)) // rule: home-must-be-able
+  if (able.length < 2) return able
+  // All nodes must rank alike, and one of an earlier release does not count the checks.
+  const claims = able.map(node => claimOf(c, group, node))
+  const areNamed = claims.every(claim => !claim?.unhealthy || claim.failing !== undefined) // rule: checks-count-only-if-all-name-them
+  const failing = (node: NodeId): number => (areNamed ? bitCount(claims[able.indexOf(node)]?.failing ?? 0) : 0) // rule: less-sick-node-takes-over
   const penalty = (node: NodeId): number => {
-    const claim = claimOf(c, group, node)
+    const claim = claims[able.indexOf(node)]
     const short = lacksCapacity(c, node) ? 4 : 0
     const sick = claim?.unhealthy ? 8 : isUnchecked(c, group, node) ? 0.5 : 0 // rule: sick-node-is-last-choice
     return sick + short + (claim?.unready ? 2 : claim?.noCarrier ? 1 : 0) // rule: prefer-home-with-carrier
   }
-  return able.length < 2 ? able : able.toSorted((a, b) => penalty(a) - penalty(b))
+  return able.toSorted((a, b) => penalty(a) - penalty(b) || failing(a) - failing(b))
 }
+
+const bitCount = (bits: number): number => (bits === 0 ? 0 : (bits & 1) + bitCount(bits >> 1))
 
 /** The nodes that cannot run a group only because it failed there. They try it again if no other node is left. */
 export const lastResorts = (c: Cluster, group: Group): readonly NodeId[] =>

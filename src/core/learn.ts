@@ -9,7 +9,7 @@ import { decisionOf } from './decision.ts'
 import type { Effect, Event } from './events.ts'
 import { successorAfterFailures } from './failures.ts'
 import { confirmedOff, foundOff } from './fencing.ts'
-import { learnVerdict } from './health.ts'
+import { learnRecovery, learnVerdict } from './health.ts'
 import { learnDuplicate, updateRunningTwice } from './heldAddresses.ts'
 import { isStoppedByOperator, newerStop } from './operatorStops.ts'
 import { obey } from './orders.ts'
@@ -44,7 +44,7 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
       const after = members.peers.get(event.heard.from)
       if (after === before) return [learnSuspension({ ...c, members }, event.heard), notes(changes)]
       const [merged, more] =
-        report === before?.report ? [c, []] : merge({ ...c, members }, event.heard.from, before, report)
+        report === before?.report ? [c, []] : merge({ ...c, members }, event.heard.from, before, report, nowMs)
       const differs = configNotes(c, event.heard.from, before?.report, report, before?.gen === 0)
       const next = endAcceptance({ ...merged, members }, after!) // rule: acceptance-ends-when-peer-is-heard
       return [learnSuspension(next, event.heard), [...notes(changes), ...differs, ...more]]
@@ -170,7 +170,13 @@ function asked(
 }
 
 /** Learn from the report of a peer which node should run each group. On all nodes the newest decision counts. */
-function merge(c: Cluster, from: NodeId, before: Peer | undefined, report: Report): Next<Cluster, Effect> {
+function merge(
+  c: Cluster,
+  from: NodeId,
+  before: Peer | undefined,
+  report: Report,
+  nowMs: number,
+): Next<Cluster, Effect> {
   // Skip groups for which the peer reports the same as last time. If the peer was dead in between, skip none.
   const merged = before?.health === 'dead' ? undefined : before?.report?.claims
   const effects: Effect[] = []
@@ -187,6 +193,7 @@ function merge(c: Cluster, from: NodeId, before: Peer | undefined, report: Repor
       )
       next = withGroup(next, name, { ...state, assignment })
     }
+    next = learnRecovery(next, name, from, merged?.get(name), claim, nowMs)
     next = learnHalt(next, name, from, claim, effects)
     next = updateRunningTwice(next, name, from, before?.report, report, effects)
   }

@@ -12,7 +12,7 @@ import { betterThere, isAsGood, lacksCarrier, pingsReachedBy } from './connectiv
 import { decisionOf } from './decision.ts'
 import type { Saved } from './events.ts'
 import { successorAfterFailures } from './failures.ts'
-import { isHealthy, isKnownWell, isUnhealthy, sickText } from './health.ts'
+import { hasJustRecovered, isHealthy, isKnownWell, isLessSick, isNoSicker, isUnhealthy, sickText } from './health.ts'
 import { homeOfDuplicate } from './heldAddresses.ts'
 import { candidates, canRun, lacksCapacity, lastResorts, leavesToOthers, successors, whyUnable } from './hosting.ts'
 import { mayTakeNewest, startsHereFirst } from './newestData.ts'
@@ -24,6 +24,7 @@ import { isFree, silence } from './silence.ts'
 import { isReleasedBy, obstacles } from './starting.ts'
 import { acceptanceOf, type Cluster, groupOf, isUnmoved, nextCounter, withGroup } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
+import { returnAtMs } from './travels.ts'
 import { voteAgeMs } from './votes.ts'
 import { letsPeerGoFirst } from './yielding.ts'
 
@@ -271,8 +272,8 @@ const isReady = (c: Cluster, group: Group, node: NodeId): boolean =>
   !claimOf(c, group, node)?.unready && !describesOtherwise(c, group, c.members.peers.get(node)!) // rule: no-optional-move-to-other-line
 
 /**
- * A group leaves a sick node for the best healthy one, at once and however often: `rise` and `fall` have done the waiting. That also
- * ends the move of an operator.
+ * A group leaves a sick node for the best one that is healthy or less sick, at once and however often: `rise` and `fall` have done
+ * the waiting. That also ends the move of an operator.
  */
 function healthyOne(c: Cluster, group: Group): NodeId | undefined {
   if (!mayGive(c, group) || !isUnhealthy(c, group, c.config.self) || isStoppedByOperator(c, group.name))
@@ -285,16 +286,19 @@ function healthyOne(c: Cluster, group: Group): NodeId | undefined {
 function whyNoRefuge(c: Cluster, group: Group, node: NodeId): string | undefined {
   const peer = c.members.peers.get(node)
   const claim = claimOf(c, group, node)
-  if (claim?.unhealthy) return sickText(c, group, node)
-  if (!isHealthy(c, group, node)) return 'reports no result of its health checks' // rule: refuge-must-be-healthy
+  const owner = ownerOf(c, group)
+  if (claim?.unhealthy && !isLessSick(c, group, node, owner)) return sickText(c, group, node) // rule: group-goes-to-less-sick-node
+  if (!claim?.unhealthy && !isHealthy(c, group, node)) return 'reports no result of its health checks' // rule: refuge-must-be-healthy
   // If what all nodes need has failed, one of them is always the first to notice.
   if (claim?.wavering) return 'has just failed a health check too' // rule: refuge-must-not-waver
+  const mayRecoverToo = hasJustRecovered(c, group, node) && holds(c.groups.get(group.name)!.run) // rule: shared-repair-moves-nothing
+  if (mayRecoverToo) return `has only just recovered, and ${owner} may do so at its next check`
   if (peer !== undefined && peer.health !== 'up') return 'is late with its heartbeats'
   if (claim?.unready) return 'could not start it' // rule: refuge-must-be-ready
   if (claim?.outdated) return 'has an outdated copy of the data'
   if (peer !== undefined && describesOtherwise(c, group, peer)) return 'has another line for it in haresources'
   // The carrier counts before the checks, here and in `servedBetter`. Otherwise the two rules would pass the group back and forth.
-  const isCutOff = lacksCarrier(c, group, node) && !lacksCarrier(c, group, ownerOf(c, group)) // rule: refuge-needs-carrier
+  const isCutOff = lacksCarrier(c, group, node) && !lacksCarrier(c, group, owner) // rule: refuge-needs-carrier
   return isCutOff ? 'has no carrier for its addresses' : undefined
 }
 
@@ -320,9 +324,9 @@ function servedBetter(because: 'carrier-lost' | 'ping-lost'): To {
     if (c.connectivity.differences.size === 0 || !mayGive(c, group)) return undefined
     const better = (node: NodeId) => betterThere(c, group, node)
     const rank = (node: NodeId): number => (claimOf(c, group, node)?.noCarrier ? -1 : pingsReachedBy(c, node))
-    // More ping nodes are no reason to go to a sick node. A carrier is, unless a healthy node has one too.
+    // More ping nodes are no reason to go to a sicker node. A carrier is, unless a better node has one too.
     const ready = successors(c, group).filter(node => isReady(c, group, node) && better(node) !== undefined)
-    const well = ready.filter(node => isKnownWell(c, group, node))
+    const well = ready.filter(node => isNoSicker(c, group, node, c.config.self)) // rule: shared-sickness-stops-no-hand-over
     const able = well.length > 0 || because === 'ping-lost' ? well : ready // rule: no-hand-over-to-sick-node
     const [best, ...others] = able.toSorted((a, b) => rank(b) - rank(a)) // rule: hand-over-to-best-node
     if (best === undefined) return undefined
@@ -331,17 +335,24 @@ function servedBetter(because: 'carrier-lost' | 'ping-lost'): To {
   }
 }
 
-/**
- * auto_failback: the group returns to its home if the home has been up for a deadtime and can serve the group at least as well as
- * this node. A group that an operator moved stays.
- */
+/** True if auto_failback will return the group to its home, and only waits. A group that an operator moved stays. */
+export function isHomeward(c: Cluster, group: Group): boolean {
+  const home = group.homes[0]!
+  const { owner, by } = c.groups.get(group.name)!.assignment
+  if (!c.config.autoFailback || owner === home) return false
+  if (by === 'operator') return false // rule: no-failback-against-order
+  if (!isKnownWell(c, group, home)) return false // rule: failback-only-to-healthy-home
+  return canRun(c, group, home)
+}
+
+/** auto_failback: the group returns to its home after the wait of `travels.ts`, if it is served there at least as well as here. */
 function homeThatIsBack(c: Cluster, group: Group, nowMs: number): NodeId | undefined {
   const home = group.homes[0]!
-  const peer = c.members.peers.get(home)
-  if (!c.config.autoFailback || peer === undefined || !mayGive(c, group)) return undefined
-  if (c.groups.get(group.name)!.assignment.by === 'operator') return undefined // rule: no-failback-against-order
+  if (!mayGive(c, group) || !isHomeward(c, group)) return undefined
   const isFit = !lacksCapacity(c, home) && isReady(c, group, home) && isAsGood(c, group, home) // rule: failback-only-to-fit-home
-  if (!isKnownWell(c, group, home)) return undefined // rule: failback-only-to-healthy-home
-  const isLongUp = nowMs >= peer.upSinceMs + c.config.timing.deadtimeMs
-  return isFit && isLongUp && successors(c, group).includes(home) ? home : undefined
+  const { rising, wavering, assignment } = claimOf(c, group, home)!
+  // A third node may tell of the move before the home tells why it gave the group away.
+  if (assignment.owner === home) return undefined
+  if (rising || wavering) return undefined // rule: failback-waits-for-rise
+  return isFit && nowMs >= returnAtMs(c, group) && successors(c, group).includes(home) ? home : undefined
 }

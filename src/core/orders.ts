@@ -9,7 +9,7 @@ import { holders } from './claims.ts'
 import { movesBetween } from './decision.ts'
 import type { Effect, Order, Scope, SuspensionOrder } from './events.ts'
 import { confirmFenced } from './fencing.ts'
-import { isHealthy, isUnhealthy, sickText } from './health.ts'
+import { isLessSick, isUnhealthy, sickText } from './health.ts'
 import { canRun, successors, whyNotOrdered, whyUnable } from './hosting.ts'
 import { startsHereFirst } from './newestData.ts'
 import type { Note } from './note.ts'
@@ -179,9 +179,9 @@ function giveAway(c: Cluster, scope: Scope): Verdict {
   return [next, { ok: true, groups: mine.map(group => group.name) }]
 }
 
-/** Why a running group is not moved to a sick node while a healthy one can run it. Nothing overrides that: it would leave at once. */
+/** Why a running group is not moved to a sick node while a less sick one can run it. Nothing overrides that: it would leave at once. */
 function whyNotToSick(c: Cluster, group: Group, to: NodeId): string | undefined {
-  const hasChoice = group.homes.some(node => isHealthy(c, group, node) && canRun(c, group, node))
+  const hasChoice = group.homes.some(node => isLessSick(c, group, node, to) && canRun(c, group, node))
   if (!isUnhealthy(c, group, to) || !hasChoice || holders(c, group).length === 0) return undefined // rule: no-order-to-sick-node
   const told = to === c.config.self ? '' : ` ("tandem status" on ${to} says why)`
   return `${group.name} cannot go to ${to}, which ${sickText(c, group, to)}${told}; repair that first, or stop the group: tandem stop ${shellWord(group.name)}`

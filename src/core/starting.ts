@@ -256,7 +256,8 @@ function isAgreed(c: Cluster, { name }: Group, claim: Claim | undefined): boolea
 
 /**
  * This node begins no start that a verdict of the checks may undo at once: it waits for its own first verdict, and if it is sick, for
- * that of a peer that has just come up. The second wait is limited, because a node of an older release reports no verdict.
+ * all verdicts on both, beside a peer that has just come up.
+ * The second wait is limited, because a node of an older release reports no verdict.
  */
 function awaitsVerdict(c: Cluster, group: Group, peer: Peer): boolean {
   const { self, timing } = c.config
@@ -264,7 +265,9 @@ function awaitsVerdict(c: Cluster, group: Group, peer: Peer): boolean {
   if (!group.homes.includes(peer.node) || !canRun(c, group, peer.node)) return false
   if (isUnchecked(c, group, self)) return true // rule: start-waits-for-verdict
   const isNew = c.members.turnAtMs - peer.upSinceMs < timing.deadtimeMs
-  return isNew && isUnhealthy(c, group, self) && isUnchecked(c, group, peer.node) // rule: sick-node-waits-for-peer
+  const isOpen = (node: NodeId): boolean => claimOf(c, group, node)?.wavering === true && isUnhealthy(c, group, node) // rule: start-waits-for-all-checks
+  const isUndecided = isUnchecked(c, group, peer.node) || isOpen(peer.node) || isOpen(self)
+  return isNew && isUnhealthy(c, group, self) && isUndecided // rule: sick-node-waits-for-peer
 }
 
 /** Might the peer have newer data? After both nodes of a pair were off, the peer may be the one that ran last. */

@@ -1,6 +1,6 @@
 /** What one node knows: of itself, of the other nodes, and of each group. */
 import type { Isolation, Reason } from '../common/reasons.ts'
-import type { Assignment, Epoch, Group, GroupName, NodeFlag, NodeId, Report } from '../common/types.ts'
+import type { Assignment, Claim, Epoch, Group, GroupName, NodeFlag, NodeId, Report } from '../common/types.ts'
 import { laggingAfterMs, type Membership, type Peer } from '../membership/membership.ts'
 import { compareEpochs } from '../resources/epoch.ts'
 import type { Run } from '../resources/run.ts'
@@ -61,8 +61,12 @@ export interface Cluster {
   readonly unready: ReadonlySet<GroupName>
   /** Groups with outdated data on this node. */
   readonly outdated: ReadonlySet<GroupName>
-  /** The verdicts of the `healthy::` checks on this node. `why` is set if one fails. A group without a verdict has no entry. */
-  readonly verdicts: ReadonlyMap<GroupName, { readonly why: string | undefined; readonly wavers: boolean }>
+  /** The verdicts of the `healthy::` checks on this node. A group without a verdict has no entry. */
+  readonly verdicts: ReadonlyMap<GroupName, Verdict>
+  /** For `group/node`: a check that fails here has just begun to pass there. By this time it will pass here too, if it has one cause. */
+  readonly recoveries: ReadonlyMap<string, number>
+  /** The latest moves of each group, and how its stays at home have ended. A restart or a reload forgets them. */
+  readonly travels: ReadonlyMap<GroupName, Travels>
   /** Groups that run here without one of their addresses. */
   readonly lapsed: ReadonlySet<GroupName>
   /** Groups that this node may have to leave to a silent peer; see `yielding.ts`. */
@@ -105,6 +109,26 @@ export interface Yield {
   readonly sinceMs: number
   /** Until when this node keeps the group stopped for the lost carrier. Missing: it has not released the group yet. */
   readonly untilMs?: number
+}
+
+export interface Verdict extends Pick<Claim, 'failing' | 'rising'> {
+  /** Set if a check fails. */
+  readonly why: string | undefined
+  readonly wavers: boolean
+  /** The longest interval of the checks that fail. */
+  readonly everyMs: number
+}
+
+export interface Travels {
+  readonly owner: NodeId
+  /** When the group moved by itself, the newest last. */
+  readonly movedAtMs: readonly number[]
+  /** When it came back to its home; undefined: it is away, or has been there from the start. */
+  readonly returnedAtMs: number | undefined
+  /** How many stays at home in a row were short. */
+  readonly shortStays: number
+  /** Only on other nodes than its home: since when that has been healthy and connected; undefined: it is not. */
+  readonly wellSinceMs: number | undefined
 }
 
 export interface PendingFence {

@@ -24,6 +24,7 @@ import { report } from './report.ts'
 import { nextAskMs } from './silence.ts'
 import { type Cluster, initialAssignment, nextSaveMs, noEffects, nothingKnown } from './state.ts'
 import { silentHoldersAtStart } from './suspension.ts'
+import { returnAtMs } from './travels.ts'
 import { nextYieldMs } from './yielding.ts'
 
 /** The state when the manager starts: no other node has been heard yet, and every group may still be running here. */
@@ -66,6 +67,8 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     unready: new Set(),
     outdated: new Set(),
     verdicts: new Map(),
+    recoveries: new Map(),
+    travels: new Map(),
     lapsed: new Set(),
     yields: new Map(),
     leaving: undefined,
@@ -106,16 +109,13 @@ export function nextStepMs(c: Cluster): number {
     atMs = Math.min(atMs, nextAskMs(c, peer))
     if (peer.report?.startsNothing && settledAtMs(c, peer) > c.decidedAtMs) atMs = Math.min(atMs, settledAtMs(c, peer))
   }
-  if (c.config.autoFailback) {
-    for (const peer of c.members.peers.values()) {
-      const welcomeAtMs = peer.upSinceMs + c.config.timing.deadtimeMs
-      if (peer.health === 'up' && welcomeAtMs > c.decidedAtMs) atMs = Math.min(atMs, welcomeAtMs)
-    }
-  }
+  for (const untilMs of c.recoveries.values()) if (untilMs > c.decidedAtMs) atMs = Math.min(atMs, untilMs)
   for (const group of c.config.groups) {
     const { run } = c.groups.get(group.name)!
     const forgetMs = forgetAtMs(run, group)
     if (forgetMs !== undefined && forgetMs > c.decidedAtMs) atMs = Math.min(atMs, forgetMs)
+    const homeMs = c.config.autoFailback ? returnAtMs(c, group) : Number.POSITIVE_INFINITY
+    if (homeMs > c.decidedAtMs) atMs = Math.min(atMs, homeMs)
     const { dueAtMs } = run.retry
     if (dueAtMs !== undefined && dueAtMs > c.decidedAtMs) atMs = Math.min(atMs, dueAtMs)
   }

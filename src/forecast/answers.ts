@@ -148,7 +148,7 @@ function sickHolderText(world: ForecastWorld, { name }: ModelGroup, node: string
   const [group, host] = [world.groupOf(name), world.host(node)]
   const check = failingCheck(host, group)
   const why = host.manager && whyStaysSick(host.manager.cluster, group)
-  return check && `It is on ${node}, where ${check.name} fails.${why ? ` It stays there, because ${why}.` : ''}`
+  return check && `It is on ${node}, where ${check} fails.${why ? ` It stays there, because ${why}.` : ''}`
 }
 
 /** Begins a piece of advice with a capital letter. It gets no full stop, because it ends with a command. */

@@ -4,6 +4,7 @@
  */
 import type { Model } from '../common/model.ts'
 import { nextAttempt } from '../core/retries.ts'
+import { awaitsReturn } from '../core/travels.ts'
 import { answersOf } from './answers.ts'
 import { assumptionsOf } from './assumptions.ts'
 import { choiceOf } from './choices.ts'
@@ -68,7 +69,7 @@ const isBusy = ({ booting, services, powerSwitches, working }: ForecastWorld): b
   booting.size > 0 ||
   services.unnoticed > 0 ||
   powerSwitches.isBusy ||
-  working.some(host => willHeal(host, services.broken)) ||
+  working.some(host => willHeal(host, services.broken) || awaitsReturn(host.manager!.cluster)) ||
   working.some(
     ({ agents, manager }) =>
       agents.jobs.size > 0 || [...manager!.cluster.members.peers.values()].some(({ health }) => health === 'unseen'),

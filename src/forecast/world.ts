@@ -174,6 +174,7 @@ const settingOf = (model: Model): Setting => ({
   pings: model.pings,
   fencing: model.fences.length > 0,
   autoFailback: model.autoFailback,
+  failbackDelayMs: model.failbackDelayMs,
   unfencedTakeover: model.unfencedTakeover,
   ...(model.fenceTurnMs !== undefined && { fenceTurnMs: model.fenceTurnMs }),
   ...(model.reversed && { reversed: true }),

@@ -3,15 +3,23 @@
  * have stopped the group or the configuration files of the nodes differ.
  */
 import { type Reason, reasons } from '../common/reasons.ts'
-import { type Claim, claimFlags, claimStates, type GroupName, mostGroups, type NodeId } from '../common/types.ts'
 import {
+  type Claim,
+  claimFlags,
+  claimStates,
+  type GroupName,
+  mostGroups,
+  mostNamedChecks,
+  type NodeId,
+} from '../common/types.ts'
+import {
+  bitsOf,
+  flagsIn,
   type Reader,
   readByte,
-  readFlags,
   readUint,
   readVarint,
   type Writer,
-  writeFlags,
   writeUint,
   writeVarint,
 } from './bytes.ts'
@@ -29,6 +37,8 @@ const flags = [
   'contents',
   ...claimFlags.slice(5),
 ] as const
+/** `failing` is written above 21 bits for flags, in the same number. Earlier releases ignore it there, as unknown flags. */
+const failingScale = 2 ** 21
 /**
  * The code for a reason that this version does not know. It is the highest value that fits: one byte of a claim holds the state of
  * the group (3 bits) and the reason why the group was assigned to its node (5 bits).
@@ -50,11 +60,12 @@ export function writeClaims(
   book: Codebook,
   claims: ReadonlyMap<GroupName, Claim>,
   maintained: ReadonlySet<GroupName>,
+  namesChecks = true,
 ): void {
   const countAt = to.at
   let count = 0
   writeUint(to, 1, 0)
-  for (const [group, { assignment, state, halts, contents, ...marks }] of claims) {
+  for (const [group, { assignment, state, halts, contents, failing = 0, ...marks }] of claims) {
     const { epoch, by, because } = assignment
     const hash = book.groupHash.get(group)
     const owner = book.indexOf.get(assignment.owner)
@@ -66,11 +77,16 @@ export function writeClaims(
     writeVarint(to, epoch.counter)
     writeUint(to, 1, claimStates.indexOf(state) + 8 * reasonNumber(because))
     const more = { operator: by === 'operator', maintained: maintained.has(group) }
-    writeFlags(to, flags, { ...marks, ...more, halts: halts > 0, contents: contents !== undefined })
+    const bits = bitsOf(flags, { ...marks, ...more, halts: halts > 0, contents: contents !== undefined })
+    writeVarint(to, bits + (namesChecks ? failing * failingScale : 0))
     if (halts > 0) writeVarint(to, halts)
     if (contents !== undefined) writeUint(to, 4, contents)
   }
   to.bytes[countAt] = count
+  if (to.at <= to.bytes.length || !namesChecks) return
+  // The largest cluster leaves no room to say which checks fail.
+  to.at = countAt
+  writeClaims(to, book, claims, maintained, false)
 }
 
 /** The code of the reason why a group was assigned to its node. After an upgrade the manager might use reasons unknown here. */
@@ -116,13 +132,16 @@ function readClaim(from: Reader, nodes: readonly NodeId[]): { readonly claim: Cl
   if (state === undefined) from.fault ??= 'malformed'
   // A newer node might send a reason for the assignment that is unknown here. That is no error: reasons are only displayed.
   const because: Reason = reasons[word >> 3] ?? 'unknown'
-  const { operator, maintained, halts, contents, ...marks } = readFlags(from, flags)
+  const bits = readVarint(from)
+  const { operator, maintained, halts, contents, ...marks } = flagsIn(bits, flags)
+  const failing = Math.floor(bits / failingScale) % 2 ** mostNamedChecks
   const claim: Claim = {
     assignment: { owner, epoch: { counter, minter }, by: operator ? 'operator' : 'policy', because },
     state: state ?? 'unknown',
     ...marks,
     halts: halts ? readCounter(from) : 0,
     contents: contents ? readUint(from, 4) : undefined,
+    ...(failing > 0 && { failing }),
   }
   return { claim, maintained }
 }
@@ -149,6 +168,7 @@ export function sameClaim(a: Claim, b: Claim | undefined): boolean {
     claimFlags.every(flag => a[flag] === b[flag]) &&
     a.halts === b.halts &&
     a.contents === b.contents &&
+    a.failing === b.failing &&
     one.owner === other.owner &&
     one.epoch.counter === other.epoch.counter &&
     one.epoch.minter === other.epoch.minter &&

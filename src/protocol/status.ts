@@ -112,6 +112,16 @@ const group = object({
       'What this node will try by itself for a group that is down, and in how many seconds.',
     ),
   ),
+  failback: optional(
+    object(
+      {
+        why: text(),
+        inS: optional(number('The rest of the wait. Only the node of the group knows it.')),
+        shortStays: optional(number('How often in a row it has left its home soon after a return.')),
+      },
+      'Present if it waits to return to its home, which could run it.',
+    ),
+  ),
   takeovers: optional(
     object({ count: number(), totalS: number() }, 'The take-overs by this tandemd after faults, and their downtime.'),
   ),

@@ -4,6 +4,7 @@ import { becauseOf, isolatedText } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { claimOf, holders } from '../core/claims.ts'
+import { checksOf, isLessSick } from '../core/health.ts'
 import { candidates, lastResorts, successors, whyUnable } from '../core/hosting.ts'
 import { whyStaysSick } from '../core/moves.ts'
 import { countsAsNoData } from '../core/newestData.ts'
@@ -16,6 +17,7 @@ import type { CheckStatus, GroupStatus, ResourceStatus } from '../protocol/statu
 import { failureLimitsOf, recentFailures } from '../resources/run.ts'
 import { healthOf, isSickFor, whyUnproven } from './sickness.ts'
 import { disarmedMeaning, maintenanceMeaning } from './suspended.ts'
+import { failbackOf } from './travels.ts'
 
 /** What the checks of a silent node would find: the time until the take-over, or why none would come. */
 export interface Outlook {
@@ -70,6 +72,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
       : whyGroup(c, group, state, on, successor, lacking))
   const checks = around.checksOf?.(group.name) ?? []
   const attempt = nextAttempt(c, group)
+  const failback = failbackOf(c, group, around.nowMs)
   const fix = fixOf(c, group, on, failedOn)
   const since = around.sinceMs(group.name)
   const takeovers = around.takeovers?.(group.name)
@@ -102,6 +105,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
         inS: Math.max(0, Math.ceil((attempt.atMs - around.nowMs) / 1000)),
       },
     }),
+    ...(failback && { failback }),
     outdatedOn: group.homes.filter(node => claimOf(c, group, node)?.outdated === true),
     couldStartOn:
       still !== undefined
@@ -171,9 +175,10 @@ function whySick(c: Cluster, group: Group, state: GroupStatus['state'], on: read
   if (holder === undefined) return undefined
   if (c.standing.maintained.has(group.name)) return `${holder} is sick; ${maintenanceMeaning(c, [group.name])}`
   const areAllSick = group.homes.length > 1 && group.homes.every(node => isSickFor(c, group, node))
-  if (areAllSick) return `all nodes are sick, so ${group.name} stays on ${holder} until one is healthy`
+  if (areAllSick && !group.homes.some(node => isLessSick(c, group, node, holder)))
+    return `all nodes are sick, so ${group.name} stays on ${holder} until one is ${checksOf(group).length > 1 ? 'less sick' : 'healthy'}`
   const stays = whyStaysSick(c, group)
-  return `${holder} is sick; ${group.name} ${stays === undefined ? 'goes to a healthy node' : `stays there, because ${stays}`}`
+  return `${holder} is sick; ${group.name} ${stays === undefined ? `goes to a ${areAllSick ? 'less sick' : 'healthy'} node` : `stays there, because ${stays}`}`
 }
 
 function whyGroup(

@@ -1,15 +1,13 @@
 /**
- * What `tandem status` says about sick nodes: those where a `healthy::` check fails. Heartbeats say only for which groups a node is
- * sick. What a check has found is known only on its own node. Pure.
+ * What `tandem status` says about sick nodes: those where a `healthy::` check fails. Heartbeats say which checks fail on a
+ * node. What a check has found is known only on its own node. Pure.
  */
-import { type Group, type GroupName, isHealthCheck, type NodeId } from '../common/types.ts'
-import { listed } from '../common/words.ts'
+import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { claimOf } from '../core/claims.ts'
+import { checksOf, failingText } from '../core/health.ts'
 import { isStoppedByOperator } from '../core/operatorStops.ts'
 import type { Cluster } from '../core/state.ts'
 import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
-
-const checksOf = ({ resources }: Group): readonly string[] => resources.filter(isHealthCheck).map(({ name }) => name)
 
 /** The last report of a dead node, or of a tandemd that hangs, says nothing about its checks now. */
 function isCurrent({ config, members }: Cluster, node: NodeId): boolean {
@@ -37,14 +35,6 @@ export function whyUnproven(c: Cluster, group: Group, node: NodeId): string | un
   if (isSickFor(c, group, node)) return `${node} is sick`
   const isProven = checksOf(group).length === 0 || isFlagged(c, group, node, 'healthy')
   return isProven ? undefined : `${node} has no result of its health checks yet`
-}
-
-/** Which check of the group fails on a sick node. On this node, also what it has found. */
-function failingText(c: Cluster, group: Group, node: NodeId): string {
-  const why = node === c.config.self ? c.verdicts.get(group.name)?.why : undefined
-  if (why !== undefined) return why
-  const checks = checksOf(group)
-  return `${checks.length > 1 ? `at least one of ${listed(checks)}` : (checks[0] ?? `a check of ${group.name}`)} fails there`
 }
 
 /** An operator has taken the node or the group out of service, probably to work on what the check tests. */

@@ -37,6 +37,9 @@ const ignored = new Set([
   'nowMs',
   'saidAtMs', // added in `side` if it matters
   'lastSeq', // detects a copy of a node, and here no node is copied
+  'movedAtMs', // only shown
+  'returnedAtMs', // these two only put off a failback further
+  'shortStays',
   'hereSinceMs', // compares orders with lost carriers, and no setting has both
 ])
 /** Durations, not instants. */
@@ -107,6 +110,7 @@ export class StateHash {
     this.limits.set('heldAtMs', keepaliveMs) // then the next renewal is due
     this.limits.set('downAtMs', keepaliveMs)
     this.limits.set('changedAtMs', 3 * this.longestMs) // compared with reports that can be that old
+    this.limits.set('wellSinceMs', deadtimeMs)
     this.limits.set('upSinceMs', setting.autoFailback ? deadtimeMs : 0) // for the wait before a failback
   }
 

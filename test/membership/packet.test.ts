@@ -12,6 +12,8 @@ import {
   type Report,
   splitPolicies,
 } from '../../src/common/types.ts'
+import { reader, writer } from '../../src/membership/bytes.ts'
+import { readClaims, writeClaims } from '../../src/membership/claims.ts'
 import { codebook } from '../../src/membership/codebook.ts'
 import type { Datagram, Echo } from '../../src/membership/datagram.ts'
 import { decode, encode, keyIdOf, longestBytes, shortestBytes, tagBytes } from '../../src/membership/packet.ts'
@@ -55,6 +57,7 @@ const report: Report = {
         healthy: false,
         noData: false,
         wavering: false,
+        rising: false,
         halts: 0,
       },
     ],
@@ -145,6 +148,7 @@ describe('encoding', () => {
       healthy: false,
       noData: halts > 0,
       wavering: halts > 0,
+      rising: false,
       halts,
       contents,
     })
@@ -209,6 +213,18 @@ describe('encoding', () => {
       report: { ...report, claims: new Map() },
     })
     expect(bare.length + tagBytes).toBe(shortestBytes)
+  })
+
+  test('names the failing checks where an earlier release sees unknown flags, unless the heartbeat is full', () => {
+    const claim = { ...report.claims.get(web)!, unhealthy: true, failing: 2 ** 13 + 1 }
+    const datagram = { ...sample, report: { ...report, claims: new Map([[web, claim]]) } }
+    expect(decode(book, encode(book, 1, datagram))).toEqual(datagram)
+    const written = (size: number): unknown => {
+      const to = writer(size)
+      writeClaims(to, book, datagram.report.claims, new Set())
+      return readClaims(reader(to.bytes), book, book.nodes, undefined).claims.get(web)
+    }
+    expect([written(14), written(13)]).toEqual([claim, { ...claim, failing: undefined }])
   })
 
   test('does not depend on the order of names', () => {

@@ -196,6 +196,19 @@ const actions: Readonly<Record<string, Action>> = {
     for (const host of hostsOf(world, name)) setChecks(host, true, check)
     return true
   },
+  /**
+   * `verdict NODE GROUP rising|open|unnamed [CHECK]`: a verdict that the simulated checks never give. The checks have not yet passed
+   * `rise` times; CHECK fails and another has no verdict; or the node is sick, and does not say by which checks, as earlier releases.
+   */
+  verdict(world, [name, group, how, check = 'a check']) {
+    const failing = { names: [check], everyMs: 0 }
+    const told =
+      how === 'rising'
+        ? { why: undefined, rising: true }
+        : { why: `${check} fails`, ...(how === 'open' && { failing, wavers: true }) }
+    for (const host of hostsOf(world, name)) host.feed({ type: 'health', group: group as GroupName, ...told })
+    return true
+  },
   healthy(world, [name, check]) {
     for (const host of hostsOf(world, name)) setChecks(host, false, check)
     return true

@@ -9,6 +9,7 @@ import { hasChecks } from '../../src/core/health.ts'
 import { longestPauseMs } from '../../src/core/retries.ts'
 import { obstacles } from '../../src/core/starting.ts'
 import type { Cluster } from '../../src/core/state.ts'
+import { awaitsReturn, longStayMs } from '../../src/core/travels.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import { normalConditions } from '../../src/forecast/hosts/network.ts'
@@ -55,16 +56,29 @@ function finishChange(world: SimulatedWorld, host: SimulatedHost): void {
 
 /** Runs until all groups run and nothing has happened for a while, at most for `limitMs`. */
 function runUntilQuiet(world: SimulatedWorld, limitMs: number): void {
-  const endMs = world.nowMs + limitMs
+  let endMs = world.nowMs + limitMs
   const quietMs = world.files.timing.deadtimeMs + 5_000
   let jobs = world.rules.tally.jobs
   let sinceMs = world.nowMs
   while (world.nowMs < endMs && world.nowMs - sinceMs < quietMs) {
     world.run(Math.min(endMs, world.nowMs + 1_000))
-    if (world.rules.tally.jobs === jobs && isSettled(world)) continue
+    const waitedMs = awaitReturns(world)
+    endMs += waitedMs
+    if (waitedMs === 0 && world.rules.tally.jobs === jobs && isSettled(world)) continue
     jobs = world.rules.tally.jobs
     sinceMs = world.nowMs
   }
+}
+
+/** Runs until no group waits to return to its home, and returns how long that took. Rule L11: that wait is bounded. */
+function awaitReturns(world: SimulatedWorld): number {
+  const beganMs = world.nowMs
+  while (world.members.some(({ manager }) => manager && awaitsReturn(manager.cluster))) {
+    if (world.nowMs - beganMs > longStayMs + 2 * world.longestDeadtimeMs)
+      world.rules.violated('L11', 'a group waits without end to return home')
+    world.run(world.nowMs + 1_000)
+  }
+  return world.nowMs - beganMs
 }
 
 /** Nothing fails any more, so a group needs at most three pauses: before its stop, and before two starts. */
@@ -168,6 +182,7 @@ function checkHandOver(world: SimulatedWorld): void {
       `${rules.tally.moves - moves} moves because ${owner.node} had worse connectivity for some time`,
     )
   checkOneHolder(world)
+  if (awaitReturns(world) > 0) runUntilQuiet(world, moveMs)
 }
 
 /** Gives the orders with which an operator would start all groups: `unstandby`, `clear` and `start`, on every node. */

@@ -1,12 +1,12 @@
 /**
  * The family of seeds with `healthy::` checks and `data=none`: its clusters, its faults, and rule L10.
  *
- * Rule L10: without any order, a group leaves a sick node for a healthy one, and stays where it is if all nodes are sick. It leaves a
+ * Rule L10: without any order, a group leaves a sick node for a less sick one, and stays where it is if there is none. It leaves a
  * healthy node only for its healthy home, by auto_failback.
  */
 import { type Group, isHealthCheck, type NodeId } from '../../src/common/types.ts'
 import { hasChecks } from '../../src/core/health.ts'
-import { failingCheck, judgeLater, waverLater } from '../../src/forecast/hosts/checks.ts'
+import { checkEveryMs, failingCheck, failingChecks, judgeLater, waverLater } from '../../src/forecast/hosts/checks.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import { between, chance, pick, randomFor, whole } from '../../src/forecast/hosts/random.ts'
 import type { Setting } from '../../src/forecast/hosts/setting.ts'
@@ -17,7 +17,7 @@ import { obliged } from './outages.ts'
 import type { SimulatedWorld } from './world.ts'
 
 /** The longest time from a change of a check until its verdict: two intervals. */
-const verdictMs = 300
+const verdictMs = 2 * checkEveryMs
 
 /** Gives the first group and most others a check, anywhere in the line, and some groups the word `data=none`. */
 export function withChecks(setting: Setting): Setting {
@@ -27,10 +27,12 @@ export function withChecks(setting: Setting): Setting {
     const check = { name, agent: 'healthy', args: [], address: false }
     const isChecked = at === 0 || chance(random, 0.7)
     const place = whole(random, 0, group.resources.length)
+    // A separate sequence, so that the other choices of a seed stay.
+    const more = chance(randomFor(setting.seed, `checks of ${at}`), 0.5) ? [{ ...check, name: 'healthy::backend' }] : []
     const isFree = chance(random, 0.5) && group.resources.every(({ agent }) => agent !== 'Filesystem')
     return {
       ...group,
-      resources: isChecked ? group.resources.toSpliced(place, 0, check) : group.resources,
+      resources: isChecked ? group.resources.toSpliced(place, 0, check, ...more) : group.resources,
       ...(isFree && { noData: true }),
     }
   })
@@ -88,6 +90,11 @@ export function watchSickHolders(world: SimulatedWorld): () => void {
   }
 }
 
+function isLessSick(host: Host, other: Host, group: Group): boolean {
+  const [there, here] = [failingChecks(host, group), failingChecks(other, group)]
+  return there.length < here.length && there.every(name => here.includes(name))
+}
+
 function wrongPlaceOf(world: SimulatedWorld, group: Group): string | undefined {
   const able = obliged(world, group.name)
   const holder = holdersOf(world, group).find(host => failingCheck(host, group) && able.some(one => one === host))
@@ -98,9 +105,9 @@ function wrongPlaceOf(world: SimulatedWorld, group: Group): string | undefined {
   }
   if (holder === undefined || !isIdle(holder)) return undefined
   const refuge = able.find(
-    host => !failingCheck(host, group) && isIdle(host) && hears(host, holder) && hears(holder, host),
+    host => isLessSick(host, holder, group) && isIdle(host) && hears(host, holder) && hears(holder, host),
   )
-  return refuge && `${group.name} stays on ${holder.node}, which is sick, although ${refuge.node} is healthy`
+  return refuge && `${group.name} stays on ${holder.node}, which is sick, although ${refuge.node} is less so`
 }
 
 /** Rule L10 in a cluster without other faults: in each round, chance decides on which nodes the checks fail. */
@@ -116,15 +123,36 @@ export function checkFollowsHealth(world: SimulatedWorld): void {
   for (let count = 0; count < 8 && groups.length > 0; count++) {
     const host = pick(random, world.members)
     const before = groups.map(homeOf)
-    const fails = host.agents.sick.size === 0
-    world.log(`${fails ? 'sick' : 'healthy'} ${host.node}`)
-    setChecks(host, fails)
-    world.run(world.nowMs + verdictMs + 2 * setting.timing.keepaliveMs + 8 * setting.slowestAgentMs + 500)
+    const { name } = pick(
+      random,
+      groups.flatMap(({ resources }) => resources.filter(isHealthCheck)),
+    )
+    const fails = !host.agents.sick.has(name)
+    world.log(`${fails ? 'sick' : 'healthy'} ${host.node} ${name}`)
+    setChecks(host, fails, name)
+    // A group waits a moment before it goes to a node that has just recovered.
+    world.run(
+      world.nowMs +
+        (fails ? 0 : checkEveryMs + 1_000) +
+        verdictMs +
+        2 * setting.timing.keepaliveMs +
+        8 * setting.slowestAgentMs +
+        500,
+    )
+    // The wait for a home may end at any moment.
+    const isReturning = (group: Group): boolean =>
+      homeOf(group) === undefined &&
+      world.members.some(({ manager }) => manager?.cluster.groups.get(group.name)?.assignment.because === 'failback')
+    const endMs = world.nowMs + 8 * setting.slowestAgentMs + 2 * setting.timing.keepaliveMs + 500
+    while (groups.some(isReturning) && world.nowMs < endMs) world.run(world.nowMs + 10)
     groups.forEach((group, at) => {
       const [was, now] = [before[at], homeOf(group)]
       const healthy = group.homes.filter(node => !failingCheck(world.host(node), group))
       const home = setting.autoFailback ? healthy.filter(node => node === group.homes[0]) : []
-      const allowed = healthy.length === 0 || healthy.includes(was!) ? [was, ...home] : healthy
+      const betterThan = (one: NodeId) =>
+        group.homes.filter(node => isLessSick(world.host(node), world.host(one), group))
+      const better = was === undefined ? [] : betterThan(was)
+      const allowed = better.length === 0 ? [was, ...home] : better.filter(node => betterThan(node).length === 0)
       if (now === undefined || !allowed.includes(now))
         world.rules.violated(
           'L10',

@@ -10,12 +10,16 @@
  *
  * An empty line separates scenes, each with its own log. The first line is `world`. `at 12.5 ACTION` plans an action for a time,
  * and `on NOTE NTH +SECONDS ACTION` for some seconds after the nth log event with the code NOTE. Every other line is an action
- * that happens at once; `faults.ts` has the list.
+ * that happens at once; `faults.ts` has the list. `says NODE` prints what `tandem status` says there.
  */
 
 import type { Group, GroupName, NodeId, SplitPolicy, Timing } from '../../src/common/types.ts'
 import { instancesOf } from '../../src/forecast/hosts/machine.ts'
 import type { Setting } from '../../src/forecast/hosts/setting.ts'
+import type { Host } from '../../src/forecast/hosts/types.ts'
+import { groupStatus } from '../../src/views/groupStatus.ts'
+import { sickProblems } from '../../src/views/sickness.ts'
+import { restlessProblems } from '../../src/views/travels.ts'
 import { act, plan, readFault, writeFault } from './faults.ts'
 import { Violation } from './law.ts'
 import { checkRecovery } from './recovery.ts'
@@ -54,6 +58,7 @@ function perform(world: SimulatedWorld, line: string, lines: string[]): boolean 
     else if (line.startsWith('run ')) world.run(world.nowMs + seconds(line.slice(4)))
     else if (line === 'recover') checkRecovery(world)
     else if (line === 'status') lines.push(...status(world))
+    else if (line.startsWith('says ')) lines.push(...says(world, line.slice(5) as NodeId))
     else act(world, line)
   } catch (error) {
     if (!(error instanceof Violation)) throw error
@@ -78,6 +83,26 @@ function status(world: SimulatedWorld): readonly string[] {
     return `${' '.repeat(8)} ${group.name} is on ${where.map(host => host.node).join(' and ') || 'no node'}`
   })
 }
+
+/** What `tandem status` on that node says of the groups, and which of its problems follow from the state of the core. */
+function says(world: SimulatedWorld, node: NodeId): readonly string[] {
+  const host = world.host(node)
+  const c = host.manager!.cluster
+  const problems = [...sickProblems(c), ...restlessProblems(c, host.localMs)].map(({ text }) => text)
+  const groups = c.config.groups.flatMap(group => {
+    const { name, state, on, why, failback, ifDies } = statusOn(host, group)
+    return [`${name} is ${state} on ${on.join(' and ') || 'no node'}`, why, failback?.why, ifDies]
+  })
+  return [...problems, ...groups].flatMap(text => (text ? `${' '.repeat(8)} ${node} says: ${text}` : []))
+}
+
+const statusOn = (host: Host, group: Group) =>
+  groupStatus(host.manager!.cluster, group, {
+    nowMs: host.localMs,
+    leaseS: () => undefined,
+    sinceMs: () => undefined,
+    formerOwner: () => undefined,
+  })
 
 /** Reads `world seed=7 nodes=2 ...`, or `world of seed 63` for the cluster of that seed. */
 export function readSetting(line: string): Setting {
@@ -111,6 +136,7 @@ export function readSetting(line: string): Setting {
     groups,
     slowestAgentMs: 200,
     autoFailback: words.get('failback') === 'on',
+    ...(words.has('delay') && { failbackDelayMs: number('delay', 0) * 1000 }),
     fencing: words.get('fencing') === 'on',
     unfencedTakeover: words.get('unfenced') !== 'no',
     splitPolicy: 'take',

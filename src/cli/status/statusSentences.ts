@@ -237,6 +237,7 @@ function policy(status: Status, group: GroupStatus): string {
   const settled = group.on.length === 1 && group.on[0] === group.owner
   if (group.owner === group.home || !settled) return group.because
   if (group.by === 'operator') return `${group.because}; stays on ${group.owner} until moved`
+  if (group.failback) return `${group.because}; ${group.failback.why}`
   if (status.autoFailback) return `${group.because}; goes back to ${group.home} when ${group.home} can run it`
   return `${group.because}; stays on ${group.owner} (auto_failback off)`
 }

@@ -12,6 +12,7 @@ export const coreConfig = (settings: Settings, oldFiles = false): ClusterConfig 
   timing: settings.timing,
   groups: settings.groups,
   autoFailback: settings.autoFailback,
+  ...(settings.failbackDelayMs !== undefined && { failbackDelayMs: settings.failbackDelayMs }),
   fencing: settings.fences.size > 0,
   ...(settings.fenceTurnMs !== undefined && { fenceTurnMs: settings.fenceTurnMs }),
   ...(settings.reversed && { reversed: true }),

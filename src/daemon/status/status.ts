@@ -28,6 +28,7 @@ import type {
 import { type GroupSurroundings, groupStatus } from '../../views/groupStatus.ts'
 import { groupsSickOn, sickProblems } from '../../views/sickness.ts'
 import { suspendedStatus, suspensionProblems } from '../../views/suspended.ts'
+import { restlessProblems } from '../../views/travels.ts'
 import { downText, isWell, verdictOf } from '../../views/verdicts.ts'
 import type { ClosedLink, Listening } from '../heartbeat/linkStatus.ts'
 import type { Verdict } from '../network/rehearse.ts'
@@ -85,6 +86,7 @@ export function statusOf(c: Cluster, around: Surroundings): Status {
     ...standingProblems(c, around.nowMs),
     ...liveProblems(c, around),
     ...sickProblems(c),
+    ...restlessProblems(c, around.nowMs),
     ...cutProblems(hearing),
     ...rehearsalProblems(c, around.rehearsed),
     ...(around.agentProblems ?? []),

@@ -236,10 +236,15 @@ function undecided({ now, group, node }: Explanation, width: number): string[] {
 }
 
 /** The present state of the group: what is wrong, what to do, and what happens if its node dies. */
-function present({ why, fix, ifDies }: GroupStatus, width: number): string[] {
+function present({ why, fix, failback, ifDies }: GroupStatus, width: number): string[] {
   return titled(
     'now',
-    [...(why === undefined ? [] : [why]), ...(fix === undefined ? [] : [`fix: ${fix}`]), ifDies],
+    [
+      ...(why === undefined ? [] : [why]),
+      ...(fix === undefined ? [] : [`fix: ${fix}`]),
+      ...(failback ? [`it ${failback.why}`] : []),
+      ifDies,
+    ],
     width,
   )
 }

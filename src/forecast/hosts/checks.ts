@@ -1,21 +1,31 @@
 /** Simulates the `healthy::` checks of one host, which run whether or not their group runs there. */
-import { type Group, isHealthCheck, type Resource } from '../../common/types.ts'
-import { hasChecks } from '../../core/health.ts'
+import { type Group, isHealthCheck } from '../../common/types.ts'
+import type { Event } from '../../core/events.ts'
+import { failingOn, hasChecks } from '../../core/health.ts'
 import type { Host } from './types.ts'
 
 /** How long a new manager waits for its first verdict. */
 const firstVerdictMs = 40
 
-export const failingCheck = ({ agents }: Host, { resources }: Group): Resource | undefined =>
-  resources.find(resource => isHealthCheck(resource) && agents.sick.has(resource.name))
+/** The interval of the checks. */
+export const checkEveryMs = 150
+
+export const failingChecks = ({ agents }: Host, { resources }: Group): readonly string[] =>
+  resources.filter(resource => isHealthCheck(resource) && agents.sick.has(resource.name)).map(({ name }) => name)
+
+export const failingCheck = (host: Host, group: Group): string | undefined => failingChecks(host, group)[0]
+
+function verdictOf({ name: group }: Group, names: readonly string[]): Extract<Event, { type: 'health' }> {
+  if (names.length === 0) return { type: 'health', group, why: undefined }
+  return { type: 'health', group, why: `${names[0]} fails`, failing: { names, everyMs: checkEveryMs } }
+}
 
 /** After that time, tells the present manager what the checks of the group find then. */
 export function judgeLater(host: Host, group: Group, afterMs: number): void {
   const { manager } = host
   if (manager === undefined || !hasChecks(group)) return
   host.world.after(afterMs, () => {
-    const check = failingCheck(host, group)
-    if (host.manager === manager) host.feed({ type: 'health', group: group.name, why: check && `${check.name} fails` })
+    if (host.manager === manager) host.feed(verdictOf(group, failingChecks(host, group)))
   })
 }
 
@@ -23,9 +33,9 @@ export function judgeLater(host: Host, group: Group, afterMs: number): void {
 export function waverLater(host: Host, group: Group, afterMs: number): void {
   const { manager } = host
   host.world.after(afterMs, () => {
-    const isHealthy = host.manager === manager && manager?.cluster.lastReport?.claims.get(group.name)?.healthy
-    if (isHealthy && !manager.paused && failingCheck(host, group))
-      host.feed({ type: 'health', group: group.name, why: undefined, wavers: true })
+    const told = host.manager === manager && manager?.paused === false && failingOn(manager.cluster, group, host.node)
+    if (told && failingChecks(host, group).some(name => !told.includes(name)))
+      host.feed({ ...verdictOf(group, told), wavers: true })
   })
 }
 

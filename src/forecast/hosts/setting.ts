@@ -25,6 +25,7 @@ export interface Setting extends Files {
   readonly machines?: readonly NodeId[]
   readonly links: readonly string[]
   readonly autoFailback: boolean
+  readonly failbackDelayMs?: number | undefined
   /** The value of `unfenced_takeover` in ha.cf. The default is true. */
   readonly unfencedTakeover?: boolean
   /** ha.cf lists the two nodes against the alphabetical order. */
@@ -61,13 +62,14 @@ export const filesFor = (files: Files, node: NodeId): Files =>
 
 /** The configuration of the manager of a node. */
 export const settingsOf = (
-  { autoFailback, unfencedTakeover = true, reversed, deadpingMs, ipfail }: Setting,
+  { autoFailback, failbackDelayMs, unfencedTakeover = true, reversed, deadpingMs, ipfail }: Setting,
   files: Files,
   self: NodeId,
 ): ClusterConfig => ({
   ...filesOf(files),
   self,
   autoFailback,
+  failbackDelayMs,
   fencing: files.fencing && self !== files.witness,
   unfencedTakeover,
   ...(reversed && { reversed }),

@@ -1,0 +1,54 @@
+/** What `tandem status` says about a group that waits to return to its home, or that moves again and again. Pure. */
+import { span } from '../common/duration.ts'
+import { shellWord } from '../common/shellWord.ts'
+import type { Group } from '../common/types.ts'
+import { claimOf } from '../core/claims.ts'
+import { hasChecks } from '../core/health.ts'
+import { isHomeward } from '../core/moves.ts'
+import { isStoppedByOperator } from '../core/operatorStops.ts'
+import type { Cluster } from '../core/state.ts'
+import { homeWaitMs, longStayMs, recentMoves, returnAtMs } from '../core/travels.ts'
+import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
+
+const timesText = (count: number): string => (count === 1 ? 'once' : `${count} times in a row`)
+
+export function failbackOf(c: Cluster, group: Group, nowMs: number): GroupStatus['failback'] {
+  const { name, homes } = group
+  const [home, { owner }] = [homes[0]!, c.groups.get(name)!.assignment]
+  const isRunning = claimOf(c, group, owner)?.state === 'running' && c.members.peers.get(owner)?.health !== 'dead'
+  if (!isHomeward(c, group) || !isRunning || c.standing.maintained.has(name) || isStoppedByOperator(c, name))
+    return undefined
+  const order = `to move it now, type: tandem move ${shellWord(name)} --to ${home}`
+  if (owner !== c.config.self)
+    return { why: `waits to go back to ${home}; to see why and how long, type on ${owner}: tandem status` }
+  const { shortStays = 0 } = c.travels.get(name) ?? {}
+  const inS = Math.ceil((returnAtMs(c, group) - nowMs) / 1000)
+  if (!Number.isFinite(inS)) return undefined
+  const { rising, wavering } = claimOf(c, group, home)!
+  if (inS <= 0)
+    return rising || wavering
+      ? { why: `goes back to ${home} when its checks have passed there "rise" times in a row; ${order}`, shortStays }
+      : undefined
+  const must = `${home} must be up${hasChecks(group) ? ' and healthy' : ''} for ${span(homeWaitMs(c, group) / 1000)}`
+  const setting = c.config.failbackDelayMs === undefined ? 'deadtime' : 'failback_delay'
+  const cause =
+    shortStays > 0 ? `, because it has lost ${name} soon after its return ${timesText(shortStays)}` : ` (${setting})`
+  return { why: `goes back to ${home} in ${span(inS)}: ${must}${cause}; ${order}`, inS, shortStays }
+}
+
+/** One failure and the return after it are two moves. */
+const restlessMoves = 3
+
+export const restlessProblems = (c: Cluster, nowMs: number): readonly StatusProblem[] =>
+  c.config.groups.flatMap(group => {
+    const moves = recentMoves(c, group, nowMs)
+    if (moves.length < restlessMoves) return []
+    const last = span(Math.round((nowMs - moves.at(-1)!) / 1000))
+    const text = `${group.name} has moved ${moves.length} times within ${span(longStayMs / 1000)}, last ${last} ago`
+    return {
+      level: 'warning',
+      code: 'RESTLESS',
+      text,
+      fix: `to see why, type: tandem explain ${shellWord(group.name)}`,
+    }
+  })
