@@ -1,5 +1,5 @@
 /** Finds groups that mount one device. A file system that two nodes mount is destroyed; that holds for btrfs subvolumes too. */
-import type { GroupName } from '../common/types.ts'
+import type { GroupName, Resource } from '../common/types.ts'
 import type { GroupLine } from './conflicts.ts'
 import type { Word } from './lines.ts'
 import type { Diagnostics } from './problem.ts'
@@ -39,11 +39,19 @@ export function checkSharedDevices(rows: readonly GroupLine[], diagnostics: Diag
   return new Map([...sets].map(([row, all]) => [row, leaderFirst(all)]))
 }
 
+/** The arguments of the built-in agent, also for the OCF agent of the same name. Empty if the resource is no file system. */
+function mountArguments({ agent, args }: Resource): readonly (string | undefined)[] {
+  if (agent === 'Filesystem') return args
+  if (agent !== 'ocf' || !/(^|:)Filesystem$/.test(args[0] ?? '')) return []
+  const keys = ['device=', 'directory=', 'fstype=', 'options=']
+  return keys.map(key => args.findLast(arg => arg.startsWith(key))?.slice(key.length))
+}
+
 /** One for each device of the line. */
 function mountsOf(row: GroupLine): readonly Mount[] {
   const mounts = new Map<string, Mount>()
   for (const { word, resource } of row.placed) {
-    const [written = '', , fstype = '', options = ''] = resource.agent === 'Filesystem' ? resource.args : []
+    const [written = '', , fstype = '', options = ''] = mountArguments(resource)
     if (!/^(\/dev\/(?!shm)|(PART)?(LABEL|UUID)=|-[LU])/.test(written) || /^(gfs2|ocfs2)$/.test(fstype)) continue
     const device = written
       .replace(/^-L/, 'LABEL=')

@@ -50,3 +50,23 @@ test('a group with two devices ties all their groups; one with an address leads,
   ]
   for (const order of [lines, lines.toReversed()]) expect(ties(order.join('\n'))).toEqual(Array(3).fill('b a c'))
 })
+
+const ocf = (parameters: string, type = 'heartbeat:Filesystem'): string =>
+  `beta name=b ocf::${type}::${parameters.replaceAll(' ', '::')}\n`
+const builtIn = 'alpha name=a Filesystem::LABEL=x::/a::ext4::ro\n'
+
+test.each([
+  ocf('device=LABEL=x directory=/b fstype=ext4'),
+  ocf('options=ro,rw directory=/b device=/dev/disk/by-label/x'),
+  ocf('device=-Lx directory=/b', 'Filesystem'),
+  ocf('device=/dev/sdc device=LABEL=x directory=/b'),
+])('the OCF agent counts too: %s', line => {
+  expect([checked(builtIn + line), ties(builtIn + line)]).toEqual([['error HA213 2:13'], ['a b', 'a b']])
+})
+
+test.each([
+  ocf('device=LABEL=x directory=/b options=ro'),
+  ocf('device=LABEL=x directory=/b fstype=gfs2'),
+  ocf('device=LABEL=y directory=/b'),
+  ocf('device=LABEL=x', 'heartbeat:sfex'),
+])('and has the same exceptions: %s', line => expect(checked(builtIn + line)).toEqual([]))
