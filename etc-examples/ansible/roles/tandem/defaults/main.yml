@@ -9,6 +9,9 @@ tandem_package_file: ""
 tandem_package: tandem
 # A repository to add: the text of a .sources file (apt) or of a .repo file (dnf).
 tandem_repository: ""
+# Only on release 9 of the RHEL family: the module to enable if the host has neither a recent Node.js nor an enabled module of it.
+# Empty: none, as for a package with a private Node.js.
+tandem_nodejs_module: nodejs:22
 
 # --- ha.cf
 

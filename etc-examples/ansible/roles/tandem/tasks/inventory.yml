@@ -19,9 +19,9 @@
       tandem_key must be one word of at least 32 letters and digits. To make one, type: openssl rand -hex 32
       {%- endif -%}
 
-- name: Ask for the name and the package manager
+- name: Ask for the name, the release and the package manager
   ansible.builtin.setup:
-    gather_subset: ["!all", "!min", platform, pkg_mgr]
+    gather_subset: ["!all", "!min", platform, distribution, pkg_mgr]
 
 - name: List the addresses
   ansible.builtin.command: ip -j address

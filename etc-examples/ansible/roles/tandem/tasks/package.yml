@@ -15,9 +15,12 @@
   when: tandem_package_file != ''
   register: _tandem_file
 
+- name: Prepare Node.js
+  ansible.builtin.import_tasks: nodejs.yml
+
 - name: Install the package
-  # A dry run has not made the repository or the file.
-  when: not (ansible_check_mode and (_tandem_repository is changed or _tandem_file is changed))
+  # A dry run has not made the repository or the file, nor enabled the module.
+  when: not (ansible_check_mode and (_tandem_repository is changed or _tandem_file is changed or _tandem_module is changed))
   block:
     - name: Fetch the package lists of apt
       ansible.builtin.apt:

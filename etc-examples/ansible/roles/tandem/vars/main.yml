@@ -12,14 +12,17 @@ _tandem_has_groups: >-
 _tandem_new: /etc/ha.d.ansible-new
 _tandem_old: /etc/ha.d.ansible-old
 
+_tandem_oldest_node: "18.19"
+
+# The tools are what the package recommends. A host may be set to leave those out, and apt does for a file.
 _tandem_systems:
   apt:
     repository: /etc/apt/sources.list.d/tandem.sources
     file: /var/cache/tandem-ansible.deb
-    tools: [iputils-arping, iputils-ping]
+    tools: [iputils-arping, iputils-ping, nftables, openssh-client]
   dnf:
     repository: /etc/yum.repos.d/tandem.repo
     file: /var/cache/tandem-ansible.rpm
-    tools: [iputils]
+    tools: [iputils, nftables, openssh-clients]
 _tandem_manager: "{{ ansible_facts.pkg_mgr | regex_replace('[0-9]$', '') }}"
 _tandem_system: "{{ _tandem_systems[_tandem_manager] }}"
