@@ -26,6 +26,12 @@ export function readProcessStat(pid: number): ProcessStat | undefined {
 /** The start time of a process; empty if there is no such process. */
 export const startTimeOf = (pid: number): string => readProcessStat(pid)?.startTime ?? ''
 
+/** The children of the main thread of a process, their children, and so on. */
+export function descendantsOf(pid: number): readonly number[] {
+  const children = readIfThere(`/proc/${pid}/task/${pid}/children`)?.match(/\d+/g) ?? []
+  return children.map(Number).flatMap(child => [child, ...descendantsOf(child)])
+}
+
 /** Sends the signal to the process group `pid`. Returns false if no process is left in that process group. */
 export function signalGroup(pid: number, signal: NodeJS.Signals | 0): boolean {
   try {

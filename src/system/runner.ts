@@ -10,7 +10,7 @@ import { type Clock, ownTurn, pause } from './clock.ts'
 import { fileName, logName, type OutputLog, openLog } from './logs.ts'
 import { readText } from './optionalFiles.ts'
 import { ownedOf } from './owners.ts'
-import { readProcessStat, signalGroup } from './processes.ts'
+import { descendantsOf, readProcessStat, signalGroup } from './processes.ts'
 import { findProgram, fixedEnvironment, resetNice, withDefaultLimits } from './program.ts'
 import { programFault, sayFault } from './programFault.ts'
 import type { End, Ran } from './ran.ts'
@@ -99,7 +99,7 @@ async function untilEnd(
   began: (pid: number) => () => void,
 ): Promise<End> {
   const isCheck = onlyLook.has(request.action)
-  const [program, args] = withDefaultLimits(file, request.args, isCheck)
+  const [program, args] = withDefaultLimits(...asUser(request.user, file, request.args), isCheck)
   const child = execa(program, args, {
     detached: true,
     cwd: '/',
@@ -127,16 +127,30 @@ async function untilEnd(
   try {
     return await withLimit(pid, exited, request, clock)
   } finally {
+    if (request.leavesNothing) signalGroup(pid, 'SIGKILL')
     stopWatching()
     ended()
   }
 }
+
+/**
+ * The child looks the user up, so that the time limit also holds for a directory server. runuser(1) would write two lines to the
+ * system log each time.
+ */
+const becomeUser = `entry=$(getent passwd -- "$0") || { echo "there is no user $0"; exit 1; }
+set -f; IFS=:; become() { export USER="$1" LOGNAME="$1" HOME="$6"; uid=$3 gid=$4; }; become $entry
+exec setpriv --reuid "$uid" --regid "$gid" --init-groups -- "$@"`
+
+const asUser = (user: string | undefined, file: string, args: readonly string[]): [string, readonly string[]] =>
+  user === undefined ? [file, args] : ['/bin/sh', ['-c', becomeUser, user, file, ...args]]
 
 /** Waits until the program exits, but not for its background processes. After a timeout or cancellation, kills them all. */
 async function withLimit(pid: number, exited: Promise<End>, request: RunRequest, clock: Clock): Promise<End> {
   const limits = [late(request.timeoutMs, clock, exited), aborted(request.cancel, exited)]
   const end = await Promise.race([exited, ...limits])
   if (end !== 'late' && end !== 'aborted') return end
+  // `timeout`, `su` and `setsid` take their children out of the process group.
+  if (request.leavesNothing) for (const child of descendantsOf(pid)) signalGroup(child, 'SIGKILL')
   await endGroup(pid, request, clock)
   await Promise.race([exited, late(killedMs, clock, exited)])
   return end === 'late' ? { by: 'timeout', afterMs: request.timeoutMs } : { by: 'refused', why: cancelled }
@@ -264,4 +278,8 @@ export interface RunRequest {
   readonly cancel?: AbortSignal
   /** True if the program might start background processes that keep writing to its output after it has ended. */
   readonly mayStay?: boolean
+  /** Its background processes are killed when it ends, even if it succeeds. */
+  readonly leavesNothing?: true
+  /** It runs as this user, with the groups of that user and with HOME, USER and LOGNAME. */
+  readonly user?: string | undefined
 }

@@ -1,8 +1,9 @@
 /** A connection to one database. Queries have a time limit, because a server that hangs may accept connections but not answer. */
 import { existsSync, readFileSync } from 'node:fs'
-import type { Socket } from 'node:net'
+import { connect, type Socket } from 'node:net'
 import { dirname, join } from 'node:path'
 import { exactSeconds } from '../../common/duration.ts'
+import { lookUp } from '../../system/hostNames.ts'
 
 /** One row of a result: numbers, text, or null for unknown values, by the name of the column. */
 export type Row = Readonly<Record<string, unknown>>
@@ -116,9 +117,11 @@ export const openDatabase: OpenDatabase = async (address, withinMs) => {
   const { createConnection } = await loadDriver()
   const { socket, host, port, user, password } = address
   const ssl = tlsOptions(address)
+  // As the driver would connect, but its look-ups would pile up while no name server answers.
+  const stream = (): Socket => connect({ host, port: port ?? 3306, lookup: lookUp, noDelay: true, keepAlive: true })
   const connection = createConnection({
     ssl,
-    ...(socket === undefined ? { host, port } : { socketPath: socket }),
+    ...(socket === undefined ? { host, port, stream } : { socketPath: socket }),
     user,
     ...(password === undefined ? {} : { password }),
     connectTimeout: withinMs + 1_000, // our own time limit (`limited`) expires first, and has a clearer message
