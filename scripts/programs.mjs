@@ -42,6 +42,7 @@ export const packages = {
   mount: 'mount',
   'nagios4-core': 'nagios4',
   nftables: 'nft',
+  nginx: 'nginx',
   'openssh-server': 'sshd',
   openssl: 'openssl',
   'perl-base': 'perl',

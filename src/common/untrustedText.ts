@@ -13,11 +13,13 @@ export const isPasswordName = (name: string): boolean =>
 
 /**
  * Replaces keys and passwords by asterisks. A key is any run of 48 or more hexadecimal digits: an operator may have pasted one from
- * authkeys into another file. A password is the value in `password=secret`, but not in `password=@/FILE`.
+ * authkeys into another file. A password is the value in `password=secret`, but not in `password=@/FILE`;
+ * or that of a URL.
  */
 export const withoutKeys = (text: string): string =>
   text
     .replace(/[0-9a-f]{48,}/gi, key => '*'.repeat(key.length))
+    .replace(/\S+/g, word => withoutLogin(word, password => '*'.repeat(password.length)))
     .replace(/(?<![\w-])([\w-]+)=(?!@\/)(\S+)/g, (all, name: string, value: string) =>
       isPasswordName(name) ? `${name}=${'*'.repeat(value.length)}` : all,
     )
@@ -34,10 +36,18 @@ export const isShellSafe = (word: string): boolean => /^[\w/][\w@%+=:,./-]*$/.te
  */
 export function withoutPasswords(name: string): string {
   const text = name.replace(/[0-9a-f]{48,}/gi, '***')
-  const end = text.lastIndexOf('@') + 1 // a search behind it would take quadratic time
-  const hidden = text.slice(0, end).replace(/(:\/\/[^:/@]*):[^@]*@/g, '$1:***@') + text.slice(end)
+  const hidden = withoutLogin(text, () => '***')
   const first = [...hidden.matchAll(/(?<![\w-])([\w-]+)=(?!@\/)/g)].find(([, key]) => isPasswordName(key!))
   return first === undefined ? hidden : `${hidden.slice(0, first.index + first[0].length)}***`
+}
+
+/** Replaces the password of a URL. It reaches to the last `@`, because people write `@` and `/` in it without `%`. */
+function withoutLogin(text: string, instead: (password: string) => string): string {
+  const end = text.lastIndexOf('@')
+  const user = end < 0 ? null : /:\/\/[^:/[]*:/.exec(text.slice(0, end))
+  if (user === null) return text
+  const from = user.index + user[0].length
+  return text.slice(0, from) + instead(text.slice(from, end)) + text.slice(end)
 }
 
 /** Turns untrusted text into one printable line: control characters and runs of white space become one space. */

@@ -5,7 +5,17 @@ import { type IniKey, isDefault, meantSection, type Pieces, piecesOf, readIni } 
 import { doubtAbout, oddCharacterOf } from './agentsIniValues.ts'
 import { oddCharacterIn, perhapsMeant, sayOdd } from './characters.ts'
 import { checkForms } from './check.ts'
-import { type Covered, type ProgramFacts, reportIdleKeys, reportIntervals, reportPrograms } from './checkUse.ts'
+import {
+  type ClusterFacts,
+  type Covered,
+  type ProgramFacts,
+  reportAims,
+  reportIdleKeys,
+  reportIntervals,
+  reportMisreading,
+  reportPrograms,
+  reportUnfitKeys,
+} from './checkUse.ts'
 import type { HostFacts, SourceFile } from './inputs.ts'
 import type { Word } from './lines.ts'
 import {
@@ -34,6 +44,7 @@ export interface AgentsIniContext {
   doubtsAbout?(resource: Resource, operations: Operations): readonly ProblemText[] | undefined
   /** For the programs of checks: the facts of this host, and whether it may run a resource. */
   readonly programs?: ProgramFacts & { mayRun(resource: Resource): boolean }
+  readonly cluster?: ClusterFacts | undefined
 }
 
 interface Section {
@@ -86,10 +97,12 @@ export function readAgentsIni(
     }),
   )
   if (context.complete) reportIdleKeys(covered, diagnostics)
+  if (context.complete) reportUnfitKeys(covered, diagnostics)
   reportIntervals(covered, diagnostics)
   const { programs } = context
   const here = covered.filter(({ resource }) => programs?.mayRun(resource))
   reportPrograms(here, programs ?? {}, diagnostics)
+  if (context.cluster) reportAims(here, context.cluster, diagnostics)
   const optionFiles = new Set<KeyValue | undefined>()
   for (const [resource, path] of paths) {
     const operations = settled.get(resource.name)!
@@ -193,7 +206,8 @@ function isSecret({ key, value }: IniKey, pieces: Pieces, context: AgentsIniCont
 function readValues(keys: readonly IniKey[], pieces: Pieces, context: AgentsIniContext, diagnostics: Diagnostics) {
   const known = keysFor(pieces, context)
   const values = new Map<string, KeyValue>()
-  for (const { key, value, written } of keys) {
+  for (const line of keys) {
+    const { key, value, written } = line
     const rule = known.find(({ name }) => name === key.text)
     const isPassword = rule?.kind === 'secret'
     const isCheck = rule?.name === 'check'
@@ -229,6 +243,7 @@ function readValues(keys: readonly IniKey[], pieces: Pieces, context: AgentsIniC
       continue
     }
     const read = readKeyValue(rule, value.text)
+    if (isCheck) reportMisreading(line, diagnostics)
     if (isCheck && pieces.length === 0) diagnostics.error('HA419', key, checkForAll)
     else if ('value' in read) values.set(rule.name, read.value)
     else if (isCheck) diagnostics.error('HA419', value, read.bad)

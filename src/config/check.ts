@@ -1,5 +1,6 @@
 /** The value of `check` in agents.ini: a TCP port, a URL or a command that shows whether a resource works. */
-import { withoutPasswords } from '../common/untrustedText.ts'
+import { isIpv4 } from '../common/addresses.ts'
+import { withoutCheckSecrets } from './checkSecrets.ts'
 import { closestWord, type ProblemText } from './problem.ts'
 
 /** `shown` stands for the check in the status and the log. It has no password, query or argument, which might be secret. */
@@ -18,14 +19,50 @@ export interface Check {
   readonly timeoutMs: number
   /** Whether the certificate of an https server must be valid. */
   readonly certificate: boolean
+  /** The values of `check_host`, `check_status`, `check_text` and `check_user`. */
+  readonly host?: string
+  readonly status?: string
+  readonly text?: string
+  readonly user?: string
 }
 
-type Read = { readonly value: CheckTarget } | { readonly bad: ProblemText }
+/** The check can run, but perhaps not as it was meant. `isSure`: it is very unlikely to be meant so. */
+export type Misreading = ProblemText & { readonly isSure: boolean }
+
+/** No text of a problem has a part of the check that may be secret. */
+type Read<T = CheckTarget> =
+  | { readonly value: T; readonly misread?: Misreading | undefined }
+  | { readonly bad: ProblemText }
 
 const bad = (text: string, why: string, fix: string): { readonly bad: ProblemText } => ({ bad: { text, why, fix } })
 
 export const checkForms =
   'check = tcp://127.0.0.1:80, check = http://127.0.0.1/health, or check = command PROGRAM ARGUMENTS'
+
+export const isStatusList = (text: string): boolean => text.split(',').every(one => /^\s*[1-5](\d\d|xx)\s*$/i.test(one))
+
+export const readStatuses = (text: string): Read<string> =>
+  isStatusList(text)
+    ? { value: text }
+    : bad(
+        `"${text}" is not a status`,
+        'a status has three digits, and commas separate several',
+        'write 200, 2xx or 200,401',
+      )
+
+export const readHostName = (text: string): Read<string> =>
+  /^(\w[\w.-]*|\[[\da-f:.]+\])(:\d{1,5})?$/i.test(text)
+    ? { value: text }
+    : bad(
+        'not a host name',
+        'it has only letters from a to z, digits, dots and dashes',
+        'write for example check_host = www.example.com',
+      )
+
+export const readUser = (text: string): Read<string> =>
+  /^\w[\w.@\\$-]*$/.test(text)
+    ? { value: text }
+    : bad('not the name of a user', 'it is one word, without a group', 'write for example check_user = postgres')
 
 export function readCheck(text: string): Read {
   const [, line] = /^command(?:\s+|$)(.*)$/is.exec(text) ?? []
@@ -52,10 +89,35 @@ function notACheck(text: string): Read {
       : `${meant}${meant === 'command' ? ' ' : '://'}${rest}`
   const isRight = guess !== text && 'value' in readCheck(guess)
   const why = 'a check begins with tcp://, http://, https:// or the word command'
-  return bad('not a valid check', why, isRight ? `write check = ${withoutPasswords(guess)}` : `write ${checkForms}`)
+  return bad(
+    'not a valid check',
+    why,
+    isRight ? `write ${withoutCheckSecrets(`check = ${guess}`)}` : `write ${checkForms}`,
+  )
 }
 
+const loginFix = 'in a user name or password, write / as %2F, ? as %3F, # as %23, \\ as %5C and % as %25'
+
+/** The host ends at the first of these characters, even if that was meant as part of a password. */
 function readAddress(text: string, scheme: string): Read {
+  const read = readPlace(text, scheme)
+  const [, authority = '', path = ''] = /^\w+:\/\/([^/?#\\]*)(.*)$/.exec(text) ?? []
+  const host = authority.replace(/^.*@|:\d*$/g, '')
+  const isHost = isIpv4(host) || host === 'localhost' || /^\[[\da-f:.]+\]$/i.test(host)
+  if (!/@./.test(path) || (isHost && 'value' in read) || (!authority.includes(':') && path[0] !== '\\')) return read
+  const misread = {
+    text: 'it is not clear where the host of the check begins',
+    why: 'a special character ends the login, so what follows the "@" is not taken for the host',
+    fix: `${loginFix}; if there is no login, write @ as %40`,
+  }
+  if ('bad' in read) return { bad: misread }
+  const meant = path.slice(path.lastIndexOf('@') + 1)
+  const isSure = /^(localhost\b|\[|\d+(\.\d+){3}|[\w.-]+:\d)/.test(meant) || /[^/]@[\w.-]+\//.test(path)
+  const shown = `${scheme}://***${path.includes('?') ? '' : `@${meant.replace(/#.*/, '')}`}`
+  return { value: { ...read.value, shown }, misread: { ...misread, isSure } }
+}
+
+function readPlace(text: string, scheme: string): Read {
   const isTcp = scheme === 'tcp'
   const [, authority = '', path = ''] = /^\w+:\/\/([^/?#]*)(.*)$/.exec(text) ?? []
   const place = authority.slice(authority.lastIndexOf('@') + 1)
@@ -65,9 +127,13 @@ function readAddress(text: string, scheme: string): Read {
   const [, host = '', port] = /^(\[[^\]]*\]|[^:]*)(?::(.*))?$/.exec(place) ?? []
   if (host === '') return bad('the check has no host', 'the host is missing after "//"', `write ${form('127.0.0.1')}`)
   if (port === undefined ? isTcp : !/^\d{1,5}$/.test(port) || Number(port) < 1 || Number(port) > 65_535) {
-    const what = port ? `"${port}" is not a port` : 'the check has no port'
+    const what = !port
+      ? 'the check has no port'
+      : `${/^\d{1,6}$/.test(port) ? `"${port}"` : 'what follows ":"'} is not a port`
     return bad(what, 'a port is a number from 1 to 65535', `write it after the host, as in ${scheme}://${host}:8080`)
   }
+  if (!isTcp && !isDecodable(authority.slice(0, -place.length)))
+    return bad('the login of the check has a "%"', 'in a URL it begins the code of a character', loginFix)
   const url = parseUrl(isTcp ? `http://${host}` : text)
   // The parser of URLs would take 127.0.1 for 127.0.0.1, and 010 for 8.
   const isMisread = /^[\d.]+$/.test(host) && url?.hostname !== host
@@ -84,13 +150,14 @@ function readAddress(text: string, scheme: string): Read {
   return { value: { by: 'tcp', host: url.hostname.replace(/[[\]]/g, ''), port: Number(port), shown } }
 }
 
-function parseUrl(text: string): URL | undefined {
+const parseUrl = (text: string): URL | undefined => (URL.canParse(text) ? new URL(text) : undefined)
+
+function isDecodable(login: string): boolean {
   try {
-    const url = new URL(text)
-    decodeURIComponent(`${url.username}:${url.password}`) // as a request does
-    return url
+    decodeURIComponent(login)
+    return true
   } catch {
-    return undefined
+    return false
   }
 }
 
@@ -121,9 +188,42 @@ function readCommand(line: string): Read {
   if (program === '') return bad('"command" without a program', 'the program is missing', example)
   if (/^\w+=/.test(program))
     return bad('a variable before the program', 'no shell runs the command', 'write check = command env NAME=VALUE ...')
+  // Quotes around the whole command make its arguments part of the program.
+  const shown = program.replace(program.startsWith('/') ? /(?:\s(?!\w[\w.-]*\/)|[:=?]).*/s : /[\s:=?].*/s, '...')
   if (program.includes('/') && !program.startsWith('/'))
-    return bad(`"${program}" is a relative path`, 'Tandem runs programs in the folder /', 'write the whole path')
-  return { value: { by: 'command', program, args, shown: program } }
+    return bad(`"${shown}" is a relative path`, 'Tandem runs programs in the folder /', 'write the whole path')
+  return { value: { by: 'command', program, args, shown }, misread: unexpanded(program, words.slice(1)) }
+}
+
+/** These take patterns, so one that no shell has expanded may be what they need. */
+const takesPatterns = /(^|\/)([efpz]?grep|find|pkill|rg|systemctl|check_\w+)$/
+
+/** These replace variables themselves. */
+const takesCode = /(^|\/)((ba|da|k|z|s)?sh|su|runuser|perl|awk|php)$/
+
+/** Finds what a shell would replace, and the program gets as it is: patterns, `~`, and variables between double quotes. */
+function unexpanded(program: string, args: readonly (readonly RegExpMatchArray[])[]): Misreading | undefined {
+  const isShell = [program, ...args.map(pieces => pieces.map(unquoted).join(''))].some(one => takesCode.test(one))
+  const found = args.flatMap(pieces => {
+    const bare = pieces.map(([, , , , plain]) => plain ?? '_').join('')
+    const quoted = pieces.map(([, , double = '']) => double.replace(/\\./g, '')).join(' ')
+    const isPath = /^[/~]/.test(unquoted(pieces[0]!)) && !bare.includes('=')
+    const [pattern] = (bare.includes('://') ? null : /^~(?=[\w-]*(\/|$))|\*|\{(?=[^}]*,.*\})/.exec(bare)) ?? []
+    const [weak] =
+      (isPath ? /\?|\[(?=.+\])/.exec(bare) : null) ?? (isShell ? null : /\$(?=[\w({])|`/.exec(quoted)) ?? []
+    const sign = pattern ?? weak
+    if (sign === undefined) return []
+    return { sign, isSure: sign === '~' || (isPath && /[*?[{]/.test(sign) && !takesPatterns.test(program)) }
+  })
+  const first = found.find(({ isSure }) => isSure) ?? found[0]
+  return (
+    first && {
+      text: `"${first.sign}" is not expanded`,
+      why: 'no shell runs the command, so the program gets this character as it is',
+      fix: `write check = command sh -c '...'; or, if the program needs that character, write its argument in single quotes`,
+      isSure: first.isSure,
+    }
+  )
 }
 
 const unquoted = ([, single, double, escaped, plain]: RegExpMatchArray): string =>

@@ -1,8 +1,10 @@
-/** Finds checks of agents.ini that cannot take effect, and `healthy::` resources without one. */
+/** Finds checks of agents.ini that cannot take effect, may be misread or measure another node, and `healthy::` resources without one. */
+import { comparable } from '../common/addresses.ts'
 import { shellWord } from '../common/shellWord.ts'
-import { type Group, isHealthCheck, type Resource } from '../common/types.ts'
+import { type Group, isHealthCheck, type NodeId, type Resource } from '../common/types.ts'
 import type { IniKey } from './agentsIniSections.ts'
-import { checkForms } from './check.ts'
+import { type CheckTarget, checkForms, readCheck } from './check.ts'
+import { aimAtOwnNode, hostsAsked, isBackend, isLoopback, nodeNamed, plainHost, servicePlaces } from './checkAim.ts'
 import type { HostFacts } from './inputs.ts'
 import { wordsByLine } from './lines.ts'
 import { checkKeys, type Operations } from './operations.ts'
@@ -31,6 +33,99 @@ export function reportIdleKeys(all: readonly Covered[], diagnostics: Diagnostics
     })
 }
 
+/** Reports a key such as `check_text` in a section whose checks are all of another kind. */
+export function reportUnfitKeys(all: readonly Covered[], diagnostics: Diagnostics): void {
+  for (const { name, onlyFor } of checkKeys.filter(({ onlyFor }) => onlyFor)) {
+    const linesOf = ({ lines }: Covered): readonly IniKey[] => lines.filter(({ key }) => key.text === name)
+    const unfit = new Set(all.filter(({ operations }) => operations.check).flatMap(linesOf))
+    for (const one of all)
+      if (one.operations.check?.target.by === onlyFor) for (const line of linesOf(one)) unfit.delete(line)
+    for (const { key } of unfit)
+      diagnostics.error('HA419', key, {
+        text: `"${name}" has no effect here`,
+        why: `it is only for a check that begins with ${onlyFor === 'http' ? 'http:// or https://' : onlyFor}`,
+        fix: 'remove the line, or change the check',
+      })
+  }
+}
+
+/** Reports a line `check` that may not mean what it seems to. */
+export function reportMisreading({ value, written }: IniKey, diagnostics: Diagnostics): void {
+  const read = readCheck(value.text)
+  const isCut = !/^command/i.test(value.text) && /^[#;](\S.*)?@/.test(written.comment) && /:(?!\/)/.test(value.text)
+  // As a doubt, it replaces a message that would take a part of the password for the host.
+  if (isCut && ('bad' in read || !/\/\/(127\.|localhost|\[::1)/.test(value.text)))
+    diagnostics.doubt('HA422', value, {
+      text: 'a comment begins inside the login of the check',
+      why: 'after a blank, "#" and ";" start a comment',
+      fix: 'write a blank as %20, and # as %23; or write a blank after the sign that begins a comment',
+    })
+  else if ('value' in read && read.misread)
+    diagnostics[read.misread.isSure ? 'doubt' : 'warning']('HA422', value, read.misread)
+}
+
+/** What shows whose address a host is. */
+export interface ClusterFacts extends Pick<HostFacts, 'hostAddresses' | 'addressFacts'> {
+  readonly self: NodeId
+  readonly nodes: readonly NodeId[]
+  readonly groups: readonly Group[]
+  /** The addresses in ucast lines that are known not to be those of this node, normalized by `comparable`. */
+  readonly peers: ReadonlySet<string>
+}
+
+type Aim = ProblemText & { readonly level: 'doubt' | 'warning' | 'note' }
+
+/** Reports the `healthy::` checks of this node that ask a service address or a node of the cluster. */
+export function reportAims(all: readonly Covered[], cluster: ClusterFacts, diagnostics: Diagnostics): void {
+  const places = servicePlaces(cluster.groups)
+  const { self, nodes } = cluster
+
+  function aimOf(check: string, host: string, isSure: boolean): Aim | undefined {
+    const addresses = [host, ...(cluster.hostAddresses?.(host) ?? []).map(plainHost)].filter(one => !isLoopback(one))
+    const asks = `${check} ${isSure ? 'asks' : 'may ask'}`
+    const service = addresses.find(address => places.has(address))
+    if (service !== undefined) {
+      const { group } = places.get(service)!
+      const text = `${asks} the service address ${service}${service === host ? '' : ', by a name in /etc/hosts'}`
+      const why = 'on all nodes it would measure the one that has this address'
+      const mayBeMeant = isBackend(group, check)
+      const fix = mayBeMeant || !isSure ? `unless that is meant, ${aimAtOwnNode}` : aimAtOwnNode
+      return { level: isSure && !mayBeMeant ? 'doubt' : 'warning', text, why, fix }
+    }
+    const facts = addresses
+      .filter(one => /^[\d.]+$|:/.test(one))
+      .map(one => cluster.addressFacts?.(comparable(one), nodes))
+    const node = facts.some(one => one?.device) ? self : (facts.find(one => one?.node)?.node ?? nodeNamed(host, nodes))
+    if (node === undefined && !addresses.some(one => cluster.peers.has(comparable(one)))) return undefined
+    const sharing = cluster.groups.filter(({ resources }) => resources.some(({ name }) => name === check))
+    const others = sharing.flatMap(({ homes }) => homes.filter(home => home !== self))
+    // A node that never runs the group is a backend like any other.
+    if (others.length === 0 || (node !== undefined && node !== self && !others.includes(node as NodeId)))
+      return undefined
+    if (node === self) {
+      const text = `${asks} ${self} by its own name or address, so the other nodes need another line; 127.0.0.1 would suit all`
+      return isSure ? { level: 'note', text, why: '', fix: '' } : undefined
+    }
+    const text = `${asks} ${node === undefined ? 'another node' : `the node ${node}`}`
+    return {
+      level: isSure ? 'doubt' : 'warning',
+      text,
+      why: `it would not show whether ${self} works`,
+      fix: aimAtOwnNode,
+    }
+  }
+
+  const checks = new Map(all.filter(({ resource }) => isHealthCheck(resource)).map(one => [one.resource.name, one]))
+  for (const [name, one] of checks) {
+    const [line, target] = [inForce(one, 'check'), one.operations.check?.target]
+    if (line === undefined || target === undefined) continue
+    const aims = hostsAsked(target).flatMap(({ host, isSure }) => aimOf(name, host, isSure) ?? [])
+    const [aim] = (['doubt', 'warning', 'note'] as const).flatMap(level => aims.filter(one => one.level === level))
+    if (aim?.level === 'note') diagnostics.note('HA421', line.value, aim.text)
+    else if (aim) diagnostics[aim.level]('HA421', line.value, aim)
+  }
+}
+
 /** Reports an interval with which a `healthy::` resource is never checked, or programs are started too often. */
 export function reportIntervals(all: readonly Covered[], diagnostics: Diagnostics): void {
   const [off, short] = [new Map<IniKey, Resource>(), new Set<IniKey>()]
@@ -57,7 +152,9 @@ export function reportIntervals(all: readonly Covered[], diagnostics: Diagnostic
     })
 }
 
-export type ProgramFacts = Pick<HostFacts, 'programAt' | 'programFault'>
+type CheckCommand = Extract<CheckTarget, { by: 'command' }>
+
+export type ProgramFacts = Pick<HostFacts, 'programAt' | 'programFault' | 'hasUser'>
 
 /**
  * Reports the programs of checks that cannot run on this host. Such a check would make a working resource count as broken.
@@ -67,32 +164,43 @@ export function reportPrograms(all: readonly Covered[], host: ProgramFacts, diag
   const folders = all.flatMap(({ resource }) =>
     resource.args.flatMap(arg => /^(?:\w+=)?(\/.+?)\/*$/.exec(arg)?.[1] ?? []),
   )
-  const programs = new Map<IniKey, string>()
+  const programs = new Map<IniKey, CheckCommand>()
+  const users = new Set<IniKey>()
   for (const one of all) {
     const target = one.operations.check?.target
     const line = inForce(one, 'check')
     if (target?.by !== 'command' || line === undefined) continue
     // A program on a disk of the group is only where the group runs.
     const mayMove = !isHealthCheck(one.resource) && folders.some(folder => target.program.startsWith(`${folder}/`))
-    if (!mayMove) programs.set(line, target.program)
+    if (!mayMove) programs.set(line, target)
+    const user = inForce(one, 'check_user')
+    if (user !== undefined && one.operations.check?.user === user.value.text) users.add(user)
   }
+  const why = 'the check would always fail on this node'
+  for (const { value } of users)
+    if (host.hasUser?.(value.text) === false)
+      diagnostics.doubt('HA420', value, {
+        text: `there is no user "${value.text}" on this host`,
+        why,
+        fix: 'correct the name, or create the user',
+      })
   for (const [{ value }, program] of programs) {
     const problem = programProblem(program, host)
-    if (problem) diagnostics.doubt('HA420', value, { ...problem, why: 'the check would always fail on this node' })
+    if (problem) diagnostics.doubt('HA420', value, { ...problem, why })
   }
 }
 
-function programProblem(program: string, host: ProgramFacts): Omit<ProblemText, 'why'> | undefined {
+function programProblem({ program, shown }: CheckCommand, host: ProgramFacts): Omit<ProblemText, 'why'> | undefined {
   const owned = host.programAt?.(program)
   if (owned === undefined) return undefined
   const fault = program.startsWith('/') ? host.programFault?.(program) : undefined
   if (fault?.isFatal) return fault
   if (owned.length > 0) return writableByOthers(owned)[0]
   if (!program.startsWith('/'))
-    return { text: `there is no program "${program}" on this host`, fix: 'install it, or write its whole path' }
+    return { text: `there is no program "${shown}" on this host`, fix: 'install it, or write its whole path' }
   return {
-    text: `${program} is missing or not executable`,
-    fix: `correct the path, install the program, or type: chmod +x ${shellWord(program)}`,
+    text: `${shown} is missing or not executable`,
+    fix: `correct the path, install the program, or type: chmod +x ${shellWord(shown)}`,
   }
 }
 

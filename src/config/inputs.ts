@@ -119,6 +119,9 @@ export interface HostFacts {
   isMine?(address: string, device: string): boolean
   /** The address that /etc/hosts has for this name. For the name of this host it may be 127.0.1.1, as on Debian. */
   hostAddress?(name: string): string | undefined
+  /** All its addresses there. */
+  hostAddresses?(name: string): readonly string[]
+  hasUser?(name: string): boolean | undefined
   isExecutable?(path: string): boolean
   /** What this host knows about an address, such as the node that has it. @param address normalized by `comparable`. */
   addressFacts?(address: string, nodes: readonly NodeId[]): AddressFacts

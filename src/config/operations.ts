@@ -1,6 +1,6 @@
 /** How one resource is monitored, started and stopped: the keys of agents.ini, their defaults, and the resulting values. */
 import { sayDuration } from '../common/duration.ts'
-import { type Check, readCheck } from './check.ts'
+import { type Check, type CheckTarget, readCheck, readHostName, readStatuses, readUser } from './check.ts'
 import type { ProblemText } from './problem.ts'
 import { parseDuration, truth, wholeNumber } from './values.ts'
 
@@ -69,14 +69,14 @@ export const operationKeys = [
   },
 ] as const satisfies readonly AgentKey[]
 
-/** The keys of a check, which any resource can have. The others need the first. */
-export const checkKeys: readonly AgentKey[] = [
+/** The keys of a check, which any resource can have. The others need the first; some need a check of the kind `onlyFor`. */
+export const checkKeys: readonly (AgentKey & { readonly onlyFor?: CheckTarget['by'] })[] = [
   {
     name: 'check',
     kind: 'text',
     default: undefined,
     summary:
-      'shows whether the resource works, after its start and then at each monitor_interval. tcp://HOST:PORT must accept a connection; http://... or https://... must answer with a status from 200 to 399; command PROGRAM ARGUMENTS must end with exit code 0 (no shell runs it, but quotes work as in a shell)',
+      'shows whether the resource works, after its start and then at each monitor_interval. tcp://HOST:PORT must accept a connection; http://... or https://... must answer with an accepted status; command PROGRAM ARGUMENTS must end with exit code 0 (no shell runs it, but quotes work as in a shell)',
     read(text) {
       const read = readCheck(text)
       return 'bad' in read ? read : { value: text }
@@ -108,6 +108,38 @@ export const checkKeys: readonly AgentKey[] = [
     kind: 'switch',
     default: 'on',
     summary: 'on: the certificate of an https check must be valid; off: any certificate is accepted',
+  },
+  {
+    name: 'check_host',
+    kind: 'text',
+    default: undefined,
+    summary:
+      'the name of the web site, for the header Host, for TLS (SNI) and for the certificate; the connection still goes to the host of the URL',
+    read: readHostName,
+    onlyFor: 'http',
+  },
+  {
+    name: 'check_status',
+    kind: 'text',
+    default: undefined,
+    summary: 'the accepted HTTP statuses: one (200), a class (2xx) or a list (200,401); default: 200 to 399',
+    read: readStatuses,
+    onlyFor: 'http',
+  },
+  {
+    name: 'check_text',
+    kind: 'text',
+    default: undefined,
+    summary: 'text that the first 512 KiB of the page must contain',
+    onlyFor: 'http',
+  },
+  {
+    name: 'check_user',
+    kind: 'text',
+    default: undefined,
+    summary: 'the user who runs a command, with the groups of that user and with HOME, USER and LOGNAME; default: root',
+    read: readUser,
+    onlyFor: 'command',
   },
 ]
 
@@ -205,17 +237,17 @@ export function operationsWith(values: ReadonlyMap<string, KeyValue>, declared: 
     if (key.kind === 'secret') secrets.set(key.name, String(value))
     else own.set(key.name, value)
   }
-  const written = values.has('failover_limit') && ({ isLimitWritten: true } as const)
+  const limit = values.has('failover_limit') && ({ isLimitWritten: true } as const)
   const named = values.has(nameKey.name) && { shortName: String(values.get(nameKey.name)) }
   // The cast is safe: each value was parsed according to the `kind` of its key, so it has the type of its field.
   const usual = common as unknown as Pick<Operations, Field>
   const check = values.has('check') ? checkWith(checkKeys.map(valueFor), usual) : undefined
-  return { ...usual, ...written, ...named, ...(check && { check }), own, secrets }
+  return { ...usual, ...limit, ...named, ...(check && { check }), own, secrets }
 }
 
 /** @param values those of `checkKeys`, in that order. */
 function checkWith(
-  [text, rise, fall, timeoutMs, certificate]: readonly (KeyValue | undefined)[],
+  [text, rise, fall, timeoutMs, certificate, host, status, wanted, user]: readonly (KeyValue | undefined)[],
   { monitorIntervalMs, monitorTimeoutMs }: Pick<Operations, Field>,
 ): Check | undefined {
   const read = readCheck(String(text))
@@ -227,8 +259,13 @@ function checkWith(
     fall: Number(fall),
     timeoutMs: Number(timeoutMs ?? monitorTimeoutMs ?? fittingMs),
     certificate: certificate === true,
+    ...(read.value.by === 'http' && written({ host, status, text: wanted })),
+    ...(read.value.by === 'command' && written({ user })),
   }
 }
+
+const written = (values: Readonly<Record<string, KeyValue | undefined>>): Readonly<Record<string, string>> =>
+  Object.fromEntries(Object.entries(values).flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`]])))
 
 function defaultOf(key: AgentKey): KeyValue | undefined {
   const read = key.default === undefined ? undefined : readKeyValue(key, key.default)
@@ -263,12 +300,13 @@ export function sayOperations(operations: Operations, declared: readonly AgentKe
   return [...named, ...(operations.check ? sayCheck(operations.check) : []), ...common, ...own, ...secrets]
 }
 
-const sayCheck = ({ target, rise, fall, timeoutMs, certificate }: Check): readonly string[] => [
+const sayCheck = ({ target, rise, fall, timeoutMs, certificate, ...more }: Check): readonly string[] => [
   `check ${target.by === 'command' ? 'command ' : ''}${target.shown}`,
   `rise ${rise}`,
   `fall ${fall}`,
   `check_timeout ${sayDuration(timeoutMs)}`,
   ...(certificate ? [] : ['check_certificate off']),
+  ...Object.entries(more).map(([key, value]) => `check_${key} ${value}`),
 ]
 
 function sayValue(kind: KeyKind, value: KeyValue): string {

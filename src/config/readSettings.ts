@@ -99,6 +99,7 @@ function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
     complete: files.haResources.text !== undefined && diagnostics.haResources.problems.every(isWarning),
     agentKeys: agent => host.agentKeys?.(agent) ?? [],
     programs: { ...host, mayRun: resource => haCf !== undefined && homesOf.get(resource)!.includes(haCf.self) },
+    cluster: haCf && { ...host, self: haCf.self, nodes: haCf.nodes, groups, peers: otherNodes(haCf) },
     doubtsAbout: (resource, own) =>
       haCf && homesOf.get(resource)!.includes(haCf.self) ? host.doubtsAbout?.(resource, own) : undefined,
     settingsProblem(resource, own) {
@@ -185,6 +186,8 @@ const withLimits = (group: Group, operations: OperationsByResource): Group => ({
     return hasUsualLimits(failureLimits) && !isLimitWritten ? resource : { ...resource, failureLimits }
   }),
 })
+
+const otherNodes = ({ links }: HaCf): ReadonlySet<string> => peersOf(links.filter(({ own }) => !own))
 
 /** Collects the addresses of nodes and ping nodes from ha.cf. They must not be used as service addresses. */
 const takenBy = (haCf: HaCf | undefined, { addressFacts }: HostFacts): TakenAddresses => ({

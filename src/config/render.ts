@@ -5,6 +5,7 @@
 import { jsonText } from '../common/jsonText.ts'
 import { isPasswordName, printable, withoutKeys } from '../common/untrustedText.ts'
 import { methods } from './authKeys.ts'
+import { coveredCheck } from './checkSecrets.ts'
 import type { ConfigFiles, SourceFile } from './inputs.ts'
 import { checkKeys, operationKeys } from './operations.ts'
 import { type ConfigNote, type ConfigProblem, closestWord, type TextRange } from './problem.ts'
@@ -133,26 +134,30 @@ function excerptOf(problem: ConfigProblem, line: string | undefined, files: Conf
   if (line === undefined) return undefined
   // Leave out what is far behind the part that is shown. A key that begins in that part is still recognised.
   const bare = line.slice(0, problem.column + 3 * maxWidth)
-  if (source === files.agentsIni) return cut(coverValue(bare, problem), problem)
-  return cut(source === files.authKeys ? coverKeys(bare) : coverPasswords(bare), problem)
+  // The end of the password of a URL may be in the part that is left out.
+  const ended = line.includes('@', bare.length) ? `${bare}@` : bare
+  if (source === files.agentsIni) return cut(withoutKeys(coverValue(ended, problem)), problem)
+  return cut(source === files.authKeys ? coverKeys(bare) : coverPasswords(ended), problem)
 }
 
 /**
  * Replaces the value in a line of agents.ini by asterisks, because it might be a password. The value stays visible in two cases:
  * - The problem is in the value. Then it is no password, because Tandem never checks passwords.
  * - The key resembles one that all resources have, such as `retries`. None of these is a password.
- * A section name before the key, as in `[web] password = x`, is skipped.
+ * A section name before the key, as in `[web] password = x`, is skipped. A check can have a password among other words, so only
+ * its harmless parts are shown, even after another key.
  */
 function coverValue(line: string, { column }: TextRange): string {
   const [section = ''] = /^\s*\[\s*(?:\S*\s*\]|[^\s=]*)\s*/.exec(line) ?? []
   const [beforeValue = '', key = ''] = /^\s*([^\s=:]+)\s*[=:\s]?\s*/.exec(line.slice(section.length)) ?? []
   const valueAt = section.length + beforeValue.length
-  const common =
-    closestWord(
-      key,
-      [...operationKeys, ...checkKeys.slice(1)].map(({ name }) => name), // not `check`, which may have a password
-    ) !== undefined
-  if (common || column > valueAt) return line
+  if (key.toLowerCase() === 'check') return line.slice(0, valueAt) + coveredCheck(line.slice(valueAt))
+  // This may be the rest of a command, after a line break.
+  if (/^[-"'/]/.test(key)) return section + covered(line.slice(section.length))
+  const names = [...operationKeys, ...checkKeys].map(({ name }) => name)
+  const isLikeCheck = /^check/i.test(key) && !names.includes(key) // such as `check_url`
+  const common = !isLikeCheck && (closestWord(key, names) ?? 'check') !== 'check'
+  if (common || column > valueAt) return line.replace(/(?<=\bcheck\s*=\s*)\S.*|\w+:\/\/.*/i, coveredCheck)
   const from = valueAt < line.length ? valueAt : section.length
   return line.slice(0, from) + covered(line.slice(from))
 }

@@ -15,9 +15,10 @@ import { mostFileBytes } from '../config/limits.ts'
 import type { Operations } from '../config/operations.ts'
 import type { AddressFacts } from '../config/serviceAddress.ts'
 import { decode, linesOf } from '../config/text.ts'
+import { addressesInHosts } from '../system/hostNames.ts'
 import { filesIn, readText } from '../system/optionalFiles.ts'
 import { ownedOf } from '../system/owners.ts'
-import { filesHere, findProgram, fixedEnvironment, isExecutable, outputNow } from '../system/program.ts'
+import { filesHere, findProgram, fixedEnvironment, isExecutable, outputNow, resultNow } from '../system/program.ts'
 import { programFault } from '../system/programFault.ts'
 import { readBytes } from '../system/readBytes.ts'
 import { linkFacts } from './linkPlaces.ts'
@@ -63,6 +64,8 @@ export function hostFacts(configDir: string, hasScript: HostFacts['hasScript'], 
     ...linkFacts(showInterfaces),
     isExecutable,
     hostAddress: host => addressInHosts(hosts(), host),
+    hostAddresses: host => addressesInHosts(hosts(), host),
+    hasUser,
     addressFacts: addressFacts(),
     isGateway: address => gateways().includes(address),
     ...agentFacts,
@@ -71,6 +74,13 @@ export function hostFacts(configDir: string, hasScript: HostFacts['hasScript'], 
     doubtsAbout: ({ agent }, operations) => builtin(agent)?.doubtsAbout?.(operations) ?? [],
     movesData: agent => builtin(agent)?.meta.movesData === true,
   }
+}
+
+/** Undefined if a directory server does not answer in time. */
+function hasUser(name: string): boolean | undefined {
+  if (`\n${readText('/etc/passwd')}`.includes(`\n${name}:`)) return true
+  const { status } = resultNow('getent', ['passwd', '--', name], { env: fixedEnvironment(), timeout: 1_000 })
+  return status === 0 || status === 2 ? status === 0 : undefined
 }
 
 /** What the built-in agents say about a resource, on a host with the scripts of this folder. */

@@ -20,12 +20,16 @@ function lab(own = groups, keys = {}, memory = new Map()) {
   const failing = new Set<string>()
   const [asked, posted]: [string[], Event[]] = [[], []]
   const slow = { ms: 0 }
+  const [names, stale] = [new Map<string, string[]>(), new Set<string>()]
   const checks = startChecks({
     groups: own,
     operations: new Map(['web', 'db', 'healthy::a', 'healthy::b'].map(name => [name, operations])),
     clock,
     memory,
     state: core.cluster,
+    addressesOf: host => (/^[a-z]+$/.test(host) ? (names.get(host) ?? []) : [host]),
+    isStale: host => stale.has(host),
+    sources: () => ['10.0.0.2'],
     async run(_, resource) {
       asked.push(resource)
       if (slow.ms > 0) await new Promise<void>(resolve => clock.after(slow.ms, resolve))
@@ -36,7 +40,7 @@ function lab(own = groups, keys = {}, memory = new Map()) {
   })
   /** Lets time pass, and returns what the core was told. */
   const pass = (ms: number) => clock.advance(ms).then(() => posted.splice(0))
-  return { core, failing, asked, slow, checks, memory, pass }
+  return { core, failing, asked, slow, checks, memory, pass, names, stale }
 }
 
 describe('the check of a resource', () => {
@@ -131,6 +135,83 @@ describe('healthy::', () => {
     second.checks.end()
     const third = lab(withHealth, { check: 'tcp://web:2' }, first.memory)
     expect((await third.pass(0)).filter(one => 'why' in one && one.why)).toEqual([])
+  })
+
+  test('warns while it uses the last known address of its host', () => {
+    const { stale, checks } = lab(withHealth)
+    stale.add('web')
+    expect(checks.problems()).toMatchObject([{ code: 'LOOKUP', level: 'warning' }, { code: 'LOOKUP' }])
+  })
+
+  describe('that measures another node', () => {
+    const address = (text: string) => ({ name: text, agent: 'IPaddr2', args: [`${text}/24/eth0`], address: true })
+    /** This node runs web, and its peer runs db. */
+    const withAddresses = [
+      { ...groups[0]!, resources: [address('10.0.0.100'), healthy('a')] },
+      { ...groups[1]!, resources: [address('10.0.0.101'), healthy('b')] },
+    ]
+    const asking = (check: string, own = withAddresses) => lab(own, { check })
+
+    test.each([
+      ['http://10.0.0.101/', 'the service address 10.0.0.101'],
+      ['tcp://[::ffff:10.0.0.101]:80', 'the service address 10.0.0.101'],
+      ['http://www/', 'the service address 10.0.0.101'],
+      ['command curl -f http://www/', 'the service address 10.0.0.101'],
+      ['http://10.0.0.2/', 'the node beta (10.0.0.2)'],
+    ])('%s is an error, and its failures do not make this node sick', async (check, what) => {
+      const { names, failing, pass, checks } = asking(check)
+      names.set('www', ['10.0.0.101'])
+      failing.add('healthy::b')
+      expect(verdicts(await pass(10_000)).db).toEqual(health(db))
+      expect(checks.problems().at(-1)).toMatchObject({
+        level: 'error',
+        text: expect.stringContaining(`::b asks ${what}`),
+      })
+      expect(checks.results().at(-1)).toMatchObject({ passes: undefined, why: 'it does not measure this node' })
+    })
+
+    test('a backend counts: without a word outside the cluster, and with a warning in another group', async () => {
+      const withBackend = [
+        withAddresses[0]!,
+        { ...groups[1]!, resources: [address('10.0.0.101'), groups[1]!.resources.at(-1)!] },
+      ]
+      for (const [check, levels] of [
+        ['tcp://10.0.0.50:1', []],
+        ['tcp://10.0.0.101:1', ['warning']],
+      ] as const) {
+        const { failing, pass, checks } = asking(check, withBackend)
+        failing.add('healthy::a')
+        expect(verdicts(await pass(10_000)).web).toMatchObject({ why: 'healthy::a: down' })
+        expect(checks.problems().map(({ level }) => level)).toEqual(levels)
+      }
+    })
+
+    /** The check fails while this node has the address, which then leaves. */
+    async function afterFailure() {
+      const all = asking('http://10.0.0.100/')
+      all.failing.add('healthy::a')
+      expect(verdicts(await all.pass(5_000)).web).toMatchObject({ why: 'healthy::a: down' })
+      all.core.order({ verb: 'standby' })
+      all.core.obey()
+      expect(all.core.cluster().groups.get(web)!.run.up).toBe(0)
+      return all
+    }
+
+    test('a node that has failed with the address stays sick until the next one fails too', async () => {
+      const { failing, pass } = await afterFailure()
+      failing.clear()
+      expect(verdicts(await pass(600_000)).web).toMatchObject({
+        why: expect.stringContaining('cannot be checked since'),
+      })
+      failing.add('healthy::a')
+      expect(verdicts(await pass(3_000)).web).toEqual(health(web))
+    })
+
+    test('if no node has served since, it is tried again only after a minute', async () => {
+      const { pass } = await afterFailure()
+      expect(verdicts(await pass(55_000)).web).toMatchObject({ why: expect.any(String) })
+      expect(verdicts(await pass(6_000)).web).toEqual(health(web))
+    })
   })
 
   test('says nothing after its end', async () => {

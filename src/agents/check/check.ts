@@ -3,6 +3,7 @@ import { exactSeconds, seconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
 import { clean, withoutKeys } from '../../common/untrustedText.ts'
 import type { Check } from '../../config/check.ts'
+import { secretsIn } from '../../config/checkSecrets.ts'
 import type { Operations } from '../../config/operations.ts'
 import type { Clock } from '../../system/clock.ts'
 import { explain } from '../../system/ran.ts'
@@ -10,7 +11,8 @@ import type { Bound } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
 import { type Failure, inTime } from './inTime.ts'
-import { askPort, webClient } from './network.ts'
+import { askPort } from './network.ts'
+import { askPage } from './page.ts'
 
 /** Returns why the check fails, in one line that begins with the check; undefined if it passes. Never rejects. */
 export async function runCheck(
@@ -27,14 +29,12 @@ export async function runCheck(
 const noLimitMs = 2 ** 31 - 1
 
 async function ask(check: Check, resource: string, host: Host, cancel?: AbortSignal): Promise<object | Failure> {
-  const { target, timeoutMs, certificate } = check
+  const { target, timeoutMs, certificate, status, text, user } = check
   if (target.by === 'tcp') return askPort(target.host, target.port, { timeoutMs, cancel })
   if (target.by === 'http') {
     const request = { url: new URL(target.url), timeoutMs, cancel, certificate, certificateKey: 'check_certificate' }
-    const answer = await host.use(webClient)(request)
-    return 'failure' in answer || (answer.status >= 200 && answer.status < 400)
-      ? answer
-      : { failure: `answers ${answer.status}` }
+    const failure = await askPage(host, { ...request, name: check.host }, { status, below: 400, text })
+    return failure === undefined ? {} : { failure }
   }
   const run = async (ended: AbortSignal): Promise<object> => {
     const ran = await host.run({
@@ -46,8 +46,13 @@ async function ask(check: Check, resource: string, host: Host, cancel?: AbortSig
       graceMs: 0,
       cancel: ended,
       mustBelongToRoot: true,
+      leavesNothing: true,
+      user,
     })
-    return ran.ok ? {} : { failure: explain({ ...ran, command: '' }).slice(': '.length) }
+    if (ran.ok) return {}
+    const output = secretsIn(target.args).reduce((said, secret) => said.replaceAll(secret, '***'), ran.output)
+    const why = explain({ ...ran, command: '', output }).slice(': '.length)
+    return { failure: why.replaceAll(target.program, () => target.shown) }
   }
   return inTime(run, timeoutMs, `no end within ${exactSeconds(timeoutMs)}`, cancel)
 }

@@ -1,10 +1,11 @@
 /** Asks a server over TCP or HTTP, without a process and without a proxy. */
-import type { ClientRequest } from 'node:http'
-import type * as https from 'node:https'
 import { createRequire } from 'node:module'
-import { connect } from 'node:net'
+import { connect, isIP, type Socket } from 'node:net'
+import type * as tls from 'node:tls'
 import { exactSeconds } from '../../common/duration.ts'
+import { lookUp, lookUpState } from '../../system/hostNames.ts'
 import type { Tool } from '../base/host.ts'
+import { answerReader } from './httpAnswer.ts'
 import { type Failure, inTime } from './inTime.ts'
 
 interface Asking {
@@ -13,12 +14,16 @@ interface Asking {
   readonly cancel?: AbortSignal | undefined
 }
 
-interface WebRequest extends Asking {
+export interface WebRequest extends Asking {
   readonly url: URL
+  /** For the header Host and for TLS, in place of the host of the URL. It may have a port. */
+  readonly name?: string | undefined
   /** Whether the https certificate of the server must be valid. */
   readonly certificate: boolean
   /** The key of agents.ini that sets `certificate`, if it has another name. */
   readonly certificateKey?: string
+  /** The text that the page is read for, after this status. Undefined: none. Without this function, the whole page is read. */
+  readonly textAfter?: (status: number) => string | undefined
 }
 
 export type WebAnswer = { readonly status: number; readonly text: string } | Failure
@@ -28,58 +33,100 @@ export type AskWeb = (request: WebRequest) => Promise<WebAnswer>
 
 export const webClient: Tool<AskWeb> = () => askWeb
 
-/** Only this many bytes of a page are read. */
-const mostBytes = 512 * 1024
-
 /** `localhost` has two addresses, and a server may listen on one. Node.js 18 would try only the first. */
-const anyFamily = { autoSelectFamily: true }
+const connecting = { autoSelectFamily: true, lookup: lookUp }
 
-const noAnswer = (timeoutMs: number): string => `no answer within ${exactSeconds(timeoutMs)}`
+/** A server logs a client that leaves early as an error. So the rest of a page gets this long, although it is not needed. */
+const restMs = 100
 
-/** Loads the module at its first use, because most nodes never need it. In Node.js 22, `import()` would load all of undici too. */
-const clientFor = ({ protocol }: URL): Pick<typeof https, 'request'> =>
-  createRequire(process.execPath)(protocol === 'https:' ? 'node:https' : 'node:http')
+const withoutBrackets = (host: string): string => host.replace(/[[\]]/g, '')
 
-/** Sends one request, with one time limit for the whole answer. */
-export const askWeb: AskWeb = ({ url, timeoutMs, cancel, certificate, certificateKey = 'certificate' }) => {
-  const { request } = clientFor(url)
-  const headers = { 'user-agent': 'tandem', connection: 'close' }
-  const options = { ...anyFamily, headers, agent: false, rejectUnauthorized: certificate }
-  const ask = (ended: AbortSignal): Promise<WebAnswer> => answerTo(request(url, options), ended, certificateKey)
-  return inTime(ask, timeoutMs, noAnswer(timeoutMs), cancel)
+/** Sends one request, with one time limit for the look-up and the answer. */
+export const askWeb: AskWeb = async request => {
+  let enough: WebAnswer | undefined
+  const ask = (ended: AbortSignal): Promise<WebAnswer> => exchange(request, ended, answer => (enough = answer))
+  const answer = await askHost(withoutBrackets(request.url.hostname), ask, request)
+  return enough ?? answer
 }
 
-const answerTo = (request: ClientRequest, ended: AbortSignal, certificateKey: string): Promise<WebAnswer> =>
+/** @param decided is called when the rest of the answer can change nothing. */
+const exchange = (request: WebRequest, ended: AbortSignal, decided: (answer: WebAnswer) => void): Promise<WebAnswer> =>
   new Promise(resolve => {
-    const fail = (error: Error): void => resolve({ failure: explainError(error, certificateKey) })
-    ended.addEventListener('abort', () => request.destroy())
-    request.on('error', fail)
-    request.on('response', response => {
-      const status = response.statusCode ?? 0
-      const chunks: Buffer[] = []
-      let bytes = 0
-      const finish = (): void => resolve({ status, text: Buffer.concat(chunks).toString('utf8') })
-      response.on('data', (chunk: Buffer) => {
-        if (bytes >= mostBytes) return
-        chunks.push(chunk)
-        bytes += chunk.length
-        if (bytes >= mostBytes) finish()
-      })
-      response.on('end', finish)
-      response.on('error', fail)
+    const socket = open(request).setEncoding('latin1')
+    const [soFar, add] = answerReader()
+    const answer = (): WebAnswer => ({ status: soFar.status!, text: Buffer.from(soFar.page, 'latin1').toString() })
+    let rest: NodeJS.Timeout | undefined
+    ended.addEventListener('abort', () => {
+      clearTimeout(rest)
+      socket.destroy()
     })
-    request.end()
+    socket.on('data', (bytes: string) => {
+      const searched = soFar.page.length
+      add(bytes)
+      if (soFar.state === 'complete') return resolve(answer())
+      if (soFar.status !== undefined && request.textAfter !== undefined && rest === undefined) {
+        const text = Buffer.from(request.textAfter(soFar.status) ?? '').toString('latin1')
+        if (soFar.page.includes(text, searched - text.length)) {
+          decided(answer())
+          rest = setTimeout(() => resolve(answer()), restMs)
+        }
+      }
+      if (soFar.state === 'not HTTP') resolve({ failure: 'the answer is not HTTP' })
+    })
+    socket.on('end', () => resolve(soFar.state === 'open' ? answer() : { failure: explanations['ECONNRESET']! }))
+    socket.on('error', error => resolve({ failure: explainError(error, request.certificateKey ?? 'certificate') }))
+    socket.write(requestText(request))
   })
 
+function open({ url, name = url.host, certificate }: WebRequest): Socket {
+  const isSecure = url.protocol === 'https:'
+  const place = { ...connecting, host: withoutBrackets(url.hostname), port: Number(url.port || (isSecure ? 443 : 80)) }
+  if (!isSecure) return connect(place)
+  // Loaded at its first use, because most nodes never need it.
+  const secure: typeof tls = createRequire(process.execPath)('node:tls')
+  const site = withoutBrackets(name.replace(/\.?(:\d+)?$/, ''))
+  return secure.connect({
+    ...place,
+    ...(isIP(site) === 0 && { servername: site }),
+    checkServerIdentity: (_, shown) => secure.checkServerIdentity(site, shown),
+    rejectUnauthorized: certificate,
+  })
+}
+
+function requestText({ url, name = url.host }: WebRequest): string {
+  const bytes = `${url.username}:${url.password}`.replace(/%([\da-f]{2})/gi, (_, hex: string) =>
+    String.fromCharCode(Number.parseInt(hex, 16)),
+  )
+  const login = bytes === ':' ? [] : [`Authorization: Basic ${Buffer.from(bytes, 'latin1').toString('base64')}`]
+  const headers = [`Host: ${name}`, 'User-Agent: tandem', 'Connection: close', ...login]
+  return [`GET ${url.pathname}${url.search} HTTP/1.1`, ...headers, '', ''].join('\r\n')
+}
+
 /** Opens a connection, and closes it without a word. */
-export function askPort(host: string, port: number, { timeoutMs, cancel }: Asking): Promise<object | Failure> {
+export function askPort(host: string, port: number, asking: Asking): Promise<object | Failure> {
   const ask = (ended: AbortSignal): Promise<object> =>
     new Promise(resolve => {
-      const socket = connect({ ...anyFamily, host, port }, () => resolve({}))
+      const socket = connect({ ...connecting, host, port }, () => resolve({}))
       socket.on('error', error => resolve({ failure: explainError(error) }))
       ended.addEventListener('abort', () => socket.destroy())
     })
-  return inTime(ask, timeoutMs, noAnswer(timeoutMs), cancel)
+  return askHost(host, ask, asking)
+}
+
+/** Like `inTime`, but says if the name server is to blame. */
+async function askHost<T extends object>(
+  host: string,
+  ask: (ended: AbortSignal) => Promise<T | Failure>,
+  { timeoutMs, cancel }: Asking,
+): Promise<T | Failure> {
+  const limit = exactSeconds(timeoutMs)
+  const late = `no answer within ${limit}`
+  const answer = await inTime(ask, timeoutMs, late, cancel)
+  if (!('failure' in answer)) return answer
+  const state = lookUpState(host)
+  if (state === 'stale') return { failure: `${answer.failure} (at the last known address: no name server answers)` }
+  if (state !== 'open' || answer.failure !== late) return answer
+  return { failure: `the look-up of the host name has not ended within ${limit}; write its address instead` }
 }
 
 const explanations: Readonly<Record<string, string>> = {
@@ -89,9 +136,10 @@ const explanations: Readonly<Record<string, string>> = {
   ENETUNREACH: 'the network cannot be reached',
   ENOTFOUND: 'the host name is unknown; write its address instead',
   EAI_AGAIN: 'no name server answers; write the address instead of the host name',
-  HPE_INVALID_CONSTANT: 'the answer is not HTTP',
-  EPROTO: 'no TLS connection can be made; if the server speaks plain HTTP, write http://',
+  EPIPE: 'the connection was closed before the answer was complete',
 }
+
+const noTls = 'no TLS connection can be made; if the server speaks plain HTTP, write http://'
 
 const certificateFaults: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'its certificate has expired',
@@ -105,7 +153,9 @@ const certificateFaults: Readonly<Record<string, string>> = {
 function explainError(error: NodeJS.ErrnoException, certificateKey?: string): string {
   if (error instanceof AggregateError) return explainError(error.errors.at(-1), certificateKey)
   const { code = '', message } = error
+  if (message.includes('unrecognized name'))
+    return 'the server has no site for this host; write its name in the URL, or for a check as check_host'
   const fault = certificateFaults[code]
-  if (fault === undefined) return explanations[code] ?? message
+  if (fault === undefined) return explanations[code] ?? (/^(EPROTO|ERR_SSL_)/.test(code) ? noTls : message)
   return `${fault}; install a valid one, or write "${certificateKey} = off" in agents.ini to accept any certificate`
 }

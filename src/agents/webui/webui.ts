@@ -1,8 +1,10 @@
 /** The agent for a web server: its systemd unit must run, and it must answer a request for one URL as expected. */
+import { withoutPasswords } from '../../common/untrustedText.ts'
+import { isStatusList } from '../../config/check.ts'
 import type { Agent, BindContext } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { cannot, type Hindrance, isProblem, type ResourceProblem, type Seen } from '../base/results.ts'
-import { type WebAnswer, webClient } from '../check/network.ts'
+import { cannot, type Hindrance, isProblem, type ResourceProblem } from '../base/results.ts'
+import { askPage } from '../check/page.ts'
 import { unitTimeouts } from '../systemd/limits.ts'
 import { unitName } from '../systemd/lookup.ts'
 import { systemd } from '../systemd/systemd.ts'
@@ -39,19 +41,21 @@ export const webui: Agent = {
   compared: { accounts: ['www-data', 'apache', 'nginx'], packages: ['apache2', 'nginx'], rpmPackages: ['httpd'] },
   inPacemaker: ({ args: [unit = '', ...url] }) => ({
     parts: [{ unit }],
-    note: `Pacemaker checks only the unit, not whether ${url.join('::')} answers.`,
+    note: `Pacemaker checks only the unit, not whether ${withoutPasswords(url.join('::'))} answers.`,
   }),
   bind(args, context) {
     const settings = readSettings(args, context)
     if (isProblem(settings)) return settings
-    const { unit, url, expected, timeoutMs, certificate } = settings
+    const { unit, url, shown, expected, timeoutMs, certificate } = settings
     const bound = systemd(unit, context)
     return {
       ...bound,
       async monitor(host) {
         const seen = await bound.monitor(host)
         if (seen.status !== 'running') return seen
-        return judgeAnswer(await host.use(webClient)({ url, timeoutMs, certificate }), expected)
+        const why = await askPage(host, { url, timeoutMs, certificate }, expected, true)
+        // Not `stopped`, because the server still runs. The manager treats the second `unknown` in a row as a failure.
+        return why === undefined ? { status: 'running' } : { status: 'unknown', why: `${shown}: ${why}` }
       },
       ready: async host => [...((await bound.ready?.(host)) ?? []), ...(await checkPort(host, context.resource, url))],
     }
@@ -65,9 +69,10 @@ function readSettings(args: readonly string[], { resource, operations }: BindCon
   if (word === '' || text === '') return problem(`${resource} needs a unit and a URL; write ${usage}`)
   const unit = unitName(word)
   if (isProblem(unit)) return unit
+  const shown = withoutPasswords(text)
   const url = URL.canParse(text) ? new URL(text) : undefined
   if (url === undefined || !/^https?:$/.test(url.protocol))
-    return problem(`${resource}: "${text}" is not a URL; write a complete one, such as http://127.0.0.1/nagios/`)
+    return problem(`${resource}: "${shown}" is not a URL; write a complete one, such as http://127.0.0.1/nagios/`)
   const own = (key: string) => operations?.own.get(key)
   const textOf = (key: string): string | undefined => (own(key) === undefined ? undefined : String(own(key)))
   const status = textOf('status')
@@ -77,42 +82,14 @@ function readSettings(args: readonly string[], { resource, operations }: BindCon
   return {
     unit,
     url,
-    expected: { url: text, status, text: textOf('text') },
+    shown,
+    expected: { status, below: 500, text: textOf('text') }, // even 401 shows that the server works
     timeoutMs: typeof within === 'number' ? within : defaultWithinMs,
     certificate: own('certificate') !== false,
   }
 }
 
 const problem = (text: string): ResourceProblem => ({ problem: text })
-
-export const isStatusList = (text: string): boolean => text.split(',').every(one => /^\s*[1-5](\d\d|xx)\s*$/i.test(one))
-
-export interface Expected {
-  /** The URL as written in haresources, for messages. */
-  readonly url: string
-  /**
-   * The expected HTTP status: `200`, `2xx` or `200,301`. undefined: any below 500, because even 401 shows that the server works.
-   */
-  readonly status: string | undefined
-  readonly text: string | undefined
-}
-
-/**
- * Turns the answer of the web server into a status. A wrong answer gives `unknown`, not `stopped`, because the server still runs.
- * The manager treats the second `unknown` in a row as a failure of the resource.
- */
-export function judgeAnswer(answer: WebAnswer, { url, status, text }: Expected): Seen {
-  const bad = (why: string): Seen => ({ status: 'unknown', why: `${url}: ${why}` })
-  if ('failure' in answer) return bad(answer.failure)
-  if (!isExpected(answer.status, status)) return bad(`answers ${answer.status}${status ? `, not ${status}` : ''}`)
-  if (text !== undefined && !answer.text.includes(text)) return bad(`the page does not contain "${text}"`)
-  return { status: 'running' }
-}
-
-const isExpected = (status: number, expected: string | undefined): boolean =>
-  expected === undefined
-    ? status < 500
-    : expected.split(',').some(one => new RegExp(`^${one.trim().replace(/x/gi, '\\d')}$`).test(String(status)))
 
 /** Checks, while the unit is stopped, that no other program uses its port. Reports nothing if `ss` fails. */
 export async function checkPort(host: Host, resource: string, url: URL): Promise<readonly Hindrance[]> {

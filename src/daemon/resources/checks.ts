@@ -4,10 +4,12 @@
  */
 import { type Group, type GroupName, isHealthCheck, type Resource } from '../../common/types.ts'
 import type { Check } from '../../config/check.ts'
+import { hostsAsked } from '../../config/checkAim.ts'
 import type { Operations } from '../../config/operations.ts'
 import type { Event } from '../../core/events.ts'
-import type { Cluster } from '../../core/state.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
 import type { Clock } from '../../system/clock.ts'
+import { type AimFacts, wrongAim } from './checkAims.ts'
 import { steadyRun } from './monitors.ts'
 import { ending, repeat } from './repeat.ts'
 
@@ -18,9 +20,11 @@ interface Verdict {
   readonly against: number
   /** The last failure, until the check has passed as often as it must. */
   readonly why?: string
+  /** For a check that asks a service address, and has failed while this node had it. See `unmeasured`. */
+  readonly held?: { readonly untilMs: number; readonly why: string; readonly wasServed: boolean }
 }
 
-export interface CheckResult extends Omit<Verdict, 'against'> {
+export interface CheckResult extends Pick<Verdict, 'passes' | 'why'> {
   readonly group: GroupName
   readonly resource: string
   /** False for the check of an ordinary resource, which is listed only while that runs here. */
@@ -32,12 +36,12 @@ export interface CheckResult extends Omit<Verdict, 'against'> {
 /** The verdicts of the `healthy::` checks, by resource and target. They outlive a reload. */
 export type HealthMemory = Map<string, Verdict>
 
-export interface ChecksOptions {
-  readonly groups: readonly Group[]
+export interface ChecksOptions extends AimFacts {
   readonly operations: ReadonlyMap<string, Operations>
   readonly clock: Clock
   readonly memory: HealthMemory
-  state(): Cluster
+  /** Whether checks use the last known address of this host, because no name server answers. */
+  isStale(host: string): boolean
   /** Runs a check once, and returns why it has failed. */
   run(check: Check, resource: string, cancel: AbortSignal): Promise<string | undefined>
   post(event: Event): void
@@ -46,6 +50,7 @@ export interface ChecksOptions {
 
 export interface Checks {
   results(): readonly CheckResult[]
+  problems(): readonly StatusProblem[]
   end(): void
 }
 
@@ -59,6 +64,25 @@ function judged({ rise, fall }: Check, before: Verdict, why: string | undefined)
   return before.passes === false || against >= fall
     ? { passes: false, against: 0, why }
     : { passes: before.passes, against, why }
+}
+
+/** While no node serves, each gets the service address again after this time. */
+const tryAgainMs = 60_000
+
+/**
+ * The verdict after a result that is about another node. This node counts as healthy, so that a sick node can give it the group. But
+ * if it has failed while it had the service address, it stays sick until the other node fails too: a return would be a blind try.
+ */
+function unmeasured({ fall }: Check, { held, against }: Verdict, why: string | undefined, nowMs: number): Verdict {
+  if (held === undefined) return passing
+  const failures = why === undefined ? 0 : against + 1
+  if (failures >= fall && (held.wasServed || nowMs - held.untilMs >= tryAgainMs)) return passing
+  return {
+    passes: false,
+    against: failures,
+    why: `${held.why} (found while this node had the service address; it cannot be checked since)`,
+    held: { ...held, wasServed: held.wasServed || why === undefined },
+  }
 }
 
 const isWavering = ({ passes, against }: Verdict): boolean => passes === true && against > 0
@@ -80,13 +104,28 @@ export function startChecks(options: ChecksOptions): Checks {
     })
   const all = new Map(mine.map(group => [group, checkedIn(group)]))
   const { ended, end } = ending()
+  const health = watchHealth(options, all, ended)
   const parts = [
-    watchHealth(options, all, ended),
+    health.results,
     ...[...all].flatMap(([group, own]) =>
       own.filter(({ resource }) => !isHealthCheck(resource)).map(one => watchResource(options, group, one, ended)),
     ),
   ]
-  return { results: () => parts.flatMap(results => results()), end }
+  const results = (): readonly CheckResult[] => parts.flatMap(part => part())
+  const named = new Map([...all.values()].flat().map(({ resource, check }) => [resource.name, check.target]))
+
+  function staleName(resource: string): readonly StatusProblem[] {
+    const target = named.get(resource)!
+    if (target.by === 'command' || !options.isStale(hostsAsked(target)[0]!.host)) return []
+    const text = `no name server answers, so the check of ${resource} uses the last known address of ${target.shown}`
+    return [{ level: 'warning', code: 'LOOKUP', text, fix: 'repair the name server, or write an address in the check' }]
+  }
+
+  return {
+    results,
+    problems: () => [...health.problems(), ...[...new Set(results().map(one => one.resource))].flatMap(staleName)],
+    end,
+  }
 }
 
 /** The core may put off a start until the first verdict, so a long interval does not apply before it. */
@@ -96,12 +135,13 @@ function watchHealth(
   options: ChecksOptions,
   all: ReadonlyMap<Group, readonly Checked[]>,
   ended: AbortSignal,
-): Checks['results'] {
+): Omit<Checks, 'end'> {
   const { clock, memory } = options
   const groups = [...all]
     .map(([{ name }, own]) => ({ group: name, own: own.filter(({ resource }) => isHealthCheck(resource)) }))
     .filter(({ own }) => own.length > 0)
-  const keyOf = ({ resource, check }: Checked): string => JSON.stringify([resource.name, check.target])
+  const keyOf = ({ resource, check: { target, host, status, text, user } }: Checked): string =>
+    JSON.stringify([resource.name, target, host, status, text, user])
   const verdictOf = (one: Checked): Verdict => memory.get(keyOf(one)) ?? noVerdict
   // A check that is in several groups runs once.
   const distinct = new Map(groups.flatMap(({ own }) => own.map(one => [keyOf(one), one])))
@@ -118,12 +158,24 @@ function watchHealth(
   }
 
   tell()
+  const aims = new Map([...distinct].map(([key, one]) => [key, wrongAim(options, one.resource.name, one.check.target)]))
+  const said = new Set<string>()
   for (const [key, one] of distinct)
     atIntervals(clock, ended, 0, async () => {
+      const aimBefore = aims.get(key)!()
       const why = await options.run(one.check, one.resource.name, ended)
       if (ended.aborted) return one.everyMs
+      const aim = aims.get(key)!()
+      if (aim && !said.has(aim.problem.text)) options.say(`${aim.problem.text}; ${aim.problem.fix}`)
+      if (aim) said.add(aim.problem.text)
       const before = verdictOf(one)
-      const next = judged(one.check, before, why)
+      let next = judged(one.check, before, why)
+      if (aimBefore?.counts === false || aim?.counts === false) next = unmeasured(one.check, before, why, clock.nowMs())
+      else if (aim?.problem.level === 'error' && next.passes === false)
+        next = {
+          ...next,
+          held: { untilMs: clock.nowMs(), why: why ?? before.held?.why ?? next.why!, wasServed: false },
+        }
       memory.set(key, next)
       if (
         next.passes !== before.passes ||
@@ -133,7 +185,17 @@ function watchHealth(
         tell()
       return next.passes === undefined ? Math.min(one.everyMs, firstVerdictEveryMs) : one.everyMs
     })
-  return () => groups.flatMap(({ group, own }) => own.map(one => resultOf(group, one, verdictOf(one))))
+
+  /** That this node counts as healthy is no result. */
+  function shown(one: Checked): Verdict {
+    const isAssumed = verdictOf(one).passes === true && aims.get(keyOf(one))!()?.counts === false
+    return isAssumed ? { ...noVerdict, why: 'it does not measure this node' } : verdictOf(one)
+  }
+
+  return {
+    results: () => groups.flatMap(({ group, own }) => own.map(one => resultOf(group, one, shown(one)))),
+    problems: () => [...aims.values()].flatMap(aim => aim()?.problem ?? []),
+  }
 }
 
 function watchResource(options: ChecksOptions, group: Group, one: Checked, ended: AbortSignal): Checks['results'] {

@@ -11,6 +11,7 @@ import type { Cluster } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { type Clock, monotonicClock, nowMs } from '../../system/clock.ts'
+import { knownAddresses, lookUpState } from '../../system/hostNames.ts'
 import type { HeartbeatClient } from '../heartbeat/heartbeatClient.ts'
 import { noPeerHeard } from '../status/hearing.ts'
 import { type Checks, type HealthMemory, startChecks } from './checks.ts'
@@ -23,7 +24,7 @@ import { ending, repeat } from './repeat.ts'
 export interface PeriodicChecksOptions {
   readonly settings: Settings
   readonly resources: LocalResources
-  readonly heartbeat: Pick<HeartbeatClient, 'refresh' | 'listening'>
+  readonly heartbeat: Pick<HeartbeatClient, 'refresh' | 'listening' | 'sources'>
   state(): Cluster
   post(event: Event): void
   /** For the log, as a warning. */
@@ -67,6 +68,9 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
     operations,
     post,
     memory: healthMemory,
+    addressesOf: knownAddresses,
+    isStale: host => lookUpState(host) === 'stale',
+    sources: peer => options.heartbeat.sources(peer),
     run: (check, resource, cancel) => runCheck(check, resource, resources.host, cancel),
   })
   const ends = [
@@ -92,6 +96,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
     problems: isTold => [
       ...shortages.found().map(({ level, text }) => ({ level, text, code: 'ROOM' })),
       ...strays.values(),
+      ...checks.problems(),
       ...readiness.problems(isTold),
     ],
     results: checks.results,

@@ -1,5 +1,5 @@
 /** Checks against real servers on loopback and real programs. */
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -123,6 +123,47 @@ describe('a command', () => {
     expect(why).toBe('sh: no end within 20 s')
     expect(wasKilled(why!)).toBe(false)
     await expect.poll(() => isAlive(readFileSync(file, 'utf8').trim())).toBe(false)
+  })
+
+  test.each([
+    ['that it leaves behind', 'sleep 60 & echo $! >FILE', false],
+    ['in another process group', 'timeout 60 sh -c "echo \\$\\$ >FILE; exec sleep 60"; :', true],
+    ['in another session', 'setsid sleep 60 & echo $! >FILE; wait', true],
+  ])('takes along a child %s', needs('util-linux'), async (_, script, hangs) => {
+    const file = join(folder(), 'pid')
+    const cancel = new AbortController()
+    const answer = ask(`command sh -c '${script.replace('FILE', file)}'`, {}, cancel.signal)
+    await expect.poll(() => readFileSync(file, 'utf8')).toMatch(/\d\n/)
+    if (hangs) cancel.abort()
+    await answer
+    await expect.poll(() => isAlive(readFileSync(file, 'utf8').trim())).toBe(false)
+  })
+
+  test('runs as its user, with the groups and the home of that user', needs('root', 'util-linux'), async () => {
+    const [, , , , , home] = execFileSync('getent', ['passwd', 'nobody'], { encoding: 'utf8' }).split(':')
+    const id = execFileSync('id', ['nobody'], { encoding: 'utf8' }).trim()
+    const says = `command sh -c 'echo $(id) $HOME $USER $LOGNAME $LC_ALL "$0"; exit 1' 'a  $b'`
+    expect(await ask(says, { check_user: 'nobody' })).toBe(
+      `sh: exit code 1, it said: ${id} ${home} nobody nobody C a $b`,
+    )
+    expect(await ask('command true', { check_user: 'no-such-user' })).toMatch(/there is no user no-such-user$/)
+  })
+
+  test.each([
+    '-pSECRET',
+    '--password SECRET',
+    '--password=SECRET',
+    '-a SECRET',
+    '-u me:SECRET',
+    'PGPASSWORD=SECRET',
+    'https://me:SECRET@web/',
+    'https://web/?key=SECRET',
+    '-H "Authorization: Bearer SECRET"',
+    '"host=db password=SECRET"',
+  ])('that repeats %s does not show the password', async words => {
+    const why = await ask(`command sh -c 'echo "refused: $*"; exit 1' sh ${words}`)
+    expect(why).toContain('refused: ')
+    expect(why).not.toContain('SECRET')
   })
 
   test('is killed when it is cancelled', async () => {

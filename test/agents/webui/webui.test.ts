@@ -4,8 +4,9 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { BindContext, Bound } from '../../../src/agents/base/agent.ts'
 import type { Host } from '../../../src/agents/base/host.ts'
 import { isProblem } from '../../../src/agents/base/results.ts'
-import { type AskWeb, askWeb } from '../../../src/agents/check/network.ts'
-import { checkPort, isStatusList, judgeAnswer, webui } from '../../../src/agents/webui/webui.ts'
+import { type AskWeb, askWeb, type WebAnswer } from '../../../src/agents/check/network.ts'
+import { checkPort, webui } from '../../../src/agents/webui/webui.ts'
+import { isStatusList } from '../../../src/config/check.ts'
 import { usualOperations } from '../../../src/config/operations.ts'
 import type { RunRequest } from '../../../src/system/runner.ts'
 
@@ -77,9 +78,31 @@ describe('a request', () => {
   })
 })
 
+const context = (own: Record<string, string | number | boolean> = {}): BindContext => ({
+  resource: 'webui::apache2',
+  group: 'web' as BindContext['group'],
+  node: 'alpha' as BindContext['node'],
+  configDir: '/etc/ha.d',
+  directives: new Map(),
+  operations: { ...usualOperations, own: new Map(Object.entries(own)) },
+})
+/** @param active the ActiveState of its unit */
+const host = (active: string, ask: AskWeb): Host =>
+  ({
+    clock: { nowMs: () => 0, after: () => () => {} },
+    use: () => ask,
+    run: async () => ({
+      ok: true,
+      end: { by: 'exit', code: 0 },
+      output: `LoadState=loaded\nActiveState=${active}\nSubState=x\nResult=success\n`,
+    }),
+  }) as unknown as Host
+
 describe('an answer', () => {
   const url = 'http://127.0.0.1/'
-  const expecting = (status?: string, text?: string) => ({ url, status, text })
+  const expecting = (status?: string, text?: string) => ({ ...(status && { status }), ...(text && { text }) })
+  const judgeAnswer = (answer: WebAnswer, own: Record<string, string>) =>
+    (webui.bind(['apache2', url], context(own)) as Bound).monitor(host('active', async () => answer))
 
   test.each([
     [200, undefined, undefined],
@@ -87,8 +110,8 @@ describe('an answer', () => {
     [302, '2xx,302', undefined],
     [204, '2XX', undefined],
     [200, '200', 'Nagios'],
-  ])('%d with status %s and text %s is good', (status, wanted, text) =>
-    expect(judgeAnswer({ status, text: 'Nagios Core' }, expecting(wanted, text))).toEqual({ status: 'running' }),
+  ])('%d with status %s and text %s is good', async (status, wanted, text) =>
+    expect(await judgeAnswer({ status, text: 'Nagios Core' }, expecting(wanted, text))).toEqual({ status: 'running' }),
   )
 
   test.each([
@@ -96,8 +119,8 @@ describe('an answer', () => {
     [{ status: 401, text: '' }, expecting('200'), `${url}: answers 401, not 200`],
     [{ status: 200, text: 'It works!' }, expecting(undefined, 'Nagios'), `${url}: the page does not contain "Nagios"`],
     [{ failure: 'no program listens there' }, expecting(), `${url}: no program listens there`],
-  ])('%j is wrong', (answer, expected, why) =>
-    expect(judgeAnswer(answer, expected)).toEqual({ status: 'unknown', why }),
+  ])('%j is wrong', async (answer, expected, why) =>
+    expect(await judgeAnswer(answer, expected)).toEqual({ status: 'unknown', why }),
   )
 
   test.each(['200', '2xx', '200, 3XX'])('"%s" is a list of statuses', text => expect(isStatusList(text)).toBe(true))
@@ -107,26 +130,6 @@ describe('an answer', () => {
 })
 
 describe('the resource', () => {
-  const context = (own: Record<string, string | number | boolean> = {}): BindContext => ({
-    resource: 'webui::apache2',
-    group: 'web' as BindContext['group'],
-    node: 'alpha' as BindContext['node'],
-    configDir: '/etc/ha.d',
-    directives: new Map(),
-    operations: { ...usualOperations, own: new Map(Object.entries(own)) },
-  })
-  /** @param active the ActiveState of its unit */
-  const host = (active: string, ask: AskWeb): Host =>
-    ({
-      clock: { nowMs: () => 0, after: () => () => {} },
-      use: () => ask,
-      run: async () => ({
-        ok: true,
-        end: { by: 'exit', code: 0 },
-        output: `LoadState=loaded\nActiveState=${active}\nSubState=x\nResult=success\n`,
-      }),
-    }) as unknown as Host
-
   test('runs when its unit runs and its page answers', async () => {
     const asked: unknown[] = []
     const answers: AskWeb = async question => {
