@@ -80,12 +80,19 @@ describe('the check of a resource', () => {
 
 describe('healthy::', () => {
   const verdicts = (events: Event[]) => Object.fromEntries(events.map(one => [(one as never)['group'], one]))
-  const health = (group: string, why?: string) => ({ type: 'health', group, why })
+  const health = (group: string, why?: string, everyMs = 1_000) => ({
+    type: 'health',
+    group,
+    why,
+    ...(why && { failing: { names: [why.split(': ')[0]], everyMs } }),
+  })
+  const rising = (group: string) => ({ ...health(group), rising: true })
 
   test('runs once for all groups, also those of another node, and the first pass is a verdict', async () => {
     const { asked, pass } = lab(withHealth)
-    expect(verdicts(await pass(0))).toEqual({ web: health(web), db: health(db) })
-    expect(await pass(2_000)).toEqual([])
+    expect(verdicts(await pass(0))).toEqual({ web: rising(web), db: rising(db) })
+    expect(verdicts(await pass(1_000))).toEqual({ web: health(web), db: health(db) })
+    expect(await pass(1_000)).toEqual([])
     expect(asked.filter(name => name === 'healthy::a')).toHaveLength(3)
   })
 
@@ -107,14 +114,21 @@ describe('healthy::', () => {
     failing.add('healthy::b')
     expect(verdicts(await pass(1_000)).db).toEqual({ ...health(db), wavers: true })
     failing.clear()
+    expect(verdicts(await pass(1_000)).db).toEqual(rising(db))
     expect(verdicts(await pass(1_000)).db).toEqual(health(db))
+  })
+
+  test('names all checks that fail', async () => {
+    const { failing, pass } = lab(withHealth)
+    failing.add('healthy::a').add('healthy::b')
+    expect(verdicts(await pass(5_000)).db).toMatchObject({ failing: { names: ['healthy::a', 'healthy::b'] } })
   })
 
   test('gives no verdict before `fall` failures, which come quickly at a long interval', async () => {
     const { failing, pass } = lab(withHealth, { monitor_interval: 60_000 })
     failing.add('healthy::b')
-    expect(verdicts(await pass(1_999))).toEqual({ web: health(web) })
-    expect(verdicts(await pass(1)).db).toEqual(health(db, 'healthy::b: down'))
+    expect(verdicts(await pass(1_999))).toEqual({ web: rising(web) })
+    expect(verdicts(await pass(1)).db).toEqual(health(db, 'healthy::b: down', 60_000))
   })
 
   test('notices a frozen service within `fall` × (interval + time limit)', async () => {

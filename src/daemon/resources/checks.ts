@@ -20,6 +20,8 @@ interface Verdict {
   readonly against: number
   /** The last failure, until the check has passed as often as it must. */
   readonly why?: string
+  /** The passes in a row, up to `rise`. */
+  readonly streak?: number
   /** For a check that asks a service address, and has failed while this node had it. See `unmeasured`. */
   readonly held?: { readonly untilMs: number; readonly why: string; readonly wasServed: boolean }
 }
@@ -60,7 +62,9 @@ const passing: Verdict = { passes: true, against: 0 }
 /** The verdict after one more result. One pass is enough for the first verdict: `rise` is for a service that has failed. */
 function judged({ rise, fall }: Check, before: Verdict, why: string | undefined): Verdict {
   const against = before.against + 1
-  if (why === undefined) return before.passes === false && against < rise ? { ...before, against } : passing
+  const streak = Math.min(rise, (before.streak ?? 0) + 1)
+  if (why === undefined)
+    return { ...(before.passes === false && against < rise ? { ...before, against } : passing), streak }
   return before.passes === false || against >= fall
     ? { passes: false, against: 0, why }
     : { passes: before.passes, against, why }
@@ -73,10 +77,16 @@ const tryAgainMs = 60_000
  * The verdict after a result that is about another node. This node counts as healthy, so that a sick node can give it the group. But
  * if it has failed while it had the service address, it stays sick until the other node fails too: a return would be a blind try.
  */
-function unmeasured({ fall }: Check, { held, against }: Verdict, why: string | undefined, nowMs: number): Verdict {
-  if (held === undefined) return passing
+function unmeasured(
+  { rise, fall }: Check,
+  { held, against }: Verdict,
+  why: string | undefined,
+  nowMs: number,
+): Verdict {
+  const assumed = { ...passing, streak: rise }
+  if (held === undefined) return assumed
   const failures = why === undefined ? 0 : against + 1
-  if (failures >= fall && (held.wasServed || nowMs - held.untilMs >= tryAgainMs)) return passing
+  if (failures >= fall && (held.wasServed || nowMs - held.untilMs >= tryAgainMs)) return assumed
   return {
     passes: false,
     against: failures,
@@ -149,11 +159,25 @@ function watchHealth(
 
   function tell(): void {
     for (const { group, own } of groups) {
-      const failing = own.find(one => verdictOf(one).passes === false)
-      if (failing === undefined && own.some(one => verdictOf(one).passes === undefined)) continue
-      const wavers = failing === undefined && own.some(one => isWavering(verdictOf(one)))
-      const why = failing && `${failing.resource.name}: ${verdictOf(failing).why}`
-      options.post({ type: 'health', group, why, ...(wavers && { wavers }) })
+      const failed = own.filter(one => verdictOf(one).passes === false)
+      const [first] = failed
+      const isOpen = own.some(one => verdictOf(one).passes === undefined)
+      if (first === undefined && isOpen) continue
+      const wavers = isOpen || own.some(one => isWavering(verdictOf(one)))
+      const rising = first === undefined && !wavers && own.some(one => verdictOf(one).streak !== one.check.rise)
+      const why = first && `${first.resource.name}: ${verdictOf(first).why}`
+      const failing = first && {
+        names: failed.map(({ resource }) => resource.name),
+        everyMs: Math.max(...failed.map(({ everyMs }) => everyMs)),
+      }
+      options.post({
+        type: 'health',
+        group,
+        why,
+        ...(wavers && { wavers }),
+        ...(rising && { rising }),
+        ...(failing && { failing }),
+      })
     }
   }
 
@@ -180,6 +204,7 @@ function watchHealth(
       if (
         next.passes !== before.passes ||
         isWavering(next) !== isWavering(before) ||
+        (next.streak === one.check.rise) !== (before.streak === one.check.rise) ||
         (next.passes === false && next.why !== before.why)
       )
         tell()
