@@ -188,7 +188,7 @@ export function agentsIniPage(version: string, sample: string): string {
         'Any resource can have a check. Its start is complete when the check has passed, which must happen within start_timeout. When the check fails later, the resource is restarted like any that has failed. A failed check never counts as a stop.',
       ),
       paragraph(
-        'The resource healthy::NAME must have a check. That runs on every node all the time, every 2s unless monitor_interval is written. The group leaves a node where it fails for one where it passes, and stays if there is none.',
+        'The resource healthy::NAME must have a check. That runs on every node all the time, every 2s unless monitor_interval is written. The group leaves a node where it fails for one where it passes, or else for one where only some of the same checks fail. The check must ask its own node, such as 127.0.0.1: tandem check refuses a service address or another node.',
       ),
       ...checkKeys.map(keyItem),
     ),
