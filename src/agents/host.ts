@@ -163,10 +163,10 @@ function createKeeper(
         sender,
         arping,
         note: text => report({ type: 'note', text }),
-        locate(address) {
-          const shown = locate(address)
+        locate(key) {
+          const shown = locate(key)
           if (shown?.mac === undefined) return undefined
-          const { family, device, index, mac } = shown
+          const { family, address, device, index, mac } = shown
           const isRouter = family === 6 && sysctl.read(`ipv6/conf/${device}/forwarding`)?.trim() === '1'
           return { family, address, device, index, mac, isRouter }
         },

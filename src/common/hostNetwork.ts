@@ -51,6 +51,8 @@ export interface Route {
   readonly table?: string
   /** The type of a route that discards packets, such as `blackhole`. Its device is `lo`. */
   readonly refuses?: string
+  /** The kernel goes on listing an IPv6 route for a while after its end. */
+  readonly isExpired?: true
 }
 
 export interface HostNetwork {
@@ -139,7 +141,7 @@ export function subnetOf(
 /** The routes that lead to the address, the best first: those of the main table, and of these the narrowest. */
 export function routesTo(address: string, routes: readonly Route[]): readonly Route[] {
   const leading = narrowestFirst(
-    routes.filter(({ network, prefix, device }) => device !== 'lo' && subnetContains(network, prefix, address)),
+    routes.filter(one => one.device !== 'lo' && !one.isExpired && subnetContains(one.network, one.prefix, address)),
   )
   return [...leading.filter(({ table }) => !table), ...leading.filter(({ table }) => table)]
 }
@@ -165,6 +167,12 @@ export function networkOf(address: string, prefix: number): string {
 
 export const fullPrefix = (address: string): number => (address.includes(':') ? 128 : 32)
 export const isLinkLocal = (address: string): boolean => /^fe[89ab][0-9a-f]:/i.test(address)
+
+/** What tells a service address from all others. A link-local address is one only together with its interface: `fe80::1%eth0`. */
+export const scoped = ({ address, device }: Pick<WrittenAddress, 'address' | 'device'>): string =>
+  device !== undefined && isLinkLocal(address) ? `${address}%${device}` : address
+export const unscoped = (key: string): string => key.split('%')[0]!
+
 const canonical = (address: string): string => (address.includes(':') && canonicalIpv6(address)) || address
 
 interface AddressIndex {
@@ -270,6 +278,7 @@ interface RawRoute extends RawHop {
   readonly prefsrc?: string
   /** Only IPv6 routes have it. */
   readonly pref?: string
+  readonly expires?: number
   readonly nexthops?: readonly RawHop[]
 }
 
@@ -303,7 +312,7 @@ function interfacesIn(entries: readonly RawLink[]): readonly Interface[] {
 
 function routesIn(entries: readonly RawRoute[]): readonly Route[] {
   return entries.flatMap(route => {
-    const { type = 'unicast', dst, table, protocol, prefsrc, pref } = route
+    const { type = 'unicast', dst, table, protocol, prefsrc, pref, expires = 0 } = route
     const refuses = ['blackhole', 'unreachable', 'prohibit'].includes(type)
     const { dev = refuses ? 'lo' : undefined, gateway, via } = route.nexthops?.[0] ?? route
     if ((type !== 'unicast' && !refuses) || dst === undefined || dev === undefined) return []
@@ -318,6 +327,7 @@ function routesIn(entries: readonly RawRoute[]): readonly Route[] {
       ...(protocol === 'kernel' && { ofAddress: true as const }),
       ...(table !== undefined && table !== 'main' && { table }),
       ...(refuses && { refuses: type }),
+      ...(expires < 0 && { isExpired: true as const }),
     }
   })
 }

@@ -1,5 +1,7 @@
 /** Checks the groups of haresources against each other: no two are allowed to have the same name, address or service. */
+import { comparable } from '../common/addresses.ts'
 import { fnv1a } from '../common/digest.ts'
+import { isLinkLocal, unscoped } from '../common/hostNetwork.ts'
 import { isHealthCheck, mostGroups, type NodeId, type Resource } from '../common/types.ts'
 import type { Word } from './lines.ts'
 import { type Diagnostics, type TextRange, wholeFile } from './problem.ts'
@@ -80,35 +82,51 @@ function checkAddresses(
   { peers, pings, heartbeats, factsOf }: TakenAddresses,
   diagnostics: Diagnostics,
 ): void {
-  const seen = new Map<string, Word>()
-  for (const { args, address } of rows.flatMap(row => row.placed)) {
+  const seen = new Map<string, { readonly word: Word; readonly scope: string | undefined }[]>()
+  for (const { args, address, device } of rows.flatMap(row => row.placed)) {
     if (address === undefined) continue
     const word = args[0]!
-    const first = seen.get(address)
+    // A link-local address is one address only together with its interface.
+    const scope = isLinkLocal(address) ? device?.text : undefined
+    const isHere = (other: string | undefined): boolean => scope === undefined || other === undefined || other === scope
+    const first = seen.get(address)?.find(one => isHere(one.scope))
     if (first) {
-      const why = `line ${first.line} has it too`
+      const why = `line ${first.word.line} has it too`
       diagnostics.error('HA209', word, {
         text: `the address of "${word.text}" is written twice`,
         why,
-        fix: 'remove one of them',
+        fix: isLinkLocal(address) ? 'remove one of them, or write another interface after each' : 'remove one of them',
       })
-    } else if (peers.has(address)) {
+    } else if (isAmong(peers, address, isHere)) {
       const why = 'a ucast line in ha.cf sends heartbeats to it'
       diagnostics.error('HA209', word, {
         text: `"${word.text}" is the address of a node`,
         why,
         fix: 'write an address that no host has',
       })
-    } else if (pings.has(address)) {
+    } else if (isAmong(pings, address, isHere)) {
       const why = 'the node that has the address would answer its own pings'
       diagnostics.error('HA219', word, {
         text: `"${word.text}" is also a ping node in ha.cf`,
         why,
         fix: 'in the ping line of ha.cf, write the address of a router instead',
       })
-    } else if (factsOf) checkOwner(word, factsOf(address), heartbeats, diagnostics)
-    seen.set(address, first ?? word)
+    } else if (factsOf) {
+      const facts = factsOf(address)
+      if (scope === undefined || facts.device === scope) checkOwner(word, facts, heartbeats, diagnostics)
+    }
+    if (!first) seen.set(address, [...(seen.get(address) ?? []), { word, scope }])
   }
+}
+
+/** @param written may have scopes, as in `fe80::1%eth0`. */
+function isAmong(
+  written: ReadonlySet<string>,
+  address: string,
+  isHere: (scope: string | undefined) => boolean,
+): boolean {
+  if (!isLinkLocal(address)) return written.has(address)
+  return [...written].some(one => comparable(unscoped(one)) === address && isHere(one.split('%')[1]))
 }
 
 /**

@@ -97,6 +97,8 @@ describe('refused', () => {
     ['alpha x\nalpha y\nbeta x', 'HA203 3:6-7'],
     ['alpha 10.0.0.1/24\nbeta IPaddr2::10.0.0.1/16/eth0', 'HA209 2:15-31'],
     ['alpha [2001:db8::1]\nbeta x [2001:DB8:0::0:1]/64', 'HA209 2:8-28'],
+    ['alpha [fe80::1]/64/eth0\nbeta x [fe80::1]/64/eth0', 'HA209 2:8-25'],
+    ['alpha [fe80::1]/64/eth0\nbeta x [fe80::1]/64', 'HA209 2:8-20'],
   ])('%j: %s', (text, expected) => {
     const reading = read({ haResources: text })
     expect(
@@ -117,6 +119,12 @@ describe('refused', () => {
       'error HA219 2:6',
     ])
     expect(briefly(read({ haCf, haResources: 'alpha 10.0.0.3/24/eth0\n' }))).toEqual([])
+  })
+
+  test('a link-local address is another one on another interface', () => {
+    const haResources = 'alpha name=gw [fe80::1]/64/eth0 [fe80::1]/64/eth1\n'
+    expect(briefly(read({ haCf: haCfWith('ping fe80::1%eth2'), haResources }))).toEqual([])
+    expect(briefly(read({ haCf: haCfWith('ping fe80::1%eth1'), haResources }))).toEqual(['error HA219 1:33'])
   })
 
   test('more than 100 groups', () => {

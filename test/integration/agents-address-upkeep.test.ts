@@ -316,3 +316,42 @@ describe('helper programs that answer late', () => {
     await expect.poll(() => client('neigh show 10.9.0.9'), soon).not.toContain('02:00:00:00:00:77')
   })
 })
+
+describe('the route of an IPv6 subnet does not end with the lease of a service address', () => {
+  const subnetRoute = (): string => ip('-6 route show fd09::/64')
+  const own = 'addr add fd09::1/64 dev eth0 nodad'
+  async function adopted(): Promise<Bound> {
+    ip(own, 'addr add fd09::9/64 dev eth0 nodad preferred_lft 0')
+    const bound = bind('[fd09::9]/64/eth0')
+    expect(await host.addresses.adopt([bound.address!])).toEqual([{ status: 'running' }])
+    await host.addresses.renew(host.clock.nowMs() + holdMs)
+    return bound
+  }
+
+  test('that another program has added with the mask of the subnet', async () => {
+    await adopted()
+    await expect.poll(addresses, soon).toContain('fd09::9/128')
+    expect([subnetRoute(), answers('fd09::9')]).toEqual([expect.not.stringContaining('expires'), true])
+  })
+
+  test('that is stopped right after that', async () => {
+    expect(await (await adopted()).stop(host)).toEqual({ ok: true })
+    expect([subnetRoute(), answers('fd09::1')]).toEqual([expect.not.stringContaining('expires'), true])
+  })
+
+  test('that was started before the host had an address', async () => {
+    await start('[fd09::9]/64/eth0')
+    ip(own)
+    await host.addresses.renew(host.clock.nowMs() + holdMs)
+    await expect.poll(addresses, soon).toContain('fd09::9/128')
+    expect([subnetRoute(), answers('fd09::9')]).toEqual([expect.not.stringContaining('expires'), true])
+  })
+
+  test('and one that has expired counts as missing', async () => {
+    ip(own, 'addr add fd09::8/64 dev eth0 nodad', 'addr change fd09::8/64 dev eth0 valid_lft 1 preferred_lft 0')
+    await until('the end of the route', patienceMs, () => !/expires \d/.test(subnetRoute()))
+    await start('[fd09::9]/64/eth0')
+    await expect.poll(subnetRoute, { timeout: 5_000 }).toContain('metric 32000') // the kernel drops it after 30 s
+    expect(answers('fd09::9')).toBe(true)
+  })
+})

@@ -343,6 +343,22 @@ test(
   },
 )
 
+test('silences a link-local address only on its interface, also under an alternative name', withNft, async () => {
+  const local = { family: 6, address: 'fe80::1', prefix: 64, device: 'inside' } as const
+  await onServer(`ip link property add dev eth0 altname inside; ip link add eth1 type veth peer name eth1 netns ${client.pid}
+    ip link set eth1 up; ip addr add fe80::1/64 dev eth1 nodad`)
+  await onClient('ip link set eth1 up')
+  await answers('fe80::1%eth1')
+  const untilMs = await startBriefly(local)
+  expect(await pings('fe80::1%eth0')).toBe(true)
+  await past(untilMs)
+  expect([await pings('fe80::1%eth0'), await pings('fe80::1%eth1')]).toEqual([false, true])
+  await onServer('rules=$(nft list ruleset); echo "flush ruleset; $rules" | nft -f -')
+  newManager()
+  await host.addresses.shorten([local], leaseSeconds(timing), patienceMs)
+  expect((await onServer('ip -o addr show to fe80::1')).match(/eth\d/g)).toEqual(['eth1'])
+})
+
 test('tables that are left behind do not silence an address that is added by hand', withNft, async () => {
   await startBriefly(v4)
   host.close()

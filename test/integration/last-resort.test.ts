@@ -368,6 +368,18 @@ describe('the last-resort stop', () => {
     expect(await run()).toMatchObject({ code: 1, text: expect.stringContaining('address 10.99.0.1: NOT stopped') })
   })
 
+  test('removes a link-local address only from its interface, and counts it as gone with that interface', async () => {
+    state('failed')
+    const there = join(folder, 'there')
+    writeFileSync(there, '')
+    const answers = `*"link show") echo "9: eth9@if2: <UP>" ;;
+      *"show dev eth9 to fe80::1") [ ! -e "${there}" ] || echo "9: eth9    inet6 fe80::1/128 scope link" ;;
+      "addr del fe80::1/128 dev eth9") rm "${there}" ;; *) exit 1 ;;`
+    program('ip', `case "$*" in ${answers} esac`)
+    hold(holding({ a: ['eth9', 'eth8'].map(device => ({ by: 'address', address: `fe80::1%${device}` })) }))
+    expect([(await run()).code, existsSync(there)]).toEqual([0, false])
+  })
+
   test('removes an address although the command ip fails at first', async () => {
     state('failed')
     const [first, there] = [join(folder, 'first'), join(folder, 'there')]

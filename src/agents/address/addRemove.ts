@@ -1,11 +1,11 @@
 /** Adds and removes service addresses. A change counts as done only when the output of `ip addr show` confirms it. */
-import { interfaceNamed } from '../../common/hostNetwork.ts'
+import { interfaceNamed, scoped } from '../../common/hostNetwork.ts'
 import type { Outcome } from '../../common/types.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
 import type { ServiceAddress } from '../base/addresses.ts'
 import { done, failed, isProblem, type ResourceProblem } from '../base/results.ts'
 import { type Footing, footingOf, hostAddresses, type Surroundings } from './footing.ts'
-import { changeAndShow, deleteLine, showWithRoutes } from './ipBatch.ts'
+import { changeAndShow, deleteLine, freeRouteLine, showWithRoutes } from './ipBatch.ts'
 import { type KeeperState, keepSecondaries, reasonOf, unguard, write } from './keeperState.ts'
 import type { InTurn } from './patientIp.ts'
 import { find, findAnywhere, ownAddressText, type PlacedAddress, place } from './serviceAddress.ts'
@@ -44,21 +44,18 @@ export async function addNow(
   for (const one of placed) keepSecondaries(state, one)
   // An attempt that got no answer may have added an address, but has not announced it.
   const isNew = (one: ServiceAddress): boolean =>
-    find(one, interfaces).length === 0 || state.unannounced.has(one.address)
+    find(one, interfaces).length === 0 || state.unannounced.has(scoped(one))
   const newOnes = placed.filter((_, i) => isNew(wanted[i]!))
-  if (newOnes.length >= many) for (const one of newOnes) state.beingAdded.set(one.address, one)
+  if (newOnes.length >= many) for (const one of newOnes) state.beingAdded.set(one.key, one)
   const after = await write(state, placed, leased)
   state.beingAdded.clear()
   if ('noAnswer' in after) {
-    for (const { address } of newOnes) state.unannounced.add(address)
+    for (const { key } of newOnes) state.unannounced.add(key)
     return after
   }
   if ('tooLate' in after) {
     const missing = wanted.filter(one => findAnywhere(one, interfaces).length === 0)
-    unguard(
-      state,
-      missing.map(({ address }) => address),
-    )
+    unguard(state, missing.map(scoped))
     return noTimeLeft
   }
   state.remember(after.interfaces)
@@ -67,16 +64,13 @@ export async function addNow(
     if (shown) state.hold(one, placed[i]!, shown, plans[i]!.footing)
     return shown !== undefined
   })
-  state.announcer.announce(added.filter(isNew).map(({ address }) => address))
-  for (const { address } of added) state.unannounced.delete(address)
-  state.announcer.repeat(added.map(({ address }) => address))
+  state.announcer.announce(added.filter(isNew).map(scoped))
+  for (const one of added) state.unannounced.delete(scoped(one))
+  state.announcer.repeat(added.map(scoped))
   if (added.length === wanted.length) return done
-  const names = wanted.filter(one => !added.includes(one)).map(({ address }) => address)
-  unguard(
-    state,
-    names.filter(address => findAnywhere({ address }, after.interfaces).length === 0),
-  )
-  return failed(`${names.join(', ')} could not be added: ${await reasonOf(state, after.complaints)}`)
+  const left = wanted.filter(one => !added.includes(one))
+  unguard(state, left.filter(one => findAnywhere(one, after.interfaces).length === 0).map(scoped))
+  return failed(`${left.map(scoped).join(', ')} could not be added: ${await reasonOf(state, after.complaints)}`)
 }
 
 interface Plan {
@@ -85,7 +79,7 @@ interface Plan {
 }
 
 export function planFor(state: KeeperState, wanted: ServiceAddress, around: Surroundings): Plan | ResourceProblem {
-  const held = state.held.get(wanted.address)
+  const held = state.held.get(scoped(wanted))
   const isHere = find(wanted, around.interfaces).length > 0
   // An address that has disappeared returns to its interface, with its mask. Do not choose by the routing table: while that
   // interface is being reconfigured, the route might lead through a different one, and the host's own address might be missing.
@@ -135,7 +129,7 @@ export function addTogether(
 
 async function addAll(state: KeeperState, requests: readonly Request[]): Promise<void> {
   const known = state.mayRestore
-  const addresses = new Set(requests.flatMap(({ wanted }) => wanted.map(({ address }) => address)))
+  const addresses = new Set(requests.flatMap(({ wanted }) => wanted.map(scoped)))
   state.mayRestore = address => addresses.has(address) || known(address)
   for (const leased of [true, false]) {
     const same = requests.filter(one => one.leased === leased)
@@ -155,7 +149,7 @@ const ownEventMs = 2_000
  * all interfaces, because the one that haresources names may have been renamed.
  */
 export async function removeNow(state: KeeperState, wanted: readonly ServiceAddress[]): Promise<Outcome | NoAnswer> {
-  const names = new Set(wanted.map(({ address }) => address))
+  const names = new Set(wanted.map(scoped))
   for (const address of names) {
     state.held.delete(address)
     state.unannounced.delete(address)
@@ -163,7 +157,7 @@ export async function removeNow(state: KeeperState, wanted: readonly ServiceAddr
     state.steppedBehind.delete(address)
   }
   state.announcer.forget([...names])
-  const mayReturn = [...state.lateOrders].some(late => late.some(({ address }) => names.has(address)))
+  const mayReturn = [...state.lateOrders].some(late => late.some(({ key }) => names.has(key)))
   const outcome = await deleteNow(state, wanted)
   if (!('noAnswer' in outcome) && outcome.ok) unguard(state, [...names])
   if (!mayReturn || 'noAnswer' in outcome) return outcome
@@ -180,15 +174,18 @@ async function deleteNow(state: KeeperState, wanted: readonly ServiceAddress[]):
   const foreign = present.filter(({ own }) => !own)
   for (const one of foreign) {
     keepSecondaries(state, one)
-    state.ownRemovals.set(one.address, state.clock.nowMs() + ownEventMs)
+    state.ownRemovals.set(scoped(one), state.clock.nowMs() + ownEventMs)
   }
-  const after = await changeAndShow(state.ip, foreign.map(deleteLine).join(''))
+  const after = await changeAndShow(
+    state.ip,
+    foreign.map(one => freeRouteLine(one, before.interfaces) + deleteLine(one)).join(''),
+  )
   if ('noAnswer' in after) return after
   state.remember(after.interfaces)
   const left = wanted.flatMap(one => findAnywhere(one, after.interfaces))
   if (left.length === 0) return done
   const own = left.find(one => one.own)
   if (own) return failed(ownAddressText(own))
-  const names = left.map(({ address }) => address).join(', ')
+  const names = left.map(scoped).join(', ')
   return failed(`${names} could not be removed: ${await reasonOf(state, after.complaints)}`)
 }

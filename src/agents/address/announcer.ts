@@ -23,6 +23,8 @@ while (<STDIN>) {
 }
 `
 
+type Place = AnnouncedAddress & { readonly key: string }
+
 export interface AnnouncedAddress {
   readonly family: 4 | 6
   readonly address: string
@@ -82,18 +84,24 @@ export function announcer(options: AnnouncerOptions): Announcer {
   let saidMissing = false
   let closed = false
 
+  const placesOf = (keys: readonly string[]): readonly Place[] =>
+    keys.flatMap(key => {
+      const place = options.locate(key)
+      return place === undefined ? [] : { ...place, key }
+    })
+
   /** Sends one frame for each address in `waiting`, and repeats until no more addresses have arrived there. */
   async function sendOnce(): Promise<void> {
     isSending = true
     while (waiting.size > 0 && !closed && !options.sender.missing) {
       await pause(clock, gatherMs)
-      const places = [...waiting].map(options.locate).filter(place => place !== undefined)
+      const places = placesOf([...waiting])
       waiting.clear()
       if (places.length === 0) continue
       const announcedSoFar = announced // `announce` might replace the set during the `await` below
       const frames = places.map(place => lineOf(place, framesOf(place)[0]!))
       const answer = await options.sender.ask(`${frames.join('')}.\n`, isFullStop)
-      if (!('noAnswer' in answer)) for (const { address } of places) announcedSoFar.add(address)
+      if (!('noAnswer' in answer)) for (const { key } of places) announcedSoFar.add(key)
     }
     waiting.clear()
     isSending = false
@@ -105,13 +113,11 @@ export function announcer(options: AnnouncerOptions): Announcer {
     sinceMs = clock.nowMs(),
   ): Promise<void> {
     if (closed) return
-    const places = addresses.map(options.locate).filter(place => place !== undefined)
+    const places = placesOf(addresses)
     if (places.length === 0) return
     if (options.sender.missing) return withoutPerl(places)
     // An IPv4 address is announced with two frames. Send the first frames of all addresses first, so that each is reachable early.
-    const first = places
-      .filter(({ address }) => !announcedBefore.has(address))
-      .map(place => lineOf(place, framesOf(place)[0]!))
+    const first = places.filter(({ key }) => !announcedBefore.has(key)).map(place => lineOf(place, framesOf(place)[0]!))
     const second = places.flatMap(place => framesOf(place).flatMap((frame, i) => (i > 0 ? lineOf(place, frame) : [])))
     const attempt = new AbortController()
     const askedMs = clock.nowMs()

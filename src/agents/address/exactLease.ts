@@ -1,6 +1,6 @@
 /** What the keeper does with the addresses on its interfaces when they have an exact lease: see gate.ts. */
 import { spanText } from '../../common/duration.ts'
-import type { Interface } from '../../common/hostNetwork.ts'
+import { type Interface, scoped } from '../../common/hostNetwork.ts'
 import { leaseMarginMs } from '../../common/lease.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
 import type { ServiceAddress } from '../base/addresses.ts'
@@ -18,19 +18,19 @@ const leasedHere = ({ held }: KeeperState): readonly Held[] =>
  */
 export async function removeEnded(state: KeeperState, gate: Gate): Promise<boolean> {
   const here = leasedHere(state)
-  const isNew = ({ placed: { address }, validUntilMs }: Held): boolean =>
-    !gate.knows(address) && (validUntilMs === undefined || state.longLeased.has(address))
-  const fresh = here.filter(isNew).map(({ placed }) => placed.address)
+  const isNew = ({ placed: { key }, validUntilMs }: Held): boolean =>
+    !gate.knows(key) && (validUntilMs === undefined || state.longLeased.has(key))
+  const fresh = here.filter(isNew).map(({ placed }) => placed.key)
   if (fresh.length > 0 && gate.isAmple()) {
     gate.open(fresh)
     for (const address of fresh) state.longLeased.delete(address)
     await syncInTurn(state, gate)
   }
-  const ended = here.filter(one => gate.isClosed(one.placed.address) || !(gate.knows(one.placed.address) || isNew(one)))
+  const ended = here.filter(one => gate.isClosed(one.placed.key) || !(gate.knows(one.placed.key) || isNew(one)))
   if (ended.length === 0) return false
   for (const one of ended) {
     keepSecondaries(state, one.placed)
-    state.held.set(one.placed.address, {
+    state.held.set(one.placed.key, {
       ...one,
       validUntilMs: Math.min(one.validUntilMs ?? Number.POSITIVE_INFINITY, state.clock.nowMs()),
     })
@@ -46,13 +46,13 @@ export const isLifetimeFresh = (
 ): boolean =>
   !unconfirmed &&
   clock.nowMs() - renewedAtMs < (1_000 * leaseSeconds) / 3 &&
-  [...held.values()].every(one => isHere(one) && gate.answersUntilMs(one.placed.address) > clock.nowMs())
+  [...held.values()].every(one => isHere(one) && gate.answersUntilMs(one.placed.key) > clock.nowMs())
 
 /** The addresses on these interfaces that have a lifetime, and that the gate does not know yet. */
 const unguarded = (gate: Gate, wanted: readonly ServiceAddress[], interfaces: readonly Interface[]) =>
   wanted
-    .filter(({ address, lasts }) => !lasts && !gate.knows(address))
-    .flatMap(one => findAnywhere(one, interfaces))
+    .filter(one => !one.lasts && !gate.knows(scoped(one)))
+    .flatMap(one => findAnywhere(one, interfaces).map(shown => ({ ...shown, address: scoped(one) })))
     .flatMap(one => (one.marked && one.validSeconds !== undefined ? { ...one, validSeconds: one.validSeconds } : []))
 
 /**
@@ -71,17 +71,14 @@ export async function adoptLeases(
   const present = unguarded(gate, wanted, state.remember(before.interfaces))
   for (const { address, validSeconds } of present) if (validSeconds > mostSeconds) state.longLeased.add(address)
   const failure = await gate.adopt(present.filter(({ validSeconds }) => validSeconds <= mostSeconds))
-  const ended = wanted.filter(({ address }) => gate.isClosed(address) && !state.held.has(address))
+  const ended = wanted.filter(one => gate.isClosed(scoped(one)) && !state.held.has(scoped(one)))
   if (ended.length === 0) return failure ?? {}
   const shown = ended.flatMap(one => findAnywhere(one, before.interfaces)).filter(({ marked }) => marked)
   for (const one of shown) keepSecondaries(state, one)
   const after = await changeAndShow(state.ip, shown.map(deleteLine).join(''))
   if ('noAnswer' in after) return after
   state.remember(after.interfaces)
-  unguard(
-    state,
-    ended.filter(one => findAnywhere(one, after.interfaces).length === 0).map(({ address }) => address),
-  )
+  unguard(state, ended.filter(one => findAnywhere(one, after.interfaces).length === 0).map(scoped))
   return failure ?? {}
 }
 
@@ -93,7 +90,7 @@ export const hasLongerLease = (state: KeeperState, gate: Gate, wanted: readonly 
 export async function bridgeNow(state: KeeperState, gate: Gate, goneByMs: number): Promise<void> {
   const nowMs = state.clock.nowMs()
   const seconds = Math.floor((goneByMs - nowMs - leaseMarginMs(0)) / 1_125)
-  const open = leasedHere(state).filter(({ placed }) => gate.answersUntilMs(placed.address) > nowMs)
+  const open = leasedHere(state).filter(({ placed }) => gate.answersUntilMs(placed.key) > nowMs)
   if (seconds >= 1 && open.length > 0) await release(state, gate, open, seconds)
 }
 
@@ -116,11 +113,11 @@ async function release(state: KeeperState, gate: Gate, open: readonly Held[], se
   state.isBridged = true
   state.remember(after.interfaces)
   for (const one of open) {
-    state.longLeased.add(one.placed.address)
+    state.longLeased.add(one.placed.key)
     const shown = whereItIs(one, after.interfaces)
     if (shown) state.hold(one.wanted, one.placed, shown, one.footing)
   }
-  gate.forget(open.map(({ placed }) => placed.address))
+  gate.forget(open.map(({ placed }) => placed.key))
   await gate.sync()
 }
 
@@ -129,15 +126,15 @@ export function reportSilent(state: KeeperState, addresses: readonly string[], s
   const { held, clock, report } = state
   const silent = addresses.flatMap(address => held.get(address) ?? []).filter(isHere)
   for (const one of silent) {
-    const { address, device } = one.placed
+    const { key, address, device } = one.placed
     const text = `${address} has stopped answering on ${device}, because Tandem did not renew its lease in time`
-    held.set(address, { ...one, gone: text })
-    report({ type: 'expired', address, device, text })
+    held.set(key, { ...one, gone: text })
+    report({ type: 'expired', address: key, device, text })
   }
   for (const one of silent) {
-    const { address, device } = one.placed
-    held.set(address, one)
+    const { key, address, device } = one.placed
+    held.set(key, one)
     const text = `${address} is back on ${device}, after ${spanText(clock.nowMs() - sinceMs)}`
-    report({ type: 'restored', address, device, text })
+    report({ type: 'restored', address: key, device, text })
   }
 }

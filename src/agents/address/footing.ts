@@ -56,7 +56,8 @@ export function footingOf(placed: PlacedAddress, around: Surroundings): Footing 
   const routes = routesTo(address, around.routes)
   // An address with a mask brings its route along. One that lacks its written mask was started beside an address of the host.
   const isOrphan = beside === undefined && prefix > writtenPrefix
-  const hasDirect = routes.some(one => isDirect(one, placed)) || prefix < full || isOrphan
+  const expired = around.routes.filter(one => one.isExpired && subnetContains(one.network, one.prefix, address))
+  const hasDirect = [...routes, ...expired].some(one => isDirect(one, placed)) || prefix < full || isOrphan
   return {
     isHosted: isOrphan || (link !== undefined && hostAddresses(link, family, around.isService).length > 0),
     subnet: device === 'lo' ? undefined : (beside?.prefix ?? (writtenPrefix < full ? writtenPrefix : undefined)),
@@ -113,14 +114,28 @@ export function missingRoute(
   return { network: `${networkOf(address, subnet)}/${subnet}`, device, source }
 }
 
+/** The host's own IPv6 address for whose subnet the kernel has the same route as for this one. */
+export const sharesRouteWith = (
+  { address, prefix, family }: Pick<ShownAddress, 'address' | 'prefix' | 'family'>,
+  link: Interface | undefined,
+): ShownAddress | undefined =>
+  family === 6 && prefix < 128
+    ? link?.addresses.find(
+        one =>
+          one.own && one.address !== address && one.prefix === prefix && subnetContains(one.address, prefix, address),
+      )
+    : undefined
+
 /**
  * The host's own address, if the kernel would choose the service address as source in its place. For IPv4 it takes the address that
- * owns the narrowest subnet, and of equal ones the first. For IPv6 it avoids service addresses, because they are deprecated.
+ * owns the narrowest subnet, and of equal ones the first. For IPv6 it avoids service addresses, because they are deprecated; but
+ * there a service address would give its lifetime to the route that it shares with the host's own.
  */
 export function displaced(placed: PlacedAddress, around: Surroundings): ShownAddress | undefined {
   const link = interfaceNamed(placed.device, around.interfaces)
   const [mine] = link === undefined ? [] : addressesOn(link, placed.address)
-  if (placed.family === 6 || link === undefined || mine === undefined) return undefined
+  if (link === undefined || mine === undefined) return undefined
+  if (placed.family === 6) return placed.lasts ? undefined : sharesRouteWith(mine, link)
   const own = hostAddresses(link, 4, around.isService)
   const isFirst = (other: ShownAddress): boolean => link.addresses.indexOf(mine) < link.addresses.indexOf(other)
   const beside = own.find(one => one.prefix < 32 && subnetContains(one.address, one.prefix, mine.address))

@@ -12,6 +12,7 @@ import {
   newGateState,
   whyBroken,
 } from '../../common/exactLease.ts'
+import { unscoped } from '../../common/hostNetwork.ts'
 import type { Timing } from '../../common/types.ts'
 import { type Clock, pause } from '../../system/clock.ts'
 import { type LongLived, longerAnswerMs, type NoAnswer, usualAnswerMs } from '../../system/longLived.ts'
@@ -27,6 +28,13 @@ export interface GateOptions {
   /** The child process of gateFrames.ts. */
   readonly renewer: LongLived
   note(text: string): void
+}
+
+interface GateKeeper {
+  /** Called when a renewal finds that it has come too late for these open addresses. */
+  silent(addresses: readonly string[], sinceMs: number): void
+  /** The address with the real name of its interface, if it has a scope: rules know no alternative names. */
+  inKernel(address: string): string
 }
 
 /** Only `sync`, `renew` and `adopt` talk to the kernel. See src/common/exactLease.ts for the functions without a comment. */
@@ -46,8 +54,7 @@ export interface Gate {
   renew(): Promise<unknown>
   /** Continues the leases that an earlier manager gave these addresses, but for no longer than one lease. */
   adopt(present: readonly { readonly address: string; readonly validSeconds: number }[]): Promise<NoAnswer | undefined>
-  /** Sets what is called when a renewal finds that it has come too late for these open addresses. */
-  onSilent(listener: (addresses: readonly string[], sinceMs: number) => void): void
+  serve(keeper: GateKeeper): void
   whyBroken(): string | undefined
   close(): void
 }
@@ -74,7 +81,7 @@ export function openGate({ clock, timing, nft, renewer, note }: GateOptions): Ga
   const waiters = new Set<{ isDone(): boolean; resolve(failure: NoAnswer | undefined): void }>()
   let state = newGateState(timing, Math.floor(Math.random() * 2 ** 30))
   let hasFormerTimers = false
-  let tellSilent: Parameters<Gate['onSilent']>[0] = () => {}
+  let keeper: GateKeeper = { silent: () => {}, inKernel: address => address }
   let isClosed = false
 
   function feed(event: GateEvent): void {
@@ -85,7 +92,7 @@ export function openGate({ clock, timing, nft, renewer, note }: GateOptions): Ga
       if (effect.type === 'build') void build(effect).then(feed)
       else if (effect.type === 'send') void send(effect).then(feed)
       else if (effect.type === 'gave-up') failure = { noAnswer: effect.why }
-      else if (effect.type === 'silent') tellSilent(effect.addresses, effect.sinceMs)
+      else if (effect.type === 'silent') keeper.silent(effect.addresses, effect.sinceMs)
       else if (!isClosed) note(effect.text)
     }
     for (const waiter of waiters) {
@@ -95,7 +102,8 @@ export function openGate({ clock, timing, nft, renewer, note }: GateOptions): Ga
     }
   }
 
-  async function build({ classes, versions }: Extract<GateEffect, { type: 'build' }>): Promise<GateEvent> {
+  async function build({ classes: wanted, versions }: Extract<GateEffect, { type: 'build' }>): Promise<GateEvent> {
+    const classes = new Map([...wanted].map(([address, its]) => [keeper.inKernel(address), its]))
     hasFormerTimers &&= classes.size > 0
     const { lengthsMs } = state
     const line = classes.size > 0 ? buildLine({ classes, versions, lengthsMs, hasFormerTimers }) : removalLine
@@ -143,16 +151,17 @@ export function openGate({ clock, timing, nft, renewer, note }: GateOptions): Ga
       }
       const table = readTable(answer.lines.join('\n'))
       hasFormerTimers ||= table.hasFormerTimers
+      const classIn = (address: string) => table.classes.get(address) ?? table.classes.get(unscoped(address))
       const endOf = ({ address, validSeconds }: (typeof present)[number]): number => {
-        const its = table.leftMs('guard') > 0 ? table.classes.get(address) : undefined
+        const its = table.leftMs('guard') > 0 ? classIn(keeper.inKernel(address)) : undefined
         const leftMs = its === undefined ? 1_000 * validSeconds : its === 'closed' ? 0 : table.leftMs('lease')
         return leftMs > 0 ? sentMs + leftMs : Number.NEGATIVE_INFINITY
       }
       feed({ type: 'adopt', endsMs: new Map(present.map(one => [one.address, endOf(one)])) })
       return sync()
     },
-    onSilent(listener) {
-      tellSilent = listener
+    serve(its) {
+      keeper = its
     },
     whyBroken: () => whyBroken(state),
     close() {

@@ -9,6 +9,7 @@
  */
 import { exactSeconds } from '../../common/duration.ts'
 import { type GateClass, timers } from '../../common/exactLease.ts'
+import { scoped } from '../../common/hostNetwork.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { findProgram, fixedEnvironment, resultNow } from '../../system/program.ts'
 import { arpHardware, ipProtocol, keyOf, offsets, timerSet } from './gateFrames.ts'
@@ -59,24 +60,29 @@ function renewalChains({ versions, lengthsMs }: Build): Readonly<Record<string, 
 
 /**
  * Packets are checked before and after all address translation, so that forwarded traffic is covered too. The answer of neighbour
- * discovery has the service address as its source. No chain names an interface, and the frames end before a firewall sees them.
+ * discovery has the service address as its source. No chain is bound to an interface, and the frames end before a firewall sees them.
  */
 const tables = [
   {
     name: 'inet tandem',
-    families: [4, 6],
+    maps: ['addresses4', 'addresses6', 'linklocal'],
     hooks: {
       'prerouting priority -450': [
         `iif lo ip protocol ${ipProtocol} ip ttl 1 goto renewal`,
         'ip daddr vmap @addresses4',
         'ip6 daddr vmap @addresses6',
+        'ip6 daddr fe80::/10 ip6 daddr . iifname vmap @linklocal',
       ],
-      'postrouting priority 450': ['ip saddr vmap @addresses4', 'ip6 saddr vmap @addresses6'],
+      'postrouting priority 450': [
+        'ip saddr vmap @addresses4',
+        'ip6 saddr vmap @addresses6',
+        'ip6 saddr fe80::/10 ip6 saddr . oifname vmap @linklocal',
+      ],
     },
   },
   {
     name: 'arp tandem',
-    families: [4],
+    maps: ['addresses4'],
     hooks: {
       'input priority -450': [`iif lo arp htype ${arpHardware} goto renewal`, 'arp daddr ip vmap @addresses4'],
       'output priority 450': ['arp saddr ip vmap @addresses4'],
@@ -92,11 +98,16 @@ const chain = (place: string, rules: readonly string[], hook?: string): readonly
   ...rules.map(rule => `add rule ${place} ${rule}`),
 ]
 
-function addressMap(table: string, family: 4 | 6, classes: Build['classes']): readonly string[] {
-  const map = `${table} addresses${family}`
-  const add = (more: string): string => `add map ${map} { type ipv${family}_addr : verdict; ${more}}`
-  const own = [...classes].filter(([address]) => address.includes(':') === (family === 6))
-  const list = own.map(([address, its]) => `${address} : goto ${its}`)
+const keyTypes = { addresses4: 'ipv4_addr', addresses6: 'ipv6_addr', linklocal: 'ipv6_addr . ifname' } as const
+type MapName = keyof typeof keyTypes
+const mapOf = (address: string): MapName =>
+  address.includes('%') ? 'linklocal' : address.includes(':') ? 'addresses6' : 'addresses4'
+
+function addressMap(table: string, name: MapName, classes: Build['classes']): readonly string[] {
+  const map = `${table} ${name}`
+  const add = (more: string): string => `add map ${map} { type ${keyTypes[name]} : verdict; ${more}}`
+  const own = [...classes].filter(([address]) => mapOf(address) === name)
+  const list = own.map(([address, its]) => `${address.replace(/%(.*)/, ' . "$1"')} : goto ${its}`)
   return [add(''), `flush map ${map}`, ...(list.length === 0 ? [] : [add(`elements = { ${list.join(', ')} }; `)])]
 }
 
@@ -104,13 +115,13 @@ function addressMap(table: string, family: 4 | 6, classes: Build['classes']): re
 export function buildLine(build: Build): string {
   const chains = Object.entries({ ...classChains(build), ...renewalChains(build) })
   return line(
-    tables.flatMap(({ name, families, hooks }) => [
+    tables.flatMap(({ name, maps, hooks }) => [
       `add table ${name}`,
       `add counter ${name} silenced`,
       `add set ${name} ${timerSet} { type mark; flags dynamic, timeout; }`,
       ...(build.hasFormerTimers ? [`add set ${name} ${formerSet} { type mark; flags timeout; }`] : []),
       ...chains.flatMap(([its, rules]) => chain(`${name} ${its}`, rules)),
-      ...families.flatMap(family => addressMap(name, family, build.classes)),
+      ...maps.flatMap(map => addressMap(name, map, build.classes)),
       ...Object.entries(hooks).flatMap(([hook, rules]) => chain(`${name} ${hook.split(' ')[0]}`, rules, hook)),
     ]),
   )
@@ -125,7 +136,7 @@ const unitsMs: Readonly<Record<string, number>> = { d: 86_400_000, h: 3_600_000,
 
 /** Reads the answer to `listLine`: the class of each address, and the time that each timer has left. */
 export function readTable(text: string): Pick<Build, 'classes' | 'hasFormerTimers'> & { leftMs(timer: Timer): number } {
-  const classes = [...text.matchAll(/([\da-f.:]+) : goto (leased|maintained|closed)/g)]
+  const classes = [...text.matchAll(/([\da-f.:]+)(?: \. "([^"]*)")? : goto (leased|maintained|closed)/g)]
   function leftMs(set: string, key: number): number {
     const elements = new RegExp(`set ${set} \\{[^}]*\\}`).exec(text)?.[0] ?? ''
     const running = [...elements.matchAll(/(0x[\da-f]+) timeout \w+ expires (\w+)/g)]
@@ -133,7 +144,9 @@ export function readTable(text: string): Pick<Build, 'classes' | 'hasFormerTimer
     return [...left.matchAll(/(\d+)(ms|[dhms])/g)].reduce((ms, [, n, unit]) => ms + Number(n) * unitsMs[unit!]!, 0)
   }
   return {
-    classes: new Map(classes.map(([, address, its]) => [address!, its as GateClass])),
+    classes: new Map(
+      classes.map(([, address, device, its]) => [scoped({ address: address!, device }), its as GateClass]),
+    ),
     hasFormerTimers: leftMs(formerSet, timers.guard) > 0,
     leftMs: timer => Math.max(leftMs(timerSet, keyOf(timers[timer])), leftMs(formerSet, timers[timer])),
   }
@@ -150,6 +163,7 @@ export function exactLeaseTrial(): { readonly args: readonly string[]; readonly 
   const classes = new Map<string, GateClass>([
     ['192.0.2.1', 'leased'],
     ['2001:db8::1', 'maintained'],
+    ['fe80::1%lo', 'closed'],
   ])
   const input = buildLine({ classes, versions: [1], lengthsMs: [850], hasFormerTimers: false })
   return { args: ['--check', '--file', '-'], input }

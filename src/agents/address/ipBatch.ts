@@ -5,6 +5,7 @@
 import { edgesOf } from '../../common/addresses.ts'
 import {
   type Interface,
+  interfaceNamed,
   networkOf,
   type Route,
   readInterfaces,
@@ -14,7 +15,7 @@ import {
 } from '../../common/hostNetwork.ts'
 import type { LongLived, NoAnswer } from '../../system/longLived.ts'
 import type { ServiceAddress } from '../base/addresses.ts'
-import type { MissingRoute } from './footing.ts'
+import { type MissingRoute, sharesRouteWith } from './footing.ts'
 import type { PlacedAddress } from './serviceAddress.ts'
 
 /**
@@ -24,7 +25,7 @@ import type { PlacedAddress } from './serviceAddress.ts'
  * host's own addresses. An IPv6 address would otherwise also become the source address of every unbound socket. It gets `nodad`,
  * because the check for duplicates takes more than a second.
  */
-export function replaceLine(placed: PlacedAddress, leaseSeconds: number | undefined): string {
+export function replaceLine(placed: Omit<PlacedAddress, 'key'>, leaseSeconds: number | undefined): string {
   const { family, address, prefix, device, writtenPrefix, lasts } = placed
   const valid = (lasts ? undefined : leaseSeconds) ?? 'forever'
   if (family === 6) return `addr replace ${address}/${prefix} dev ${device} nodad valid_lft ${valid} preferred_lft 0\n`
@@ -45,10 +46,23 @@ export function replaceLine(placed: PlacedAddress, leaseSeconds: number | undefi
  * makes adding a thousand addresses a third faster, as the kernel need not add a broadcast route for each. An address with a label
  * such as `eth0:1` always gets a broadcast address, because operators see it in `ifconfig`.
  */
-const isBroadcastKnown = ({ beside, label }: PlacedAddress): boolean => beside === true && label === undefined
+const isBroadcastKnown = ({ beside, label }: Omit<PlacedAddress, 'key'>): boolean =>
+  beside === true && label === undefined
 
 export function deleteLine({ address, prefix, device }: Pick<ShownAddress, 'address' | 'prefix' | 'device'>): string {
   return `addr del ${address}/${prefix} dev ${device}\n`
+}
+
+/**
+ * To be sent right before `deleteLine`. The route of an IPv6 subnet gets the lifetime of the address that was changed last, and keeps
+ * it when that address is deleted. If the host's own address needs the route too, this takes that lifetime away.
+ */
+export function freeRouteLine(
+  one: Pick<ShownAddress, 'family' | 'address' | 'prefix' | 'device'>,
+  interfaces: readonly Interface[],
+): string {
+  const isShared = one.family === 6 && sharesRouteWith(one, interfaceNamed(one.device, interfaces)) !== undefined
+  return isShared ? replaceLine({ ...one, writtenPrefix: one.prefix }, undefined) : ''
 }
 
 /** Higher than the metrics that network managers use, so that the host's own route wins when it is back. */

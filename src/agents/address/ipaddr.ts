@@ -1,3 +1,4 @@
+import { scoped } from '../../common/hostNetwork.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { ServiceAddress } from '../base/addresses.ts'
 import { type Agent, defaultTimeouts, neverStops } from '../base/agent.ts'
@@ -37,9 +38,9 @@ export const ipaddr: Agent = {
       timeouts: defaultTimeouts,
       address,
       lastStop: ({ addresses }) =>
-        addresses.isOwn(address.address)
+        addresses.isOwn(address)
           ? neverStops(`${address.address} is an address of this host itself`)
-          : { by: 'address', address: address.address },
+          : { by: 'address', address: scoped(address) },
       start: (host, { holdUntilMs }) => host.addresses.add([address], holdUntilMs),
       stop: host => host.addresses.remove([address]),
       async monitor(host) {
@@ -48,7 +49,7 @@ export const ipaddr: Agent = {
       },
       ready: host => addressReadiness(host, address),
       advice: host => carrierAdvice(host, resource, address),
-      follow: (host, changed) => host.addresses.follow(address.address, changed),
+      follow: (host, changed) => host.addresses.follow(scoped(address), changed),
     }
   },
 }
@@ -64,7 +65,7 @@ export async function addressReadiness(
   const { device } = link
   if (!link.up) return [cannot(`${device} is down; type: ip link set ${shellWord(device)} up`)]
   if (!link.carrier) return [might(`${device} has no carrier; check its cable and the port of the switch`)]
-  const handicap = host.addresses.handicap(wanted.address)
+  const handicap = host.addresses.handicap(scoped(wanted))
   return handicap === undefined ? [] : [might(handicap)]
 }
 

@@ -2,7 +2,7 @@
  * Manages the service addresses of this node. An address is "held" from its start to its stop. It has a "lease": a short lifetime
  * in the kernel, which the manager keeps renewing. If the manager dies or hangs, the kernel removes the address.
  */
-import { type Interface, interfaceNamed } from '../../common/hostNetwork.ts'
+import { type Interface, interfaceNamed, scoped } from '../../common/hostNetwork.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
 import { pause } from '../../system/clock.ts'
@@ -39,7 +39,16 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
   const { inTurn } = state.ip
   const watching = watchAddresses(state)
   const addInTurn = addTogether(state, inTurn)
-  gate?.onSilent((addresses, sinceMs) => reportSilent(state, addresses, sinceMs))
+  gate?.serve({
+    silent: (addresses, sinceMs) => reportSilent(state, addresses, sinceMs),
+    inKernel(key) {
+      const [address, device] = key.split('%') as [string, string?]
+      return scoped({
+        address,
+        device: device && (interfaceNamed(device, state.interfaces.values())?.device ?? device),
+      })
+    },
+  })
   let renewalWaits = false
   let isClosed = false
   /** The addresses that the latest renewal allows on this node. */
@@ -62,7 +71,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       const outcome = await persist(timeouts.startMs, () => addInTurn(wanted, leased))
       if (outcome !== noTimeLeft) return outcome
       while (lastRenewal === before && !isClosed && state.clock.nowMs() < untilMs) await pause(state.clock, 20)
-      const isAllowed = lastRenewal !== before && wanted.every(({ address }) => lastRenewal?.allows(address))
+      const isAllowed = lastRenewal !== before && wanted.every(one => lastRenewal?.allows(scoped(one)))
       if (!isAllowed || isClosed || state.clock.nowMs() >= untilMs) return outcome
     }
   }
@@ -164,17 +173,17 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
     },
     remaining,
     held: () =>
-      [...held.values()].map(({ placed: { address, device, prefix, writtenPrefix } }) => {
-        return { address, device, prefix, writtenPrefix, remainingSeconds: remaining(address) }
+      [...held.values()].map(({ placed: { key, address, device, prefix, writtenPrefix } }) => {
+        return { address, device, prefix, writtenPrefix, remainingSeconds: remaining(key) }
       }),
     isMissing: address => held.get(address)?.gone !== undefined,
     troubles: () =>
       [...held.values()].flatMap(({ placed, gone, lost }) => {
         if (gone !== undefined) return [gone, lost].filter(text => text !== undefined).join('; ')
-        const handicap = state.handicaps.get(placed.address)
-        return handicap?.isUnreachable ? `clients cannot reach ${placed.address}: ${handicap.why}` : []
+        const handicap = state.handicaps.get(placed.key)
+        return handicap?.isUnreachable ? `clients cannot reach ${placed.key}: ${handicap.why}` : []
       }),
-    isOwn: address => find({ address }, state.interfaces.values()).some(({ own }) => own),
+    isOwn: wanted => findAnywhere(wanted, state.interfaces.values()).some(({ own, device }) => own && device !== 'lo'),
     async show() {
       const around = await lookAround([])
       return 'noAnswer' in around ? { problem: around.noAnswer } : around.interfaces.flatMap(one => one.addresses)
@@ -219,12 +228,12 @@ async function aroundNow(state: KeeperState, wanted: readonly ServiceAddress[]):
 
 function adoptOne(state: KeeperState, wanted: ServiceAddress, around: Surroundings): void {
   const shown = find(wanted, around.interfaces)[0]
-  if (!shown || shown.own || state.held.has(wanted.address)) return
+  if (!shown || shown.own || state.held.has(scoped(wanted))) return
   const placed = place(wanted, around)
   if (isProblem(placed)) return
   keepSecondaries(state, placed)
   state.hold(wanted, placed, shown, footingOf(placed, around))
-  state.announcer.repeat([wanted.address])
+  state.announcer.repeat([placed.key])
 }
 
 async function shortenNow(

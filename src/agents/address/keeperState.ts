@@ -1,4 +1,7 @@
-/** The state that the files in this folder share: which service addresses this node has, and until when it may keep them. */
+/**
+ * The state that the files in this folder share: which service addresses this node has, and until when it may keep them. Where a
+ * text stands for a service address, it is the `key` of `PlacedAddress`.
+ */
 import { spanText } from '../../common/duration.ts'
 import { addressesOn, type Interface, type IsService, type ShownAddress } from '../../common/hostNetwork.ts'
 import { type Clock, pause } from '../../system/clock.ts'
@@ -139,7 +142,7 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
     lateOrders: new Set(),
     afterLateOrder: () => {},
     setHandicap(of, handicap) {
-      const { address } = of.placed
+      const { key: address } = of.placed
       const before = handicaps.get(address)
       if (handicap === undefined) handicaps.delete(address)
       else handicaps.set(address, { ...handicap, of })
@@ -183,20 +186,20 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
         // Clients still send to the former hardware address. After a loss of carrier, the cable might lead to another switch.
         if (before === undefined || !one.carrier || (before.mac === one.mac && before.carrier)) continue
         const there = [...held.values()].filter(({ placed }) => placed.device === one.device)
-        state.announcer.announce(there.filter(isHere).map(({ placed }) => placed.address))
+        state.announcer.announce(there.filter(isHere).map(({ placed }) => placed.key))
       }
       return shown
     },
     hold(wanted, placed, { validSeconds }, footing) {
       const validUntilMs = validSeconds === undefined ? undefined : state.ip.askedAtMs() + validSeconds * 1_000
-      const { address, device } = placed
-      const sinceMs = held.get(wanted.address)?.goneSinceMs
-      held.set(wanted.address, { wanted, placed, footing, validUntilMs, gone: undefined })
+      const { key, address, device } = placed
+      const sinceMs = held.get(key)?.goneSinceMs
+      held.set(key, { wanted, placed, footing, validUntilMs, gone: undefined })
       if (sinceMs === undefined) return
-      state.waitingSinceMs.delete(address)
+      state.waitingSinceMs.delete(key)
       const text = `${address} is back on ${device}, after ${spanText(clock.nowMs() - sinceMs)}`
-      report({ type: 'restored', address, device, text })
-      onHandicap(address)
+      report({ type: 'restored', address: key, device, text })
+      onHandicap(key)
     },
     allowUntil(holdUntilMs, longer) {
       latestHoldMs = holdUntilMs
@@ -244,13 +247,13 @@ export function order<T extends object>(
   const seconds = Math.max(state.leaseSecondsNow() ?? 0, 1)
   const lateMs = Math.min(state.ip.lateMs(), leased && !state.gate ? 1_000 * (seconds - 1) : Number.POSITIVE_INFINITY)
   const allowed = (address: string, afterMs = 0): number => state.leaseSecondsNow(address, afterMs) ?? 0
-  const given = placed.map(({ address }) => allowed(address, lateMs))
+  const given = placed.map(({ key }) => allowed(key, lateMs))
   return send(state.ip.lateBy(lateMs), lateMs).then(answer => {
     if (!('noAnswer' in answer) || answer.ended === undefined) return answer
     state.lateOrders.add(placed)
     void answer.ended.then(() => {
       state.lateOrders.delete(placed)
-      if (leased && placed.some(({ address }, at) => given[at]! > allowed(address))) state.afterLateOrder(placed)
+      if (leased && placed.some(({ key }, at) => given[at]! > allowed(key))) state.afterLateOrder(placed)
     })
     return answer
   })
@@ -265,7 +268,7 @@ export async function write(
 ): Promise<ShownInterfaces | NoAnswer | { readonly tooLate: true }> {
   const { gate } = state
   if (leased && gate?.mayOpen()) {
-    const addresses = placed.flatMap(({ address, lasts }) => (lasts ? [] : address))
+    const addresses = placed.flatMap(({ key, lasts }) => (lasts ? [] : key))
     for (const address of addresses.filter(gate.isClosed)) state.unannounced.add(address)
     gate.open(addresses)
     const failure = await syncInTurn(state, gate)
@@ -288,7 +291,7 @@ export async function syncInTurn(state: KeeperState, gate: Gate): Promise<NoAnsw
     })
     if (outcome !== 'slow') return outcome
     const answers = ({ placed, validUntilMs = 0 }: Held): boolean =>
-      Math.min(validUntilMs, gate.answersUntilMs(placed.address)) > clock.nowMs()
+      Math.min(validUntilMs, gate.answersUntilMs(placed.key)) > clock.nowMs()
     const open = [...held.values()].filter(one => isHere(one) && answers(one))
     if (open.length === 0) continue
     // Look first: the command would add an address again that another program has removed.
@@ -308,7 +311,7 @@ export async function syncInTurn(state: KeeperState, gate: Gate): Promise<NoAnsw
 export function unguard({ gate, lateOrders, longLeased }: KeeperState, addresses: readonly string[]): void {
   if (gate === undefined) return
   for (const address of addresses) longLeased.delete(address)
-  const late = new Set([...lateOrders].flat().map(({ address }) => address))
+  const late = new Set([...lateOrders].flat().map(({ key }) => key))
   const gone = addresses.filter(address => gate.knows(address) && !late.has(address))
   gate.forget(gone)
   if (gone.length > 0) void gate.sync()

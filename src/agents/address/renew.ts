@@ -28,7 +28,7 @@ export async function renewNow(state: KeeperState): Promise<void> {
   if (here.length === 0) return
   const placed = here.map(one => one.placed)
   const answer = await order(state, placed, true, (ip, lateMs) => {
-    const lines = placed.map(one => replaceLine(one, Math.max(1, state.leaseSecondsNow(one.address, lateMs) ?? 0)))
+    const lines = placed.map(one => replaceLine(one, Math.max(1, state.leaseSecondsNow(one.key, lateMs) ?? 0)))
     return changeAndShowOnly(
       ip,
       lines.join(''),
@@ -50,13 +50,13 @@ export async function renewNow(state: KeeperState): Promise<void> {
   })
   await checkNow(
     state,
-    missing.map(({ placed }) => placed.address),
+    missing.map(({ placed }) => placed.key),
   )
 }
 
 /** An address that is still waiting for its exact lease keeps the lifetime that it has. */
-const mayRenew = ({ gate, leaseSecondsNow }: KeeperState, { placed: { address, lasts } }: Held): boolean =>
-  (leaseSecondsNow(address) ?? 0) >= 1 && (gate === undefined || lasts === true || gate.knows(address))
+const mayRenew = ({ gate, leaseSecondsNow }: KeeperState, { placed: { key, lasts } }: Held): boolean =>
+  (leaseSecondsNow(key) ?? 0) >= 1 && (gate === undefined || lasts === true || gate.knows(key))
 
 /** Checks that these service addresses are still on their interfaces, and adds missing ones again if this node may have them. */
 export async function checkNow(state: KeeperState, addresses: Iterable<string>): Promise<void> {
@@ -78,9 +78,9 @@ export async function checkNow(state: KeeperState, addresses: Iterable<string>):
   const nowhere = gone.filter(({ placed }) => findAnywhere(placed, looked.interfaces).length === 0)
   unguard(
     state,
-    nowhere.map(({ placed }) => placed.address),
+    nowhere.map(({ placed }) => placed.key),
   )
-  const ready = gone.filter(one => state.mayRestore(one.placed.address) && !waits(state, one, looked.interfaces))
+  const ready = gone.filter(one => state.mayRestore(one.placed.key) && !waits(state, one, looked.interfaces))
   for (const leased of [true, false])
     await restore(
       state,
@@ -94,17 +94,17 @@ const hostFirstMs = 2_000
 
 /** Whether it is too early to add a missing address again. See networkManager.ts for the harm that it could do. */
 function waits(state: KeeperState, { placed, footing }: Held, interfaces: readonly Interface[]): boolean {
-  const { address, family, device } = placed
+  const { key, address, family, device } = placed
   const link = interfaceNamed(device, interfaces)
   if (link === undefined) return false
   if (!link.carrier) {
-    state.waitingSinceMs.delete(address)
+    state.waitingSinceMs.delete(key)
     reportLost(state, placed, `${address} is added again when ${device} has carrier`)
     return true
   }
   if (!footing.isHosted || hostAddresses(link, family, state.isService(interfaces)).length > 0) return false
-  const sinceMs = state.waitingSinceMs.get(address) ?? state.clock.nowMs()
-  state.waitingSinceMs.set(address, sinceMs)
+  const sinceMs = state.waitingSinceMs.get(key) ?? state.clock.nowMs()
+  state.waitingSinceMs.set(key, sinceMs)
   if (state.clock.nowMs() - sinceMs < hostFirstMs) return true
   if (!state.isManaged(link)) return false
   reportLost(
@@ -126,12 +126,12 @@ export async function correctLateOrder(
   const looked = await changeAndShow(state.ip, '')
   if ('noAnswer' in looked) return looked
   const overdue = placed
-    .flatMap(one => findAnywhere(one, looked.interfaces))
-    .filter(({ marked, validSeconds, address }) => {
+    .flatMap(one => findAnywhere(one, looked.interfaces).map(shown => ({ ...shown, key: one.key })))
+    .filter(({ marked, validSeconds, key }) => {
       // `ip` rounds the lifetime up to whole seconds.
-      return marked && validSeconds !== undefined && validSeconds - 1 > (state.leaseSecondsNow(address) ?? 0)
+      return marked && validSeconds !== undefined && validSeconds - 1 > (state.leaseSecondsNow(key) ?? 0)
     })
-  const lost = overdue.filter(({ address }) => !state.held.has(address) || (state.leaseSecondsNow(address) ?? 0) < 1)
+  const lost = overdue.filter(({ key }) => !state.held.has(key) || (state.leaseSecondsNow(key) ?? 0) < 1)
   for (const one of lost) keepSecondaries(state, one)
   if (lost.length > 0) await changeAndShow(state.ip, lost.map(deleteLine).join(''))
   if (overdue.length > lost.length) await renewNow(state)
@@ -142,7 +142,7 @@ export async function correctLateOrder(
 const earlyMs = 250
 
 function reportGone({ held, clock, gate, report }: KeeperState, one: Held, interfaces: readonly Interface[]): void {
-  const { address, device } = one.placed
+  const { key, address, device } = one.placed
   const expired = one.validUntilMs !== undefined && clock.nowMs() >= one.validUntilMs - earlyMs
   const elsewhere = findAnywhere(one.placed, interfaces)[0]
   const what = gate ? `${address} has stopped answering on ${device}` : `the kernel removed ${address} from ${device}`
@@ -154,10 +154,10 @@ function reportGone({ held, clock, gate, report }: KeeperState, one: Held, inter
   const nowMs = clock.nowMs()
   // An expired address has been missing since it expired. That can be long before now if the manager was hanging.
   const goneSinceMs = one.goneSinceMs ?? (expired ? Math.min(one.validUntilMs, nowMs) : nowMs)
-  held.set(address, { ...one, gone: text, goneSinceMs })
+  held.set(key, { ...one, gone: text, goneSinceMs })
   if (!isHere(one)) return
   const ago = nowMs - goneSinceMs < 1_000 ? '' : ` (${spanText(nowMs - goneSinceMs)} ago)`
-  report({ type: expired && !elsewhere ? 'expired' : 'taken-away', address, device, text: `${text}${ago}` })
+  report({ type: expired && !elsewhere ? 'expired' : 'taken-away', address: key, device, text: `${text}${ago}` })
 }
 
 async function restore(state: KeeperState, gone: readonly Held[], leased: boolean): Promise<void> {
@@ -171,10 +171,10 @@ async function restore(state: KeeperState, gone: readonly Held[], leased: boolea
   else if (!outcome.ok) for (const { placed } of gone) reportLost(state, placed, outcome.why)
 }
 
-function reportLost(state: KeeperState, { address, device }: PlacedAddress, why: string): void {
-  const now = state.held.get(address)
+function reportLost(state: KeeperState, { key, device }: PlacedAddress, why: string): void {
+  const now = state.held.get(key)
   if (now === undefined || isHere(now) || why === now.lost) return
-  state.held.set(address, { ...now, lost: why })
-  state.report({ type: 'lost', address, device, text: why })
-  state.onHandicap(address)
+  state.held.set(key, { ...now, lost: why })
+  state.report({ type: 'lost', address: key, device, text: why })
+  state.onHandicap(key)
 }

@@ -7,7 +7,9 @@ import {
   type IsService,
   interfaceNamed,
   interfaceOf,
+  isLinkLocal,
   type ShownAddress,
+  scoped,
   subnetOf,
 } from '../../common/hostNetwork.ts'
 import type { ServiceAddress } from '../base/addresses.ts'
@@ -65,6 +67,8 @@ function readPlace(
 
 /** A service address with everything that is needed to configure it. */
 export interface PlacedAddress {
+  /** `scoped` of the address as it is written. The keeper, the announcer and the exact lease know it by this. */
+  readonly key: string
   readonly family: 4 | 6
   readonly address: string
   /** The length of the mask, as configured in the kernel. */
@@ -108,6 +112,7 @@ export function place(
   // A label must begin with the real name of its interface.
   const label = wanted.label?.replace(/^[^:]*/, () => device).slice(0, 15)
   return {
+    key: scoped(wanted),
     family,
     address,
     device,
@@ -134,9 +139,12 @@ export function find(
   return named ? addressesOn(named, address) : []
 }
 
-/** Finds the address on any interface, because the interface that haresources names may have been renamed. */
+/**
+ * Finds the address on any interface, because the interface that haresources names may have been renamed. A link-local address on
+ * another interface is another address.
+ */
 export const findAnywhere = (wanted: Pick<ServiceAddress, 'address' | 'device'>, interfaces: Iterable<Interface>) =>
-  find(wanted.device === 'lo' ? wanted : { address: wanted.address }, interfaces)
+  find(wanted.device === 'lo' || isLinkLocal(wanted.address) ? wanted : { address: wanted.address }, interfaces)
 
 export const ownAddressText = ({ address, prefix, device }: ShownAddress): string =>
   `${address} is an address of this host itself: write another one in haresources; or, if another program left it here, type: ip addr del ${address}/${prefix} dev ${device}`

@@ -2,9 +2,9 @@
  * Keeps the service addresses reachable and harmless while other programs change the network of the host. Repairs what it can, and
  * reports what it cannot, so that the group moves to a node that can serve it.
  */
-import { subnetOf } from '../../common/hostNetwork.ts'
+import { fullPrefix, subnetOf } from '../../common/hostNetwork.ts'
 import { displaced, handicapOf, missingRoute, type Surroundings } from './footing.ts'
-import { changeAndShow, deleteLine, replaceLine, routeLine, showWithRoutes } from './ipBatch.ts'
+import { changeAndShow, deleteLine, freeRouteLine, replaceLine, routeLine, showWithRoutes } from './ipBatch.ts'
 import { type Held, isHere, type KeeperState, keepSecondaries, reasonOf, whereItIs, write } from './keeperState.ts'
 
 /** Looks at the network and repairs it. Resolves to false if `ip` did not answer. */
@@ -17,7 +17,7 @@ export async function upkeepNow(state: KeeperState): Promise<boolean> {
   const failures = await addRoutes(state, around)
   if (failures === undefined) return false
   for (const one of watched(state)) {
-    const why = failures.get(one.placed.address)
+    const why = failures.get(one.placed.key)
     const handicap =
       handicapOf(one.placed, one.footing, around(one)) ?? (why === undefined ? undefined : { why, isUnreachable: true })
     state.setHandicap(one, handicap)
@@ -43,19 +43,19 @@ async function lookAround(state: KeeperState): Promise<Around | undefined> {
 }
 
 const repairable = (state: KeeperState): readonly Held[] =>
-  [...state.held.values()].filter(one => isHere(one) && state.mayRestore(one.placed.address))
+  [...state.held.values()].filter(one => isHere(one) && state.mayRestore(one.placed.key))
 
 /** Adds those addresses anew that stand in the place of the host's own, which came later. Resolves to true if there were any. */
 async function stepBehindHost(state: KeeperState, around: Around): Promise<boolean> {
   const moves = repairable(state).flatMap(one => {
     const own = displaced(one.placed, around(one))
     // The kernel's order can have causes that this does not change, so it is tried once for each address of the host.
-    if (own === undefined || state.steppedBehind.get(one.placed.address) === own.address) {
-      if (own === undefined) state.steppedBehind.delete(one.placed.address)
+    if (own === undefined || state.steppedBehind.get(one.placed.key) === own.address) {
+      if (own === undefined) state.steppedBehind.delete(one.placed.key)
       return []
     }
     const isBeside = subnetOf(one.placed, around(one), around(one).isService) !== undefined
-    return { one, own, placed: isBeside ? { ...one.placed, prefix: 32 } : one.placed }
+    return { one, own, placed: isBeside ? { ...one.placed, prefix: fullPrefix(own.address) } : one.placed }
   })
   if (moves.length === 0) return false
   for (const { one } of moves) keepSecondaries(state, one.placed)
@@ -67,7 +67,10 @@ async function stepBehindHost(state: KeeperState, around: Around): Promise<boole
     seconds =>
       moves
         .map(({ one, placed }) => {
-          const lines = [deleteLine(one.placed), replaceLine(placed, seconds)]
+          const lines = [
+            freeRouteLine(one.placed, around(one).interfaces) + deleteLine(one.placed),
+            replaceLine(placed, seconds),
+          ]
           // The kernel deletes the routes that have an address as their source as soon as the host lacks that address.
           return (placed.lasts ? lines.reverse() : lines).join('')
         })
@@ -78,10 +81,12 @@ async function stepBehindHost(state: KeeperState, around: Around): Promise<boole
     const shown = whereItIs({ placed }, after.interfaces)
     if (shown === undefined) continue
     state.hold(one.wanted, { ...placed, prefix: shown.prefix }, shown, one.footing)
-    state.steppedBehind.set(placed.address, own.address)
-    state.note(
-      `${placed.address} was added to ${placed.device} anew, so that ${own.address} is the source address again`,
-    )
+    state.steppedBehind.set(placed.key, own.address)
+    const aim =
+      placed.family === 4
+        ? `${own.address} is the source address again`
+        : `the route of ${own.address} does not end with its lease`
+    state.note(`${placed.address} was added to ${placed.device} anew, so that ${aim}`)
   }
   return true
 }
@@ -105,7 +110,7 @@ async function addRoutes(state: KeeperState, around: Around): Promise<ReadonlyMa
   }
   return new Map(
     left.map(({ one, route }) => [
-      one.placed.address,
+      one.placed.key,
       `the route to ${route.network} on ${route.device} is gone, and could not be added: ${reason}`,
     ]),
   )

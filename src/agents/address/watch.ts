@@ -1,5 +1,5 @@
 /** Reacts to `ip monitor`: when another program changes an interface, an address or a route that a service address depends on. */
-import { subnetContains } from '../../common/hostNetwork.ts'
+import { isLinkLocal, scoped, subnetContains, unscoped } from '../../common/hostNetwork.ts'
 import { type NetworkEvent, readAdded, readEvent } from './ipOutput.ts'
 import { isHere, type KeeperState, whereItIs } from './keeperState.ts'
 import { checkNow, correctLateOrder, renewalLimitMs } from './renew.ts'
@@ -72,7 +72,7 @@ export function watchAddresses(state: KeeperState): AddressWatch {
       .filter(one => isHere(one) && whereItIs(one, interfaces.values()) === undefined)
       .filter(({ validUntilMs = Number.POSITIVE_INFINITY }) => validUntilMs > clock.nowMs()) // a renewal finds those that expired
     if (unseen.length > 0) state.unconfirmed = true // or a renewal that comes before the check would add it again
-    suspect(unseen.map(({ placed }) => placed.address))
+    suspect(unseen.map(({ placed }) => placed.key))
   }
 
   // After the length of a lease, the one that a late order gave is over anyway.
@@ -83,11 +83,13 @@ export function watchAddresses(state: KeeperState): AddressWatch {
     [...held.keys()].filter(address => held.get(address)?.placed.device === device)
 
   function deleted(address: string, device: string): void {
-    const ownUntilMs = ownRemovals.get(address)
-    ownRemovals.delete(address)
-    if ((ownUntilMs !== undefined && clock.nowMs() < ownUntilMs) || held.get(address)?.placed.device !== device) return
+    const ownUntilMs = ownRemovals.get(scoped({ address, device }))
+    ownRemovals.delete(scoped({ address, device }))
+    const key = isLinkLocal(address) ? heldOn(device).find(one => unscoped(one) === address) : address
+    if (ownUntilMs !== undefined && clock.nowMs() < ownUntilMs) return
+    if (key === undefined || held.get(key)?.placed.device !== device) return
     state.unconfirmed = true // or a renewal that comes before the check would add it again
-    suspect([address])
+    suspect([key])
   }
 
   function linkChanged({ index, device, carrier, mac }: Extract<NetworkEvent, { type: 'link' }>): void {
@@ -109,7 +111,7 @@ export function watchAddresses(state: KeeperState): AddressWatch {
   /** Announces an address to the network as soon as `ip monitor` reports it, while the rest of its batch is still being added. */
   function announceEarly(text: string): void {
     const here = readAdded(text)
-    if (here && state.beingAdded.get(here.address)?.device === here.device) state.announcer.announceOnce([here.address])
+    if (here && state.beingAdded.get(scoped(here))?.device === here.device) state.announcer.announceOnce([scoped(here)])
   }
 
   function changed(concerns: (address: string) => boolean): void {
@@ -120,11 +122,11 @@ export function watchAddresses(state: KeeperState): AddressWatch {
   function take(event: NetworkEvent): void {
     if (event.type === 'route') {
       const { network, prefix } = event
-      return changed(address => network === undefined || subnetContains(network, prefix, address))
+      return changed(address => network === undefined || subnetContains(network, prefix, unscoped(address)))
     }
     if (event.type === 'link') linkChanged(event)
     else if (event.type === 'deleted') {
-      const isOwnRemoval = ownRemovals.has(event.address)
+      const isOwnRemoval = ownRemovals.has(scoped(event))
       deleted(event.address, event.device)
       // A stop of a thousand addresses says nothing new to the followers. But a route might have left with an address.
       if (isOwnRemoval) return upkeepIn(upkeepSettleMs)

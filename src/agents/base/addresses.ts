@@ -40,6 +40,7 @@ export interface HeldAddress {
   readonly remainingSeconds: number | undefined
 }
 
+/** Where a text stands for an address, it is `scoped` of the `ServiceAddress`. */
 export interface AddressKeeper {
   /** Adds the addresses and announces the new ones to the network. Succeeds only if `ip` then lists all of them. */
   add(wanted: readonly ServiceAddress[], holdUntilMs: number | undefined): Promise<Outcome>
@@ -82,7 +83,7 @@ export interface AddressKeeper {
   /** One message for each service address that this node should have, but that is missing from its interface or unreachable. */
   troubles(): readonly string[]
   /** Whether the last output of `ip` shows the address as the host's own, and not as a service address. */
-  isOwn(address: string): boolean
+  isOwn(wanted: ServiceAddress): boolean
   /** Returns all addresses of this host, including its own, as `ip addr` lists them. */
   show(): Promise<readonly ShownAddress[] | { readonly problem: string }>
   /** Ends the child processes. Removes no address. */

@@ -10,6 +10,7 @@ import { createHost, type HostOptions } from '../../agents/host.ts'
 import { performJob } from '../../agents/perform.ts'
 import { bindContext } from '../../agents/resolve.ts'
 import { bindHere } from '../../agents/startedBy.ts'
+import { scoped } from '../../common/hostNetwork.ts'
 import { leaseLeftAtMost, leaseSeconds } from '../../common/lease.ts'
 import type { Group, GroupName, Job, Outcome, Resource } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -235,8 +236,8 @@ export function openLocalResources(
       if (own.length > 0) host.addresses.announce(own)
     },
     leaseS(resource) {
-      const address = byName.get(resource)?.address?.address
-      return address === undefined ? undefined : host.addresses.remaining(address)
+      const address = byName.get(resource)?.address
+      return address === undefined ? undefined : host.addresses.remaining(scoped(address))
     },
     lowestLeaseS() {
       const left = host.addresses.held().flatMap(({ remainingSeconds }) => remainingSeconds ?? [])
@@ -274,7 +275,7 @@ export function openLocalResources(
 }
 
 const addressesOf = (bounds: readonly Bound[] = []): readonly string[] =>
-  bounds.flatMap(({ address }) => address?.address ?? [])
+  bounds.flatMap(({ address }) => (address ? scoped(address) : []))
 
 /** Time from a failed preparation to the next attempt: an operator may have repaired the cause. */
 const againMs = 30_000
