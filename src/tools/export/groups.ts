@@ -1,6 +1,8 @@
 /** The commands of pcs for one line of haresources: its resources, their order, and the nodes that may run them. */
+
 import { timeoutsFor } from '../../agents/base/agent.ts'
 import type { Group } from '../../common/types.ts'
+import { withoutPasswords } from '../../common/untrustedText.ts'
 import { briefName } from '../../config/groupNames.ts'
 import { agentIntervalMs, type Operations, usualOperations } from '../../config/operations.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -36,7 +38,11 @@ export function groupCommands(group: Group, around: Export): readonly string[] {
     if (found.note !== undefined) lines.push(note(found.note))
     if (operations.check && found.primitives.length > 0) {
       const { shown } = operations.check.target
-      lines.push(note(`The check of ${resource.name} (${shown}) is not carried over: Pacemaker asks only the agent.`))
+      lines.push(
+        note(
+          `The check of ${withoutPasswords(resource.name)} (${shown}) is not carried over: Pacemaker asks only the agent.`,
+        ),
+      )
     }
     for (const primitive of found.primitives) {
       const id = idOf(primitive.name === groupId ? `${primitive.name}-service` : primitive.name)
