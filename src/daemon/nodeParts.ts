@@ -5,6 +5,7 @@ import type { Settings } from '../config/settings.ts'
 import type { Event, Saved } from '../core/events.ts'
 import type { Note } from '../core/note.ts'
 import type { Cluster } from '../core/state.ts'
+import { isInMaintenance } from '../core/suspension.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { clocks, monotonicClock, nowMs } from '../system/clock.ts'
 import { textFiles } from '../system/durableFiles.ts'
@@ -149,6 +150,9 @@ function openResources(
       // The other nodes treat this like a lost carrier. No interface has a name with a blank.
       onHandicapped: (group, is) => post({ type: 'carrier', device: `of ${group}`, up: !is, groups: [group] }),
       cluster: clusterView(state),
+      onCopy(group) {
+        if (!isInMaintenance(state(), group)) post({ type: 'stray-copy', group })
+      },
       livedUntilMs(node) {
         const trace = state().members.traces.get(node as NodeId)
         return trace && trace.heartbeatAtMs + settings.timing.keepaliveMs

@@ -42,9 +42,9 @@ export async function addNow(
   const own = wanted.flatMap(one => find(one, before.interfaces)).find(one => one.own)
   if (own) return failed(ownAddressText(own))
   for (const one of placed) keepSecondaries(state, one)
-  // An attempt that got no answer may have added an address, but has not announced it.
+  // An attempt that got no answer may have added an address, but has not announced it. Nor has a program that added a copy.
   const isNew = (one: ServiceAddress): boolean =>
-    find(one, interfaces).length === 0 || state.unannounced.has(scoped(one))
+    !find(one, interfaces).some(({ marked }) => marked) || state.unannounced.has(scoped(one))
   const newOnes = placed.filter((_, i) => isNew(wanted[i]!))
   if (newOnes.length >= many) for (const one of newOnes) state.beingAdded.set(one.key, one)
   const after = await write(state, placed, leased)

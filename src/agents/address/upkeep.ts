@@ -6,11 +6,13 @@ import { fullPrefix, subnetOf } from '../../common/hostNetwork.ts'
 import { displaced, handicapOf, missingRoute, type Surroundings } from './footing.ts'
 import { changeAndShow, deleteLine, freeRouteLine, replaceLine, routeLine, showWithRoutes } from './ipBatch.ts'
 import { type Held, isHere, type KeeperState, keepSecondaries, reasonOf, whereItIs, write } from './keeperState.ts'
+import { find } from './serviceAddress.ts'
 
 /** Looks at the network and repairs it. Resolves to false if `ip` did not answer. */
 export async function upkeepNow(state: KeeperState): Promise<boolean> {
   const first = await lookAround(state)
   if (first === undefined) return false
+  await removeCopies(state, first)
   const moved = await stepBehindHost(state, first)
   const around = moved ? await lookAround(state) : first
   if (around === undefined) return false
@@ -44,6 +46,21 @@ async function lookAround(state: KeeperState): Promise<Around | undefined> {
 
 const repairable = (state: KeeperState): readonly Held[] =>
   [...state.held.values()].filter(one => isHere(one) && state.mayRestore(one.placed.key))
+
+/** The kernel keeps an address with another mask beside the one of Tandem. Such a copy would outlast the lease. */
+async function removeCopies(state: KeeperState, around: Around): Promise<void> {
+  const copies = repairable(state).flatMap(one => {
+    const all = find(one.placed, around(one).interfaces)
+    const others = all.filter(({ prefix }) => prefix !== one.placed.prefix)
+    return others.length < all.length ? others.filter(({ own }) => !own) : []
+  })
+  if (copies.length === 0) return
+  for (const one of copies) {
+    keepSecondaries(state, one)
+    state.note(`another program has added ${one.address}/${one.prefix} to ${one.device}; Tandem removes this copy`)
+  }
+  await changeAndShow(state.ip, copies.map(deleteLine).join(''))
+}
 
 /** Adds those addresses anew that stand in the place of the host's own, which came later. Resolves to true if there were any. */
 async function stepBehindHost(state: KeeperState, around: Around): Promise<boolean> {

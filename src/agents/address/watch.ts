@@ -132,6 +132,7 @@ export function watchAddresses(state: KeeperState): AddressWatch {
       if (isOwnRemoval) return upkeepIn(upkeepSettleMs)
     } else {
       suspect(heldOn(event.device).filter(address => !isHere(held.get(address))))
+      if (held.has(scoped(event))) return upkeepIn(upkeepSettleMs) // a copy: those of Tandem are not reported
       // DHCP and router advertisements renew the addresses of the host again and again.
       if (find(event, interfaces.values()).length > 0) return
     }

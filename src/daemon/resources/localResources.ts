@@ -1,4 +1,5 @@
 /** Starts, stops and checks the resources of this node, each through its agent (the code that handles that kind of resource). */
+import { readEvent } from '../../agents/address/ipOutput.ts'
 import type { AddressReport } from '../../agents/address/keeperState.ts'
 import type { AddressKeeper } from '../../agents/base/addresses.ts'
 import type { Bound, DataReport, GroupPresence, LastStop, NoAgent } from '../../agents/base/agent.ts'
@@ -95,6 +96,8 @@ export function openLocalResources(
     onLapsed?(group: GroupName, is: boolean): void
     /** Called when this node cannot serve the network of an address of the group (`is` true), and when it can again. */
     onHandicapped?(group: GroupName, is: boolean): void
+    /** Another program has added an address of this group, which Tandem has not started here. */
+    onCopy?(group: GroupName): void
     /** An address of this group has disappeared without being stopped, or is back. */
     onAddress?(group: GroupName, change: AddressReport): void
   } = {},
@@ -109,6 +112,10 @@ export function openLocalResources(
     onHandicap,
     cutOff: () => cutOff.signal,
     ...more,
+    onMonitor(line) {
+      more.onMonitor?.(line)
+      if (line !== undefined) void lookForCopy(line)
+    },
   })
   const isHome = ({ homes }: Group): boolean => homes.includes(settings.self)
   const bind = (group: Group, resource: Resource): Bound =>
@@ -135,6 +142,18 @@ export function openLocalResources(
 
   const handicapped = new Set<GroupName>()
   const groupOf = new Map([...bounds].flatMap(([group, own]) => addressesOf(own).map(address => [address, group])))
+
+  /** The image of a cloud may add the address on each node. An address of the host itself is no copy. */
+  async function lookForCopy(line: string): Promise<void> {
+    const event = readEvent(line)
+    const group = event?.type === 'added' ? groupOf.get(scoped(event)) : undefined
+    if (event?.type !== 'added' || group === undefined) return
+    const wanted = bounds
+      .get(group)!
+      .flatMap(({ address }) => (address && scoped(address) === scoped(event) ? address : []))
+    const [seen] = await host.addresses.look(wanted)
+    if (seen?.status === 'running') more.onCopy?.(group)
+  }
 
   function onHandicap(address: string): void {
     const group = groupOf.get(address)

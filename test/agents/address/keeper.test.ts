@@ -11,6 +11,13 @@ beforeEach(() => {
 describe('changes by other programs', () => {
   const deleted = 'Deleted 2: eth0    inet 10.9.0.9/32 brd 10.9.0.255 scope global dynamic eth0'
 
+  test('a start announces an address that another program has added before', async () => {
+    fake.kernel.entries.push({ address: '10.9.0.1', prefix: 24, device: 'eth0', expiresMs: undefined })
+    fake.kernel.entries.push({ address: '10.9.0.9', prefix: 32, device: 'eth0', expiresMs: undefined })
+    expect(await fake.soon(fake.keeper.add([nine], fake.inMs(60_000)), 0)).toEqual({ ok: true })
+    expect(fake.announced).toEqual([['10.9.0.9']])
+  })
+
   test('a removed address is added again and announced at once', async () => {
     await fake.soon(fake.keeper.add([nine], fake.inMs(60_000)), 0)
     fake.kernel.entries.length = 0
