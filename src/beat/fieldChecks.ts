@@ -131,6 +131,7 @@ export const reportChecks: FieldChecks<WireReport> = {
   readsAsides: isMissingOr(isBoolean),
   aside: isMissingOr(isAside),
   sharesTurn: isMissingOr(isBoolean),
+  poorPings: isMissingOr(isBoolean),
   fenceTurnMs: isMissingOr(isFenceTurn),
   nodes: isList(isText, mostNodes),
   splitPolicy: isOneOf(splitPolicies),

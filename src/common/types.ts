@@ -248,6 +248,8 @@ export const nodeFlags = [
   'readsAsides',
   /** The node has heard that its peer states the same `fenceTurnMs`. */
   'sharesTurn',
+  /** The ping nodes answer the node too seldom for its times. It also has the flag `noTakeover`, for earlier releases. */
+  'poorPings',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
 export type NodeFlags = Readonly<Record<NodeFlag, boolean>>

@@ -133,7 +133,9 @@ function differencesOf(
       if (contrast !== noDifference) found.set(key, contrast)
     }
     const comparable = c.config.ipfail && report.configDigest === c.config.configDigest // rule: compare-only-equal-ping-nodes
-    put(node, comparable ? compare(report.pings, mine) : 'level', pingWaitMs(timing))
+    // A ping node that answers seldom seems dead now and then, to one node and not to the other.
+    const isSteady = !c.flags.has('poorPings') && !report.poorPings
+    put(node, comparable && isSteady ? compare(report.pings, mine) : 'level', pingWaitMs(timing))
     for (const [name, claim] of report.claims) {
       const here = noCarrier.has(name)
       const is = here === claim.noCarrier ? 'level' : here ? 'better' : 'worse' // rule: hand-over-only-to-node-with-carrier

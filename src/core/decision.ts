@@ -77,7 +77,7 @@ const onlyTrue = (flags: { readonly [Name in keyof NodeView]?: boolean | undefin
 function peerView(c: Cluster, group: Group, peer: Peer, against: readonly string[]): NodeView {
   const { node, health, report } = peer
   const claim = report?.claims.get(group.name)
-  const silentMs = Math.max(0, Math.round(c.members.turnAtMs - c.members.traces.get(node)!.heardAtMs))
+  const silentMs = Math.max(0, Math.round(c.members.turnAtMs - c.members.traces.get(node)!.arrivedAtMs))
   const silence =
     health === 'dead' ? (silenceText(c, node, silenceOf(c, peer)) ?? 'its groups may be taken') : undefined
   const remarks = [
@@ -144,7 +144,7 @@ function whyNotStay(c: Cluster, group: Group, was: NodeId, { owner, because }: A
 function deathOf({ config, members }: Cluster, node: NodeId): string {
   const { gen, fenced } = members.peers.get(node)!
   const { initdeadMs, deadtimeMs } = config.timing
-  const silent = `silent for ${seconds(members.turnAtMs - members.traces.get(node)!.heardAtMs)}`
+  const silent = `silent for ${seconds(members.turnAtMs - members.traces.get(node)!.arrivedAtMs)}`
   const limit = gen === 0 ? `initdead is ${seconds(initdeadMs)}` : `deadtime is ${seconds(deadtimeMs)}`
   return `${silent}, ${limit}${fenced ? `; it was ${fencedText(fenced)}` : ''}`
 }

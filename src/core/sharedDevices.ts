@@ -9,14 +9,14 @@ import { type Cluster, groupOf } from './state.ts'
 
 /** The other groups that mount a device of this one. */
 export const sharersOf = (c: Cluster, { name, sharesDevice = [] }: Group): readonly Group[] =>
-  sharesDevice.filter(other => other !== name).map(other => groupOf(c, other))
+  sharesDevice.filter(other => other !== name).map(other => groupOf(c, other)) // rule: sharers-start-together
 
 export const withSharers = (c: Cluster, group: Group): readonly Group[] => [group, ...sharersOf(c, group)]
 
 /** The group that this one follows; undefined: it follows none. */
 export function leaderOf(c: Cluster, { name, sharesDevice }: Group): Group | undefined {
   const leader = sharesDevice?.[0]
-  return leader === undefined || leader === name ? undefined : groupOf(c, leader)
+  return leader === undefined || leader === name ? undefined : groupOf(c, leader) // rule: sharer-follows-leader
 }
 
 /**
@@ -33,6 +33,6 @@ export function staysForNow(c: Cluster, group: Group, leader: Group): boolean {
 /** Why an order to move a follower to that node is refused; undefined: its leader is there, or it has none. */
 export function whyNotAlone(c: Cluster, group: Group, to: NodeId): string | undefined {
   const leader = leaderOf(c, group)
-  if (leader === undefined || c.groups.get(leader.name)!.assignment.owner === to) return undefined
+  if (leader === undefined || c.groups.get(leader.name)!.assignment.owner === to) return undefined // rule: follower-moves-not-alone
   return `${group.name} mounts the same device as ${leader.name}, and follows that group; to move both, type: tandem move ${shellWord(leader.name)} --to ${to}`
 }

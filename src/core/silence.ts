@@ -42,9 +42,12 @@ export const seemsOff = (why: Silence): boolean => why === 'free' || why === 'pr
 
 /** With `unfenced_takeover no`, a group with data stays with a silent node, because that node may still write to the data. */
 export function waitsUnfenced(c: Cluster, group: Group, peer: Peer): boolean {
-  if (c.config.unfencedTakeover !== false || c.config.fencing || !hasData(group)) return false
+  if (!needsFencing(c, group)) return false
   return peer.health === 'dead' && !peer.left && !peer.fenced && mayHold(c, group, peer)
 }
+
+export const needsFencing = ({ config }: Cluster, group: Group): boolean =>
+  config.unfencedTakeover === false && !config.fencing && hasData(group)
 
 /** Might that silent node be running the group? In a pair, always: an operator may have moved it there unknown to this node. */
 function mayHold({ config, groups }: Cluster, { name }: Group, { node, report }: Peer): boolean {
@@ -66,17 +69,57 @@ export function silenceOf(c: Cluster, peer: Peer, nowMs: number): Silence {
 export const isGone = ({ config }: Cluster, { left, fenced, report }: Peer): boolean =>
   left || fenced !== undefined || (config.fencing && report?.left === true) // rule: no-fencing-after-shutdown
 
-/** Whether groups may be taken from that silent peer (`free`), or why not. `tandem disarm` is not considered here. */
-function verdictOn(c: Cluster, peer: Peer, nowMs: number): Silence {
-  if (isGone(c, peer)) return 'free' // rule: node-that-left-holds-nothing
-  if (c.config.fencing && !byMajority(c) && reachesNoPing(c)) return 'no-ping' // rule: fencing-needs-ping-node
-  if (c.config.fencing) return 'not-fenced' // rule: fence-before-takeover
-  if (isExempt(c, peer.node)) return 'exempt' // rule: exempt-node-keeps-its-groups
-  const why = decidesAlone(c, peer) ? verdictAlone(c, peer) : 'free' // rule: two-node-rules-not-for-majority
-  if (why !== 'free') return why
-  if (byMajority(c) && votesAgainst(c, peer.node, nowMs) < majorityOf(c.config.nodes.length)) return 'outvoted' // rule: majority-confirms-death
-  return hasPromised(c, peer) ? 'promised' : 'free'
+/** What a take-over depends on. The decision observes these facts; the promise of `takeover.ts` expects them. */
+export interface Evidence {
+  readonly isGone: boolean
+  readonly fencing: boolean
+  readonly byMajority: boolean
+  /** See `decidesAlone`. */
+  readonly isAlone: boolean
+  readonly lacksPing: boolean
+  readonly isExempt: boolean
+  readonly isUnproven: boolean
+  readonly policy: SplitPolicy
+  readonly probes: () => Silence
+  readonly isOutvoted: boolean
+  readonly hasPromised: boolean
 }
+
+/** Whether groups may be taken from a silent node (`free`), or why not. The first line that applies counts. */
+export function verdictBy(x: Evidence): Silence {
+  if (x.isGone) return 'free'
+  if (x.fencing && !x.byMajority && x.lacksPing) return 'no-ping' // rule: fencing-needs-ping-node
+  if (x.fencing) return 'not-fenced' // rule: fence-before-takeover
+  if (x.isExempt) return 'exempt' // rule: exempt-node-keeps-its-groups
+  const why = x.isAlone ? verdictAlone(x) : 'free' // rule: two-node-rules-not-for-majority
+  if (why !== 'free') return why
+  if (x.isOutvoted) return 'outvoted' // rule: majority-confirms-death
+  return x.hasPromised ? 'promised' : 'free'
+}
+
+function verdictAlone(x: Evidence): Silence {
+  if (x.isUnproven) return 'unproven'
+  if (x.lacksPing) return 'no-ping' // rule: takeover-needs-ping-node
+  const { policy } = x
+  if (policy === 'take') return 'free' // rule: split-policy-decides
+  return policy === 'wait' ? 'waits' : x.probes()
+}
+
+/** The verdict on that silent peer. `tandem disarm` is not considered here. */
+const verdictOn = (c: Cluster, peer: Peer, nowMs: number): Silence =>
+  verdictBy({
+    isGone: isGone(c, peer), // rule: node-that-left-holds-nothing
+    fencing: c.config.fencing,
+    byMajority: byMajority(c),
+    isAlone: decidesAlone(c, peer),
+    lacksPing: reachesNoPing(c),
+    isExempt: isExempt(c, peer.node),
+    isUnproven: isUnproven(c, peer),
+    policy: policyTowards(c, peer),
+    probes: () => answerOf(c, peer),
+    isOutvoted: byMajority(c) && votesAgainst(c, peer.node, nowMs) < majorityOf(c.config.nodes.length),
+    hasPromised: hasPromised(c, peer),
+  })
 
 /**
  * Do recent heartbeats show that the peer lives, but does not hear this node? After a boot the first ones always do, so a later
@@ -133,14 +176,6 @@ export function policyTowards(c: Cluster, peer: Peer): SplitPolicy {
   const least = listsOtherNodes(c, peer) ? 'ask' : 'take'
   const all = [least, c.config.splitPolicy, peer.report?.splitPolicy ?? c.known.splitPolicy] as const
   return splitPolicies[Math.max(...all.map(policy => splitPolicies.indexOf(policy)))]!
-}
-
-function verdictAlone(c: Cluster, peer: Peer): Silence {
-  if (isUnproven(c, peer)) return 'unproven'
-  if (reachesNoPing(c)) return 'no-ping' // rule: takeover-needs-ping-node
-  const policy = policyTowards(c, peer)
-  if (policy === 'take') return 'free' // rule: split-policy-decides
-  return policy === 'wait' ? 'waits' : answerOf(c, peer)
 }
 
 const reachesNoPing = (c: Cluster): boolean =>

@@ -1,12 +1,16 @@
 /** Puts the status together: from the state of the core, the facts of the parts around it, and the fields of the features. */
+import type { NodeId } from '../common/types.ts'
+import { isForBoard } from '../config/fencePrograms.ts'
+import { outlookOf } from '../core/takeover.ts'
 import type { CheckStatus, Status } from '../protocol/status.ts'
 import { nowMs } from '../system/clock.ts'
 import { watchdogProblems } from './heartbeat/linkStatus.ts'
 import { version } from './host/options.ts'
+import { deviceFinder } from './network/interfaces.ts'
 import type { NodeOptions, NodeParts } from './nodeParts.ts'
 import type { CheckResult } from './resources/checks.ts'
 import type { PeriodicChecks } from './resources/periodicChecks.ts'
-import { outlookOf } from './status/outlook.ts'
+import { cableProblems } from './status/cables.ts'
 import { statusOf } from './status/status.ts'
 
 /** @param unwritable the error of a test write to the state folder just now. */
@@ -17,6 +21,8 @@ export function nodeStatus(
   unwritable?: string,
 ): Status {
   const state = core.state()
+  const isBoard = (node: NodeId): boolean =>
+    settings.fences.get(node)?.some(way => way.every(({ program }) => isForBoard(program))) === true
   const results = checks.results()
   const status = statusOf(state, {
     version,
@@ -33,7 +39,7 @@ export function nodeStatus(
     copies: resources.copies.status(),
     agentProblems: [...resources.copies.problems(), ...resources.troubles()],
     lacking: core.lacking,
-    outlook: (group, from, to) => outlookOf(state, group, from, to, fenceFacts),
+    outlook: (group, from, to) => outlookOf(state, group, from, to, { ...fenceFacts, isBoard }),
     rehearsed: network.verdict(),
     shortNames: settings.logging.shortNames,
     noteOf: resources.copies.noteOf,
@@ -45,6 +51,7 @@ export function nodeStatus(
     takeovers: groupHistory.takeovers,
     standing: [
       ...watchdogProblems(settings, heartbeat.status()),
+      ...cableProblems(settings, deviceFinder()),
       ...fencer.problems(),
       ...resources.missingAgents(),
       ...checks.problems(resources.copies.isTold),

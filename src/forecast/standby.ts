@@ -1,8 +1,10 @@
 /** Which node would take over a group if its node lost power now. This uses the true state of the world, not only what nodes know. */
 import type { ModelGroup } from '../common/model.ts'
+import type { NodeId } from '../common/types.ts'
 import { claimOf } from '../core/claims.ts'
 import { successors, whyUnable } from '../core/hosting.ts'
-import { isPair, majorityOf } from '../core/votes.ts'
+import { outlookOf } from '../core/takeover.ts'
+import { byMajority, isPair, majorityOf } from '../core/votes.ts'
 import { failingCheck } from './hosts/checks.ts'
 import type { ForecastWorld } from './world.ts'
 
@@ -25,7 +27,7 @@ export function standbyOf(world: ForecastWorld, group: ModelGroup, active: strin
     else if (failingCheck(world.host(node), line)) why = `${node} is sick`
     else if (claim?.outdated || claim?.unready)
       why = `${node} ${claim.outdated ? 'has outdated data' : 'could not start it'}`
-    else why = whyNot(world, group, active, node)
+    else why = whyNot(world, group, active as NodeId, node)
     if (why === undefined) return { node }
     reasons.push(why)
   }
@@ -33,18 +35,25 @@ export function standbyOf(world: ForecastWorld, group: ModelGroup, active: strin
 }
 
 /** Why a node that seems able would still not serve the group after the loss of `active`. */
-function whyNot(world: ForecastWorld, group: ModelGroup, active: string, node: string): string | undefined {
+function whyNot(world: ForecastWorld, group: ModelGroup, active: NodeId, node: NodeId): string | undefined {
   const { model, wiring } = world
-  const { config, connectivity } = world.host(node).manager!.cluster
+  const c = world.host(node).manager!.cluster
   if (!wiring.reachesClients(node, group)) return `clients cannot reach ${node}`
-  if (config.fencing && !wiring.reachesFence(node, active)) return `${node} could not switch ${active} off`
-  if (config.nodes.length === 2)
-    return model.pings.length > 0 && connectivity.pings === 0
-      ? `${node} reaches no ping node, so it would not take over`
-      : undefined
+  if (c.config.fencing && !wiring.reachesFence(node, active)) return `${node} could not switch ${active} off`
   const voters = world.working.filter(one => one.node !== active && wiring.connects(node, one.node))
-  if (voters.length >= majorityOf(model.nodes.length)) return undefined
-  return isPair(config)
-    ? `${node} needs the vote of the witness to take over`
-    : 'after one more loss, too few nodes would be left for a majority'
+  if (byMajority(c) && voters.length < majorityOf(model.nodes.length))
+    return isPair(c.config)
+      ? `${node} needs the vote of the witness to take over`
+      : 'after one more loss, too few nodes would be left for a majority'
+  const rehearsed = (['noTakeover', 'takesOnlyAddresses'] as const).filter(flag =>
+    model.present?.rehearsed?.[flag].includes(node),
+  )
+  const fences = { works: () => true, tookMs: () => undefined }
+  return outlookOf(
+    { ...c, flags: new Set([...c.flags, ...rehearsed]) },
+    world.groupOf(group.name),
+    active,
+    node,
+    fences,
+  ).why
 }

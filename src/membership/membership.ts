@@ -71,6 +71,8 @@ export interface Trace {
   readonly seq: number
   /** When the latest sign of life of the peer arrived. The silence of the peer counts from this time. */
   readonly heardAtMs: number
+  /** Like `heardAtMs`, but no pause or isolation of this node puts it forward. Only shown. */
+  readonly arrivedAtMs: number
   /** When the latest heartbeat of the peer arrived, even if the manager of the peer was not active. */
   readonly heartbeatAtMs: number
   /** When the first heartbeat after a pause of the peer arrived. */
@@ -143,6 +145,7 @@ export function join(timing: Timing, others: readonly NodeId[], nowMs: number): 
   const trace: Trace = {
     seq: 0,
     heardAtMs: nowMs,
+    arrivedAtMs: nowMs,
     heartbeatAtMs: nowMs,
     wokeAtMs: Number.NEGATIVE_INFINITY,
     echoedSentAtMs: undefined,
@@ -177,6 +180,7 @@ export function hear(m: Membership, heard: Heard): readonly [Membership, readonl
     seq: heard.seq,
     // A heartbeat is a sign of life only if the manager of the peer is active. A running heartbeat process is not enough.
     heardAtMs: managerLives ? Math.max(heard.atMs, sameStart ? trace.heardAtMs : 0) : trace.heardAtMs,
+    arrivedAtMs: managerLives ? heard.atMs : trace.arrivedAtMs,
     heartbeatAtMs: sameStart ? Math.max(heard.atMs, trace.heartbeatAtMs) : heard.atMs,
     wokeAtMs: sameStart && followsPause(trace, heard) ? heard.atMs : trace.wokeAtMs,
     echoedSentAtMs: heard.echoedSentAtMs ?? (sameStart ? trace.echoedSentAtMs : undefined),

@@ -13,21 +13,12 @@ import { nextAttempt, whyNoAttempt } from '../core/retries.ts'
 import { isFree } from '../core/silence.ts'
 import { obstacles, obstacleText, whyNotTaken } from '../core/starting.ts'
 import type { Cluster } from '../core/state.ts'
+import { isLongSilent, type Outlook } from '../core/takeover.ts'
 import type { CheckStatus, GroupStatus, ResourceStatus } from '../protocol/status.ts'
 import { failureLimitsOf, recentFailures } from '../resources/run.ts'
 import { healthOf, isSickFor, whyUnproven } from './sickness.ts'
 import { disarmedMeaning, maintenanceMeaning } from './suspended.ts'
 import { failbackOf } from './travels.ts'
-
-/** What the checks of a silent node would find: the time until the take-over, or why none would come. */
-export interface Outlook {
-  readonly afterS?: number
-  /** Follows the time in the sentence. */
-  readonly remark?: string
-  readonly why?: string
-  /** ha.cf asks for what `why` says, so it is no fault. */
-  readonly isChosen?: true
-}
 
 export interface GroupSurroundings {
   readonly nowMs: number
@@ -50,7 +41,7 @@ export interface GroupSurroundings {
 
 export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings): GroupStatus {
   const { owner, epoch, by, because } = c.groups.get(group.name)!.assignment
-  const on = holders(c, group)
+  const on = holders(c, group).filter(node => !isLongSilent(c, node))
   const failedOn = group.homes.filter(node => claimOf(c, group, node)?.failed === true)
   const still = suspendedText(c, group)
   const able = still !== undefined ? undefined : nextNode(c, group, on[0] ?? owner)
@@ -160,6 +151,7 @@ function stateOf(
 function mayRunUnheard(c: Cluster, group: Group): boolean {
   const { owner } = c.groups.get(group.name)!.assignment
   const peer = c.members.peers.get(owner)
+  if (isLongSilent(c, owner)) return peer!.gen > 0 && peer!.report?.left !== true
   return peer?.health === 'dead' && !peer.left && peer.gen > 0 && !isFree(c, group, peer)
 }
 
@@ -233,6 +225,8 @@ function whyStopped(c: Cluster, group: Group, successor: NodeId | undefined): st
     if (peer?.health === 'unseen')
       return `it should run on ${owner}, which has not been heard yet; other nodes are allowed to take it over ${afterInitdead}`
     if (c.standing.isolated) return isolatedText(c.standing.isolated)
+    if (isLongSilent(c, owner))
+      return `${owner} is silent; this node was cut off or paused, so it listens for another deadtime before it may take over`
     const doubt = peer?.health === 'dead' ? whyNotTaken(c, group, undefined) : undefined
     if (doubt !== undefined) return doubt
     const why = whyUnable(c, group, owner)

@@ -7,12 +7,17 @@ import { claimOf } from '../core/claims.ts'
 import { checksOf, failingText } from '../core/health.ts'
 import { isStoppedByOperator } from '../core/operatorStops.ts'
 import type { Cluster } from '../core/state.ts'
+import { isLongSilent } from '../core/takeover.ts'
 import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
 
 /** The last report of a dead node, or of a tandemd that hangs, says nothing about its checks now. */
-function isCurrent({ config, members }: Cluster, node: NodeId): boolean {
+function isCurrent(c: Cluster, node: NodeId): boolean {
+  const { config, members } = c
   const peer = members.peers.get(node)
-  return node === config.self || (peer !== undefined && peer.health !== 'dead' && !peer.sick && !peer.left)
+  return (
+    node === config.self ||
+    (peer !== undefined && peer.health !== 'dead' && !peer.sick && !peer.left && !isLongSilent(c, node))
+  )
 }
 
 const isFlagged = (c: Cluster, group: Group, node: NodeId, flag: 'healthy' | 'unhealthy'): boolean =>

@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import type { Group, NodeFlag, Report } from '../../src/common/types.ts'
 import type { ClusterConfig } from '../../src/core/events.ts'
+import { type FenceFacts, outlookOf } from '../../src/core/takeover.ts'
 import { fenceFactsOf } from '../../src/daemon/status/fenceFacts.ts'
-import { cutWarningOf, type FenceFacts, outlookOf, rehearsalFlags } from '../../src/daemon/status/outlook.ts'
+import { cutWarningOf, rehearsalFlags } from '../../src/daemon/status/outlook.ts'
 import type { FenceStatus } from '../../src/protocol/status.ts'
 import { alpha, beta, type Core, groups, newCore } from './cores.ts'
 
@@ -58,6 +59,11 @@ test('nothing is promised before the rehearsal, or for a node that reaches no pi
   expect(outlooks(coreWith(asking, [], { pings: 0 }))[0]).toEqual({ why: 'beta reaches no ping node' })
 })
 
+test('a ping node that is too poor is named, also with fence lines', () => {
+  const core = coreWith({ ...asking, fencing: true }, ['noTakeover', 'poorPings'])
+  expect(outlooks(core)[1]).toEqual({ why: 'the ping node of alpha answers too seldom for these times' })
+})
+
 test('what ha.cf leaves to an operator is not promised, and is no fault', () => {
   const left = { why: expect.stringContaining('leaves that to an operator'), isChosen: true }
   expect(outlooks(coreWith({ splitPolicy: 'wait' }))).toEqual([left, left])
@@ -73,6 +79,12 @@ describe('with fencing', () => {
       { afterS: 45, remark },
       { afterS: 15, remark },
     ])
+  })
+
+  test('a management board is asked before deadtime', () => {
+    expect(outlooks(coreWith({ fencing: true }), { ...fences, isBoard: () => true })[0]!.remark).toContain(
+      '3 s or less',
+    )
   })
 
   test('after a reload, the last test stands for the same fence lines until the next one is over', () => {

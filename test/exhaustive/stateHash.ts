@@ -37,7 +37,8 @@ const ignored = new Set([
   'nowMs',
   'saidAtMs', // added in `side` if it matters
   'lastSeq', // detects a copy of a node, and here no node is copied
-  'movedAtMs', // only shown
+  'movedAtMs', // only shown, like `arrivedAtMs`
+  'arrivedAtMs',
   'returnedAtMs', // these two only put off a failback further
   'shortStays',
   'hereSinceMs', // compares orders with lost carriers, and no setting has both

@@ -9,7 +9,9 @@ import { fenceTurnMutants } from './fenceTurn.ts'
 import { healthMutants } from './health.ts'
 import { leaseMutants } from './leases.ts'
 import { probeMutants } from './probes.ts'
+import { promiseMutants } from './promises.ts'
 import { retryMutants } from './retries.ts'
+import { sharedDeviceMutants } from './sharedDevices.ts'
 import { versionMutants } from './versions.ts'
 
 export interface Mutant {
@@ -40,6 +42,8 @@ export const mutants: readonly Mutant[] = [
   ...leaseMutants,
   ...fenceTurnMutants,
   ...healthMutants,
+  ...promiseMutants,
+  ...sharedDeviceMutants,
   {
     name: 'a node takes over at once when its fence lines are removed',
     rule: 'fence-lines-are-a-promise',
@@ -165,7 +169,7 @@ export const mutants: readonly Mutant[] = [
     name: 'a node that hears no other keeps a majority from starting',
     rule: 'two-node-rules-not-for-majority',
     part: 'const',
-    becomes: "if (isUnproven(c, peer)) return 'unproven'; const",
+    becomes: "if (x.isUnproven) return 'unproven'; const",
   },
   {
     name: 'changed files cancel a promise',
@@ -486,7 +490,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a node that left blocks a take-over',
     rule: 'node-that-left-holds-nothing',
-    becomes: "if (peer.fenced) return 'free'",
+    becomes: 'isGone: peer.fenced !== undefined,',
   },
   {
     name: 'a fenced node counts as alive without a restart',

@@ -28,7 +28,7 @@ export class ArbitrationRules extends HeartbeatRules {
   /** How often each consequence of a fault (such as `isolated`) occurred. The summary of a run lists these with the faults. */
   readonly observed = new Map<string, number>()
 
-  protected count(what: string): void {
+  count(what: string): void {
     this.observed.set(what, (this.observed.get(what) ?? 0) + 1)
   }
 

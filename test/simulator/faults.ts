@@ -18,6 +18,7 @@ import {
   setTools,
   unplug,
 } from './hostFaults.ts'
+import { holdToPromises } from './promises.ts'
 import { setChecks } from './sickness.ts'
 import type { SimulatedWorld } from './world.ts'
 
@@ -71,6 +72,7 @@ const hostsOf = (world: SimulatedWorld, name: string | undefined): readonly Simu
 const actions: Readonly<Record<string, Action>> = {
   crash(world, [name]) {
     const affected = hostsOf(world, name).filter(host => host.powered)
+    if (affected.length === 1) holdToPromises(world, affected[0]!, world.formerActionMs)
     for (const host of affected) host.powerOff()
     return affected.length > 0
   },
@@ -268,6 +270,8 @@ export function act(world: SimulatedWorld, words: string): boolean {
   if (action === undefined)
     throw new Error(`"${words}": unknown action ${verb}; write one of ${Object.keys(actions).join(', ')}`)
   world.log(words)
+  world.actions++
+  world.formerActionMs = world.lastActionMs
   if (verb !== 'clock') world.lastActionMs = world.nowMs
   return action(world, rest)
 }

@@ -6,6 +6,7 @@ import { agentBehaviours } from '../../src/forecast/hosts/types.ts'
 import { families } from './changes.ts'
 import { act, type Fault, plan } from './faults.ts'
 import { Violation } from './law.ts'
+import { checkPromises } from './promises.ts'
 import type { Tally } from './records.ts'
 import { checkRecovery } from './recovery.ts'
 import { faultsEndMs, type Schedule, scheduleOf } from './schedule.ts'
@@ -162,6 +163,7 @@ export function play({ setting, faults }: Schedule, transcript?: (line: string) 
     }
     world.run(faultsEndMs)
     checkRecovery(world)
+    checkPromises(world)
   } catch (error) {
     if (!(error instanceof Violation)) throw error
     violation = `${(world.nowMs / 1000).toFixed(3)} ${error.message}`

@@ -16,12 +16,11 @@
 import type { Group, GroupName, NodeId, SplitPolicy, Timing } from '../../src/common/types.ts'
 import { instancesOf } from '../../src/forecast/hosts/machine.ts'
 import type { Setting } from '../../src/forecast/hosts/setting.ts'
-import type { Host } from '../../src/forecast/hosts/types.ts'
-import { groupStatus } from '../../src/views/groupStatus.ts'
 import { sickProblems } from '../../src/views/sickness.ts'
 import { restlessProblems } from '../../src/views/travels.ts'
 import { act, plan, readFault, writeFault } from './faults.ts'
 import { Violation } from './law.ts'
+import { checkPromises, statusOn } from './promises.ts'
 import { checkRecovery } from './recovery.ts'
 import { type Schedule, settingOf } from './schedule.ts'
 import { SimulatedWorld } from './world.ts'
@@ -57,6 +56,7 @@ function perform(world: SimulatedWorld, line: string, lines: string[]): boolean 
     if (fault !== undefined) plan(world, [fault], () => {})
     else if (line.startsWith('run ')) world.run(world.nowMs + seconds(line.slice(4)))
     else if (line === 'recover') checkRecovery(world)
+    else if (line === 'promises') checkPromises(world)
     else if (line === 'status') lines.push(...status(world))
     else if (line.startsWith('says ')) lines.push(...says(world, line.slice(5) as NodeId))
     else act(world, line)
@@ -96,14 +96,6 @@ function says(world: SimulatedWorld, node: NodeId): readonly string[] {
   return [...problems, ...groups].flatMap(text => (text ? `${' '.repeat(8)} ${node} says: ${text}` : []))
 }
 
-const statusOn = (host: Host, group: Group) =>
-  groupStatus(host.manager!.cluster, group, {
-    nowMs: host.localMs,
-    leaseS: () => undefined,
-    sinceMs: () => undefined,
-    formerOwner: () => undefined,
-  })
-
 /** Reads `world seed=7 nodes=2 ...`, or `world of seed 63` for the cluster of that seed. */
 export function readSetting(line: string): Setting {
   const seedLine = /^world of seed (\d+)( .*)?$/.exec(line)
@@ -133,7 +125,10 @@ export function readSetting(line: string): Setting {
     ...(witness && { witness }),
     links,
     timing,
-    groups,
+    groups:
+      words.get('device') === 'shared'
+        ? groups.map(one => ({ ...one, sharesDevice: groups.map(({ name }) => name) }))
+        : groups,
     slowestAgentMs: 200,
     autoFailback: words.get('failback') === 'on',
     ...(words.has('delay') && { failbackDelayMs: number('delay', 0) * 1000 }),
@@ -204,6 +199,7 @@ export function storyOf({ setting, faults }: Schedule, violation: string): strin
       ...faults.map(writeFault),
       'run 110s',
       'recover',
+      'promises',
     ].join('\n'),
   )
 }

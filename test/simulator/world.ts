@@ -35,6 +35,9 @@ export class SimulatedWorld extends VirtualTime implements World {
   onNote: ((note: Note) => void) | undefined
   /** When the last fault was injected or the last operator command was given. */
   lastActionMs = 0
+  /** The time of the action before that one, and how many there were. */
+  formerActionMs = 0
+  actions = 0
   /** True after a running resource has failed. Managers notice that only at their next check, so recovery takes longer. */
   resourcesFailed = false
   private readonly byName: Map<NodeId, SimulatedHost>

@@ -1,5 +1,6 @@
 /** The sentences of `tandem status` about nodes and groups. statusCommand.ts lays them out. */
 import { span } from '../../common/duration.ts'
+import { leaseFor } from '../../common/lease.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
@@ -135,22 +136,32 @@ const refusalWords: Readonly<Record<string, string>> = {
 }
 const refusalText = (why: string): string => refusalWords[why] ?? clean(why).replaceAll('-', ' ')
 
-function hereFacts({ beat, lease, groups, node }: Status): string[] {
+function hereFacts(status: Status): string[] {
+  const { beat, groups, node } = status
   const refused = Object.entries(beat.refused).filter(([, count]) => count > 0)
   const holds = groups.some(group => group.on.includes(node))
   return [
     'you are here',
     beat.realtime ? '' : 'heartbeats have no real-time priority',
     beat.pauses > 0 ? `heartbeats paused ${times(beat.pauses)}, for up to ${span(beat.lateMaxMs / 1000)}` : '',
-    leaseWords(lease, holds),
+    leaseWords(status, holds),
     refused.length > 0
       ? `datagrams refused: ${refused.map(([why, count]) => `${count} ${refusalText(why)}`).join(', ')}`
       : '',
   ]
 }
 
-function leaseWords(lease: Status['lease'], holds: boolean): string {
-  if (lease.seconds === 0) return 'service addresses have no lease, because deadtime is too short'
+function whyNoLease({ timing, problems }: Status): string {
+  if (problems.some(({ code }) => code === 'LEASE')) return 'the exact lease has stopped working'
+  const times = { keepaliveMs: 1_000 * timing.keepaliveS, deadtimeMs: 1_000 * timing.deadtimeS }
+  if (leaseFor(times, true) === 'none') return 'deadtime is too short'
+  const [, why] = problems.flatMap(({ text }) => /the exact lease would prevent that, but ([^;]*)/.exec(text) ?? [])
+  return why === undefined ? 'the exact lease is not in use' : `the exact lease is not in use: ${why}`
+}
+
+function leaseWords(status: Status, holds: boolean): string {
+  const { lease } = status
+  if (lease.seconds === 0) return `service addresses have no lease, because ${whyNoLease(status)}`
   if (lease.exactMs !== undefined) return `exact address lease of ${lease.exactMs} ms (nftables)`
   if (lease.remainingS === undefined) return holds ? '' : `address lease ${lease.seconds} s`
   return isLow(lease, lease.remainingS) ? '' : `address lease ${span(lease.remainingS)} of ${lease.seconds} s left`

@@ -1,8 +1,8 @@
 /** What the tests of the power switches mean for the promise of a take-over. */
 import type { NodeId } from '../../common/types.ts'
+import type { FenceFacts } from '../../core/takeover.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import type { Fencer } from '../fencing/fencer.ts'
-import type { FenceFacts } from './outlook.ts'
 
 const anyNode = { state: 'up', here: false, standby: false, leaving: false, links: [] } as const
 

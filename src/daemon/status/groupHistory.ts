@@ -6,6 +6,7 @@ import { isFailure } from '../../common/reasons.ts'
 import type { Assignment, Group, NodeId } from '../../common/types.ts'
 import { claimHere, claimOf, holders, holdersChanged } from '../../core/claims.ts'
 import type { Cluster } from '../../core/state.ts'
+import { isLongSilent } from '../../core/takeover.ts'
 import type { GroupStatus } from '../../protocol/status.ts'
 import { sameEpoch } from '../../resources/epoch.ts'
 
@@ -50,6 +51,7 @@ export function newGroupHistory(): GroupHistory {
         // After a reload, the state of the group is unknown until this node has checked it again. Keep the old entry until then.
         if (before?.sure && !sure) continue
         const where = holders(c, group)
+          .filter(node => !isLongSilent(c, node))
           .map(node => `${node} ${claimOf(c, group, node)?.state}`)
           .join(', ')
         const changed = before !== undefined && before.where !== where
@@ -125,5 +127,5 @@ function downSince(c: Cluster, group: Group, former: Assignment, nowMs: number):
   if (owner !== c.config.self || owner === former.owner || !isFailure(because)) return undefined
   // After a restart, tandemd can learn of an old move while the group runs here already. That is no new take-over.
   if (!['stopped', 'starting'].includes(claimHere(c, group).state)) return undefined
-  return because === 'owner-dead' ? (c.members.traces.get(former.owner)?.heardAtMs ?? nowMs) : nowMs
+  return because === 'owner-dead' ? (c.members.traces.get(former.owner)?.arrivedAtMs ?? nowMs) : nowMs
 }

@@ -14,6 +14,7 @@ import { differsText, pushAdvice } from '../../core/noteText.ts'
 import { stoppedText } from '../../core/operatorStops.ts'
 import type { Cluster } from '../../core/state.ts'
 import { disarmText } from '../../core/suspensionOrders.ts'
+import { isLongSilent } from '../../core/takeover.ts'
 import { byMajority, isExempt } from '../../core/votes.ts'
 import type { Hearing } from '../../membership/beatStats.ts'
 import type { Peer } from '../../membership/membership.ts'
@@ -234,7 +235,7 @@ function selfStatus(c: Cluster, around: Surroundings): NodeStatus {
 
 function peerStatus(c: Cluster, peer: Peer, around: Surroundings): NodeStatus {
   const trace = c.members.traces.get(peer.node)!
-  const silentS = round((around.nowMs - trace.heardAtMs) / 1000)
+  const silentS = round((around.nowMs - trace.arrivedAtMs) / 1000)
   const sick = peer.health === 'up' && (peer.sick || peer.report?.unwritable === true || peer.report?.oldFiles === true)
   const why = whyOf(c, peer, silentS)
   return {
@@ -267,6 +268,8 @@ function whyOf(c: Cluster, peer: Peer, silentS: number): string | undefined {
     return `no heartbeat since tandemd started on this node, for longer than initdead (${exactSeconds(timing.initdeadMs)})`
   if (peer.health === 'dead')
     return `no heartbeat for ${silentS} s, longer than deadtime (${exactSeconds(timing.deadtimeMs)})${peer.fenced ? `; ${fencedText(peer.fenced)}` : ''}`
+  if (isLongSilent(c, peer.node))
+    return `no heartbeat for ${silentS} s; this node was cut off or paused meanwhile, so it listens for another deadtime`
   if (peer.health === 'late')
     return `no heartbeat for ${silentS} s, longer than warntime; it counts as dead after ${exactSeconds(timing.deadtimeMs)}`
   if (peer.health === 'unseen')

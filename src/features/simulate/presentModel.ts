@@ -7,7 +7,7 @@ import { claimOf } from '../../core/claims.ts'
 import { turnInForce } from '../../core/fenceTurn.ts'
 import { countsAsNoData } from '../../core/newestData.ts'
 import type { Cluster } from '../../core/state.ts'
-import { flagsOf } from '../../daemon/status/outlook.ts'
+import { flagsOf } from '../../core/takeover.ts'
 import type { NodeStatus, Status } from '../../protocol/status.ts'
 import { isHeard, isServing } from '../../views/verdicts.ts'
 

@@ -1,0 +1,159 @@
+/**
+ * Would a take-over come if a node died now, and when? `tandem status` and the forecasts ask here. The answer comes from the rules
+ * that will decide (`verdictBy` of `silence.ts`), with the evidence that the waiting node expects by its rehearsal. That result
+ * travels in the heartbeats, so both nodes give the same answer.
+ */
+import { type Group, type NodeFlags, type NodeId, noNodeFlags } from '../common/types.ts'
+import { deadtimeOf, type Peer, warntimeOf } from '../membership/membership.ts'
+import { safetyClass } from '../resources/safetyClass.ts'
+import { flagsHere } from './claims.ts'
+import { pingsReachedBy } from './connectivity.ts'
+import { turnBeginsMs } from './fenceTurn.ts'
+import { askAfterMs, firstTurn } from './fencing.ts'
+import { decidesAlone, type Evidence, needsFencing, policyTowards, verdictBy } from './silence.ts'
+import type { Cluster, Silence } from './state.ts'
+import { byMajority, isExempt, isPair, majorityOf } from './votes.ts'
+
+/** The time until the take-over, or why none would come. */
+export interface Outlook {
+  readonly afterS?: number
+  /** Follows the time in the sentence. */
+  readonly remark?: string
+  readonly why?: string
+  /** The status shows no fault for `why`: ha.cf asks for it, or it follows from a dead node. */
+  readonly isChosen?: true
+}
+
+export interface FenceFacts {
+  /** Whether the power switches of the node passed their last test here; undefined: they have not been tested yet. */
+  works(node: NodeId): boolean | undefined
+  tookMs(node: NodeId, step: 'ask' | 'off'): number | undefined
+  /** Whether the node has a management board, which is asked before deadtime. */
+  isBoard?(node: NodeId): boolean
+}
+
+export const flagsOf = (c: Cluster, node: NodeId): NodeFlags =>
+  node === c.config.self ? flagsHere(c) : (c.members.peers.get(node)?.report ?? noNodeFlags)
+
+/** The group would move from the dead node `from` to `to`. */
+interface Case {
+  readonly c: Cluster
+  readonly group: Group
+  readonly from: NodeId
+  readonly to: NodeId
+  /** One of the two that is not this node. */
+  readonly peer: Peer
+  readonly flags: NodeFlags
+  readonly fences: FenceFacts
+}
+
+interface Refusal {
+  readonly when: (x: Case, verdict: Silence, evidence: Evidence) => boolean
+  readonly says: (x: Case) => string
+  readonly isChosen?: true
+}
+
+const seeThere = ({ c, to }: Case): string =>
+  to === c.config.self ? '' : `; to see what to do, type on ${to}: tandem status`
+
+/** The first entry that applies counts. A power switch is used only with the votes that a take-over would need without one. */
+const refusals: readonly Refusal[] = [
+  {
+    when: (_, verdict) => verdict === 'waits', // rule: no-promise-against-split-policy
+    says: () => '"split_policy wait" leaves that to an operator',
+    isChosen: true,
+  },
+  {
+    when: ({ c, group }) => needsFencing(c, group), // rule: no-promise-for-unfenced-data
+    says: () => '"unfenced_takeover no" leaves that to an operator',
+    isChosen: true,
+  },
+  {
+    when: (_, __, evidence) => evidence.isOutvoted, // rule: no-promise-without-majority
+    says: ({ c }) => `a take-over needs ${majorityOf(c.config.nodes.length)} living nodes`,
+    isChosen: true,
+  },
+  {
+    when: (_, __, evidence) => evidence.isExempt,
+    says: ({ from }) => `${from} was allowed to continue alone, so no node calls it dead`,
+    isChosen: true,
+  },
+  { when: ({ c, to }) => isLongSilent(c, to), says: ({ to }) => `${to} is silent` },
+  {
+    when: ({ flags }) => flags.poorPings,
+    says: x => `the ping node of ${x.to} answers too seldom for these times${seeThere(x)}`,
+  },
+  { when: (_, verdict) => verdict === 'no-ping', says: ({ to }) => `${to} reaches no ping node` },
+  { when: ({ flags }) => flags.rehearsing, says: ({ to }) => `${to} has not rehearsed the take-over yet` },
+  {
+    when: ({ c, from, flags, fences }, verdict) =>
+      verdict === 'not-fenced' &&
+      (isPair(c.config) ? flags.noTakeover : from !== c.config.self && fences.works(from) === false),
+    says: x => `the power switch of ${x.from} does not work${isPair(x.c.config) ? seeThere(x) : ''}`,
+  },
+  {
+    when: ({ group, flags }, verdict) =>
+      flags.noTakeover || (verdict === 'alive' && safetyClass(group) === 'at-most-one'),
+    says: x => `${x.to} could not check that ${x.from} is dead${seeThere(x)}`,
+  },
+]
+
+/** True if that peer counts as alive only because this node has given it a new deadtime, as after its own isolation. */
+export function isLongSilent({ members }: Cluster, node: NodeId): boolean {
+  const peer = members.peers.get(node)
+  if (peer?.health !== 'late') return false
+  return members.turnAtMs - members.traces.get(node)!.arrivedAtMs >= deadtimeOf(members, peer) // rule: silence-counts-from-last-heartbeat
+}
+
+function expected({ c, from, to, peer, flags }: Case): Evidence {
+  const { nodes, fencing, pings } = c.config
+  const voters = nodes.filter(
+    one => one !== from && c.members.peers.get(one)?.health !== 'dead' && !isLongSilent(c, one),
+  )
+  return {
+    isGone: false,
+    fencing,
+    byMajority: byMajority(c),
+    isAlone: decidesAlone(c, peer),
+    lacksPing: pings.length > 0 && pingsReachedBy(c, to) === 0,
+    isExempt: isExempt(c, from),
+    isUnproven: false,
+    policy: policyTowards(c, peer),
+    probes: () => (flags.noTakeover ? 'unable-to-ask' : flags.takesOnlyAddresses ? 'alive' : 'free'),
+    isOutvoted: byMajority(c) && voters.length < majorityOf(nodes.length),
+    hasPromised: false,
+  }
+}
+
+export function outlookOf(c: Cluster, group: Group, from: NodeId, to: NodeId, fences: FenceFacts): Outlook {
+  const peer = c.members.peers.get(from) ?? c.members.peers.get(to)!
+  const x: Case = { c, group, from, to, peer, flags: flagsOf(c, to), fences }
+  const evidence = expected(x)
+  const verdict = verdictBy(evidence)
+  const refusal = refusals.find(({ when }) => when(x, verdict, evidence))
+  if (refusal !== undefined) return { why: refusal.says(x), ...(refusal.isChosen && { isChosen: true }) }
+  if (verdict === 'not-fenced') return withFencing(x)
+  // Beside a host that may be alive, the home of a group of addresses comes first.
+  const waitMs = verdict === 'alive' && group.homes[0] !== to ? 3 * c.config.timing.keepaliveMs : 0
+  return { afterS: (deadtimeOf(c.members, peer) + waitMs) / 1000 }
+}
+
+/** The time of one call of a fence program, until it has been measured. */
+const usualCallMs = 2_000
+
+/** A node that hangs, or has an outlet of its own, is still "on". Then the other node waits for its turn, and switches it off. */
+function withFencing({ c, from, to, peer, fences }: Case): Outlook {
+  const { self, timing } = c.config
+  const askMs = fences.tookMs(from, 'ask') ?? fences.tookMs(to, 'ask') ?? usualCallMs
+  const offMs = fences.tookMs(from, 'off') ?? fences.tookMs(to, 'off') ?? 2 * askMs
+  const ours = byMajority(c) ? 0 : Math.min(3, firstTurn(c, peer))
+  // The two nodes have the turns 0 and 1, or else 2 and 3.
+  const turn = byMajority(c) || to === self ? ours : ours ^ 1
+  const deadtimeMs = deadtimeOf(c.members, peer)
+  const afterS = Math.round((deadtimeMs + turnBeginsMs(c, peer, turn) + askMs + offMs) / 1000)
+  // The answer of a board counts as soon as the node is late: see `foundOff`.
+  const earlyMs = Math.max(warntimeOf(c.members, peer), askAfterMs(timing) + askMs)
+  const offS = Math.ceil((fences.isBoard?.(from) ? earlyMs : deadtimeMs + askMs) / 1000)
+  const sooner = offS < afterS ? `; ${offS} s or less if the power switch finds it off` : ''
+  return { afterS, remark: ` (with fencing${sooner})` }
+}
