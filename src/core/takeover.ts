@@ -6,10 +6,11 @@
 import { type Group, type NodeFlags, type NodeId, noNodeFlags } from '../common/types.ts'
 import { deadtimeOf, type Peer, warntimeOf } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
-import { flagsHere } from './claims.ts'
-import { pingsReachedBy } from './connectivity.ts'
+import { claimOf, flagsHere } from './claims.ts'
+import { lacksCarrier, pingsReachedBy } from './connectivity.ts'
 import { turnBeginsMs } from './fenceTurn.ts'
 import { askAfterMs, firstTurn } from './fencing.ts'
+import { isNoSicker } from './health.ts'
 import { decidesAlone, type Evidence, needsFencing, policyTowards, verdictBy } from './silence.ts'
 import type { Cluster, Silence } from './state.ts'
 import { byMajority, isExempt, isPair, majorityOf } from './votes.ts'
@@ -97,6 +98,14 @@ const refusals: readonly Refusal[] = [
     says: x => `${x.to} could not check that ${x.from} is dead${seeThere(x)}`,
   },
 ]
+
+/** The node on which the group starts. With ipfail, the first of the able nodes passes it on to one that reaches more ping nodes. */
+export function takerAmong(c: Cluster, group: Group, [first, ...others]: readonly NodeId[]): NodeId | undefined {
+  if (first === undefined || !c.config.ipfail) return first
+  const isFit = (node: NodeId): boolean =>
+    isNoSicker(c, group, node, first) && !lacksCarrier(c, group, node) && !claimOf(c, group, node)?.unready
+  return [first, ...others.filter(isFit)].toSorted((a, b) => pingsReachedBy(c, b) - pingsReachedBy(c, a))[0] // rule: promise-follows-ipfail
+}
 
 /** True if that peer counts as alive only because this node has given it a new deadtime, as after its own isolation. */
 export function isLongSilent({ members }: Cluster, node: NodeId): boolean {

@@ -13,7 +13,7 @@ import { nextAttempt, whyNoAttempt } from '../core/retries.ts'
 import { isFree } from '../core/silence.ts'
 import { obstacles, obstacleText, whyNotTaken } from '../core/starting.ts'
 import type { Cluster } from '../core/state.ts'
-import { isLongSilent, type Outlook } from '../core/takeover.ts'
+import { isLongSilent, type Outlook, takerAmong } from '../core/takeover.ts'
 import type { CheckStatus, GroupStatus, ResourceStatus } from '../protocol/status.ts'
 import { failureLimitsOf, recentFailures } from '../resources/run.ts'
 import { healthOf, isSickFor, whyUnproven } from './sickness.ts'
@@ -115,7 +115,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
 
 /** The node that takes over the group if the node `active` dies. */
 const nextNode = (c: Cluster, group: Group, active: NodeId): NodeId | undefined =>
-  active === c.config.self ? successors(c, group)[0] : candidates(c, group, active)[0]
+  takerAmong(c, group, active === c.config.self ? successors(c, group) : candidates(c, group, active))
 
 /** Why `node` could not start the group, for example because its data are outdated; undefined: no obstacle is known. */
 function whyNot(c: Cluster, group: Group, node: NodeId): string | undefined {

@@ -217,7 +217,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'take over although the peer may still run the group',
     rule: 'no-takeover-from-unclear-silence',
-    part: 'isFree(c, group, owner)',
+    part: 'isOurs',
     becomes: 'true',
   },
   {

@@ -2,6 +2,11 @@ import type { Mutant } from './list.ts'
 
 export const promiseMutants: readonly Mutant[] = [
   {
+    name: 'the promise names a node that passes the group on',
+    rule: 'promise-follows-ipfail',
+    becomes: 'return first',
+  },
+  {
     name: 'a take-over is promised against "split_policy wait"',
     rule: 'no-promise-against-split-policy',
     becomes: 'when: () => false,',
