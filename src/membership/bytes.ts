@@ -89,12 +89,6 @@ export const bitsOf = <Name extends string>(names: readonly Name[], set: Flags<N
 export const flagsIn = <Name extends string>(bits: number, names: readonly Name[]): Flags<Name> =>
   Object.fromEntries(names.map((name, at) => [name, Math.floor(bits / 2 ** at) % 2 === 1])) as Flags<Name>
 
-export const writeFlags = <Name extends string>(to: Writer, names: readonly Name[], set: Flags<Name>): void =>
-  writeVarint(to, bitsOf(names, set))
-
-export const readFlags = <Name extends string>(from: Reader, names: readonly Name[]): Flags<Name> =>
-  flagsIn(readVarint(from), names)
-
 const hexOf: readonly string[] = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
 
 export function writeHex(to: Writer, hex: string): void {
