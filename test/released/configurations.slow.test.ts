@@ -13,7 +13,8 @@ import { installed } from '../madeUpHost/host.ts'
 import { needs } from '../needs.ts'
 import { oddities, writeConfiguration } from './configurations.ts'
 import { readerOf } from './readers.ts'
-import { history, type Release, releases } from './releases.ts'
+import { history, latestRelease, type Release, releases } from './releases.ts'
+import { listOf } from './surface.ts'
 
 installed({ '/usr/bin/curl': 'exit 0', '/usr/sbin/nft': 'exit 0' })
 
@@ -121,7 +122,12 @@ describe('500 configurations that a release accepts', needs('root', history('d90
 
   test('they have each directive that can be used, and each oddity', () => {
     const written = new Set(cases.flatMap(({ haCf }) => haCf.match(/^\w+/gm) ?? []))
-    const usable = Object.entries(directives).filter(([, { support }]) => support.is !== 'refused')
+    // No release accepts a directive that came after it.
+    const released = readFileSync(listOf(latestRelease), 'utf8').split('\n')
+    const usable = Object.entries(directives).filter(
+      ([name, { support }]) => support.is !== 'refused' && released.includes(`directive ${name}`),
+    )
+    expect(usable.length).toBeGreaterThan(0)
     expect(usable.map(([name]) => name).filter(name => !written.has(name))).toEqual([])
     expect(Object.keys(oddities).filter(name => !cases.some(one => one.oddities.includes(name)))).toEqual([])
   })

@@ -92,17 +92,16 @@ describe.each<Release>(['d90248b0', 'ae836c3c'])('beside %s', release => {
       expect(await pushed({ haresources: 'alpha 10.0.0.100/24/lo absent\n' })).toMatch(/HA210.*write haresources/s)
     })
 
-    if (release === 'd90248b0')
-      test('refuses a key of agents.ini, but only if that file travels', async () => {
-        const texts = {
-          ...withLine('initdead 90'),
-          'agents.ini': '[10.0.0.100]\ncheck = http://127.0.0.1/\n',
-        }
-        expect(await pushed(texts)).toMatch(/write ha.cf/)
-        expect(await typed(push, texts, nodeWith('beta', {}, old).member, ['agents.ini'])).toMatch(
-          /cannot read.*agents.ini:2: unknown key "check"/s,
-        )
-      })
+    test('refuses a key of agents.ini, but only if that file travels', async () => {
+      const texts = {
+        ...withLine('initdead 90'),
+        'agents.ini': '[10.0.0.100]\ncheck = http://127.0.0.1/\ncheck_text = up\n',
+      }
+      expect(await pushed(texts)).toMatch(/write ha.cf/)
+      expect(await typed(push, texts, nodeWith('beta', {}, old).member, ['agents.ini'])).toMatch(
+        /cannot read.*agents.ini:3: unknown key "check_text"/s,
+      )
+    })
 
     test('reports a mistake as a mistake', async () => {
       expect(await pushed(withLine('initdead 1m 30s'))).toMatch(/^the new files have errors:\n {2}alpha: /)
