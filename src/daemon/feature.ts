@@ -15,6 +15,7 @@ import type { OperatorFencingOptions } from './fencing/operatorFencing.ts'
 import type { OrderTarget } from './fencing/proofs.ts'
 import type { HeartbeatClient } from './heartbeat/heartbeatClient.ts'
 import type { Journal } from './host/journal.ts'
+import type { NetworkWatch } from './network/networkWatch.ts'
 import type { Dirs } from './startup.ts'
 
 /** What a feature gets. Features are opened before the node starts, so `node` and `status` are only for answers and hooks. */
@@ -64,6 +65,7 @@ export interface NodeHooks {
 
 export interface RunningNode extends OrderTarget {
   readonly fenceMs: Fencer['tookMs']
+  readonly pingGaps: NetworkWatch['pingGaps']
 }
 
 /** The parts of one node that a feature may use. */

@@ -134,6 +134,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     fence: parts.operatorFencing.answer,
     fencingUnderWay: parts.busy,
     fenceMs: fencer.tookMs,
+    pingGaps: network.pingGaps,
     missingScripts: resources.missingScripts,
     peersLostBy: next => peersLostBy(next, heartbeat, state),
     endTrial: heartbeat.restore,

@@ -11,17 +11,22 @@ export interface TimingFeature extends Feature {
   readonly curves: () => GapCurves
 }
 
-export function timingFeature({ dirs, say, settings }: Daemon, history: HistoryFeature): TimingFeature {
+export function timingFeature({ dirs, say, settings, node }: Daemon, history: HistoryFeature): TimingFeature {
   const gaps = openGapMeter(dirs.stateDir, nowMs, Date.now, text => say('WARN', text))
   const stopTimes = newStopTimes()
   history.giveAll(stopTimes)
   return {
     answers: {
       timing: ({ days }) => ({
-        timing: timingReport(settings(), gaps.days(days, settings().timing.keepaliveMs), stopTimes.of),
+        timing: timingReport(
+          settings(),
+          gaps.days(days, settings().timing.keepaliveMs),
+          stopTimes.of,
+          node().pingGaps(),
+        ),
       }),
     },
-    join: node => ({ fromBeat: event => gaps.see(event, node.settings.timing, node.heartbeat.links) }),
+    join: tools => ({ fromBeat: event => gaps.see(event, tools.settings.timing, tools.heartbeat.links) }),
     problems: () => stopTimes.problems(settings()),
     close: gaps.save,
     curves: gaps.curves,
