@@ -86,7 +86,7 @@ test('a URL goes to the host that was meant, or gets a message', () =>
 test('the password in the URL of webui:: is hidden too', () =>
   fc.assert(
     fc.property(password, fc.constantFrom('me', 'me@home'), (secret, user) => {
-      fc.pre(!/[ #$]/.test(secret))
+      fc.pre(!/[ #]/.test(secret))
       const name = `webui::apache2::http://${user}:${secret}@127.0.0.1/`
       const files = filesOf({ haResources: `gamma ${name}\n`, agentsIni: `[${name}x]\n` })
       const shown = renderProblems(checkSettings(files, anyHost).problems, files, { format: 'text', color: false })

@@ -2,7 +2,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { isPasswordName } from '../../common/untrustedText.ts'
+import { isPasswordName, withoutPasswords } from '../../common/untrustedText.ts'
+import { withoutCheckSecrets } from '../../config/checkSecrets.ts'
 import { isScript, type SharedFile, textOf } from '../../files/sharedFiles.ts'
 import { runProgram } from '../../remote/remote.ts'
 
@@ -12,7 +13,10 @@ const mostLines = 40
 const isSecretName = (name: string): boolean => isPasswordName(name) || /key/i.test(name)
 
 /** Replaces each secret by asterisks, up to the end of its line: a secret may contain blanks. `@/FILE` only names a file, and stays. */
-function hideInLine(line: string): string {
+function hideInLine(written: string): string {
+  const line = withoutCheckSecrets(written).replace(/\S+/g, word =>
+    word.includes('://') ? withoutPasswords(word) : word,
+  )
   const setting = [...line.matchAll(/(?<![\w-])([\w-]+)[ \t]*=[ \t]*(?![ \t]|@\/)/g)].find(([, name]) =>
     isSecretName(name!),
   )
