@@ -58,6 +58,7 @@ export function toModel(settings: Settings, measured: Measurements = {}): Model 
     deadpingMs,
     ipfail,
     autoFailback,
+    ...(settings.failbackDelayMs !== undefined && { failbackDelayMs: settings.failbackDelayMs }),
     splitPolicy,
     unfencedTakeover: settings.unfencedTakeover !== false,
     fences: [...settings.fences].map(
