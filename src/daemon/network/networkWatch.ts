@@ -193,7 +193,7 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
     verdict() {
       const rehearsed = rehearsals === undefined ? needsNothing : rehearsals.verdict()
       const noTakeover = settings.nodes.length === 2 ? pings.whyTooPoor() : undefined
-      return noTakeover === undefined ? rehearsed : { noTakeover, ...rehearsed }
+      return noTakeover === undefined ? rehearsed : { noTakeover, poorPings: noTakeover, ...rehearsed }
     },
     pingGaps: () => ({ gapMs: pings.gapMs(), isTooPoor: pings.whyTooPoor() !== undefined }),
     close() {

@@ -22,6 +22,8 @@ export interface Verdict {
   readonly takesOnlyAddresses?: string
   /** Why it would take the living peer for dead if only the heartbeats failed. */
   readonly missesPeer?: string
+  /** Why its ping nodes would not keep it going while the peer is silent. `noTakeover` is set too. */
+  readonly poorPings?: string
 }
 
 export interface Rehearsal {

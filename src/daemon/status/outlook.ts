@@ -43,10 +43,7 @@ export function cutWarningOf(c: Cluster, group: Group, [holder]: readonly string
 }
 
 /** What the rehearsal of this node has found, with what to write. And a short warning if the peer would take it for dead. */
-export function rehearsalProblems(
-  c: Cluster,
-  verdict: (Verdict & { readonly poorPings?: string }) | undefined,
-): readonly StatusProblem[] {
+export function rehearsalProblems(c: Cluster, verdict: Verdict | undefined): readonly StatusProblem[] {
   const partner = partnerOf(c)
   const peer = partner && c.members.peers.get(partner)
   if (!peer) return []
