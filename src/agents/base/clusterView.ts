@@ -5,4 +5,6 @@ export interface ClusterView {
   /** The epoch of the group; undefined if this node is not its owner. */
   ownEpoch(group: GroupName): Epoch | undefined
   isAlive(node: NodeId): boolean
+  /** False if the last heartbeat of the other node says that the group is stopped there, or does not name it. */
+  mayRun(node: NodeId, group: GroupName): boolean
 }

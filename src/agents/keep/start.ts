@@ -73,14 +73,17 @@ export async function takeFolder(kept: Kept, limitMs: number): Promise<readonly 
  * next start. Rejects while the group runs, because its programs would go on with the old files.
  */
 export async function restore(kept: Kept, name: string, receiver: Receiver): Promise<Answer> {
-  const { path, self, group } = kept
+  const { host, path, self, group } = kept
   const states = await askPeers(kept, 'check')
   return locked(kept, async () => {
     const own = await recover(kept)
     const saved = (await savedCopies(kept)).find(copy => copy.name === name)
     if (saved === undefined && name !== 'current')
       return { why: `${self} has no copy "${name}" of ${path}; to see its copies, type: tandem keep list` }
-    const user = own.isRunning ? self : states.find(({ holding }) => holding?.isRunning)?.peer
+    // For a node that ssh does not reach, its heartbeats answer.
+    const uses = ({ peer, holding }: PeerState): boolean =>
+      holding?.isRunning ?? host.cluster?.mayRun(peer, group) ?? true
+    const user = own.isRunning ? self : states.find(uses)?.peer
     if (user !== undefined)
       return { why: `${group} runs on ${user} and uses ${path}; first type: tandem stop ${shellWord(group)}` }
     const stamp = stampAbove(newest([(await readRecord(kept))?.stamp, newestOf(states)]), self, Date.now())

@@ -1,0 +1,92 @@
+/** A kept folder on alpha beside a living node beta, whose ssh and rsync the test plays. The clock moves only when a test says so. */
+import { readFileSync } from 'node:fs'
+import { expect, onTestFinished, test } from 'vitest'
+import type { Host } from '../../../src/agents/base/host.ts'
+import type { Kept } from '../../../src/agents/keep/folder.ts'
+import { newReceiver } from '../../../src/agents/keep/receiver.ts'
+import type { Answer, PeerRequest } from '../../../src/agents/keep/requests.ts'
+import { startSender } from '../../../src/agents/keep/sender.ts'
+import { restore } from '../../../src/agents/keep/start.ts'
+import { openStore, readRecord } from '../../../src/agents/keep/store.ts'
+import { type ClaimState, claimStates, type NodeId } from '../../../src/common/types.ts'
+import type { Cluster } from '../../../src/core/state.ts'
+import { clusterView } from '../../../src/daemon/resources/clusterView.ts'
+import type { Ran } from '../../../src/system/ran.ts'
+import { installed } from '../../madeUpHost/host.ts'
+import { context, keptHere, put } from './keptHere.ts'
+
+installed({ '/usr/bin/ssh': '', '/usr/bin/rsync': '' })
+
+const beta = 'beta' as NodeId
+const hangs: Ran = { command: 'ssh', ok: false, end: { by: 'timeout', afterMs: 5_000 }, output: '' }
+const answers = (answer: Answer): Ran => ({
+  command: 'ssh',
+  ok: true,
+  end: { by: 'exit', code: 0 },
+  output: JSON.stringify(answer),
+})
+const idle = { isRunning: false, isForeign: false }
+
+/** @param state of the group in the last heartbeat of beta */
+function besideBeta(respond: (request: PeerRequest) => Ran, state: ClaimState, health = 'up', nowMs = () => 0): Kept {
+  const kept = keptHere()
+  const peer = { health, left: false, report: { claims: new Map([[context.group, { state }]]) } }
+  const run: Host['run'] = async ({ args }) =>
+    respond(JSON.parse(Buffer.from(/tandem-keep \w+ (\w+)/.exec(args.join(' '))![1]!, 'hex').toString()))
+  const host: Host = {
+    ...kept.host,
+    clock: { ...kept.host.clock, nowMs },
+    cluster: clusterView(() => ({ members: { peers: new Map([[beta, peer]]) } }) as unknown as Cluster),
+    exists: path => !path.endsWith('ssh_config'),
+    alone: (_, work) => work(),
+    run,
+  }
+  put(`${kept.path}/state`, 'first')
+  return { ...kept, peers: [beta], host }
+}
+
+const restoreOn = (kept: Kept): Promise<Answer> => restore(kept, 'current', newReceiver(kept))
+
+test.each(claimStates.filter(state => state !== 'stopped'))(
+  'no copy is restored while ssh gets no answer from a node whose heartbeats say "%s"',
+  async state => {
+    const kept = besideBeta(() => hangs, state)
+    expect(await restoreOn(kept)).toEqual({ why: expect.stringMatching(/on beta .*first type: tandem stop app$/) })
+    expect(await readRecord(kept)).toBeUndefined()
+  },
+)
+
+test.each([
+  ['has stopped the group, and ssh fails', hangs, 'stopped', 'up'],
+  ['has died with the group', hangs, 'running', 'dead'],
+  ['answers that it does not use the folder', answers({ holding: idle }), 'blocked', 'up'],
+] as const)('a copy is restored if the other node %s', async (_, ran, state, health) =>
+  expect((await restoreOn(besideBeta(() => ran, state, health))).lines?.[0]).toContain('is now the newest copy'),
+)
+
+test('each change leaves the node a second after the copy before it, and not sooner', async () => {
+  let nowMs = 0
+  const copies: string[] = []
+  const respond = (request: PeerRequest): Ran => {
+    if (request.verb === 'offer') copies.push(`${readFileSync(`${kept.path}/state`)} at ${nowMs}`)
+    return answers(request.verb === 'commit' ? { holding: { ...idle, stamp: request.stamp } } : {})
+  }
+  let readings = 0
+  const kept = besideBeta(respond, 'stopped', 'up', () => {
+    readings += 1
+    return nowMs
+  })
+  await openStore(kept)
+  const sender = startSender(kept)
+  onTestFinished(sender.end)
+  await expect.poll(() => copies).toEqual(['first at 0'])
+  for (const text of ['second one', 'the third one']) {
+    put(`${kept.path}/state`, text)
+    nowMs += 999
+    const before = readings
+    await expect.poll(() => readings).toBeGreaterThan(before + 3)
+    nowMs += 1
+    await expect.poll(() => copies.at(-1)).toBe(`${text} at ${nowMs}`)
+  }
+  expect(copies).toHaveLength(3)
+})
