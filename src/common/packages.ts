@@ -29,9 +29,13 @@ const inRhel: Table<string> = {
 const command = (installer: Installer, name: string): string =>
   `${installer === 'dnf' ? 'dnf' : 'apt-get'} install ${name}`
 
+/** What the installer calls a package. */
+export const packageName = (installer: Installer, name: Package): string =>
+  typeof name === 'string' ? (installer === 'dnf' && lookUp(inRhel, name)) || name : name[installer]
+
 /** The command that installs a package. */
 export const installCommand = (installer: Installer, name: Package): string =>
-  command(installer, typeof name === 'string' ? (installer === 'dnf' && lookUp(inRhel, name)) || name : name[installer])
+  command(installer, packageName(installer, name))
 
 /** The package of each systemd unit or resource script; true: the package has the same name as the service. */
 const inBoth: Table<string | true> = {

@@ -6,6 +6,7 @@ import { confirm } from '../../remote/questions.ts'
 import { type Remote, thisHost } from '../../remote/remote.ts'
 import { inspect, type Machine, whyNotFree, whyUnlike } from '../setup/machine.ts'
 import { type PrepareFlags, planInstall } from '../setup/prepare.ts'
+import { programsOn } from '../setup/programs.ts'
 import { carryOut, renderSteps } from '../setup/steps.ts'
 import { Failure, type Member, notConfirmed, wrongHost } from './member.ts'
 import type { Session } from './session.ts'
@@ -49,7 +50,7 @@ const hasTandem = async (remote: Remote): Promise<boolean> =>
 /** False after a dry run. The package stays installed if the change fails later: without files it starts nothing. */
 async function install(here: Machine, there: Machine, flags: PrepareFlags, session: Session): Promise<boolean> {
   const { terminal } = session
-  const steps = unlessProblem(await planInstall(here, there, flags))
+  const steps = unlessProblem(await planInstall(here, there, flags, await programsOn(here)))
   if (steps.length === 0) return true
   terminal.out(renderSteps(steps))
   if (session.flags.dryRun) {

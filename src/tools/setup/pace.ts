@@ -6,6 +6,7 @@ import { failureOf } from '../../remote/remote.ts'
 import type { Answers } from './answers.ts'
 import { installSteps } from './install.ts'
 import type { Machine } from './machine.ts'
+import { hasProgram } from './programs.ts'
 import { isService } from './services.ts'
 import type { Problem, Step } from './steps.ts'
 import { type Pace, timesOf, timingOf } from './times.ts'
@@ -64,9 +65,9 @@ async function tryLease({ remote }: Machine): Promise<Problem> {
  * and makes the trial. That step does not fail: the pair can do with longer times.
  */
 export async function planLease(machine: Machine, isDryRun: boolean, failed: (why: string) => void): Promise<Step[]> {
-  const { remote, installer, name } = machine
+  const { installer, name } = machine
   const report = (why: Problem): undefined => void (why !== undefined && failed(why))
-  const hasNft = (await remote.run(['sh', '-c', 'command -v nft'])).code === 0
+  const hasNft = await hasProgram(machine, 'nft')
   const steps = hasNft ? [] : await installSteps(machine, { own: undefined, others: ['nftables'] }, isDryRun)
   const cannotInstall = `${installer} cannot install nftables on ${name}`
   if (hasNft || typeof steps === 'string') {

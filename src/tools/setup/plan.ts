@@ -12,6 +12,7 @@ import { heartbeatNetworks, type Network, type Pair } from './networks.ts'
 import { choosePace, planLease, wantsExactLease } from './pace.ts'
 import { type PrepareFlags, planInstall } from './prepare.ts'
 import { whyNoHeartbeats } from './probes.ts'
+import { programsFor } from './programs.ts'
 import { handOverStep } from './services.ts'
 import { checkStep, fenceTestStep, startStep, waitStep } from './start.ts'
 import { type NewFile, type Problem, readTexts, type Step, writeStep } from './steps.ts'
@@ -57,7 +58,7 @@ export async function makePlan(
   const installs = await Promise.all(
     pair.map(async (machine, at) => {
       const packages = [...services.packages[at]!, ...(await fencePackages(machine, fencing.devices))]
-      return planInstall(here, machine, flags, packages)
+      return planInstall(here, machine, flags, programsFor(answers), packages)
     }),
   )
   const writes = await Promise.all(pair.map(machine => filesStep(machine, filesNow)))

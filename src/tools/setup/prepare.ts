@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import { installSteps } from './install.ts'
 import { type Machine, whyNotFree, whyUnlike } from './machine.ts'
 import { findPackage } from './ownPackage.ts'
+import { missingPackages, type Program } from './programs.ts'
 import type { Step } from './steps.ts'
 
 export interface PrepareFlags {
@@ -21,18 +22,20 @@ export const whyUnfit = (here: Machine, there: Machine, flags: PrepareFlags): st
   whyUnlike(here, there, flags.allowOtherRelease === true) ?? whyNotFree(there)
 
 /**
- * Returns the steps that give `machine` the Tandem of `here` and the `others` packages, or the problem. Nothing is installed
- * until `carryOut` runs the steps.
+ * Returns the steps that give `machine` the Tandem of `here`, the `programs` and the `others` packages, or the problem. Nothing is
+ * installed until `carryOut` runs the steps.
  */
 export async function planInstall(
   here: Machine,
   machine: Machine,
   flags: PrepareFlags,
+  programs: readonly Program[],
   others: readonly string[] = [],
 ): Promise<Step[] | string> {
   const isInstalled = flags.package === undefined && here.version !== '' && machine.version === here.version
   const own = isInstalled ? undefined : await findPackage(flags.package, here, machine)
   if (typeof own === 'string') return own
-  const wanted = { own: own?.version === machine.version ? undefined : own, others }
+  const names = [...others, ...(await missingPackages(machine, programs))]
+  const wanted = { own: own?.version === machine.version ? undefined : own, others: names }
   return installSteps(machine, wanted, flags.dryRun === true)
 }

@@ -119,7 +119,7 @@ export async function whyNotUnused([here]: Pair, { address }: ServiceAddress): P
   return mac && `another host has the address ${address} (its MAC address is ${mac}); write an unused address`
 }
 
-/** A machine without the program ping is not asked. The package brings the program, and `tandem status` shows the result. */
+/** A machine without the program ping is not asked. A later step installs the program, and `tandem status` shows the result. */
 export async function whyNoPing(pair: Pair, address: string): Promise<Problem> {
   const results = await Promise.all(pair.map(({ remote }) => remote.run(['ping', '-n', '-c1', '-w3', '--', address])))
   const deaf = pair.find((_, at) => ![0, 127].includes(results[at]!.code))

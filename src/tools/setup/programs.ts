@@ -1,0 +1,29 @@
+/** The programs that the package of Tandem only recommends. Small systems install no recommended packages. */
+import { packageName } from '../../common/packages.ts'
+import type { Answers } from './answers.ts'
+import type { Machine } from './machine.ts'
+
+const packages = { ping: 'iputils-ping', arping: 'iputils-arping', nft: 'nftables' } as const
+
+export type Program = keyof typeof packages
+
+export const hasProgram = async ({ remote }: Machine, program: Program): Promise<boolean> =>
+  (await remote.run(['sh', '-c', `command -v ${program}`])).code === 0
+
+/** Without fencing, a node that has a ping node probes its silent peer before it takes over. `planLease` sees to nft. */
+export const programsFor = ({ ping, fencing }: Pick<Answers, 'ping' | 'fencing'>): Program[] =>
+  ping === undefined ? [] : fencing.devices.length > 0 ? ['ping'] : ['ping', 'arping']
+
+export async function programsOn(machine: Machine): Promise<Program[]> {
+  const found: Program[] = []
+  for (const program of Object.keys(packages) as Program[]) if (await hasProgram(machine, program)) found.push(program)
+  return found
+}
+
+/** The packages of those programs that the machine lacks. */
+export async function missingPackages(machine: Machine, programs: readonly Program[]): Promise<string[]> {
+  const names = new Set<string>()
+  for (const program of programs)
+    if (!(await hasProgram(machine, program))) names.add(packageName(machine.installer, packages[program]))
+  return [...names]
+}

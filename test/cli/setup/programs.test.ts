@@ -1,0 +1,42 @@
+/** The package of Tandem only recommends some programs, so a machine can have the package without them. */
+import { expect, test } from 'vitest'
+import type { Installer } from '../../../src/common/packages.ts'
+import type { Remote } from '../../../src/remote/remote.ts'
+import type { Machine } from '../../../src/tools/setup/machine.ts'
+import { planInstall } from '../../../src/tools/setup/prepare.ts'
+import { programsFor, programsOn } from '../../../src/tools/setup/programs.ts'
+import type { Step } from '../../../src/tools/setup/steps.ts'
+
+/** It has Tandem and these programs, and can install everything. */
+function machine(programs: readonly string[], installer: Installer = 'apt'): Machine {
+  const run: Remote['run'] = async argv => {
+    const sought = /^sh -c command -v (\w+)$/.exec(argv.join(' '))?.[1]
+    return { code: sought === undefined || programs.includes(sought) ? 0 : 127, stdout: '', stderr: '' }
+  }
+  return { name: 'beta', version: '0.2.0', installer, remote: { name: 'beta', run } } as Machine
+}
+
+const said = (steps: Step[] | string): string => (steps as Step[]).map(({ says }) => says).join()
+const router = '10.0.0.254'
+
+test.each([
+  [[], 'apt', router, [], 'install nginx, iputils-ping and iputils-arping with apt'],
+  [['ping'], 'apt', router, [], 'install nginx and iputils-arping with apt'],
+  [['ping', 'arping'], 'apt', router, [], 'install nginx with apt'],
+  [[], 'dnf', router, [], 'install nginx and iputils with dnf'],
+  [[], 'apt', router, ['fence_redfish ip=a', 'fence_redfish ip=b'], 'install nginx and iputils-ping with apt'],
+  [[], 'apt', undefined, [], 'install nginx with apt'],
+] as const)(
+  'setup on a machine with %j and %s, ping node %s, fencing %j',
+  async (has, installer, ping, devices, says) => {
+    const one = machine(has, installer)
+    expect(said(await planInstall(one, one, {}, programsFor({ ping, fencing: { devices } }), ['nginx']))).toBe(says)
+  },
+)
+
+test('a new node gets the programs that this node has', async () => {
+  const here = machine(['arping', 'nft'])
+  expect(said(await planInstall(here, machine([]), {}, await programsOn(here)))).toBe(
+    'install iputils-arping and nftables with apt',
+  )
+})
