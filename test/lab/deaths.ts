@@ -3,8 +3,8 @@
 import { seeded } from '../seed.ts'
 import { nowMs, type Writer } from './client.ts'
 import { deadtimeMs } from './files.ts'
-import { type GuestName, other } from './laboratory.ts'
-import { checkJournal, type Pair, sleep, until, untilWell } from './pair.ts'
+import { type GuestName, guests, other } from './laboratory.ts'
+import { checkJournal, ensure, type Pair, sleep, until, untilWell } from './pair.ts'
 
 export interface NodeFailure {
   readonly what: 'power loss' | 'reboot'
@@ -16,14 +16,22 @@ export interface NodeFailure {
   readonly noticedMs: number | undefined
   /** Time until the first acknowledgement of a record that was sent after the failure. For a reboot: the longest time without one. */
   readonly answerMs: number
-  /** The limit for `answerMs`: deadtime + `noticedMs` + `startMs`. */
+  /** The limit for `answerMs`: deadtime + `noticedMs` + the longer `bootMs` of the two guests. */
   readonly limitMs: number | undefined
   /** Time until both nodes were healthy again. */
   readonly recoveredMs: number
 }
 
-/** Most time for the start of DRBD, file system and services: 1 to 2 s on an idle machine, several times that on a busy one. */
-const startMs = 10_000
+/**
+ * How long the last boot of the guest took. This is the measure for the start of DRBD, file system and services, which takes a quarter
+ * of it on an idle machine. Other work on this machine makes both several times longer.
+ */
+async function bootMs({ lab }: Pair, guest: GuestName): Promise<number> {
+  const command = 'systemctl is-system-running --wait >/dev/null; systemctl show --value -p FinishTimestampMonotonic'
+  const ms = Number(await lab.sh(guest, command)) / 1_000
+  ensure(ms > 0, `${guest} does not tell how long its boot took`)
+  return ms
+}
 
 const random = seeded('moments of failures')
 
@@ -36,7 +44,7 @@ export async function powerLoss(pair: Pair, writer: Writer): Promise<NodeFailure
   const failedMs = nowMs()
   await lab.control('crash', node)
   const acknowledged = [...writer.acknowledged].filter(([, ms]) => ms < failedMs).length
-  const answerAtMs = await until('an answer of the other node', 60_000, async () => writer.firstAfter(failedMs + 50))
+  const answerAtMs = await until('an answer of the other node', 240_000, async () => writer.firstAfter(failedMs + 50))
   const noticedAtMs = peerLoss.atMs()
   peerLoss.stop()
   await sleep(1_000)
@@ -44,6 +52,8 @@ export async function powerLoss(pair: Pair, writer: Writer): Promise<NodeFailure
   await lab.control('start', node)
   const active = await untilWell(pair)
   if (active !== survivor) throw new Error(`the group moved back to ${active} without an order`)
+  const recoveredMs = nowMs() - failedMs
+  const startMs = Math.max(...(await Promise.all(guests.map(guest => bootMs(pair, guest)))))
   const noticedMs = noticedAtMs === undefined ? undefined : noticedAtMs - failedMs
   return {
     what: 'power loss',
@@ -53,7 +63,7 @@ export async function powerLoss(pair: Pair, writer: Writer): Promise<NodeFailure
     noticedMs,
     answerMs: answerAtMs - failedMs,
     limitMs: noticedMs === undefined ? undefined : deadtimeMs + noticedMs + startMs,
-    recoveredMs: nowMs() - failedMs,
+    recoveredMs,
   }
 }
 

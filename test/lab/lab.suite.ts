@@ -1,5 +1,5 @@
 /** An Opsview cluster on two guests with real DRBD, under power losses, reboots and other faults. */
-import { afterAll, beforeAll, describe, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { labFolder } from '../machines/folder.mjs'
 import { forMachines } from '../machines/forMachines.ts'
 import { chosen, type Need, needs, needsNow, program } from '../needs.ts'
@@ -9,7 +9,7 @@ import { type NodeFailure, orderlyReboot, powerLoss } from './deaths.ts'
 import { fencingScenarios } from './fencing.ts'
 import { installFiles, installSecondGroup, missingPrograms, mountPoint } from './files.ts'
 import { hangScenarios } from './hangs.ts'
-import { guests, openLaboratory } from './laboratory.ts'
+import { guests, openLaboratory, other } from './laboratory.ts'
 import { networkScenarios } from './network.ts'
 import { type Pair, untilWell } from './pair.ts'
 import { powerScenarios } from './powerSwitches.ts'
@@ -43,6 +43,10 @@ const chosenFencing = withFencing.filter(one =>
   one.isLong ? only?.some(text => one.name.startsWith(text)) : isChosen(one),
 )
 
+const withDeaths = needs(chosen(only?.includes('deaths') ?? true))
+
+const isLate = ({ answerMs, limitMs }: NodeFailure): boolean => limitMs !== undefined && answerMs > limitMs
+
 const failures: NodeFailure[] = []
 const rounds = openRounds(options.record)
 
@@ -59,20 +63,16 @@ describe('real DRBD', needs(...forMachines), () => {
   })
   beforeAll(() => installAll(pair))
 
-  test(
-    `${iterations} power losses and ${reboots} reboots lose no record`,
-    needs(chosen(only?.includes('deaths') ?? true)),
-    async () => {
-      await start(pair)
-      const watch = startWatch(pair.lab)
-      try {
-        await repeatFailures(pair, () => ensureOnce(watch))
-        console.log(`never primary or mounted on both nodes, in ${watch.samples()} samples`)
-      } finally {
-        watch.stop() // one of the scenarios is a split brain, where two primaries are expected
-      }
-    },
-  )
+  test(`${iterations} power losses and ${reboots} reboots lose no record`, withDeaths, async () => {
+    await start(pair)
+    const watch = startWatch(pair.lab)
+    try {
+      await repeatFailures(pair, () => ensureOnce(watch))
+      console.log(`never primary or mounted on both nodes, in ${watch.samples()} samples`)
+    } finally {
+      watch.stop() // one of the scenarios is a split brain, where two primaries are expected
+    }
+  })
 
   let hasSecondGroup = false
   for (const { name, programs = [], run } of chosenScenarios)
@@ -93,6 +93,11 @@ describe('real DRBD', needs(...forMachines), () => {
       const own = chosenFencing.filter(one => one.protection === protection)
       needsNow(context, await runFencing({ lab: pair.lab, root: installed }, own))
     })
+
+  // The last test, because a late answer leaves the pair fit for the others.
+  test('after each power loss the first answer has come within the limit', withDeaths, () =>
+    expect(failures.filter(isLate)).toEqual([]),
+  )
 })
 
 async function installAll(pair: Pair): Promise<void> {
@@ -138,23 +143,20 @@ async function runFencing(pair: Pair, own: readonly FencingScenario[]): Promise<
 
 async function repeatFailures(pair: Pair, check: () => void): Promise<void> {
   const writer = startWriter(pair.lab, 1)
-  const late: number[] = []
   try {
     for (let nth = 1; nth <= iterations + reboots; nth += 1) {
       const failure = await (nth <= iterations ? powerLoss : orderlyReboot)(pair, writer)
       failures.push(failure)
       check()
       const { what, node, answerMs, limitMs, records } = failure
-      if (limitMs !== undefined && answerMs > limitMs) late.push(nth)
       console.log(
         `${String(nth).padStart(3)} ${what} of ${node}: first answer after ${(answerMs / 1_000).toFixed(2)} s${limitMs === undefined ? '' : ` (limit ${(limitMs / 1_000).toFixed(2)} s)`}, ${records} records, none lost`,
       )
+      if (isLate(failure)) console.log(await pair.lab.sh(other(node), 'tail -100 /var/log/ha-log'))
     }
   } finally {
     writer.stop()
   }
-  // Reported at the end, so that the other measurements are complete.
-  if (late.length > 0) throw new Error(`answer after the limit in iteration ${late.join(', ')}`)
 }
 
 /** Prints status and logs of both guests after a failure. */
