@@ -69,9 +69,11 @@ export const hangScenarios: readonly Scenario[] = [
         withHangingProgram(pair, active, 'drbdadm', async () => {
           const begunMs = Date.now()
           const ordered = pair.lab.exec(active, [`${pair.root}/bin/tandem`, 'standby'], { timeout: 120_000 })
-          await until('the other group on the other node', callLimitMs, async () =>
-            /running|alone/.test(stateOn(await statusOf(pair, successor), secondGroup, successor)),
-          )
+          const meanwhile = await until('the other group on the other node', 120_000, async () => {
+            const status = await statusOf(pair, successor)
+            return /running|alone/.test(stateOn(status, secondGroup, successor)) && status
+          })
+          ensure(groupIn(meanwhile)?.state === 'stopping', 'the other group has moved only after the hanging stop')
           printTime('the other group moved', begunMs)
           const { code, stderr } = await ordered
           printTime('the stop was ended', begunMs)
