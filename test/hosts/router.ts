@@ -10,7 +10,7 @@ const loss = 'numgen random mod 10 0 drop'
 const chain = (hook: string, ...rules: string[]): string =>
   `chain ${hook} { type filter hook ${hook} priority 0; ${rules.map(rule => `${rule};`).join(' ')} }`
 
-/** The rules for `nft -f` that give a host this manner, and count the probes that it gets. Only `openRouter` can be slow. */
+/** The rules for `nft -f` that give a host this manner. Only `openRouter` can be slow. */
 export function mannerRules(manner: Manner): string {
   const echoes = { ip: 'icmp type echo-request', ip6: 'icmpv6 type echo-request' }
   const limits = Object.entries(echoes).flatMap(([family, echo]) => {
@@ -20,21 +20,17 @@ export function mannerRules(manner: Manner): string {
   const lost = manner === 'lossy' ? [loss] : []
   const table = (family: string, ...inputs: string[]): string =>
     `table ${family} manner\ndelete table ${family} manner\ntable ${family} manner {\n${chain('input', ...inputs)}\n${chain('output', ...lost)}\n}\n`
-  const counted = [echoes.ip, 'icmpv6 type { echo-request, nd-neighbor-solicit }'].map(probe => `${probe} counter`)
-  return (
-    table('inet', ...counted, ...lost, ...limits) +
-    table('arp', 'arp daddr ip != 10.77.0.100 arp operation request counter', ...lost)
-  )
+  return table('inet', ...lost, ...limits) + table('arp', ...lost)
 }
 
 export interface Router {
   behave(manner: Manner): Promise<void>
-  /** How many echo requests, ARP requests and neighbour solicitations it has got since `behave`. */
+  /** How many echo requests, ARP requests and neighbour solicitations it has got. */
   asked(): Promise<number>
   close(): Promise<void>
 }
 
-/** Connects a router to the bridge. It also answers for `beyond`, an address outside the subnet. */
+/** Connects a router to the bridge. Its first address is IPv4. It also answers for `beyond`, an address outside the subnet. */
 export async function openRouter(
   lan: Place,
   bridge: string,
@@ -51,6 +47,14 @@ export async function openRouter(
     `link set p-router master ${bridge} up`,
   ])
   await batch(place, ['link set lo up', `addr add ${beyond}/32 dev lo`, ...own('eth0'), 'link set eth0 up'])
+  const count = (family: string, probes: string): string =>
+    `table ${family} count { chain input { type filter hook input priority -1; ${probes} counter; }; }\n`
+  const counters = [
+    count('ip', 'icmp type echo-request'),
+    count('ip6', 'icmpv6 type { echo-request, nd-neighbor-solicit }'),
+    count('arp', `arp operation request arp daddr ip ${addresses[0]!.split('/')[0]}`),
+  ]
+  await run(inNetwork(place, ['nft', '-f', '-']), counters.join(''))
   const closers = [place.close]
   return {
     async behave(manner) {

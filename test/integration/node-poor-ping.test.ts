@@ -91,7 +91,9 @@ describe('a ping node', needs('root', 'nftables'), () => {
       const perSecond = ((await router.asked()) - asked) / ((nowMs() - aloneMs) / 1_000)
       const alone = await holders.since(aloneMs)
       if (isLong)
-        report(`${what}: take-over after ${cell(spread(tookMs))} ms; alone, ${perSecond.toFixed(1)} probes a second`)
+        report(
+          `${what}: take-over after ${cell(spread(tookMs.map(Math.round)))} ms; alone, ${perSecond.toFixed(1)} probes a second`,
+        )
       expect(Math.max(...tookMs)).toBeLessThan(2_000)
       expect(silences(alone.slice(0, -2), active.name)).toEqual([])
       expect(logged()).not.toMatch(/isolated/)

@@ -5,7 +5,7 @@ import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
-import { safetyClass } from '../../resources/safetyClass.ts'
+import { isFreeOfData } from '../../resources/safetyClass.ts'
 import { type Clock, monotonicClock } from '../../system/clock.ts'
 import { textFiles } from '../../system/durableFiles.ts'
 import { realProbe, type StartProbe } from '../../system/probe.ts'
@@ -135,7 +135,8 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
     onVerdict: options.onVerdict,
     isMine: address => isMine(address, network().interfaces),
     linkTo(address) {
-      const around = { network: network(), isService }
+      // The peer check also knows the routes, which a host with the mask /32 needs.
+      const around = check?.surroundings() ?? { network: network(), isService }
       const { at, isDirect } = wayTo(address, around)
       if (!isDirect || at?.mac === undefined) return undefined
       if (address.includes(':')) return { device: at.device }
@@ -191,6 +192,7 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
     monitorLine,
     troubles: () => [...pings.troubles(), ...[...withoutCarrier].map(noCarrierText), ...foreignHosts.troubles()],
     verdict() {
+      if (rehearsals !== undefined && pings.isOnTrial()) return undefined
       const rehearsed = rehearsals === undefined ? needsNothing : rehearsals.verdict()
       const noTakeover = settings.nodes.length === 2 ? pings.whyTooPoor() : undefined
       return noTakeover === undefined ? rehearsed : { noTakeover, poorPings: noTakeover, ...rehearsed }
@@ -223,7 +225,7 @@ export function mayCountLink(
   // Before the first rehearsal there has been no peer.
   const answersArp = known.answersArp ?? true
   // Neighbour discovery passes the firewall of the host, as IP packets do.
-  if (address.includes(':')) return answersArp || groups.every(group => safetyClass(group) === 'at-least-one')
+  if (address.includes(':')) return answersArp || groups.every(isFreeOfData)
   return answersArp && !groups.some(group => mustBeSeen(group, { ...known, answersArp }))
 }
 

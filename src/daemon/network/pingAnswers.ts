@@ -127,7 +127,7 @@ export function nextProbe(answers: Answers, sentAtMs: number, timing: Timing, is
   if (answers.isFilled && !skips(answers, sentAtMs) && sentAtMs - echoAtMs < withoutEchoMs.usual) return after(retryMs)
   if (sentAtMs < dueMs) return { atMs: dueMs, needsEcho: !skips(answers, dueMs) || dueMs - echoAtMs > 1_500 }
   // Haste helps neither a ping node that is too slow, nor one that is gone.
-  if (roomMs < 2 * retryMs) return after(limitMs)
+  if (roomMs <= 0) return after(limitMs)
   if (sentAtMs - atMs > limitMs + timing.deadtimeMs) return after(sentAtMs - linkAtMs < limitMs ? paceMs : 2 * limitMs)
   return after(Math.min(paceMs, Math.max(retryMs, dueMs + tripMs - sentAtMs)))
 }

@@ -30,7 +30,7 @@ export interface PingNodesOptions extends Omit<PingsOptions, 'keepaliveMs' | 'po
   readonly heardAtMs: () => number
   /** They survive a reload and a restart of tandemd. */
   readonly notes: Pick<TextFiles, 'read' | 'write'>
-  /** Called when `whyTooPoor` begins or ends. */
+  /** Called when `whyTooPoor` or `isOnTrial` begins or ends. */
   readonly onVerdict: () => void
 }
 
@@ -38,6 +38,8 @@ export interface PingNodes {
   troubles(): readonly string[]
   /** Why the ping nodes, taken together, would not do while the peer is silent; undefined: they would. */
   whyTooPoor(): string | undefined
+  /** They have begun to answer, but not yet for so long that a limit of one echo a second would have shown. */
+  isOnTrial(): boolean
   /** Their longest gap that has come again and again. */
   gapMs(): number
   close(): void
@@ -50,6 +52,8 @@ const refillMs = 80
 const wayLastsMs = 5_000
 /** After so many requests without an answer, the ping node may have another hardware address. */
 const mostMissed = 12
+/** Times that allow longer gaps than this need no trial. */
+const longestTrialMs = 1_500
 const page = 'pings'
 
 export function openPingNodes(options: PingNodesOptions): PingNodes {
@@ -68,13 +72,20 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
   let newestMs = Number.NEGATIVE_INFINITY
   let gaps: PingGaps = noted.poor?.outline === outline ? { ...noted.poor.gaps, poorUntilMs: beganMs + 10_000 } : noGaps
   let why: string | undefined
+  let isTried = limitMs > longestTrialMs || noted.tried === outline
+  /** Since when they have answered without a gap that is too long. */
+  let steadySinceMs = Number.POSITIVE_INFINITY
   let cancelVerdict = (): void => {}
   let isClosed = false
   let written = JSON.stringify(noted)
 
   function writeNote(): void {
     const skipping = Object.fromEntries(addresses.flatMap(one => one.skipping()))
-    const text = JSON.stringify({ skipping, ...(why !== undefined && { poor: { outline, gaps } }) } satisfies Note)
+    const text = JSON.stringify({
+      skipping,
+      ...(isTried && { tried: outline }),
+      ...(why !== undefined && { poor: { outline, gaps } }),
+    } satisfies Note)
     if (text !== written) notes.write(page, `${text}\n`).catch(() => undefined) // the next tandemd learns it again
     written = text
   }
@@ -99,7 +110,16 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
     disturbedAtMs = clock.nowMs()
   }
 
+  function goOnWithTrial(atMs: number, gapMs: number): void {
+    const isFirst = !Number.isFinite(steadySinceMs)
+    if (gapMs >= limitMs) steadySinceMs = atMs
+    isTried = atMs - steadySinceMs >= limitMs
+    if (isTried) writeNote()
+    if (isTried || isFirst) onVerdict()
+  }
+
   function count(name: string, atMs: number, arrivedAtMs: number): void {
+    if (!isTried && atMs > newestMs) goOnWithTrial(atMs, arrivedAtMs - newestMs)
     post({ type: 'ping', name, atMs })
     if (atMs <= newestMs) return
     lookAtPeer()
@@ -223,6 +243,7 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
   return {
     troubles: pings.troubles,
     whyTooPoor: () => why,
+    isOnTrial: () => !isTried && why === undefined && Number.isFinite(steadySinceMs),
     gapMs: () => usualGapMs(gaps),
     close() {
       isClosed = true
@@ -239,6 +260,7 @@ const numbers = v.array(v.number())
 const note = v.object({
   /** The ping nodes that skip echoes: their addresses, by what ha.cf says. */
   skipping: v.exactOptional(v.record(v.string(), v.string())),
+  tried: v.exactOptional(v.string()),
   poor: v.exactOptional(
     v.object({
       outline: v.string(),

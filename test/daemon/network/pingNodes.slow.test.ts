@@ -94,8 +94,8 @@ function open(changes: Partial<typeof usual> = {}, timing: Timing = fast): void 
       toldMs = Math.max(toldMs, atMs)
     },
     notes: { read: name => notes.get(name), write: async (name, text) => void notes.set(name, text) },
-    trouble() {},
-    onVerdict: () => void verdicts++,
+    trouble: text => void (/have gaps/.test(text) && verdicts++),
+    onVerdict() {},
     isMine: () => world.isMine,
     linkTo: () => (world.isOnLink ? { device: 'eth0', from: '10.0.0.1' } : undefined),
     mayFill: () => world.mayFill,
@@ -197,6 +197,22 @@ test.each([
   world.limitMs = 0
   await pass(15_000)
   expect(nodes.whyTooPoor()).toBeUndefined()
+})
+
+test.each([
+  [{}, false],
+  [{ limitMs: 1_000 }, false],
+  [{ limitMs: 1_000, isOnLink: false }, true],
+])('the trial of %j after a second, and after a reload', async (changes, isOnTrial) => {
+  open(changes)
+  await pass(200)
+  expect(nodes.isOnTrial()).toBe(true)
+  await pass(1_000)
+  expect(nodes.isOnTrial()).toBe(isOnTrial)
+  nodes.close()
+  open()
+  await pass(200)
+  expect(nodes.isOnTrial()).toBe(isOnTrial)
 })
 
 test('a router that restarts is not too poor, and gets few probes meanwhile', async () => {
