@@ -104,6 +104,7 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
       notes,
       say,
       onVerdict: options.onVerdict,
+      lacksCarrier: () => withoutCarrier.size > 0,
       mustBeSeen: (name, known) => groups.some(group => group.name === name && mustBeSeen(group, known)),
       rehearse: async (onPeer, before, cancel) => {
         const sources = await options.sources(peer!)

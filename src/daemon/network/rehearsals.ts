@@ -30,6 +30,8 @@ export interface RehearsalsOptions {
   ) => Promise<Rehearsal>
   /** Whether the verdict holds for the group only after a rehearsal has seen it run on the peer. */
   readonly mustBeSeen: (group: GroupName, known: Knowledge) => boolean
+  /** Whether an interface of this host with service addresses has no carrier. */
+  readonly lacksCarrier: () => boolean
   /** They survive a restart of tandemd, but not of the host. */
   readonly notes: Pick<TextFiles, 'read' | 'write'>
   readonly say: (text: string) => void
@@ -71,6 +73,7 @@ export function startRehearsals(options: RehearsalsOptions): Rehearsals {
   let unconfirmed: { readonly rehearsal: Seen; readonly atMs: number } | undefined
   /** What was wrong in the last rehearsal, even if it did not count. */
   let last = ''
+  let hasAnsweredArp = knowledge.answersArp === true
   let isRunning = false
   let beganAtMs = Number.NEGATIVE_INFINITY
   let dueAtMs = Number.POSITIVE_INFINITY
@@ -90,12 +93,20 @@ export function startRehearsals(options: RehearsalsOptions): Rehearsals {
     isRunning = true
     unconfirmed = undefined
     const before = situation
-    const rehearsal = { seen: running, ...(await rehearse(groupsOn(peer), knowledge, closing.signal)) }
+    const rehearsal = { seen: running, ...despiteCables(await rehearse(groupsOn(peer), knowledge, closing.signal)) }
     isRunning = false
     if (closing.signal.aborted) return
     const askedInMs = Math.max(0, dueAtMs - clock.nowMs())
     dueAtMs = Number.POSITIVE_INFINITY
     plan(Math.min(askedInMs, take(rehearsal, situation === before)))
+  }
+
+  /** While a cable is out, silence does not show that the peer answers no ARP. A limited ping node is good only if it does. */
+  function despiteCables(found: Rehearsal): Rehearsal {
+    const isUnplugged = options.lacksCarrier() || [...(peer?.report?.claims.values() ?? [])].some(one => one.noCarrier)
+    return isUnplugged && knowledge.answersArp
+      ? { ...found, knowledge: { ...found.knowledge, answersArp: true } }
+      : found
   }
 
   /** Returns the time until the next rehearsal. */
@@ -116,7 +127,8 @@ export function startRehearsals(options: RehearsalsOptions): Rehearsals {
     if (!isBad && !isForgotten) keep(rehearsal)
     else if (isRepeated && isSameSituation) unconfirmed = { rehearsal, atMs: clock.nowMs() }
     else return soonMs
-    return isBad ? badEveryMs : everyMs
+    hasAnsweredArp ||= rehearsal.knowledge.answersArp === true
+    return isBad || (hasAnsweredArp && !rehearsal.knowledge.answersArp) ? badEveryMs : everyMs
   }
 
   function keep(rehearsal: Seen): void {
@@ -172,6 +184,7 @@ function groupsOn(peer: Peer | undefined): ReadonlyMap<GroupName, boolean> {
 }
 
 const forgets = (before: Knowledge, now: Knowledge): boolean =>
+  (before.answersArp === true && !now.answersArp) ||
   (['routers', 'notPeer', 'across'] as const).some(key => before[key].some(one => !now[key].includes(one)))
 
 const texts = v.array(v.string())

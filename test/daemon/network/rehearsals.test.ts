@@ -1,4 +1,4 @@
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import type { NodeId } from '../../../src/common/types.ts'
 import { type Rehearsals, startRehearsals } from '../../../src/daemon/network/rehearsals.ts'
 import type { Rehearsal } from '../../../src/daemon/network/rehearse.ts'
@@ -14,6 +14,7 @@ let clock: FakeClock
 let pages: Map<string, string>
 let found: Rehearsal
 let runs: number
+let isUnplugged: boolean
 let rehearsals: Rehearsals
 
 function open(): void {
@@ -26,13 +27,14 @@ function open(): void {
     },
     notes: { read: name => pages.get(name), write: async (name, text) => void pages.set(name, text) },
     mustBeSeen: () => true,
+    lacksCarrier: () => isUnplugged,
     say() {},
     onVerdict() {},
   })
 }
 
-function see(health: Peer['health'], state = 'stopped', heardAtMs = clock.nowMs()): void {
-  const peer = { health, boot: 'a', report: { claims: new Map([['web', { state }]]) } }
+function see(health: Peer['health'], state = 'stopped', heardAtMs = clock.nowMs(), noCarrier = false): void {
+  const peer = { health, boot: 'a', report: { claims: new Map([['web', { state, noCarrier }]]) } }
   const members = { peers: new Map([[beta, peer]]), traces: new Map([[beta, { heardAtMs }]]) }
   rehearsals.look(members as unknown as Membership)
 }
@@ -42,6 +44,7 @@ beforeEach(async () => {
   pages = new Map()
   found = good
   runs = 0
+  isUnplugged = false
   open()
   expect(rehearsals.verdict()).toBeUndefined()
   see('up')
@@ -93,6 +96,30 @@ test('a peer that dies during a rehearsal does not spoil what is known of it', a
   see('dead', 'stopped', heardAtMs)
   await clock.advance(60_000)
   expect([rehearsals.verdict(), rehearsals.knowledge()]).toEqual([{}, good.knowledge])
+})
+
+describe('that the peer answers ARP', () => {
+  async function rehearseWith(answersArp: boolean, noCarrier = false): Promise<boolean | undefined> {
+    found = { ...good, knowledge: { ...good.knowledge, answersArp } }
+    see('up', 'stopped', clock.nowMs(), noCarrier)
+    rehearsals.changed()
+    await clock.advance(11_000)
+    see('up', 'stopped', clock.nowMs(), noCarrier)
+    return rehearsals.knowledge().answersArp
+  }
+  beforeEach(async () => void (await rehearseWith(true)))
+
+  test.each(['this node', 'the peer'])('stays known while %s has lost a cable', async who => {
+    isUnplugged = who === 'this node'
+    expect(await rehearseWith(false, who === 'the peer')).toBe(true)
+  })
+
+  test('is found out again soon after it had ended', async () => {
+    expect(await rehearseWith(false)).toBe(false)
+    found = { ...good, knowledge: { ...good.knowledge, answersArp: true } }
+    await clock.advance(10_000)
+    expect(rehearsals.knowledge().answersArp).toBe(true)
+  })
 })
 
 test('the next tandemd begins with the last result, unless that is damaged', () => {
