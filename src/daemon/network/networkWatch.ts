@@ -1,6 +1,6 @@
 /** What the network tells this node besides heartbeats: ping nodes, answers of silent peers, duplicate addresses, carrier. */
 import { join } from 'node:path'
-import { addressesOn, type Interface, isMine } from '../../common/hostNetwork.ts'
+import { addressesOn, type Interface, isMine, scoped } from '../../common/hostNetwork.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
@@ -174,8 +174,8 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
 
   function monitorLine(line: string | undefined): void {
     carrier.line(line)
-    const address = line === undefined ? undefined : addressLine.exec(line)?.[1]
-    if (address !== undefined) peerCheck?.touched(address)
+    const [, device, address] = addressLine.exec(line ?? '') ?? []
+    if (address !== undefined) peerCheck?.touched(scoped({ address, device }))
     if (address === undefined || !isService(address)) rehearsals?.changed()
   }
 
@@ -231,7 +231,7 @@ export function mayCountLink(
 }
 
 /** A line of `ip monitor` about an address that was added, renewed or removed. */
-const addressLine = /^(?:Deleted )?\d+: \S+\s+inet6? ([0-9a-f.:]+)/
+const addressLine = /^(?:Deleted )?\d+: (\S+)\s+inet6? ([0-9a-f.:]+)/
 
 const noCarrierText = (device: string): string =>
   `${device} has no carrier, so clients cannot reach the service addresses on it: check its cable and its switch port`

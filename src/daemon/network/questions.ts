@@ -10,8 +10,10 @@ import {
   type Interface,
   type IsService,
   interfaceOf,
+  isLinkLocal,
   isMine,
   routesTo,
+  scoped,
   subnetOf,
 } from '../../common/hostNetwork.ts'
 import { toInstall } from '../../system/installAdvice.ts'
@@ -139,12 +141,13 @@ const sharedEthernet = ({ network, shared = [] }: Surroundings): Interface | und
 
 /**
  * Chooses the probe for a service address. ARP is best, because every host answers it, whatever its firewall does. IPv6 has no ARP,
- * so ping is used. An address that this host serves is not probed.
+ * so ping is used. An address that this host serves is not probed. A link-local one is asked with its scope: `fe80::1%eth0`.
  */
 function aboutService(wanted: ServiceAddress, around: Surroundings): readonly PeerQuestion[] {
   const { address, family, device } = wanted
   const { network, isService } = around
-  const holders = network.interfaces.filter(at => addressesOn(at, address).length > 0)
+  const places = isLinkLocal(address) ? [interfaceOf(wanted, network, isService) ?? []].flat() : network.interfaces
+  const holders = places.filter(at => addressesOn(at, address).length > 0)
   // Servers behind a load balancer always have the address on `lo`. ARP still shows whether the peer has it on its interface.
   if (holders.some(at => at.device !== 'lo' || device === 'lo')) return []
   const at =
@@ -162,8 +165,12 @@ function aboutService(wanted: ServiceAddress, around: Surroundings): readonly Pe
   }
   if (!isRunning(at)) return not(`${at.device} is down or has no carrier`)
   if (family === 4 && at.mac !== undefined) return [{ how: 'arp', of: 'service', address, device: at.device }]
-  return holders.length > 0 ? [] : [{ how: 'ping', of: 'service', address, device: at.device }]
+  return holders.length > 0 ? [] : [{ how: 'ping', of: 'service', address: askedAs(wanted, around), device: at.device }]
 }
+
+/** A service address as its probes name it. haresources may call its interface by another name. */
+export const askedAs = (wanted: ServiceAddress, { network, isService }: Surroundings): string =>
+  scoped({ address: wanted.address, device: interfaceOf(wanted, network, isService)?.device })
 
 /** The interface that leads to another host, and whether that host is reached without a router. */
 export function wayTo(

@@ -11,7 +11,7 @@ import { safetyClass } from '../../resources/safetyClass.ts'
 import { comesBack } from '../../system/probe.ts'
 import { isRunning, serviceAddresses, sourceAddress } from './interfaces.ts'
 import { isOwnAnswer, judge, type QuestionTools, startQuestion } from './peerQuestions.ts'
-import { type Asked, deviceOf, type PeerQuestion, type ProbeResult, wayTo } from './questions.ts'
+import { type Asked, askedAs, deviceOf, type PeerQuestion, type ProbeResult, wayTo } from './questions.ts'
 import { type Knowledge, type PeerCheck, realTools } from './silentPeer.ts'
 
 /** Each field says what is wrong, and what to write. Without any, this node would take over, and only from a dead peer. */
@@ -227,7 +227,7 @@ async function findDoubt(
   const stopped = settings.groups.filter(({ name }) => !onPeer.has(name)).flatMap(serviceAddresses)
   const stray = answers.find(
     one =>
-      stopped.some(({ address }) => address === one.address) &&
+      stopped.some(wanted => askedAs(wanted, scene.around) === one.address) &&
       !('peer' in one && one.peer) &&
       !ofNode.some(({ hardware }) => hardware !== undefined && hardware === one.hardware),
   )

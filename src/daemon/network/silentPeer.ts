@@ -89,7 +89,7 @@ export interface PeerCheck {
   surroundings(): Surroundings & { readonly shared: readonly string[] }
   /** Looks up the names and lists the interfaces again. */
   refresh(): Promise<void>
-  /** Tells that this host has just added or removed the address. */
+  /** Tells that this host has just added or removed the address. A link-local one has its scope. */
   touched(address: string): void
   close(): void
 }

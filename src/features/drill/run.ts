@@ -7,6 +7,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { seconds } from '../../common/duration.ts'
+import { scoped } from '../../common/hostNetwork.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { claimOf } from '../../core/claims.ts'
 import type { Order } from '../../core/events.ts'
@@ -104,7 +105,7 @@ export async function runDrill(tools: DrillTools, plan: Plan, undo: Unfinished, 
   async function startProbes(): Promise<string | undefined> {
     for (const group of groups) {
       const [first] = serviceAddresses(group)
-      if (first !== undefined && probes.size < mostProbes) probes.set(group.name, startClientProbe(first.address, port))
+      if (first !== undefined && probes.size < mostProbes) probes.set(group.name, startClientProbe(scoped(first), port))
     }
     await until(answerMs.before, '', () => [...probes.values()].every(({ answersMs }) => answersMs.length > 0))
     for (const [name, probe] of probes) {

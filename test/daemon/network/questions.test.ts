@@ -42,6 +42,14 @@ test('addresses of this host are not asked', () => {
   expect(questionsFor([wanted('10.0.0.100/24/eth0')], ['10.0.0.1', '127.0.1.1', '::1'], [lo, ours])).toEqual([])
 })
 
+test('a link-local address is asked with its interface, also if this host has it on another one', () => {
+  const both = [wanted('[fe80::1]/64/eth0'), wanted('[fe80::1]/64/eth1')]
+  expect(questionsFor(both, [], [eth0, at('eth1', 'fe80::1/64')])).toEqual([
+    { how: 'ping', of: 'service', address: 'fe80::1%eth0', device: 'eth0' },
+    { how: 'connect', of: 'service', address: 'fe80::1%eth0' },
+  ])
+})
+
 const programs = (asked: ReturnType<typeof choose>): string[] =>
   asked.flatMap(one => ('device' in one ? `${one.how} ${one.address} ${one.device}` : []))
 

@@ -34,6 +34,12 @@ const groups: readonly Group[] = [
   },
   { name: disk, homes: [alpha, beta], resources: [{ name: 'disk', agent: 'disk', args: [], address: false }] },
 ]
+const router = 'router' as GroupName
+const linkLocal: Group = {
+  name: router,
+  homes: [beta, alpha],
+  resources: [{ name: '[fe80::1]/64/eth0', agent: 'IPaddr2', args: ['[fe80::1]/64/eth0'], address: true }],
+}
 const ucast = (peer: string): Link => ({ kind: 'ucast', name: peer as LinkName, device: 'eth1', peer, port: 694 })
 
 let clock: FakeClock
@@ -62,16 +68,17 @@ interface Around {
   /** What beta answers ARP with; left out: it is not known. */
   readonly hardware?: readonly string[]
   readonly routers?: readonly string[]
+  readonly more?: readonly Group[]
 }
 
 /** The name of beta is 10.0.0.2, unless the test says it is not known. */
 async function open(
-  { nodes = [alpha, beta], links = [], keepaliveMs = 1_000, hardware, routers = [] }: Around,
+  { nodes = [alpha, beta], links = [], keepaliveMs = 1_000, hardware, routers = [], more = [] }: Around,
   known = true,
 ): Promise<PeerCheck> {
   const timing = { keepaliveMs, warntimeMs: 3_000, deadtimeMs: 10_000, initdeadMs: 20_000 }
   const asking = openPeerCheck({
-    settings: { self: alpha, nodes, links, groups, timing, pings: [] },
+    settings: { self: alpha, nodes, links, groups: [...groups, ...more], timing, pings: [] },
     knowledge: () => ({ ...nothingKnown, routers }),
     post: event => void posted.push(event),
     hardwareOf: () => hardware,
@@ -388,6 +395,20 @@ describe('an answer is not the peer’s', () => {
     knocks[0]!.answered('refused')
     await clock.advance(750)
     expect(outcomes()).toEqual(['silent'])
+  })
+
+  test.each([
+    ['eth0', 'silent'],
+    ['eth1', 'answered'],
+  ])('for fe80::1 on eth0, with that address on %s of this host for a moment: %s', async (device, outcome) => {
+    nearby = [ethernet('eth0', '10.0.0.1/24'), ethernet('eth1', 'fe80::1/64')]
+    const asking = await open({ more: [linkLocal] })
+    asking.ask(beta, [router])
+    await clock.advance(250)
+    asking.touched(`fe80::1%${device}`)
+    knocks[0]!.answered('refused')
+    await clock.advance(750)
+    expect([knocks[0]!.address, outcomes()]).toEqual(['fe80::1%eth0', [outcome]])
   })
 
   test('if it is from a router; then the peer is asked again, because arping has stopped at that answer', async () => {
