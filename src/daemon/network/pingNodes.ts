@@ -48,8 +48,8 @@ export interface PingNodes {
 /** The prober sends at most this many rounds at once, and then one for each `refillMs`. */
 const burst = 40
 const refillMs = 80
-/** How long the way to a ping node is remembered. */
-const wayLastsMs = 5_000
+/** How long the way to a ping node is remembered. That to a neighbour is missing only for a while, as without carrier. */
+const wayLastsMs = { usual: 5_000, missing: 200 }
 /** After so many requests without an answer, the ping node may have another hardware address. */
 const mostMissed = 12
 /** Times that allow longer gaps than this need no trial. */
@@ -195,7 +195,8 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
       const { needsEcho } = next()
       sentAtMs = Math.max(nowMs, dueAtMs)
       refilledAtMs = Math.max(refilledAtMs, nowMs) + refillMs
-      if (address !== undefined && (way === undefined || nowMs - way.atMs >= wayLastsMs)) {
+      const lastsMs = wayLastsMs[answers.isNeighbour && way?.link === undefined ? 'missing' : 'usual']
+      if (address !== undefined && (way === undefined || nowMs - way.atMs >= lastsMs)) {
         isOwn ||= options.isMine(address)
         way = { atMs: nowMs, link: options.linkTo(address) }
       }

@@ -215,6 +215,14 @@ test.each([
   expect(nodes.isOnTrial()).toBe(isOnTrial)
 })
 
+test('a limited ping node is not too poor because the way to it was unknown for a moment, as without carrier', async () => {
+  open({ limitMs: 1_000, isOnLink: false })
+  await pass(600)
+  world.isOnLink = true
+  await pass(8_000)
+  expect([nodes.whyTooPoor(), verdicts]).toEqual([undefined, 0])
+})
+
 test('a router that restarts is not too poor, and gets few probes meanwhile', async () => {
   open()
   await pass(3_000)
