@@ -1,6 +1,6 @@
 /** What the generated networks must contain, and the seeds of the short form, which contain all of it. */
 import { filesOf } from './files.ts'
-import { hasCable, isOrdinary, type Network, type ServiceAddress } from './generate.ts'
+import { hasCable, hasPoorPing, isOrdinary, type Network, type ServiceAddress } from './generate.ts'
 
 type Feature = (network: Network) => boolean
 
@@ -64,7 +64,21 @@ export const features: Readonly<Record<string, Feature>> = {
   mcast: link('mcast'),
   'no ping line': ({ hasPing }) => !hasPing,
   'a group without a script': ({ groups }) => groups.some(group => !group.hasScript),
+  'a router with a ping node only outside, and heartbeats only inside': probed(
+    ({ pingSides }) => pingSides.join() === 'wan',
+    ({ links }) => links.every(({ over }) => over === 'lan'),
+  ),
+  'a limited ping node at deadtime 1': probed(
+    network => network.isFast && network.manner === 'limited' && !hasPoorPing(network),
+  ),
+  'a lossy ping node at deadtime 1': probed(({ isFast, manner }) => isFast && manner === 'lossy'),
+  'a ping node that is too poor': hasPoorPing,
+  'a large rule set at deadtime 1': ({ isFast, hasLargeRuleSet }) => isFast && hasLargeRuleSet,
+  'a slow name server, and no names in /etc/hosts': probed(
+    ({ hasSlowNameServer, hosts }) => hasSlowNameServer && hosts === 'none',
+  ),
+  'the longer times': ({ isFast }) => !isFast,
   'two groups': ({ groups }) => groups.length === 2,
 }
 
-export const shortSeeds: readonly number[] = [2, 3, 4, 10, 46, 52, 56, 81, 183, 287]
+export const shortSeeds: readonly number[] = [3, 33, 46, 81, 365, 1094, 1425, 2327]

@@ -1,5 +1,6 @@
 /** Makes the description of a network with two nodes from a number, the seed. Pure. */
 import { chance, pick, type Random, randomFor } from '../../src/forecast/hosts/random.ts'
+import type { Manner } from '../hosts/router.ts'
 import { shuffled } from '../simulator/shuffled.ts'
 
 export type NodeName = 'n1' | 'n2'
@@ -12,10 +13,11 @@ export interface Interfaces {
   /** The interface with the addresses: the card, or the bridge, VLAN or macvlan on it. */
   readonly lan: string
   readonly cable: string
+  readonly wan: string
 }
 
 export interface Link {
-  readonly over: 'lan' | 'cable'
+  readonly over: 'lan' | 'cable' | 'wan'
   readonly kind: 'ucast' | 'bcast' | 'mcast' | 'ucast6' | 'mcast6'
 }
 
@@ -23,8 +25,9 @@ export interface ServiceAddress {
   /**
    * subnet: in the subnet of the nodes. outside: a single address in none of their subnets. foreign: in a subnet in which the nodes
    * have no address. lo: held on `lo`. balanced: in the subnet, and always on `lo` of both nodes too, as behind a load balancer.
+   * wan: on the second side of a pair of routers.
    */
-  readonly kind: 'subnet' | 'outside' | 'foreign' | 'lo' | 'balanced'
+  readonly kind: 'subnet' | 'outside' | 'foreign' | 'lo' | 'balanced' | 'wan'
   readonly address: string
   /** What haresources says besides the address. */
   readonly mask: number | undefined
@@ -65,13 +68,50 @@ export interface Network {
   readonly firstVictim: NodeName
   /** The number of power losses before the heartbeats are cut. */
   readonly cutAfter: 0 | 1
+  /** `deadtime 1`; otherwise 6. */
+  readonly isFast: boolean
+  /** The nodes are routers: they have a second side, `wan`, with a switch and a service address of its own. */
+  readonly hasTwoSides: boolean
+  /** Where the ping nodes are. far: behind the router. */
+  readonly pingSides: readonly ('lan' | 'wan' | 'far')[]
+  /** How the router answers for itself. */
+  readonly manner: Extract<Manner, 'good' | 'limited' | 'lossy'>
+  /** Both nodes have a firewall with 20 000 blocked networks. */
+  readonly hasLargeRuleSet: boolean
+  /** The name server of the nodes never answers. Otherwise they have none. */
+  readonly hasSlowNameServer: boolean
+  /** The cables that are pulled, one after the other. */
+  readonly lostCables: readonly Cable[]
+  /** What a firewall rule drops on the owner of an address: ARP and neighbour discovery for it, or those and all its packets. */
+  readonly silence: 'arp' | 'all' | undefined
+  readonly pause: { readonly of: 'manager' | 'both daemons'; readonly deadtimes: number }
+}
+
+/** The direct cable is pulled at n1. */
+export interface Cable {
+  readonly node: NodeName
+  readonly over: Link['over']
 }
 
 export const hasCable = ({ links }: Pick<Network, 'links'>): boolean => links.some(({ over }) => over === 'cable')
+/** The address that the firewall rule of `silence` is for. */
+export const silenced = ({ groups }: Pick<Network, 'groups'>): ServiceAddress => groups[0]!.addresses.at(-1)!
 export const isIpv6 = (address: string): boolean => address.includes(':')
 
 /** Without proxy ARP and NAT, a probe can tell whether the peer lives. So `status` must promise the take-over. */
 export const isOrdinary = ({ router }: Pick<Network, 'router'>): boolean => router === 'plain'
+
+/** At `deadtime 1`, one echo a second is enough only where ARP or neighbour discovery may fill the gaps. */
+export function hasPoorPing({ isFast, hasPing, manner, pingSides, families, groups }: Network): boolean {
+  const hasOnlyIpv6 = ({ addresses, hasScript }: Group): boolean =>
+    !hasScript && addresses.every(({ address }) => isIpv6(address))
+  return (
+    isFast &&
+    hasPing &&
+    manner === 'limited' &&
+    (pingSides.includes('far') || (families === 'both' && groups.some(hasOnlyIpv6)))
+  )
+}
 
 /** `hasVlans`: whether the kernel has them. If not, a macvlan takes their place, and the rest of the network stays the same. */
 export function generate(seed: number, hasVlans = true): Network {
@@ -91,12 +131,31 @@ export function generate(seed: number, hasVlans = true): Network {
     : hasOneName
       ? ['interface', 'interface', 'label']
       : ['nothing']
-  const links = linksOf(randomFor(seed, 'links'), { router, families, own })
-  const groups = groupsOf(randomFor(seed, 'groups'), { families, own, naming })
+  const hasTwoSides = router === 'plain' && families !== 'ipv6' && often('two sides', 0.3)
+  const links: readonly Link[] = [
+    ...linksOf(randomFor(seed, 'links'), { router, families, own }),
+    ...(hasTwoSides && often('wan link', 0.3) ? [{ over: 'wan', kind: 'bcast' } as const] : []),
+  ]
+  const wan: ServiceAddress = { kind: 'wan', address: '198.18.0.100', mask: 24, names: 'interface' }
+  const groups = groupsOf(randomFor(seed, 'groups'), { families, own, naming }).map((group, at) =>
+    hasTwoSides && at === 0 ? { ...group, addresses: [...group.addresses, wan] } : group,
+  )
+  const isFast = seed % 2 === 1
+  const pingSides: Network['pingSides'] = hasTwoSides
+    ? one<Network['pingSides']>('ping sides', ['wan'], ['wan'], ['lan'], ['lan', 'wan'])
+    : [router === 'plain' && families !== 'ipv6' && often('far ping', 0.2) ? 'far' : 'lan']
+  const cables: readonly Cable[] = [
+    ...nodeNames.flatMap(node =>
+      (hasTwoSides ? (['lan', 'wan'] as const) : (['lan'] as const)).map(over => ({ node, over })),
+    ),
+    ...(hasCable({ links }) ? [{ node: 'n1', over: 'cable' } as const] : []),
+  ]
   const client = one('client', 'lan', 'behind router')
-  const needsRoute = groups
-    .flatMap(({ addresses }) => addresses)
-    .some(({ kind, names }) => kind === 'outside' || (kind === 'foreign' && names === 'nothing'))
+  const needsRoute =
+    pingSides.includes('far') ||
+    groups
+      .flatMap(({ addresses }) => addresses)
+      .some(({ kind, names }) => kind === 'outside' || (kind === 'foreign' && names === 'nothing'))
   return {
     seed,
     families,
@@ -116,6 +175,20 @@ export function generate(seed: number, hasVlans = true): Network {
     groups,
     firstVictim: one('victim', ...nodeNames),
     cutAfter: one('cut', 0, 1),
+    isFast,
+    hasTwoSides,
+    pingSides,
+    manner: router === 'plain' ? one('manner', 'good', 'limited', 'lossy') : 'good',
+    hasLargeRuleSet: often('rule set', 0.15),
+    hasSlowNameServer: often('name server', 0.25),
+    // At the longer times, each cable takes too long.
+    lostCables: shuffled(randomFor(seed, 'cables'), cables).slice(0, isFast ? undefined : 1),
+    // The waiting node cannot ask for an address between isolated ports, or for one on `lo`.
+    silence:
+      router === 'isolating' || ['lo', 'balanced'].includes(silenced({ groups }).kind)
+        ? undefined
+        : one('silence', 'arp', 'all'),
+    pause: { of: one('paused', 'manager', 'both daemons'), deadtimes: one('pause', 0.5, 0.8, 1.1, isFast ? 3 : 1.5) },
   }
 }
 
@@ -131,7 +204,7 @@ function interfacesOf(random: Random, stack: Network['stack']): Network['interfa
   const second = chance(random, 0.4) ? other : first
   const named = ([card, cable]: readonly [string, string], bridge: string): Interfaces => {
     const lan = { plain: card, bridge, vlan: `${card}.7`, macvlan: `mv-${card}` }[stack]
-    return { card, lan, cable }
+    return { card, lan, cable, wan: 'wan0' }
   }
   return { n1: named(first, 'br0'), n2: named(second, second === first ? 'br0' : 'vmbr0') }
 }
@@ -206,6 +279,7 @@ export function summaryOf(network: Network): string {
       .filter(Boolean)
       .join('+')
   const parts = [
+    network.isFast && 'deadtime 1',
     network.families !== 'ipv4' && (network.families === 'both' ? 'dual stack' : 'IPv6 only'),
     network.stack !== 'plain' && network.stack,
     [...new Set([interfaces.n1.lan, interfaces.n2.lan])].join('/'),
@@ -213,7 +287,11 @@ export function summaryOf(network: Network): string {
     network.own !== 'plain' && `own address ${network.own}`,
     !isOrdinary(network) && network.router,
     links.map(({ over, kind }) => `${kind} ${over}`).join(' + '),
-    !network.hasPing && 'no ping',
+    network.hasTwoSides && 'two sides',
+    network.hasPing ? `ping ${network.pingSides.join(' + ')}` : 'no ping',
+    network.manner !== 'good' && network.manner,
+    network.hasLargeRuleSet && 'large rule set',
+    network.hasSlowNameServer && 'slow name server',
     `hosts ${network.hosts}`,
     `groups ${groups.map(groupText).join(' and ')}`,
   ]

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { judge, type PowerLoss, type Said } from './laws.ts'
+import { judge, judgeCalm, type PowerLoss, type Said } from './laws.ts'
 
 const promise = 'if n1 dies now: web starts on n2 about 6 s later'
 const refusal = 'if n1 dies now: web would NOT start elsewhere (a router answers for n1)'
@@ -72,9 +72,33 @@ describe('a cut of the heartbeats', () => {
   })
 })
 
+describe('a lost cable that leaves the client unserved', () => {
+  const cable = (group: string): Said =>
+    said('n1', {}, { problems: [{ level: 'warning', code: 'CABLE', text: `no take-over of ${group} may come` }] })
+  const ofBoth = said('n1', { cutWarning: warning })
+  test.each<[string, Said, readonly string[], number]>([
+    ['without a warning', said('n1'), [], 1],
+    ['after a warning of the cable', cable('web'), [], 0],
+    ['after such a warning for another group', cable('mail'), [], 1],
+    ['with two holders, after a warning of those', ofBoth, ['web'], 0],
+    ['with one holder, after a warning of two', ofBoth, [], 1],
+  ])('%s', (_, status, onBoth, count) => {
+    const scene = { kind: 'lost cable', what: 'a cable', said: [status], onBoth, down: ['web'] } as const
+    expect(kinds(judge(scene, true))).toEqual(Array(count).fill('law 1'))
+  })
+})
+
 test('a healthy pair in an ordinary network raises no alarm', () => {
   const alarm = said('n2', {}, { state: 'degraded', headline: 'DEGRADED: no heartbeats over ucast ens18 10.0.0.1' })
   const scene = { kind: 'cut', said: [said('n1'), alarm], onBoth: [] } as const
   expect(kinds(judge(scene, true))).toEqual(['false alarm'])
   expect(judge(scene, false)).toEqual([])
+})
+
+test('"all well" beside a silent address is allowed only for the time of detection', () => {
+  const calms = [7.9, 8.5, 9.5].map(unservedS => ({ node: 'n2', address: '10.0.0.100', unservedS }))
+  expect(judgeCalm(calms, 1)).toEqual([
+    'law 3: n2 said "all well" when 10.0.0.100 had not answered the client for 9.5 s',
+  ])
+  expect([judgeCalm(calms.slice(0, 1), 1), judgeCalm(calms, 6)]).toEqual([[], []])
 })

@@ -6,6 +6,13 @@ export type Said = Pick<Status, 'node' | 'state' | 'headline' | 'problems'> & {
   readonly groups: readonly Pick<GroupStatus, 'name' | 'ifDies' | 'cutWarning'>[]
 }
 
+/** A node said "all well" while the client had got no answer from that address for so long. */
+export interface Calm {
+  readonly node: string
+  readonly address: string
+  readonly unservedS: number
+}
+
 export interface PowerLoss {
   readonly kind: 'power loss'
   readonly victim: string
@@ -25,9 +32,31 @@ export interface Cut {
   readonly onBoth: readonly string[]
 }
 
-export type Scene = PowerLoss | Cut
+/** A fault that both nodes outlive. */
+export interface Mishap {
+  readonly kind: 'lost cable' | 'silence' | 'pause'
+  readonly what: string
+  readonly said: readonly Said[]
+  readonly onBoth: readonly string[]
+  /** The groups that were not served when the fault was repaired. */
+  readonly down: readonly string[]
+}
 
-/** What "about 6 s later" allows. It is half a deadtime, so a take-over that needs a second deadtime breaks the law. */
+export type Scene = PowerLoss | Cut | Mishap
+
+/** The time in which `status` notices an address that does not answer, by docs/addresses.md. */
+export const detectionS = (deadtimeS: number): number => 3 * deadtimeS + 5
+
+/** Holds at every moment, because no order stops a group in these networks. One sentence for each node and address. */
+export function judgeCalm(calms: readonly Calm[], deadtimeS: number): readonly string[] {
+  const late = calms.filter(({ unservedS }) => unservedS > detectionS(deadtimeS))
+  return [...new Map(late.map(one => [`${one.node} ${one.address}`, one])).values()].map(
+    ({ node, address, unservedS }) =>
+      `law 3: ${node} said "all well" when ${address} had not answered the client for ${unservedS.toFixed(1)} s`,
+  )
+}
+
+/** What "about 6 s later" allows. It is half of the longer deadtime, so a take-over that needs a second deadtime breaks the law. */
 export const aboutS = 3
 
 export interface Promised {
@@ -49,16 +78,31 @@ const refuses = ({ groups }: Said, group: string): boolean =>
 const warns = ({ groups }: Said, group: string): boolean =>
   groups.some(({ name, cutWarning }) => name === group && cutWarning !== undefined)
 
-/** Returns a sentence for each violation. `isOrdinary`: the network has neither proxy ARP nor NAT. */
+const namesCable = ({ problems }: Said, group: string): boolean =>
+  problems.some(({ code, text }) => code === 'CABLE' && text.includes(group))
+
+/** Returns a sentence for each violation. `isOrdinary`: the network has neither proxy ARP nor NAT, and its ping node is good enough. */
 export function judge(scene: Scene, isOrdinary: boolean): readonly string[] {
   const alarms = scene.said
     .filter(({ state }) => isOrdinary && state !== 'ok')
     .map(({ node, headline }) => `false alarm: before the ${scene.kind}, ${node} said "${headline}"`)
-  return [...(scene.kind === 'cut' ? judgeCut(scene) : judgePowerLoss(scene, isOrdinary)), ...alarms]
+  if (scene.kind === 'power loss') return [...judgePowerLoss(scene, isOrdinary), ...alarms]
+  return [...judgeCut(scene), ...(scene.kind === 'lost cable' && isOrdinary ? judgeCable(scene) : []), ...alarms]
+}
+
+/** Of a group on both nodes, the one without the cable may draw the clients. The warning of two holders covers that. */
+function judgeCable({ what, said, down, onBoth }: Mishap): readonly string[] {
+  return down.flatMap(group => {
+    const hasWarned = (one: Said): boolean => namesCable(one, group) || (onBoth.includes(group) && warns(one, group))
+    const quiet = said.filter(one => !hasWarned(one)).map(({ node }) => node)
+    return quiet.length === 0
+      ? []
+      : `law 1: ${group} was not served without ${what}, and ${quiet.join(' and ')} had not warned of that`
+  })
 }
 
 /** People ask one node, whichever it is. So each node must warn, and the promise of each node must hold. */
-function judgeCut({ said, onBoth }: Cut): readonly string[] {
+function judgeCut({ said, onBoth }: Cut | Mishap): readonly string[] {
   return onBoth.flatMap(group => {
     const quiet = said.filter(one => !warns(one, group)).map(({ node }) => node)
     return quiet.length === 0

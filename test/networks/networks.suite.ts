@@ -62,6 +62,10 @@ for (const seed of chosenSeeds) {
 
 function sceneText(scene: Scene): string {
   if (scene.kind === 'cut') return `cut: ${scene.onBoth.length === 0 ? 'held' : `${scene.onBoth.join(', ')} on both`}`
+  if (scene.kind !== 'power loss') {
+    const faults = [...scene.down.map(name => `${name} down`), ...scene.onBoth.map(name => `${name} on both`)]
+    return `${scene.kind} (${scene.what}): ${faults.join(', ') || 'served'}`
+  }
   const results = scene.groups.map(({ name, served }) => {
     const isPromised = scene.said.some(status => promiseIn(status, name) !== undefined)
     return `${name} ${served ? `after ${served.afterS.toFixed(1)} s` : 'down'}${isPromised ? '' : ' (not promised)'}`

@@ -3,14 +3,34 @@ import type { Status } from '../../src/protocol/status.ts'
 import { ask } from '../hosts/product.ts'
 import { nowMs, sleep, until } from '../hosts/shell.ts'
 import { deadtimeS } from './files.ts'
-import { type Group, isOrdinary, type Network, type NodeName, nodeNames, peerOf } from './generate.ts'
-import { aboutS, type Cut, judge, type PowerLoss, promiseIn, type Scene } from './laws.ts'
+import {
+  type Cable,
+  type Group,
+  hasPoorPing,
+  isOrdinary,
+  type Network,
+  type NodeName,
+  nodeNames,
+  peerOf,
+  silenced,
+} from './generate.ts'
+import { aboutS, type Calm, detectionS, judge, judgeCalm, type Mishap, promiseIn, type Scene } from './laws.ts'
 import type { Site } from './site.ts'
-import { cutCommands, healCommands } from './wiring.ts'
+import {
+  cableCommands,
+  cutCommands,
+  forgetCommands,
+  healCommands,
+  silenceCommands,
+  unsilenceCommands,
+} from './wiring.ts'
 
-const deadtimeMs = deadtimeS * 1000
 const lookEveryMs = 100
 const askEveryMs = 700
+
+const deadtimeMs = (network: Network): number => 1000 * deadtimeS(network)
+/** Whether `status` must say "all well" and promise the take-over. */
+const mustPromise = (network: Network): boolean => isOrdinary(network) && !hasPoorPing(network)
 
 export interface Played {
   readonly scenes: readonly Scene[]
@@ -20,21 +40,66 @@ export interface Played {
 /** Ends at the first scene with a violation, so that the caller can still look at the nodes. */
 export async function play(network: Network, site: Site): Promise<Played> {
   const first = network.firstVictim
-  const steps = [first, peerOf(first)].map(victim => (): Promise<Scene> => losePower(network, site, victim))
+  const steps = [first, peerOf(first)].map(victim => (): Promise<Staged> => losePower(network, site, victim))
   steps.splice(network.cutAfter, 0, () => cutHeartbeats(network, site))
+  steps.unshift(
+    ...network.lostCables.map(cable => () => loseCable(network, site, cable)),
+    ...(network.silence === undefined ? [] : [() => silence(network, site, network.silence!)]),
+    () => pause(network, site),
+  )
   const scenes: Scene[] = []
+  const client = watchClient(network, site)
+  const violationsWith = (others: readonly string[]) => [...others, ...judgeCalm(client.calms, deadtimeS(network))]
   try {
     for (const step of steps) {
       await site.boot(nodeNames.filter(node => site.hosts[node].power === undefined))
       await waitUntilSteady(network, site)
-      const scene = await step()
+      const { scene, repair } = await step()
       scenes.push(scene)
-      const violations = judge(scene, isOrdinary(network))
+      const violations = violationsWith(judge(scene, mustPromise(network)))
       if (violations.length > 0) return { scenes, violations }
+      await repair?.()
     }
-    return { scenes, violations: [] }
+    return { scenes, violations: violationsWith([]) }
   } catch (error) {
-    return { scenes, violations: [(error as Error).message] }
+    return { scenes, violations: violationsWith([(error as Error).message]) }
+  } finally {
+    await client.stop()
+  }
+}
+
+/** After a violation the fault stays, for the report. */
+interface Staged {
+  readonly scene: Scene
+  readonly repair?: () => Promise<void>
+}
+
+/** Asks both nodes for their status whenever the client has missed an address for longer than a deadtime. */
+function watchClient(network: Network, site: Site): { readonly calms: readonly Calm[]; stop(): Promise<void> } {
+  const calms: Calm[] = []
+  const addresses = network.groups.flatMap(group => group.addresses.map(({ address }) => address))
+  const beganMs = nowMs()
+  const answeredMs = (address: string): number => site.answers.get(address)?.atMs ?? beganMs
+  let isOver = false
+  async function look(): Promise<void> {
+    const askedMs = nowMs()
+    const missed = (): string[] => addresses.filter(address => askedMs - answeredMs(address) > deadtimeMs(network))
+    if (missed().length === 0) return
+    const said = await statuses(site)
+    // An address that has just been started answers the next question of the client, or after its next ARP request.
+    await sleep(1200)
+    for (const { node } of said.filter(({ state }) => state === 'ok'))
+      for (const address of missed()) calms.push({ node, address, unservedS: (askedMs - answeredMs(address)) / 1000 })
+  }
+  const running = (async () => {
+    for (; !isOver; await sleep(lookEveryMs)) await look()
+  })()
+  return {
+    calms,
+    stop() {
+      isOver = true
+      return running
+    },
   }
 }
 
@@ -76,22 +141,23 @@ async function waitUntilSteady({ groups }: Network, site: Site): Promise<void> {
 
 /**
  * What both nodes say. A fault follows the first promise at once, because a promise must hold from its first moment. A node gets
- * two deadtimes for its checks before its refusal counts.
+ * some time for its checks, and to get over the last fault, before its refusal counts.
  */
-async function forecast({ groups }: Network, site: Site): Promise<readonly Status[]> {
-  const endMs = nowMs() + 2 * deadtimeMs
+async function forecast(network: Network, site: Site): Promise<readonly Status[]> {
+  const { groups } = network
+  const endMs = nowMs() + (mustPromise(network) ? 30_000 : 6_000)
   const promises = (status: Status): boolean =>
     status.state === 'ok' && groups.every(({ name }) => promiseIn(status, name) !== undefined)
   for (;;) {
     const said = await statuses(site)
     const isComplete = said.length === nodeNames.length
     if (isComplete && (said.every(promises) || nowMs() > endMs)) return said
-    if (nowMs() > endMs + deadtimeMs) throw new Error('a node does not answer the request for its status')
+    if (nowMs() > endMs + 6_000) throw new Error('a node does not answer the request for its status')
     await sleep(askEveryMs)
   }
 }
 
-async function losePower(network: Network, site: Site, victim: NodeName): Promise<PowerLoss> {
+async function losePower(network: Network, site: Site, victim: NodeName): Promise<Staged> {
   const heldGroups = (): readonly Group[] => network.groups.filter(group => hasPart(site, victim, group))
   if (heldGroups().length === 0) {
     await forecast(network, site) // an order is refused while the node has not checked that it could start the groups
@@ -106,7 +172,7 @@ async function losePower(network: Network, site: Site, victim: NodeName): Promis
   if (held.length === 0) throw new Error(`${victim} has lost its groups without a fault`)
   const promisedS = said.flatMap(status => held.flatMap(({ name }) => promiseIn(status, name)?.afterS ?? []))
   // A broken promise is watched for longer, to tell a late take-over from none.
-  const watchS = promisedS.length === 0 ? deadtimeS + aboutS : Math.max(...promisedS) + aboutS + 2 * deadtimeS
+  const watchS = promisedS.length === 0 ? deadtimeS(network) + aboutS : Math.max(...promisedS) + aboutS + 12
 
   const lostAtMs = await site.kill(victim)
   const by = peerOf(victim)
@@ -117,36 +183,90 @@ async function losePower(network: Network, site: Site, victim: NodeName): Promis
     for (const group of held)
       if (!served.has(group) && serves(site, by, group)) served.set(group, { by, afterS: passedS() })
   }
-  return {
-    kind: 'power loss',
-    victim,
-    said,
-    groups: held.map(group => ({ name: group.name, served: served.get(group) })),
-  }
+  const groups = held.map(group => ({ name: group.name, served: served.get(group) }))
+  return { scene: { kind: 'power loss', victim, said, groups } }
 }
 
-async function cutHeartbeats(network: Network, site: Site): Promise<Cut> {
-  const said = await forecast(network, site)
+/** Waits until `isOver`. Returns the groups that had resources on both nodes at one moment. */
+async function watch(groups: readonly Group[], site: Site, isOver: (passedMs: number) => boolean): Promise<string[]> {
   const onBoth = new Set<string>()
-  async function watch(forMs: number): Promise<void> {
-    for (const endMs = nowMs() + forMs; nowMs() < endMs; await sleep(lookEveryMs)) {
-      // n1 is read before and after n2, so that a move between two readings does not count.
-      const isOnBoth = (group: Group): boolean =>
-        (['n1', 'n2', 'n1'] as const).every(node => hasPart(site, node, group))
-      for (const group of network.groups.filter(isOnBoth)) onBoth.add(group.name)
-    }
-  }
+  // n1 is read before and after n2, so that a move between two readings does not count.
+  const isOnBoth = (group: Group): boolean => (['n1', 'n2', 'n1'] as const).every(node => hasPart(site, node, group))
+  for (const fromMs = nowMs(); !isOver(nowMs() - fromMs); await sleep(lookEveryMs))
+    for (const group of groups.filter(isOnBoth)) onBoth.add(group.name)
+  return [...onBoth]
+}
+
+async function cutHeartbeats(network: Network, site: Site): Promise<Staged> {
+  const said = await forecast(network, site)
   for (const node of nodeNames) await site.shell(node, cutCommands)
   // A node may wait for a second deadtime after the last answer to its probes.
-  await watch(2 * deadtimeMs + aboutS * 1000)
+  const onBoth = await watch(network.groups, site, ms => ms > 2 * deadtimeMs(network) + aboutS * 1000)
   const isNoticed = (status: Status): boolean => status.nodes.some(({ state }) => state === 'dead')
   const areBothAware = async (): Promise<boolean> =>
     (await statuses(site)).filter(isNoticed).length === nodeNames.length
-  await until('both nodes to notice that the heartbeats are cut', deadtimeMs, areBothAware, askEveryMs)
-  // After a violation the cut stays, for the report.
-  if (judge({ kind: 'cut', said, onBoth: [...onBoth] }, false).length === 0) {
-    for (const node of nodeNames) await site.shell(node, healCommands)
-    await watch(2000)
+  // A node whose ping node is too poor is isolated again and again, and then counts the silence anew.
+  if (!hasPoorPing(network))
+    await until('both nodes to notice that the heartbeats are cut', 6000, areBothAware, askEveryMs)
+  if (judge({ kind: 'cut', said, onBoth }, false).length > 0) return { scene: { kind: 'cut', said, onBoth } }
+  for (const node of nodeNames) await site.shell(node, healCommands)
+  const later = await watch(network.groups, site, ms => ms > 2000)
+  return { scene: { kind: 'cut', said, onBoth: [...new Set([...onBoth, ...later])] } }
+}
+
+const downIn = ({ groups }: Network, site: Site): string[] =>
+  groups.filter(group => !nodeNames.some(node => serves(site, node, group))).map(({ name }) => name)
+
+/** Watches a fault for at least `leastMs`; then until the client is served, or until `status` has had the time to notice. */
+async function outcome(network: Network, site: Site, leastMs: number): Promise<Pick<Mishap, 'onBoth' | 'down'>> {
+  const mostMs = 1000 * (detectionS(deadtimeS(network)) + aboutS)
+  const isOver = (ms: number): boolean => ms > mostMs || (ms > leastMs && downIn(network, site).length === 0)
+  return { onBoth: await watch(network.groups, site, isOver), down: downIn(network, site) }
+}
+
+async function loseCable(network: Network, site: Site, cable: Cable): Promise<Staged> {
+  const said = await forecast(network, site)
+  await site.shell(...cableCommands(network, cable, 'down'))
+  const what = cable.over === 'cable' ? 'the direct cable' : `the ${cable.over} cable of ${cable.node}`
+  return {
+    scene: { kind: 'lost cable', what, said, ...(await outcome(network, site, deadtimeMs(network) + 2000)) },
+    repair: () => site.shell(...cableCommands(network, cable, 'up')),
   }
-  return { kind: 'cut', said, onBoth: [...onBoth] }
+}
+
+async function silence(network: Network, site: Site, dropped: 'arp' | 'all'): Promise<Staged> {
+  // Only an address that has answered the waiting node can be missed. That node asks every 2 s, and counts at the next question.
+  await sleep(4500)
+  const said = await forecast(network, site)
+  const group = network.groups[0]!
+  const { address } = silenced(network)
+  const owner = ownerOf(site, group)
+  await site.shell(owner, silenceCommands(address, dropped))
+  for (const place of ['client', 'router'] as const) await site.shell(place, forgetCommands(address))
+  const what = `${dropped === 'arp' ? 'ARP' : 'all'} for ${address} dropped on ${owner}`
+  return {
+    scene: { kind: 'silence', what, said, ...(await outcome(network, site, 2000)) },
+    repair: () => site.shell(owner, unsilenceCommands),
+  }
+}
+
+async function pause(network: Network, site: Site): Promise<Staged> {
+  const said = await forecast(network, site)
+  const { of, deadtimes } = network.pause
+  const owner = ownerOf(site, network.groups[0]!)
+  // The exact lease silences an address that the kernel still lists. So at deadtime 1 only the scripts count.
+  const counted = network.groups.map(group => (network.isFast ? { ...group, addresses: [] } : group))
+  const goOn = site.pause(owner, of)
+  const during = await watch(counted, site, ms => ms > deadtimes * deadtimeMs(network)).finally(goOn)
+  const after = await watch(counted, site, ms => ms > 2000)
+  const what = `${of} of ${owner} for ${(deadtimes * deadtimeS(network)).toFixed(1)} s`
+  return {
+    scene: { kind: 'pause', what, said, onBoth: [...new Set([...during, ...after])], down: downIn(network, site) },
+  }
+}
+
+function ownerOf(site: Site, group: Group): NodeName {
+  const owner = nodeNames.find(node => hasPart(site, node, group))
+  if (owner === undefined) throw new Error(`${group.name} has stopped without a fault`)
+  return owner
 }

@@ -1,10 +1,12 @@
 /** A generated network in namespaces of its own, with Tandem on its two nodes. */
+import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { closeHost, type Host, newHost, powerOff, powerOn, runIn, waitUntilDark } from '../hosts/host.ts'
+import { asUnit } from '../hosts/installed.ts'
 import { endInput, inNetwork, newPlace, type Place, startReady } from '../hosts/place.ts'
 import { tandem, writeFiles } from '../hosts/product.ts'
-import { nowMs, peek, run } from '../hosts/shell.ts'
+import { nowMs, peek, run, signal, wake } from '../hosts/shell.ts'
 import { filesOf, script } from './files.ts'
 import { type Group, isIpv6, type Network, type NodeName, nodeNames, type ServiceAddress } from './generate.ts'
 import { bootCommands, type PlaceName, powerLossCommands, wiringOf } from './wiring.ts'
@@ -19,6 +21,8 @@ export interface Site {
   boot(nodes: readonly NodeName[]): Promise<void>
   /** Returns the time of the power loss. */
   kill(node: NodeName): Promise<number>
+  /** Stops the manager, or both daemons. Returns the function that lets them go on. */
+  pause(node: NodeName, what: Network['pause']['of']): () => void
   /** Whether each resource of the group is on the node, according to its kernel and not to Tandem. */
   resourcesOn(node: NodeName, group: Group): readonly boolean[]
   close(): Promise<void>
@@ -51,7 +55,7 @@ export async function openSite(network: Network, folders: Folders): Promise<Site
     const files = filesOf(network, node)
     const example = `${folders.root}/etc-examples/demo`
     writeFiles(host, example, { haCf: files['ha.cf'], haresources: files.haresources, scripts: { svc: script } })
-    writeFileSync(`${host.dir}/hosts`, files.hosts)
+    for (const name of ['hosts', 'resolv.conf'] as const) writeFileSync(`${host.dir}/${name}`, files[name])
     return host
   }
 
@@ -77,28 +81,37 @@ export async function openSite(network: Network, folders: Folders): Promise<Site
       answers.set(address, { node, atMs: Number(atMs) })
     })
 
-    // Linux shares the processors among sessions. In the session of this test, all nodes together would get the share of one.
-    const product = tandem(folders.product, ['setsid'])
+    const product = tandem(folders.product, asUnit)
     async function boot(nodes: readonly NodeName[]): Promise<void> {
       for (const node of nodes) {
         await shell(node, bootCommands(network, node))
         await powerOn(hosts[node])
-        // No name server: the one of this machine is not in the network.
+        // The name server of this machine is not in the network.
         const ownNames =
-          'mount --bind "$0" /etc/hosts; [ ! -e /etc/resolv.conf ] || mount --bind /dev/null /etc/resolv.conf'
-        await runIn(hosts[node], ['sh', '-ec', ownNames, `${hosts[node].dir}/hosts`])
+          'for name in hosts resolv.conf; do [ ! -e /etc/$name ] || mount --bind "$0/$name" /etc/$name; done'
+        await runIn(hosts[node], ['sh', '-ec', ownNames, hosts[node].dir])
       }
       for (const node of nodes) product.start(hosts[node])
     }
     async function kill(node: NodeName): Promise<number> {
       const host = hosts[node]
       const init = host.power?.init ?? 0
+      // The kernel of the node answers ARP until its links are down. On a busy machine, a new shell would need a second for that.
+      const commands = ['echo ready', 'read -r _ || :', ...powerLossCommands(network, node)].join('\n')
+      const plug = await startReady(inNetwork(places[node], ['nice', '-n', '-15', 'sh', '-ec', commands]))
       const atMs = nowMs()
       product.release(host)
       powerOff(host)
-      await shell(node, powerLossCommands(network, node))
+      plug.process.stdin?.end()
+      const [code] = await once(plug.process, 'exit')
+      if (code !== 0) throw new Error(`the links of ${node} did not go down`)
       await waitUntilDark(host, init)
       return atMs
+    }
+    function pause(node: NodeName, what: Network['pause']['of']): () => void {
+      const pids = [product.manager(hosts[node])!, ...(what === 'manager' ? [] : [product.beat(hosts[node])!])]
+      for (const pid of pids) signal(pid, 'SIGSTOP')
+      return () => pids.forEach(wake)
     }
     const command = `${folders.product}/bin/tandem`
     return {
@@ -108,6 +121,7 @@ export async function openSite(network: Network, folders: Folders): Promise<Site
       shell,
       boot,
       kill,
+      pause,
       resourcesOn: (node, group) => resourcesOn(hosts[node], group),
       close,
     }

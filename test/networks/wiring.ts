@@ -1,31 +1,51 @@
 /** The shell commands that build a generated network, for each of its namespaces. Pure. */
-import { hasCable, isIpv6, type Link, type Network, type NodeName, nodeNames, peerOf } from './generate.ts'
+import { mannerRules } from '../hosts/router.ts'
+import { type Cable, hasCable, isIpv6, type Network, type NodeName, nodeNames, peerOf } from './generate.ts'
 
 export type PlaceName = NodeName | 'switch' | 'router' | 'client'
 
 const numberOf = (node: NodeName): number => nodeNames.indexOf(node) + 1
 
 /** The addresses of a node. Each exists only in the networks that need it. */
-export function addressesOf(node: NodeName): Record<'lan' | 'lan6' | 'cable' | 'cable6' | 'lo' | 'public', string> {
+export function addressesOf(
+  node: NodeName,
+): Record<'lan' | 'lan6' | 'cable' | 'cable6' | 'wan' | 'lo' | 'public', string> {
   const n = numberOf(node)
   return {
     lan: `10.0.0.${n}`,
     lan6: `fd00::${n}`,
     cable: `10.1.0.${n}`,
     cable6: `fd00:1::${n}`,
+    wan: `198.18.0.${n}`,
     lo: `10.255.0.${n}`,
     public: `203.0.113.${n}`,
   }
 }
 
-export const routerAddress = { ipv4: '10.0.0.254', ipv6: 'fd00::fe' } as const
-export const altnames: Readonly<Record<Link['over'], string>> = { lan: 'uplink', cable: 'crosslink' }
+export const routerAddress = {
+  ipv4: '10.0.0.254',
+  ipv6: 'fd00::fe',
+  wan: '198.18.0.254',
+  far: '203.0.113.254',
+} as const
+export const altnames = { lan: 'uplink', cable: 'crosslink' } as const
 export const heartbeatPort = 694
 
 const sysctl = (path: string, value: number): string => `echo ${value} >/proc/sys/net/${path}`
 const only = (condition: boolean, ...commands: readonly string[]): readonly string[] => (condition ? commands : [])
 const hasKind = ({ groups }: Network, kind: string): boolean =>
   groups.some(({ addresses }) => addresses.some(one => one.kind === kind))
+
+/** A table of its own that drops these packets when they arrive. */
+const dropping = (family: string, table: string, ...packets: readonly string[]): string =>
+  `nft 'table ${family} ${table} { chain in { type filter hook input priority 0; ${packets.map(one => `${one} drop; `).join('')}}; }'`
+
+/** As for blocking by country. No two of the networks touch, so nftables cannot merge them. */
+const largeRuleSet = `awk 'BEGIN {
+  print "table inet countries { set blocked { type ipv4_addr; flags interval; elements = {"
+  for (i = 0; i < 20000; i++) printf "%d.%d.%d.0/24,\\n", 44 + int(i / 16384), int(i / 128) % 128, i % 128 * 2
+  print "}; }; chain in { type filter hook input priority 0; ip saddr @blocked drop; }; }"
+}' | nft -f -`
 
 /** A new namespace inherits these from the machine. */
 const defaults: readonly string[] = ['all', 'default'].flatMap(where => [
@@ -62,6 +82,14 @@ function switchCommands(network: Network): readonly string[] {
       ? 'ip link add p-client up master br0 type veth peer name eth0 netns $client'
       : 'ip link add wan netns $router type veth peer name eth0 netns $client',
     ...only(
+      network.hasTwoSides,
+      'ip link add br1 up type bridge stp_state 0 forward_delay 0 mcast_snooping 0',
+      'ip link add w-router up master br1 type veth peer name outer netns $router',
+      ...nodeNames.map(
+        node => `ip link add w-${node} up master br1 type veth peer name ${interfaces[node].wan} netns $${node}`,
+      ),
+    ),
+    ...only(
       hasCable(network),
       `ip link add ${interfaces.n1.cable} netns $n1 type veth peer name ${interfaces.n2.cable} netns $n2`,
     ),
@@ -91,6 +119,10 @@ function routerCommands(network: Network): readonly string[] {
     sysctl('ipv6/conf/all/forwarding', 1),
     sysctl('ipv6/conf/lan/accept_dad', 0),
     ...onLan(network, 'lan', routerAddress.ipv4, routerAddress.ipv6),
+    ...only(network.hasTwoSides, 'ip link set outer up', `ip addr add ${routerAddress.wan}/24 dev outer`),
+    ...only(network.pingSides.includes('far'), `ip addr add ${routerAddress.far}/32 dev lo`),
+    ...only(network.manner !== 'good', `nft -f - <<END\n${mannerRules(network.manner)}END`),
+    ...only(network.hasSlowNameServer, dropping('inet', 'names', 'meta l4proto { tcp, udp } th dport 53')),
     ...only(hosts === 'lo', ...own.map(({ lo, lan }) => `ip route add ${lo} via ${lan}`)),
     ...only(
       client === 'behind router',
@@ -115,7 +147,8 @@ function routerCommands(network: Network): readonly string[] {
 }
 
 function clientCommands(network: Network): readonly string[] {
-  if (network.client === 'lan') return [...defaults, ...onLan(network, 'eth0', '10.0.0.250', 'fd00::fa')]
+  const toWan = only(network.hasTwoSides, `ip route add 198.18.0.0/24 via ${routerAddress.ipv4}`)
+  if (network.client === 'lan') return [...defaults, ...onLan(network, 'eth0', '10.0.0.250', 'fd00::fa'), ...toWan]
   return [
     'ip link set eth0 up',
     'ip addr add 172.16.0.2/24 dev eth0',
@@ -137,6 +170,7 @@ function nodeCommands(network: Network, node: NodeName): readonly string[] {
   return [
     ...defaults,
     ...stacks[network.stack],
+    ...only(network.hasLargeRuleSet, largeRuleSet),
     ...only(network.usesAltnames, `ip link property add dev ${lan} altname ${altnames.lan}`),
     ...only(network.usesAltnames && hasCable(network), `ip link property add dev ${cable} altname ${altnames.cable}`),
     ...only(
@@ -148,14 +182,14 @@ function nodeCommands(network: Network, node: NodeName): readonly string[] {
 }
 
 function devicesOf(network: Network, node: NodeName): readonly string[] {
-  const { card, lan, cable } = network.interfaces[node]
-  return [...new Set([card, ...only(hasCable(network), cable), lan, 'lo'])]
+  const { card, lan, cable, wan } = network.interfaces[node]
+  return [...new Set([card, ...only(hasCable(network), cable), ...only(network.hasTwoSides, wan), lan, 'lo'])]
 }
 
 /** What the node does with its network at each boot. */
 export function bootCommands(network: Network, node: NodeName): readonly string[] {
   const { families, own, hosts, hasDefaultRoute, groups } = network
-  const { lan, cable } = network.interfaces[node]
+  const { lan, cable, wan } = network.interfaces[node]
   const mine = addressesOf(node)
   const peer = addressesOf(peerOf(node))
   const balanced = groups.flatMap(({ addresses }) => addresses).filter(({ kind }) => kind === 'balanced')
@@ -167,6 +201,7 @@ export function bootCommands(network: Network, node: NodeName): readonly string[
     ...only(own === 'single', `ip route add ${routerAddress.ipv4} dev ${lan}`),
     ...only(hasDefaultRoute, `ip route add default via ${routerAddress.ipv4}`),
     ...only(hasCable(network), `ip addr add ${mine.cable}/24 brd + dev ${cable}`),
+    ...only(network.hasTwoSides, `ip addr add ${mine.wan}/24 brd + dev ${wan}`),
     ...only(hosts === 'lo', `ip addr add ${mine.lo}/32 dev lo`),
     ...only(hosts === 'lo' && own !== 'single', `ip route add ${peer.lo} via ${peer.lan}`),
     ...balanced.map(({ address }) => `ip addr add ${address}/32 dev lo`),
@@ -190,10 +225,34 @@ export const powerLossCommands = (network: Network, node: NodeName): readonly st
 ]
 
 /** On each node. Drops the heartbeats of all links when they arrive, so the sender gets no error. */
-export const cutCommands: readonly string[] = [
-  `nft 'add table inet cut; add chain inet cut in { type filter hook input priority 0; }; add rule inet cut in udp dport ${heartbeatPort} drop'`,
-]
+export const cutCommands: readonly string[] = [dropping('inet', 'cut', `udp dport ${heartbeatPort}`)]
 export const healCommands: readonly string[] = ['nft delete table inet cut']
+
+/** Pulls the cable, or puts it back. Both ends lose their carrier. */
+export function cableCommands(
+  network: Network,
+  { node, over }: Cable,
+  state: 'down' | 'up',
+): readonly [PlaceName, readonly string[]] {
+  if (over !== 'cable') return ['switch', [`ip link set ${over === 'lan' ? 'p' : 'w'}-${node} ${state}`]]
+  const { cable } = network.interfaces[node]
+  const ipv6 = `ip addr replace ${addressesOf(node).cable6}/64 dev ${cable} nodad`
+  return [node, [`ip link set ${cable} ${state}`, ...only(state === 'up' && network.families !== 'ipv4', ipv6)]]
+}
+
+/** On the owner of the address. Heartbeats go on. */
+export function silenceCommands(address: string, what: 'arp' | 'all'): readonly string[] {
+  const packets = only(what === 'all', `${isIpv6(address) ? 'ip6' : 'ip'} daddr ${address}`)
+  const solicited = `ff02::1:ff00:${address.split(':').at(-1)}`
+  const solicitations = only(isIpv6(address), `icmpv6 type nd-neighbor-solicit ip6 daddr { ${address}, ${solicited} }`)
+  return [
+    dropping('inet', 'silence', ...packets, ...solicitations),
+    dropping('arp', 'silence', ...only(!isIpv6(address), `arp daddr ip ${address}`)),
+  ]
+}
+export const unsilenceCommands: readonly string[] = ['inet', 'arp'].map(family => `nft delete table ${family} silence`)
+/** On the client and the router, which would otherwise use their caches for half a minute. */
+export const forgetCommands = (address: string): readonly string[] => [`ip neigh flush to ${address}`]
 
 /** The address as haresources and URLs write it. */
 export const bracketed = (address: string): string => (isIpv6(address) ? `[${address}]` : address)
