@@ -75,6 +75,7 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
   let isTried = limitMs > longestTrialMs || noted.tried === outline
   /** Since when they have answered without a gap that is too long. */
   let steadySinceMs = Number.POSITIVE_INFINITY
+  let hasFilled = noted.poor?.outline === outline
   let cancelVerdict = (): void => {}
   let isClosed = false
   let written = JSON.stringify(noted)
@@ -129,6 +130,14 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
     if (gaps.poorUntilMs > before.poorUntilMs) judge()
   }
 
+  /** On a busy host the prober needs seconds for its first answer. The gaps until then say nothing about the later ones. */
+  function beginFilling(): void {
+    hasFilled = true
+    disturbedAtMs = clock.nowMs()
+    gaps = noGaps
+    judge()
+  }
+
   function openAddress(name: string, given: string) {
     const before = noted.skipping?.[given]
     /** A name is looked up by `ping`. */
@@ -169,7 +178,9 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
       if (sentAtMs - answers.tripMs <= known.sinceMs || (hardware !== '' && hardware !== known.hardware)) return
       known.missed = 0
       const situation = { timing, heardAtMs: heardAtMs(), mayFill: options.mayFill(address!), trustedUntilMs }
-      take(withLinkAnswer(answers, sentAtMs, situation), nowMs)
+      const filled = withLinkAnswer(answers, sentAtMs, situation)
+      if (!hasFilled && filled.atMs > answers.atMs) beginFilling()
+      take(filled, nowMs)
     }
 
     function next(): ReturnType<typeof nextProbe> {

@@ -223,6 +223,14 @@ test('a limited ping node is not too poor because the way to it was unknown for 
   expect([nodes.whyTooPoor(), verdicts]).toEqual([undefined, 0])
 })
 
+test('the gaps before the first answer to ARP do not count against a limited ping node', async () => {
+  open({ limitMs: 1_000, isOnLink: false })
+  await pass(3_500)
+  world.isOnLink = true
+  await pass(2_000)
+  expect([nodes.whyTooPoor(), nodes.gapMs() < 500]).toEqual([undefined, true])
+})
+
 test('a router that restarts is not too poor, and gets few probes meanwhile', async () => {
   open()
   await pass(3_000)
