@@ -95,7 +95,7 @@ export interface ResourceFacts {
 
 /** The name of the agent, without `ocf::PROVIDER:`. */
 export const typeOf = ({ agent, args }: Pick<Resource, 'agent' | 'args'>): string =>
-  agent === 'ocf' ? (args[0]?.split(':')[1] ?? '') : agent
+  agent === 'ocf' ? (args[0]?.split(':').at(-1) ?? '') : agent
 
 /** `healthy::NAME`: a check that runs on every node all the time. It starts and stops nothing. */
 export const isHealthCheck = ({ agent, facts }: Pick<Resource, 'agent' | 'facts'>): boolean =>

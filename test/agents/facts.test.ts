@@ -40,6 +40,7 @@ const known = {
   'Filesystem::LABEL=data::/data::xfs::noatime': 'data warned',
   'ocf::heartbeat:Filesystem::device=/dev/drbd0::directory=/data': 'data',
   'ocf::heartbeat:Filesystem::device=/dev/sdb::directory=/data': 'data warned',
+  'ocf::Filesystem::device=/dev/sdb::directory=/data': 'data warned',
   'mysqlrole::main': 'data warned',
   'ocf::own:mysqlrole': 'data warned',
   'mysqlwait::10.0.0.50': '',
