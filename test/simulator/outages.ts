@@ -198,12 +198,12 @@ const allowed: readonly Outage[] = [
   {
     endedBy: 'fault',
     reason:
-      'The other node is on and silent. It runs the group, unless it does not hear this node or must wait for it.',
+      'The other node is on and silent. It runs the group, unless it does not hear this node, is in standby or must wait for it.',
     when: inPair(
       (x, other) =>
         other.powered &&
         !hears(x.host, other) &&
-        (!hears(other, x.host) || x.c.newest.has(x.group.name) || waits(x, other)),
+        (!hears(other, x.host) || other.manager?.cluster.standby || x.c.newest.has(x.group.name) || waits(x, other)),
     ),
   },
 ]
