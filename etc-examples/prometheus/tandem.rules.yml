@@ -67,6 +67,21 @@ groups:
           description: A health check of {{ $labels.group }} fails on {{ $labels.node }}, and no healthy node takes the group.
           runbook_url: /usr/share/doc/tandem/runbook/TandemGroupSick.md
 
+      - alert: TandemAddressSilent
+        expr: |
+          min by (cluster, group) (
+            tandem_group_answers == 0
+              unless on (instance, group) tandem_maintenance == 1
+              and on (instance) instance:tandem_age_seconds < 120
+          )
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: An address of {{ $labels.group }} is silent
+          description: Group {{ $labels.group }} runs, but the waiting node gets no answer from one of its addresses.
+          runbook_url: /usr/share/doc/tandem/runbook/TandemAddressSilent.md
+
       # The range makes one alert of a check that fails and passes in turns.
       - alert: TandemNodeSick
         expr: |

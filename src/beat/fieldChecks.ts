@@ -105,6 +105,9 @@ const isClaim = hasFields<Claim>({
   wavering: isMissingOr(isBoolean),
   rising: isMissingOr(isBoolean),
   failing: isMissingOr(isWhole(2 ** mostNamedChecks - 1)),
+  answered: isMissingOr(isBoolean),
+  unanswered: isMissingOr(isBoolean),
+  mute: isMissingOr(isBoolean),
   halts: isCounter,
   contents: isMissingOr(isDigest),
 })

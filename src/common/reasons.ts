@@ -118,6 +118,10 @@ const texts = {
     rule: 'Groups that mount the same device must run on the same node. One of them moves as any group does, and the others follow it.',
     because: owner => `a group that mounts the same device belongs to ${owner}`,
   },
+  'silent-address': {
+    rule: 'When a node finds that it cannot keep an address of a group answering, it gives the group to the first other node of its line in haresources that can do better.',
+    because: (_, former) => `${former} could not keep its address answering`,
+  },
 } as const satisfies Readonly<Record<string, Text>>
 
 export type Reason = keyof typeof texts
@@ -134,6 +138,7 @@ const failures: ReadonlySet<Reason> = new Set<Reason>([
   'duplicate-address',
   'old-files',
   'unhealthy',
+  'silent-address',
 ])
 export const isFailure = (reason: Reason): boolean => failures.has(reason)
 
@@ -176,6 +181,23 @@ export const isolations = {
 export type Isolation = keyof typeof isolations
 
 export const isolatedText = (why: Isolation): string => `${isolations[why].what}; ${isolations[why].fix}`
+
+/** How a node knows that it cannot keep the addresses of a group answering. */
+export const muteCauses = {
+  ignores: {
+    what: 'requests for its address arrive, but this host sends no answer',
+    fix: 'look for a rule of the firewall that drops them, with: nft list ruleset; and check the sysctl arp_ignore',
+  },
+  unasked: {
+    what: 'requests for its address do not arrive, and this host reaches fewer ping nodes than the one that asks',
+    fix: 'check the switch port and the VLAN of this host',
+  },
+  lapses: {
+    what: 'the lease of its address keeps ending before tandemd renews it',
+    fix: 'find out what holds up tandemd on this host, or choose longer times with: tandem timing',
+  },
+} as const
+export type MuteCause = keyof typeof muteCauses
 
 /** What an operator should check if a node is alive but sends no heartbeats. */
 export const silentAlive =

@@ -165,6 +165,12 @@ export const claimFlags = [
   'wavering',
   /** The node is healthy, but a check has not yet passed `rise` times in a row, as after a start of the node. */
   'rising',
+  /** When this node was waiting, all addresses of the group that it can ask have answered it. */
+  'answered',
+  /** One of them is silent now, although the owner runs the group. */
+  'unanswered',
+  /** This node has found that it cannot keep the addresses answering, now or when it last had the group. */
+  'mute',
 ] as const
 export type ClaimFlags = Readonly<Record<(typeof claimFlags)[number], boolean>>
 

@@ -8,6 +8,7 @@ import {
   noNodeFlags,
   type Report,
 } from '../common/types.ts'
+import { sameEpoch } from '../resources/epoch.ts'
 import { claimState, holds } from '../resources/run.ts'
 import { sharesTurn } from './fenceTurn.ts'
 import type { Cluster } from './state.ts'
@@ -30,6 +31,7 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
 export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim {
   const { assignment, run, halt } = c.groups.get(name)!
   const verdict = c.verdicts.get(name)
+  const answers = c.answers.get(name)
   return {
     assignment,
     state: claimState(run, resources.length),
@@ -43,6 +45,9 @@ export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim
     noData: noData === true,
     wavering: verdict?.wavers === true,
     rising: verdict?.rising === true,
+    answered: answers?.answered === true,
+    unanswered: answers?.silentIn !== undefined && sameEpoch(answers.silentIn, assignment.epoch), // rule: silence-is-of-one-owner
+    mute: c.mutes.get(name)?.cause !== undefined,
     halts: halt.count,
     ...(verdict?.failing !== undefined && { failing: verdict.failing }),
   }

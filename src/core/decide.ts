@@ -20,6 +20,7 @@ import { isStoppedByOperator, mayStartByDisk, stopsToSave } from './operatorStop
 import { whyOtherFiles } from './refusals.ts'
 import { retry } from './retries.ts'
 import { mightStart, nextAskMs } from './silence.ts'
+import { updateMutes } from './silentAddresses.ts'
 import { obstacles } from './starting.ts'
 import {
   type Cluster,
@@ -41,7 +42,7 @@ export function decide(c: Cluster, nowMs: number): Next<Cluster, Effect> {
   const effects: Effect[] = []
   let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat: false } // rule: no-decision-on-old-tick
   next = updateExempt(updateNewest(updateNoData(next)), nowMs)
-  next = updateYields(next, nowMs, effects)
+  next = updateMutes(updateYields(next, nowMs, effects), nowMs)
   for (const group of c.config.groups) {
     next = expireFailures(next, group, nowMs)
     next = retry(next, group, nowMs, effects)
@@ -50,6 +51,7 @@ export function decide(c: Cluster, nowMs: number): Next<Cluster, Effect> {
     next = moved === undefined ? assigned : updateTravels(assigned, group, nowMs)
     next = advance(next, group, nowMs, effects)
   }
+  next = updateMutes(next, nowMs) // a group may have left just now
   next = ask(next, nowMs, effects)
   next = lookForDuplicates(next, nowMs, effects)
   next = fence(next, nowMs, effects)

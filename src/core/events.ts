@@ -4,6 +4,7 @@
  */
 import type {
   Assignment,
+  Epoch,
   Group,
   GroupName,
   Halts,
@@ -152,6 +153,14 @@ export interface Saved {
  */
 export type AskOutcome = 'answered' | 'alive' | 'silent' | 'unable'
 
+/** What a node has found when it asked the addresses of a group that another node runs. */
+export interface Answers {
+  /** All addresses that it can ask have answered at some time. So they can be asked on this network. */
+  readonly answered: boolean
+  /** Set while one of them is silent: the move that brought the group to the node which does not answer. */
+  readonly silentIn?: Epoch | undefined
+}
+
 export type Event =
   | { readonly type: 'tick' }
   /**
@@ -217,7 +226,13 @@ export type Event =
       readonly failing?: { readonly names: readonly string[]; readonly everyMs: number }
     }
   /** Whether a running group lacks one of its addresses, because this node did not renew it in time or an operator removed it. */
-  | { readonly type: 'lapsed'; readonly group: GroupName; readonly is: boolean }
+  | { readonly type: 'lapsed'; readonly group: GroupName; readonly is: boolean; readonly isExpired?: boolean }
+  | ({ readonly type: 'answers'; readonly group: GroupName } & Answers)
+  /**
+   * What this node has seen on the wire of the requests for the addresses of a group that runs here. ignored: they arrive, and no
+   * answer leaves. unasked: none arrives.
+   */
+  | { readonly type: 'looked'; readonly group: GroupName; readonly found: 'answered' | 'ignored' | 'unasked' }
   /** All flags that the daemon measures, such as `lowDisk`. */
   | { readonly type: 'flags'; readonly flags: readonly NodeFlag[] }
   /** `held`: whether another machine answers for an address of this group, which runs here. */

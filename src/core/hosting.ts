@@ -141,7 +141,7 @@ export function candidates(c: Cluster, group: Group, except?: NodeId): readonly 
     const claim = claims[able.indexOf(node)]
     const short = lacksCapacity(c, node) ? 4 : 0
     const sick = claim?.unhealthy ? 8 : isUnchecked(c, group, node) ? 0.5 : 0 // rule: sick-node-is-last-choice
-    return sick + short + (claim?.unready ? 2 : claim?.noCarrier ? 1 : 0) // rule: prefer-home-with-carrier
+    return sick + short + (claim?.unready ? 2 : claim?.noCarrier || claim?.mute ? 1 : 0) // rule: prefer-home-with-carrier
   }
   return able.toSorted((a, b) => penalty(a) - penalty(b) || failing(a) - failing(b))
 }

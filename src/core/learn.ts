@@ -15,6 +15,7 @@ import { isStoppedByOperator, newerStop } from './operatorStops.ts'
 import { obey } from './orders.ts'
 import { afterGoodCheck, withReturn, withStopsDue } from './retries.ts'
 import { comparable, isOtherList } from './silence.ts'
+import { learnAnswers, learnLapse, learnLook } from './silentAddresses.ts'
 import { endAcceptance } from './starting.ts'
 import { type Cluster, groupOf, neverAsked, note, type Outside, withGroup } from './state.ts'
 import { heardSuspension, isInMaintenance, learnSuspension } from './suspension.ts'
@@ -89,8 +90,15 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
       return [marked(isGood ? afterGoodCheck(c, groupOf(c, event.group)) : c, event), []]
     }
     case 'outdated':
-    case 'lapsed':
       return [marked(c, event), []]
+    case 'lapsed': {
+      const next = marked(c, event)
+      return next !== c && event.is && event.isExpired ? learnLapse(next, event.group, nowMs) : [next, []]
+    }
+    case 'answers':
+      return [learnAnswers(c, event), []]
+    case 'looked':
+      return learnLook(c, event)
     case 'health':
       return learnVerdict(c, event)
     case 'flags':

@@ -21,6 +21,7 @@ import { isStoppedByOperator } from './operatorStops.ts'
 import { waitsForOrder } from './retries.ts'
 import { leaderOf, sharersOf, staysForNow, withSharers } from './sharedDevices.ts'
 import { isFree, silence } from './silence.ts'
+import { isMute } from './silentAddresses.ts'
 import { isReleasedBy, obstacles } from './starting.ts'
 import { acceptanceOf, type Cluster, groupOf, isUnmoved, nextCounter, withGroup } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
@@ -49,6 +50,7 @@ const rules: readonly (readonly [because: Reason, to: To])[] = [
   ['other-files', runsOtherLines], // rule: group-follows-other-lines
   // Another node can serve the group better, or is its home.
   ['unhealthy', healthyOne], // rule: group-leaves-sick-node
+  ['silent-address', oneThatAnswers], // rule: group-leaves-mute-node
   ['carrier-lost', servedBetter('carrier-lost')],
   ['ping-lost', servedBetter('ping-lost')],
   ['failback', homeThatIsBack],
@@ -314,6 +316,21 @@ export function whyStaysSick(c: Cluster, group: Group): string | undefined {
   return reasons.includes(undefined) ? undefined : reasons.map((why, at) => `${others[at]} ${why}`).join('; ')
 }
 
+/** A node that cannot keep an address answering gives the group to one that it hears, and of which nothing as bad is known. */
+function oneThatAnswers(c: Cluster, group: Group): NodeId | undefined {
+  const { self } = c.config
+  if (c.mutes.size === 0 || !mayGive(c, group) || !isMute(c, group, self) || c.standing.disarmed) return undefined
+  if (c.groups.get(group.name)!.run.blocked !== undefined) return undefined
+  const canDoBetter = (node: NodeId): boolean =>
+    c.members.peers.get(node)!.health === 'up' &&
+    !isMute(c, group, node) && // rule: no-move-to-mute-node
+    !lacksCarrier(c, group, node) &&
+    !claimOf(c, group, node)?.outdated &&
+    isReady(c, group, node) &&
+    isNoSicker(c, group, node, self)
+  return successors(c, group).find(canDoBetter)
+}
+
 /**
  * Makes a rule that moves a group to a node with a better network connection. Nodes with carrier rank first, then those that reach
  * the most ping nodes, then those earlier in `homes`. The move waits until later reports of the best node confirm that it is
@@ -327,7 +344,8 @@ function servedBetter(because: 'carrier-lost' | 'ping-lost'): To {
     // More ping nodes are no reason to go to a sicker node. A carrier is, unless a better node has one too.
     const ready = successors(c, group).filter(node => isReady(c, group, node) && better(node) !== undefined)
     const well = ready.filter(node => isNoSicker(c, group, node, c.config.self)) // rule: shared-sickness-stops-no-hand-over
-    const able = well.length > 0 || because === 'ping-lost' ? well : ready // rule: no-hand-over-to-sick-node
+    const fit = well.length > 0 || because === 'ping-lost' ? well : ready // rule: no-hand-over-to-sick-node
+    const able = because === 'ping-lost' ? fit.filter(node => !isMute(c, group, node)) : fit
     const [best, ...others] = able.toSorted((a, b) => rank(b) - rank(a)) // rule: hand-over-to-best-node
     if (best === undefined) return undefined
     const to = better(best)!.is !== 'new' ? best : others.find(node => better(node)!.is === 'old') // rule: wait-for-best-but-not-forever
@@ -342,6 +360,7 @@ export function isHomeward(c: Cluster, group: Group): boolean {
   if (!c.config.autoFailback || owner === home) return false
   if (by === 'operator') return false // rule: no-failback-against-order
   if (!isKnownWell(c, group, home)) return false // rule: failback-only-to-healthy-home
+  if (isMute(c, group, home)) return false // rule: no-failback-to-mute-home
   return canRun(c, group, home)
 }
 

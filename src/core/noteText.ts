@@ -3,7 +3,7 @@
  * search for them.
  */
 import { longSpan, tenths } from '../common/duration.ts'
-import { becauseOf, fencedText, isolations, silentAlive } from '../common/reasons.ts'
+import { becauseOf, fencedText, isolations, muteCauses, silentAlive } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Assignment, GroupName, Job, NodeId } from '../common/types.ts'
 import type { Note } from './note.ts'
@@ -141,6 +141,11 @@ export function textOf(note: Note): Line {
       return {
         level: 'ERROR',
         text: `this node has no carrier for the addresses of ${note.group}, and does not hear ${note.node}; it stops the group, so that ${note.node} can take it`,
+      }
+    case 'mute':
+      return {
+        level: 'ERROR',
+        text: `this node cannot serve ${note.group}: ${muteCauses[note.cause].what}; ${muteCauses[note.cause].fix}`,
       }
     case 'not-saved':
       return {

@@ -27,6 +27,7 @@ import {
   whyOtherLine,
 } from './refusals.ts'
 import { leaderOf, sharersOf, whyNotAlone, withSharers } from './sharedDevices.ts'
+import { withoutSilence } from './silentAddresses.ts'
 import { accepting, whyNotTaken } from './starting.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
 import { maintainedText } from './suspensionOrders.ts'
@@ -222,6 +223,9 @@ export function clear(c: Cluster, name: GroupName | undefined): Verdict {
       next = withGroup(next, group.name, { ...state, run })
       cleared.push(group.name)
     }
+    const before = next
+    next = withoutSilence(next, group.name)
+    if (next !== before && !cleared.includes(group.name)) cleared.push(group.name)
     for (const peer of c.members.peers.values()) {
       if (peer.health !== 'dead' || peer.report?.claims.get(group.name)?.state !== 'blocked') continue
       // The group may still run on the dead node. So the operator must name the group in the order, after checking that it is

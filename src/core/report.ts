@@ -95,6 +95,8 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.newest === before.newest &&
     c.unready === before.unready &&
     c.verdicts === before.verdicts &&
+    c.answers === before.answers &&
+    c.mutes === before.mutes &&
     c.outdated === before.outdated &&
     c.connectivity === before.connectivity &&
     c.exempt === before.exempt &&
@@ -115,6 +117,8 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.newest === before.newest &&
     c.unready === before.unready &&
     c.verdicts === before.verdicts &&
+    c.answers === before.answers &&
+    c.mutes === before.mutes &&
     c.outdated === before.outdated
   const report = keptReport(lastReport, reportOf(c, sameClaims ? lastReport?.claims : undefined))
   if (report === lastReport) return c

@@ -1,10 +1,10 @@
 /** What one node knows: of itself, of the other nodes, and of each group. */
-import type { Isolation, Reason } from '../common/reasons.ts'
+import type { Isolation, MuteCause, Reason } from '../common/reasons.ts'
 import type { Assignment, Claim, Epoch, Group, GroupName, NodeFlag, NodeId, Report } from '../common/types.ts'
 import { laggingAfterMs, type Membership, type Peer } from '../membership/membership.ts'
 import { compareEpochs } from '../resources/epoch.ts'
 import type { Run } from '../resources/run.ts'
-import type { AskOutcome, ClusterConfig, Effect, Halt, Known, OwnSuspension, Risk, Saved } from './events.ts'
+import type { Answers, AskOutcome, ClusterConfig, Effect, Halt, Known, OwnSuspension, Risk, Saved } from './events.ts'
 import type { Note } from './note.ts'
 
 interface GroupState {
@@ -69,6 +69,9 @@ export interface Cluster {
   readonly travels: ReadonlyMap<GroupName, Travels>
   /** Groups that run here without one of their addresses. */
   readonly lapsed: ReadonlySet<GroupName>
+  /** What this node has found as a client of each group; see `silentAddresses.ts`. */
+  readonly answers: ReadonlyMap<GroupName, Answers>
+  readonly mutes: ReadonlyMap<GroupName, Mute>
   /** Groups that this node may have to leave to a silent peer; see `yielding.ts`. */
   readonly yields: ReadonlyMap<GroupName, Yield>
   /** Set during a shutdown. `leftAtMs`: when all groups were stopped. `giveUpAtMs`: when to exit even if no peer confirms that. */
@@ -101,6 +104,19 @@ export interface Cluster {
   readonly lagging: boolean
   /** Something waits until a peer acknowledges a heartbeat of this node, such as a start. So `decide` runs at every heartbeat. */
   readonly awaitsHeartbeat: boolean
+}
+
+/** What this node has found out about its own ability to keep the addresses of a group answering. */
+export interface Mute {
+  /** Why it is unable; undefined: nothing says so now. */
+  readonly cause: MuteCause | undefined
+  /** When the mark ends. Undefined while the group is still here. */
+  readonly untilMs: number | undefined
+  /** How often the group has left for such a cause, and when it last did. */
+  readonly moves: number
+  readonly leftAtMs?: number
+  /** When its lease has lapsed lately. */
+  readonly lapsesMs: readonly number[]
 }
 
 export interface Yield {

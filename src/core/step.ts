@@ -22,6 +22,7 @@ import { newestAtStart, noDataAtStart } from './newestData.ts'
 import { neverStopped } from './operatorStops.ts'
 import { report } from './report.ts'
 import { nextAskMs } from './silence.ts'
+import { nextMuteMs } from './silentAddresses.ts'
 import { type Cluster, initialAssignment, nextSaveMs, noEffects, nothingKnown } from './state.ts'
 import { silentHoldersAtStart } from './suspension.ts'
 import { returnAtMs } from './travels.ts'
@@ -70,6 +71,8 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     recoveries: new Map(),
     travels: new Map(),
     lapsed: new Set(),
+    answers: new Map(),
+    mutes: new Map(),
     yields: new Map(),
     leaving: undefined,
     lastReport: undefined,
@@ -103,7 +106,7 @@ export function step(before: Cluster, event: Event, nowMs: number): Next<Cluster
 
 /** When `step` needs the next `tick` event. An earlier tick does no harm. */
 export function nextStepMs(c: Cluster): number {
-  let atMs = Math.min(nextHoldTickMs(c), nextSaveMs(c), nextDuplicateLookMs(c), nextYieldMs(c))
+  let atMs = Math.min(nextHoldTickMs(c), nextSaveMs(c), nextDuplicateLookMs(c), nextYieldMs(c), nextMuteMs(c))
   for (const { againAtMs } of c.fencing.values()) if (againAtMs > c.decidedAtMs) atMs = Math.min(atMs, againAtMs)
   for (const peer of c.members.peers.values()) {
     atMs = Math.min(atMs, nextAskMs(c, peer))

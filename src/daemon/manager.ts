@@ -15,7 +15,7 @@ import { openControl } from './control/sockets.ts'
 import type { Daemon, Feature } from './feature.ts'
 import { fail } from './host/fatal.ts'
 import { keepHeldFile } from './host/held.ts'
-import { leaseLine, lostLeaseProblem, raisePriority } from './host/leaseInUse.ts'
+import { type LostLease, leaseLine, raisePriority, whyNoExactLease } from './host/leaseInUse.ts'
 import { version } from './host/options.ts'
 import { keepRespawning } from './host/respawn.ts'
 import { dropInFolder, orderAtShutdown, type Service } from './host/service.ts'
@@ -101,10 +101,9 @@ export async function openManager(
       ],
       onRound() {
         service.alive()
-        const why = present.node?.whyLeaseFails()
-        if (why !== undefined) void useExactLease(why)
+        const lost = present.node && whyNoExactLease(present.node)
+        if (lost !== undefined) void useExactLease(lost)
       },
-      useExactLease: whyNot => void useExactLease(whyNot),
       onHeldGroups: heldFile.tell,
       onSystemdUnits,
       onExit: exit,
@@ -114,7 +113,7 @@ export async function openManager(
   }
 
   /** An address without a lease is better than none. Clients notice neither change. A reload takes the lease up again too. */
-  async function useExactLease(whyNot: string | undefined): Promise<void> {
+  async function useExactLease(whyNot: LostLease | undefined): Promise<void> {
     const [node, was] = [present.node!, present.settings]
     const isOver = (): boolean =>
       present.node !== node || present.isEnding === true || node.state().leaving !== undefined
@@ -125,7 +124,11 @@ export async function openManager(
     if (whyNot !== undefined && !isOver()) await node.giveUpExactLease()
     while (isReloading()) await sleep(20)
     if (isOver()) return
-    lostLease = whyNot === undefined ? undefined : lostLeaseProblem(whyNot)
+    lostLease = whyNot?.problem
+    if (whyNot?.againAfterMs !== undefined)
+      void sleep(whyNot.againAfterMs, undefined, { ref: false }).then(() =>
+        lostLease === whyNot.problem ? useExactLease(undefined) : undefined,
+      )
     if (lostLease !== undefined) journal.say(...lineOf(lostLease))
     node.detach()
     present.settings = {

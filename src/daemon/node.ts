@@ -59,6 +59,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
   function noted(note: Note): void {
     journal.write(textOf(note))
     orders.noted(note)
+    if (note.code === 'ordered' && note.words.startsWith('clear')) network.client.excuse(note.groups)
     for (const one of hooks) one.noted?.(note, state())
   }
 
@@ -68,7 +69,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     for (const one of hooks) one.settled?.(c)
     orders.look(c)
     questions.look()
-    network.look(c.members)
+    network.look(c)
     fencer.look(c)
     if (c.config.fencing) flags.rehearse(c)
     if (settings.fencesFailedStop) parts.fenceFailedStops(c)

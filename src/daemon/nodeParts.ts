@@ -44,8 +44,6 @@ export interface NodeOptions {
   readonly otherProblems: () => readonly StatusProblem[]
   /** Called each time the core has processed all waiting events. */
   readonly onRound: () => void
-  /** Keeps the addresses without the exact lease for this reason; undefined: takes it up again. A new node replaces this one. */
-  readonly useExactLease: (whyNot: string | undefined) => void
   /** Called when the set of groups that run (or might still run) on this node may have changed. */
   readonly onHeldGroups: (held: HeldGroups) => void
   /** Called once with the systemd units that are resources of this node. */
@@ -86,6 +84,8 @@ export function openParts(startup: Startup, options: NodeOptions, core: Core) {
     runDir: dirs.runDir,
     post,
     say: warn,
+    state,
+    announce: resources.announce,
     sources: peer => heartbeat.refresh().then(() => heartbeat.sources(peer)),
     onVerdict() {
       for (const one of hooks) one.rehearsed?.()
@@ -146,7 +146,7 @@ function openResources(
     report => journal.say(report.type === 'note' ? 'info' : 'WARN', report.text),
     {
       ...listeners,
-      onLapsed: (group, is) => post({ type: 'lapsed', group, is }),
+      onLapsed: (group, is, isExpired) => post({ type: 'lapsed', group, is, isExpired }),
       // The other nodes treat this like a lost carrier. No interface has a name with a blank.
       onHandicapped: (group, is) => post({ type: 'carrier', device: `of ${group}`, up: !is, groups: [group] }),
       cluster: clusterView(state),

@@ -36,6 +36,7 @@ export function nodeStatus(
     ears: heartbeat.listening(),
     troubles: heartbeat.troubles(),
     outside: network.troubles(),
+    silentAddresses: network.client.silent,
     copies: resources.copies.status(),
     agentProblems: [...resources.copies.problems(), ...resources.troubles()],
     lacking: core.lacking,

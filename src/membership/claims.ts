@@ -39,6 +39,8 @@ const flags = [
 ] as const
 /** `failing` is written above 21 bits for flags, in the same number. Earlier releases ignore it there, as unknown flags. */
 const failingScale = 2 ** 21
+/** The flags below this value fit into two bytes. */
+const twoBytes = 2 ** 14
 /**
  * The code for a reason that this version does not know. It is the highest value that fits: one byte of a claim holds the state of
  * the group (3 bits) and the reason why the group was assigned to its node (5 bits).
@@ -60,7 +62,7 @@ export function writeClaims(
   book: Codebook,
   claims: ReadonlyMap<GroupName, Claim>,
   maintained: ReadonlySet<GroupName>,
-  namesChecks = true,
+  hasRoom = true,
 ): void {
   const countAt = to.at
   let count = 0
@@ -78,13 +80,13 @@ export function writeClaims(
     writeUint(to, 1, claimStates.indexOf(state) + 8 * reasonNumber(because))
     const more = { operator: by === 'operator', maintained: maintained.has(group) }
     const bits = bitsOf(flags, { ...marks, ...more, halts: halts > 0, contents: contents !== undefined })
-    writeVarint(to, bits + (namesChecks ? failing * failingScale : 0))
+    writeVarint(to, hasRoom ? bits + failing * failingScale : bits % twoBytes)
     if (halts > 0) writeVarint(to, halts)
     if (contents !== undefined) writeUint(to, 4, contents)
   }
   to.bytes[countAt] = count
-  if (to.at <= to.bytes.length || !namesChecks) return
-  // The largest cluster leaves no room to say which checks fail.
+  if (to.at <= to.bytes.length || !hasRoom) return
+  // The largest cluster leaves no room to say which checks fail, or which addresses answer.
   to.at = countAt
   writeClaims(to, book, claims, maintained, false)
 }

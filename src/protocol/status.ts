@@ -84,6 +84,7 @@ const group = object({
   couldStartOn: names('The other nodes that could start it, and where its healthy:: checks pass.'),
   healthyOn: optional(names('The nodes where all its healthy:: checks pass. Absent if it has none.')),
   sickOn: optional(names('The nodes where one of them fails. A node in neither list has no present result.')),
+  answers: optional(flag('Whether its addresses answer the waiting node. Absent if no node can ask them now.')),
   checks: optional(
     list(
       object({

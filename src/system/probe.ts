@@ -59,12 +59,12 @@ export const sshPort = 22
  * Calls back once when the host accepts or refuses the connection; never if it does not answer. Returns a function that cancels
  * the attempt.
  */
-export type TryConnect = (address: string, answered: (what: string) => void) => () => void
+export type TryConnect = (address: string, answered: (what: string) => void, port?: number) => () => void
 
 const answers: Readonly<Record<string, string>> = { ECONNREFUSED: 'refused', ECONNRESET: 'refused' }
 
-export const tryConnect: TryConnect = (address, answered) => {
-  const socket = connect({ host: address, port: sshPort })
+export const tryConnect: TryConnect = (address, answered, port = sshPort) => {
+  const socket = connect({ host: address, port })
   socket.on('connect', () => {
     answered('accepted')
     socket.destroy()

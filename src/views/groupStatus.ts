@@ -17,6 +17,7 @@ import { isLongSilent, type Outlook, takerAmong } from '../core/takeover.ts'
 import type { CheckStatus, GroupStatus, ResourceStatus } from '../protocol/status.ts'
 import { failureLimitsOf, recentFailures } from '../resources/run.ts'
 import { healthOf, isSickFor, whyUnproven } from './sickness.ts'
+import { answersOf } from './silentAddresses.ts'
 import { disarmedMeaning, maintenanceMeaning } from './suspended.ts'
 import { failbackOf } from './travels.ts'
 
@@ -103,6 +104,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
         ? []
         : successors(c, group).filter(node => (whyNot(c, group, node) ?? whyUnproven(c, group, node)) === undefined),
     ...healthOf(c, group),
+    ...answersOf(c, group),
     ...(group.noData && { dataNone: countsAsNoData(c, group) ? 'counts' : 'unconfirmed' }),
     ...(checks.length > 0 && { checks }),
     line: group.resources.map(({ name }) => name),

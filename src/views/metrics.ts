@@ -119,6 +119,13 @@ export const metrics: readonly Metric[] = [
       ),
   },
   {
+    name: 'tandem_group_answers',
+    type: 'gauge',
+    help: 'Whether the addresses of the group answer the waiting node. If no node can ask them now, there is no value.',
+    samples: ({ groups }) =>
+      groups.flatMap(({ name, answers }) => (answers === undefined ? [] : { labels: { group: name }, value: answers })),
+  },
+  {
     name: 'tandem_check_passes',
     type: 'gauge',
     help: 'Whether the check that agents.ini has for the resource passes on the node that reports this.',

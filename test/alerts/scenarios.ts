@@ -84,6 +84,13 @@ export const scenarios: Readonly<Record<string, readonly [Events, Firing]>> = {
     ],
     { 5: [], 8: ['TandemGroupSick'], 12: ['TandemGroupSick', 'TandemNodeSick', 'TandemNoTakeover'] },
   ],
+  'an address is silent for five minutes': [
+    [
+      [300, 'unanswered beta web yes'],
+      [600, 'unanswered beta web no'],
+    ],
+    { 5: [], 8: ['TandemAddressSilent'], 13: [] },
+  ],
   'a check fails during maintenance': [
     [
       [300, 'order alpha maintenance-on * 3600'],

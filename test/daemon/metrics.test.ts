@@ -45,7 +45,9 @@ describe('the metrics', () => {
     const checks = [{ resource: 'healthy::smtp', check: 'tcp://127.0.0.1:25', passes: true }]
     const groups = status.groups
       .filter(({ name }) => name !== 'db')
-      .map(one => (one.name === 'mail' ? { ...one, healthyOn: ['alpha', 'beta'], sickOn: [], checks } : one))
+      .map(one =>
+        one.name === 'mail' ? { ...one, healthyOn: ['alpha', 'beta'], sickOn: [], checks, answers: true } : one,
+      )
     const lease = { seconds: 1, kind: 'exact', exactMs: 850 } as const
     const text = metricsText({ ...status, nodes, drills, groups, lease, fenceTurn: { seconds: 8 } })
     expect(text.replace(/^#.*\n/gm, '')).toBe(`tandem_build_info{cluster="shop",node="alpha",version="0.1.0"} 1
@@ -64,6 +66,7 @@ tandem_group_active{cluster="shop",group="mail",node="beta"} 1
 tandem_group_takeover_possible{cluster="shop",group="10.0.0.9/24/eth0",node="alpha"} 1
 tandem_group_healthy{cluster="shop",group="mail",node="alpha"} 1
 tandem_group_healthy{cluster="shop",group="mail",node="beta"} 1
+tandem_group_answers{cluster="shop",group="mail"} 1
 tandem_check_passes{cluster="shop",group="mail",node="alpha",resource="healthy::smtp"} 1
 tandem_takeover_seconds_sum{cluster="shop",group="10.0.0.9/24/eth0",node="alpha"} 0
 tandem_takeover_seconds_count{cluster="shop",group="10.0.0.9/24/eth0",node="alpha"} 0

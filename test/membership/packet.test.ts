@@ -58,6 +58,9 @@ const report: Report = {
         noData: false,
         wavering: false,
         rising: false,
+        answered: false,
+        unanswered: false,
+        mute: false,
         halts: 0,
       },
     ],
@@ -149,6 +152,9 @@ describe('encoding', () => {
       noData: halts > 0,
       wavering: halts > 0,
       rising: false,
+      answered: false,
+      unanswered: false,
+      mute: false,
       halts,
       contents,
     })
@@ -216,7 +222,7 @@ describe('encoding', () => {
   })
 
   test('names the failing checks where an earlier release sees unknown flags, unless the heartbeat is full', () => {
-    const claim = { ...report.claims.get(web)!, unhealthy: true, failing: 2 ** 13 + 1 }
+    const claim = { ...report.claims.get(web)!, unhealthy: true, rising: true, answered: true, failing: 2 ** 13 + 1 }
     const datagram = { ...sample, report: { ...report, claims: new Map([[web, claim]]) } }
     expect(decode(book, encode(book, 1, datagram))).toEqual(datagram)
     const written = (size: number): unknown => {
@@ -224,7 +230,7 @@ describe('encoding', () => {
       writeClaims(to, book, datagram.report.claims, new Set())
       return readClaims(reader(to.bytes), book, book.nodes, undefined).claims.get(web)
     }
-    expect([written(14), written(13)]).toEqual([claim, { ...claim, failing: undefined }])
+    expect([written(14), written(13)]).toEqual([claim, { ...claim, answered: false, failing: undefined }])
   })
 
   test('does not depend on the order of names', () => {

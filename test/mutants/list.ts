@@ -12,6 +12,7 @@ import { probeMutants } from './probes.ts'
 import { promiseMutants } from './promises.ts'
 import { retryMutants } from './retries.ts'
 import { sharedDeviceMutants } from './sharedDevices.ts'
+import { silentAddressMutants } from './silentAddresses.ts'
 import { versionMutants } from './versions.ts'
 
 export interface Mutant {
@@ -44,6 +45,7 @@ export const mutants: readonly Mutant[] = [
   ...healthMutants,
   ...promiseMutants,
   ...sharedDeviceMutants,
+  ...silentAddressMutants,
   {
     name: 'a node takes over at once when its fence lines are removed',
     rule: 'fence-lines-are-a-promise',
@@ -1214,7 +1216,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a home without carrier is preferred',
     rule: 'prefer-home-with-carrier',
-    part: ' : claim?.noCarrier ? 1',
+    part: 'claim?.noCarrier || ',
     becomes: '',
   },
   {

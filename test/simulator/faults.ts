@@ -230,6 +230,19 @@ const actions: Readonly<Record<string, Action>> = {
   unready: (world, words) => setReadiness(world, 'unready', words),
   /** `outdated NODE GROUP yes`: the data of the group on this node are outdated. `no`: they are up to date. */
   outdated: (world, words) => setReadiness(world, 'outdated', words),
+  /** `unanswered NODE GROUP yes`: the node gets no answer from an address of the group. `no`: it does. */
+  unanswered(world, [name, group, is]) {
+    const host = world.host(name as NodeId)
+    const silentIn = is === 'yes' ? host.manager?.cluster.groups.get(group as GroupName)?.assignment.epoch : undefined
+    host.feed({ type: 'answers', group: group as GroupName, answered: true, silentIn })
+    return host.manager !== undefined
+  },
+  /** `looked NODE GROUP ignored`: what the node sees on the wire of the requests for the group; or `answered`, `unasked`. */
+  looked(world, [name, group, found]) {
+    const host = world.host(name as NodeId)
+    host.feed({ type: 'looked', group: group as GroupName, found: found as 'ignored' })
+    return host.manager !== undefined
+  },
   /** `unreplicated NODE yes`: the node has a writable DRBD device that is disconnected from its peer. `no`: it has none. */
   unreplicated(world, [name, is]) {
     const host = world.host(name as NodeId)

@@ -2,9 +2,12 @@
 import { getPriority, setPriority } from 'node:os'
 import { sayDuration } from '../../common/duration.ts'
 import { leaseFor, leaseMs } from '../../common/lease.ts'
+import { muteCauses } from '../../common/reasons.ts'
 import type { ConfigProblem } from '../../config/problem.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Level } from '../../core/noteText.ts'
+import { groupWithoutUseOfLease, lapsesWithinMs, mostLapses } from '../../core/silentAddresses.ts'
+import type { Cluster } from '../../core/state.ts'
 import { problemLine } from '../../files/configuration.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 
@@ -21,11 +24,31 @@ export function leaseLine(
   return warning && ['WARN', problemLine(warning)]
 }
 
-export const lostLeaseProblem = (why: string): StatusProblem => ({
+export interface LostLease {
+  readonly problem: StatusProblem
+  /** When to try the lease again; missing: at the next reload. */
+  readonly againAfterMs?: number
+}
+
+/** Why the addresses of this node are better served without the exact lease; undefined: they are not. */
+export function whyNoExactLease(node: {
+  whyLeaseFails(): string | undefined
+  state(): Cluster
+}): LostLease | undefined {
+  const why = node.whyLeaseFails()
+  if (why !== undefined) return { problem: lostLeaseProblem(why, 'make nftables work, and type: tandem reload') }
+  const group = groupWithoutUseOfLease(node.state())
+  if (group === undefined) return undefined
+  const fix = `${muteCauses.lapses.fix}; Tandem tries the lease again after 10 minutes, and at a reload`
+  const lapses = `it ended ${mostLapses} times within ${sayDuration(lapsesWithinMs)}, and no other node can take ${group}`
+  return { problem: lostLeaseProblem(lapses, fix), againAfterMs: 600_000 }
+}
+
+const lostLeaseProblem = (why: string, fix: string): StatusProblem => ({
   level: 'warning',
   code: 'LEASE',
   text: `the exact lease has stopped working (${why}), so service addresses have no lease: if tandemd is killed, two nodes might have the same address`,
-  fix: 'make nftables work, and type: tandem reload',
+  fix,
 })
 
 /** As in tandemd.service. */

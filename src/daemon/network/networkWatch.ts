@@ -1,6 +1,6 @@
 /** What the network tells this node besides heartbeats: ping nodes, answers of silent peers, duplicate addresses, carrier. */
 import { join } from 'node:path'
-import { addressesOn, type Interface, isMine, scoped } from '../../common/hostNetwork.ts'
+import { addressesOn, type Interface, interfaceOf, isMine, scoped } from '../../common/hostNetwork.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
@@ -8,7 +8,8 @@ import type { Cluster } from '../../core/state.ts'
 import { isFreeOfData } from '../../resources/safetyClass.ts'
 import { type Clock, monotonicClock } from '../../system/clock.ts'
 import { textFiles } from '../../system/durableFiles.ts'
-import { realProbe, type StartProbe } from '../../system/probe.ts'
+import { realProbe, type StartProbe, tryConnect } from '../../system/probe.ts'
+import { type AddressClient, askAddresses } from './askAddresses.ts'
 import { learnHardwareAddresses } from './hardware.ts'
 import {
   activeInterfaces,
@@ -19,6 +20,7 @@ import {
   updated,
   watchCarrier,
 } from './interfaces.ts'
+import { lookAtOwnAddresses } from './ownLook.ts'
 import { isOwnAnswer } from './peerQuestions.ts'
 import { openPingNodes } from './pingNodes.ts'
 import { openProber } from './prober.ts'
@@ -37,7 +39,9 @@ import { type Knowledge, nothingKnown, openPeerCheck, type PeerCheck } from './s
 
 export interface NetworkWatch {
   /** Called each time the core has processed all waiting events. */
-  look(members: Cluster['members']): void
+  look(c: Cluster): void
+  /** What this node finds as a client of the groups that run elsewhere. */
+  readonly client: Pick<AddressClient, 'silent' | 'excuse'>
   /** Checks whether that silent node is alive, or another host has addresses of these groups. Posts the result. */
   ask(node: NodeId, groups: readonly GroupName[], released: readonly GroupName[]): void
   /** Checks whether another host also uses the addresses of these groups, which run here. */
@@ -61,6 +65,9 @@ export interface NetworkWatchOptions {
   readonly say: (text: string) => void
   /** The addresses from which the heartbeats of that peer come. */
   readonly sources: (peer: NodeId) => Promise<readonly string[]>
+  readonly state: () => Cluster
+  /** Announces the addresses of a group that runs here. */
+  readonly announce: (group: GroupName) => void
   /** Called when `verdict` has changed. */
   readonly onVerdict: () => void
 }
@@ -151,6 +158,33 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
       return atMs
     },
   })
+  const sources = new Map<NodeId, readonly string[]>()
+  const client = askAddresses({
+    groups,
+    clock: monotonicClock,
+    prober,
+    tryConnect,
+    state: options.state,
+    post,
+    say,
+    network,
+    addressesOf(node) {
+      void options.sources(node).then(found => sources.set(node, found))
+      return [...(peerCheck?.addressesOf(node) ?? []), ...(sources.get(node) ?? []).filter(one => !isService(one))]
+    },
+    hardwareOf: (node, device) => hardware?.of(node, device),
+    routers,
+    onForeignHost,
+    notes,
+  })
+  const ownLook = lookAtOwnAddresses({
+    groups,
+    clock: monotonicClock,
+    startProbe: realProbe,
+    deviceOf: address => interfaceOf(address, network(), isService)?.device,
+    post,
+    announce: options.announce,
+  })
   const withoutCarrier = new Set<string>()
   let outline: string | undefined
   const carrier = watchCarrier({
@@ -180,11 +214,13 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
   }
 
   return {
-    look(now) {
-      members = now
-      hardware?.look(now.peers)
-      rehearsals?.look(now)
+    look(c) {
+      members = c.members
+      hardware?.look(members.peers)
+      rehearsals?.look(members)
+      ownLook.look(c)
     },
+    client,
     ask(node, groups, released) {
       peerCheck ??= openCheck()
       peerCheck.ask(node, groups, released)
@@ -202,6 +238,8 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
     close() {
       carrier.close()
       pings.close()
+      client.close()
+      ownLook.close()
       prober.close()
       rehearsals?.close()
       peerCheck?.close()

@@ -93,7 +93,7 @@ export function openLocalResources(
     /**
      * Called when an address of a running group has disappeared without a stop (`is` true), and when all are back (`is` false).
      */
-    onLapsed?(group: GroupName, is: boolean): void
+    onLapsed?(group: GroupName, is: boolean, isExpired: boolean): void
     /** Called when this node cannot serve the network of an address of the group (`is` true), and when it can again. */
     onHandicapped?(group: GroupName, is: boolean): void
     /** Another program has added an address of this group, which Tandem has not started here. */
@@ -133,12 +133,12 @@ export function openLocalResources(
     for (const [group, own] of bounds) {
       if (!addressesOf(own).includes(told.address)) continue
       more.onAddress?.(group, told)
-      tellLapsed(group)
+      tellLapsed(group, told.type === 'expired')
     }
   }
 
-  const tellLapsed = (group: GroupName): void =>
-    more.onLapsed?.(group, addressesOf(bounds.get(group)).some(host.addresses.isMissing))
+  const tellLapsed = (group: GroupName, isExpired = false): void =>
+    more.onLapsed?.(group, addressesOf(bounds.get(group)).some(host.addresses.isMissing), isExpired)
 
   const handicapped = new Set<GroupName>()
   const groupOf = new Map([...bounds].flatMap(([group, own]) => addressesOf(own).map(address => [address, group])))

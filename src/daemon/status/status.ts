@@ -28,6 +28,7 @@ import type {
 } from '../../protocol/status.ts'
 import { type GroupSurroundings, groupStatus } from '../../views/groupStatus.ts'
 import { groupsSickOn, sickProblems } from '../../views/sickness.ts'
+import { silenceProblems } from '../../views/silentAddresses.ts'
 import { suspendedStatus, suspensionProblems } from '../../views/suspended.ts'
 import { restlessProblems } from '../../views/travels.ts'
 import { downText, isWell, verdictOf } from '../../views/verdicts.ts'
@@ -53,6 +54,8 @@ export interface Surroundings extends GroupSurroundings {
   readonly troubles: readonly StatusProblem[]
   /** Problems of the network that clients use, for example a `ping` program that fails, or an interface without carrier. */
   readonly outside: readonly string[]
+  /** The addresses of a group from which this node gets no answer. */
+  readonly silentAddresses?: (group: GroupName) => readonly string[]
   /** What the last rehearsal of a take-over has found on this node. */
   readonly rehearsed?: Verdict | undefined
   readonly lowestLeaseS: number | undefined
@@ -85,6 +88,7 @@ export function statusOf(c: Cluster, around: Surroundings): Status {
     ...(around.notInForce ? [around.notInForce] : []),
     ...suspensionProblems(c),
     ...standingProblems(c, around.nowMs),
+    ...silenceProblems(c, around.silentAddresses),
     ...liveProblems(c, around),
     ...sickProblems(c),
     ...restlessProblems(c, around.nowMs),

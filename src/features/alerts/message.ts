@@ -4,11 +4,12 @@
  */
 import { longSpan } from '../../common/duration.ts'
 import { isFailure } from '../../common/reasons.ts'
-import type { GroupName, NodeId } from '../../common/types.ts'
+import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
 import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../protocol/status.ts'
 import { isSetAside, sicknessOf } from '../../views/sickness.ts'
+import { silenceProblem } from '../../views/silentAddresses.ts'
 import { isDown, isServing, runsSick } from '../../views/verdicts.ts'
 
 /** The kinds of conditions, the most important first. The subject of a message is about the most important condition in it. */
@@ -16,6 +17,7 @@ const kinds = [
   'twice',
   'down',
   'failing',
+  'silent',
   'moved',
   'dead',
   'unfit',
@@ -73,6 +75,7 @@ export function conditionsOf(c: Cluster, status: Status, recorded: readonly Cond
     ...status.groups.flatMap(group => groupCondition(c, status, group)),
     ...status.nodes.flatMap(node => (node.here ? [] : nodeConditions(c, node))),
     ...status.groups.filter(runsSick).map(group => failingCondition(c, group)),
+    ...c.config.groups.flatMap(group => silentCondition(c, group)),
     ...c.config.nodes.flatMap(node => sickCondition(c, node)),
     ...endingSuspension(c, nowMs),
   ]
@@ -101,6 +104,16 @@ function failingCondition(c: Cluster, { name: about, on, sickOn, why }: GroupSta
   const by = on.find(node => sickOn?.includes(node)) as NodeId
   const forMs = isSetAside(c, about as GroupName, by) ? neverMs : 10_000
   return { kind: 'failing', about, text: 'runs on a sick node', ...(why && { why }), forMs, by }
+}
+
+/** The owner sends the message, because only it knows the cause. By then it has given the group away if it will. */
+function silentCondition(c: Cluster, group: Group): readonly Condition[] {
+  const problem = silenceProblem(c, group)
+  if (problem === undefined) return []
+  const { text: why, fix } = problem
+  const by = c.groups.get(group.name)!.assignment.owner
+  const forMs = c.standing.maintained.has(group.name) ? neverMs : 10_000
+  return [{ kind: 'silent', about: group.name, text: 'does not answer', why, ...(fix && { fix }), forMs, by }]
 }
 
 /** Longer than the restart of a service usually takes. */
@@ -199,6 +212,8 @@ function overText({ kind, about, text }: Condition, { groups, nodes, node: self 
       return on && `runs again on ${on}`
     case 'failing':
       return on && group?.healthyOn?.includes(on) ? `works again on ${on}` : undefined
+    case 'silent':
+      return on && group?.answers ? `answers again on ${on}` : undefined
     case 'moved':
       return on === undefined || group?.by === 'operator' || text.startsWith(`runs on ${on} `)
         ? undefined

@@ -110,5 +110,8 @@ function reportLapsed(host: Host, group: Group): void {
   const { manager, machine, world } = host
   const is = instancesOf(machine, group).some(instance => instance.renewed && !isLive(instance, world.nowMs))
   if (manager === undefined || manager.cluster.lapsed.has(group.name) === is) return
-  world.after(1, () => host.manager === manager && feed(host, { type: 'lapsed', group: group.name, is }))
+  world.after(
+    1,
+    () => host.manager === manager && feed(host, { type: 'lapsed', group: group.name, is, isExpired: true }),
+  )
 }

@@ -1,0 +1,129 @@
+/**
+ * Service addresses that do not answer although their group runs.
+ *
+ * The waiting node asks them as a client does, and reports a silence. That alone moves nothing, because the fault may be its own.
+ * The owner then looks at its side. If it finds the fault there, it is *mute* for the group, and gives the group to a node that can
+ * do better. So it does if its lease keeps lapsing. The mark outlasts the move, so that the group does not simply come back.
+ */
+import type { Group, GroupName, Next, NodeId } from '../common/types.ts'
+import { sameEpoch } from '../resources/epoch.ts'
+import { holds } from '../resources/run.ts'
+import { claimOf } from './claims.ts'
+import { pingsReachedBy } from './connectivity.ts'
+import type { Effect, Event } from './events.ts'
+import { silence } from './silence.ts'
+import { type Cluster, type Mute, note } from './state.ts'
+
+/** So many lapses within this time show that the lease cannot be kept. */
+export const mostLapses = 3
+export const lapsesWithinMs = 60_000
+/** How long the mark outlasts the move. That doubles each time, up to a day, until two days have passed without a move. */
+const firstMarkMs = 600_000
+const dayMs = 86_400_000
+
+const never = Number.NEGATIVE_INFINITY
+const noMute: Mute = { cause: undefined, untilMs: never, moves: 0, lapsesMs: [] }
+
+export const muteOf = (c: Cluster, name: GroupName): Mute => c.mutes.get(name) ?? noMute
+
+const withMute = (c: Cluster, name: GroupName, change: Partial<Mute>): Cluster => ({
+  ...c,
+  mutes: new Map(c.mutes).set(name, { ...muteOf(c, name), ...change }),
+})
+
+export const isMute = (c: Cluster, group: Group, node: NodeId): boolean => claimOf(c, group, node)?.mute === true
+
+/** The nodes that get no answer from an address of the group, although its owner says that it runs. */
+export function unansweredOn(c: Cluster, group: Group): readonly NodeId[] {
+  const { owner, epoch } = c.groups.get(group.name)!.assignment
+  const isHeard = (node: NodeId): boolean => node === c.config.self || c.members.peers.get(node)?.health === 'up'
+  const asking = group.homes.filter(node => {
+    const claim = node !== owner && isHeard(node) ? claimOf(c, group, node) : undefined
+    return claim?.unanswered && sameEpoch(claim.assignment.epoch, epoch)
+  })
+  return asking.length > 0 && isHeard(owner) && claimOf(c, group, owner)?.state === 'running' ? asking : []
+}
+
+/** What this node has found as a client of the group. */
+export function learnAnswers(c: Cluster, { group, answered, silentIn }: Extract<Event, { type: 'answers' }>): Cluster {
+  return c.groups.has(group) ? { ...c, answers: new Map(c.answers).set(group, { answered, silentIn }) } : c
+}
+
+function muted(c: Cluster, group: GroupName, cause: NonNullable<Mute['cause']>): Next<Cluster, Effect> {
+  const was = muteOf(c, group)
+  if (was.cause !== undefined && was.untilMs === undefined) return [c, []]
+  return [withMute(c, group, { cause, untilMs: undefined }), [note({ code: 'mute', group, cause })]]
+}
+
+/** The owner has looked whether the requests of the asking node arrive, and whether this host answers them. */
+export function learnLook(
+  c: Cluster,
+  { group: name, found }: Extract<Event, { type: 'looked' }>,
+): Next<Cluster, Effect> {
+  const group = c.config.groups.find(one => one.name === name)
+  const asking = group && c.groups.get(name)!.assignment.owner === c.config.self ? unansweredOn(c, group) : []
+  if (asking.length === 0) return [c, []]
+  if (found === 'ignored') return muted(c, name, 'ignores') // rule: owner-needs-own-evidence
+  const isWorse = asking.some(node => pingsReachedBy(c, node) > c.connectivity.pings) // rule: lost-requests-need-second-sign
+  return found === 'unasked' && isWorse ? muted(c, name, 'unasked') : [c, []]
+}
+
+/** The lease of an address of the group has ended while the group was to run. */
+export function learnLapse(c: Cluster, name: GroupName, nowMs: number): Next<Cluster, Effect> {
+  const recent = muteOf(c, name).lapsesMs.filter(atMs => nowMs - atMs < lapsesWithinMs) // rule: old-lapses-are-forgotten
+  const next = withMute(c, name, { lapsesMs: [...recent, nowMs].slice(-mostLapses) })
+  return recent.length + 1 >= mostLapses ? muted(next, name, 'lapses') : [next, []] // rule: lapses-are-evidence
+}
+
+/** Ends the marks whose reason is gone, and starts the time of those whose group has left. */
+export function updateMutes(c: Cluster, nowMs: number): Cluster {
+  let next = c
+  for (const group of c.mutes.size === 0 ? [] : c.config.groups) {
+    const change = changeOf(c, group, nowMs)
+    if (change !== undefined) next = withMute(next, group.name, change)
+  }
+  return next
+}
+
+function changeOf(c: Cluster, group: Group, nowMs: number): Partial<Mute> | undefined {
+  const { cause, untilMs, moves, lapsesMs, leftAtMs = never } = muteOf(c, group.name)
+  if (cause === undefined) return undefined
+  const { assignment, run } = c.groups.get(group.name)!
+  const isOwner = assignment.owner === c.config.self
+  if (untilMs !== undefined) return isOwner || nowMs >= untilMs ? { cause: undefined } : undefined // rule: mark-ends
+  if (!isOwner) {
+    const before = nowMs - leftAtMs < 2 * dayMs ? moves : 0
+    const markMs = Math.min(firstMarkMs * 2 ** before, dayMs)
+    return { untilMs: nowMs + markMs, moves: before + 1, leftAtMs: nowMs, lapsesMs: [] }
+  }
+  const lasts = cause === 'lapses' ? nowMs - lapsesMs.at(-1)! < lapsesWithinMs : unansweredOn(c, group).length > 0
+  return lasts && holds(run) ? undefined : { cause: undefined, untilMs: never } // rule: evidence-ends
+}
+
+export function nextMuteMs(c: Cluster): number {
+  let atMs = Number.POSITIVE_INFINITY
+  for (const { cause, untilMs = never } of c.mutes.values())
+    if (cause !== undefined && untilMs > c.decidedAtMs) atMs = Math.min(atMs, untilMs)
+  return atMs
+}
+
+/** `tandem clear` ends the mark, and takes a silence for a filter. Returns `c` itself if there is neither. */
+export function withoutSilence(c: Cluster, name: GroupName): Cluster {
+  const unmarked = muteOf(c, name).cause === undefined ? c : withMute(c, name, noMute)
+  if (c.answers.get(name)?.silentIn === undefined) return unmarked
+  return learnAnswers(unmarked, { type: 'answers', group: name, answered: false })
+}
+
+/**
+ * A group whose exact lease keeps lapsing, and that no other node has taken. It is better served without a lease. Beside a silent
+ * node that may be alive, the lease is what keeps the address off two nodes, so it stays.
+ */
+export function groupWithoutUseOfLease(c: Cluster): GroupName | undefined {
+  if (c.mutes.size === 0 || !c.config.timing.exactLease || c.lagging || c.standing.isolated) return undefined
+  const isClear = [...c.members.peers.values()].every(peer =>
+    peer.health === 'dead' ? silence(c, peer) === 'free' : peer.health === 'up' && !peer.doubtful && peer.hearsUs,
+  )
+  const stays = ({ name }: Group): boolean =>
+    muteOf(c, name).cause === 'lapses' && muteOf(c, name).untilMs === undefined
+  return isClear ? c.config.groups.find(stays)?.name : undefined
+}

@@ -1,0 +1,70 @@
+/** What `tandem status` says about addresses that do not answer although their group runs. Pure. */
+import { muteCauses } from '../common/reasons.ts'
+import { shellWord } from '../common/shellWord.ts'
+import type { Group, GroupName, NodeId } from '../common/types.ts'
+import { listed } from '../common/words.ts'
+import { claimOf } from '../core/claims.ts'
+import { lacksCarrier } from '../core/connectivity.ts'
+import { isMute, muteOf, unansweredOn } from '../core/silentAddresses.ts'
+import type { Cluster } from '../core/state.ts'
+import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
+
+const isHeard = (c: Cluster, node: NodeId): boolean =>
+  node === c.config.self || c.members.peers.get(node)?.health === 'up'
+
+const ownerOf = (c: Cluster, { name }: Group): NodeId => c.groups.get(name)!.assignment.owner
+
+export function answersOf(c: Cluster, group: Group): Pick<GroupStatus, 'answers'> {
+  if (unansweredOn(c, group).length > 0) return { answers: false }
+  const owner = ownerOf(c, group)
+  const asks = (node: NodeId): boolean =>
+    node !== owner && isHeard(c, node) && claimOf(c, group, node)?.answered === true && !lacksCarrier(c, group, node)
+  const runs = isHeard(c, owner) && claimOf(c, group, owner)?.state === 'running'
+  return runs && group.homes.some(asks) ? { answers: true } : {}
+}
+
+/** What is known here of why that node cannot keep the address answering. */
+function findingOf(c: Cluster, group: Group, node: NodeId): { readonly what: string; readonly fix: string } {
+  const { cause } = muteOf(c, group.name)
+  if (node === c.config.self && cause !== undefined) return muteCauses[cause]
+  return { what: 'it has found the fault on its side', fix: `to see the cause, type on ${node}: tandem status` }
+}
+
+/** @param silent the addresses of a group that this node gets no answer from. */
+export function silenceProblem(c: Cluster, group: Group, silent: readonly string[] = []): StatusProblem | undefined {
+  const owner = ownerOf(c, group)
+  const asking = unansweredOn(c, group)
+  const isFound = isHeard(c, owner) && isMute(c, group, owner)
+  if (asking.length === 0 && !isFound) return undefined
+  const error = { level: 'error', code: 'UNANSWERED' } as const
+  const address = silent.length > 0 ? listed(silent) : 'an address'
+  const text = `${group.name} runs on ${owner}, but ${address} does not answer ${asking.length > 0 ? listed(asking) : 'all the time'}`
+  if (isFound) {
+    const { what, fix } = findingOf(c, group, owner)
+    return { ...error, text: `${text}: ${what}`, fix }
+  }
+  const clear = `tandem clear ${shellWord(group.name)}`
+  const fix = `ask the address from a client, and check the switch ports and firewalls of both nodes; if a filter between the nodes is meant so, type on ${asking[0]}: ${clear}`
+  return { ...error, text, fix }
+}
+
+function formerProblem(c: Cluster, group: Group, node: NodeId): StatusProblem {
+  const { what, fix } = findingOf(c, group, node)
+  return {
+    level: 'warning',
+    code: 'GAVE-WAY',
+    text: `${node} gave ${group.name} away, and gets it back only in an emergency or by an order: ${what}`,
+    fix: `${fix}; after the repair, type on ${node}: tandem clear ${shellWord(group.name)}`,
+  }
+}
+
+export const silenceProblems = (
+  c: Cluster,
+  silent: (group: GroupName) => readonly string[] = () => [],
+): readonly StatusProblem[] =>
+  c.config.groups.flatMap(group => [
+    ...[silenceProblem(c, group, silent(group.name)) ?? []].flat(),
+    ...group.homes
+      .filter(node => node !== ownerOf(c, group) && isHeard(c, node) && isMute(c, group, node))
+      .map(node => formerProblem(c, group, node)),
+  ])

@@ -1,0 +1,83 @@
+import { describe, expect, test } from 'vitest'
+import {
+  type Case,
+  counted,
+  isInDoubt,
+  mostMisses,
+  noMemory,
+  noMisses,
+  type Returns,
+  remembered,
+  silenceOf,
+} from '../../../src/daemon/network/addressAnswers.ts'
+import { foundIn } from '../../../src/daemon/network/ownLook.ts'
+
+describe('the asking node', () => {
+  const all = { link: true, packet: true, host: true }
+  const nothing = { link: false, packet: false, host: false }
+  const fresh: Case = { memory: noMemory, misses: noMisses, owner: 'alpha', ownerGotAnswers: false }
+  const asked = (was: Case, returns: Returns, times = 1): Case =>
+    Array.from({ length: times }).reduce<Case>(
+      now => ({ ...now, memory: remembered(now.memory, now.owner, returns), misses: counted(now.misses, returns) }),
+      was,
+    )
+  const known = asked(fresh, all)
+
+  test('calls an address silent after twelve misses in a row, and hurries from the first', () => {
+    expect([isInDoubt(known), isInDoubt(asked(known, nothing))]).toEqual([false, true])
+    const nearly = asked(known, nothing, mostMisses - 1)
+    expect([silenceOf(nearly), silenceOf(asked(nearly, nothing))]).toEqual([undefined, 'link'])
+    expect(silenceOf(asked(asked(nearly, all), nothing, mostMisses - 1))).toBeUndefined()
+  })
+
+  test('expects no answer that has never come, unless the owner got it from this node', () => {
+    expect(silenceOf(asked(fresh, nothing, 100))).toBeUndefined()
+    expect(silenceOf(asked({ ...fresh, ownerGotAnswers: true }, nothing, mostMisses))).toBe('link')
+  })
+
+  test('believes an operator who calls it a filter, until the address answers again', () => {
+    const excused: Case = { ...fresh, memory: { link: 'filtered', pingsOn: [] }, ownerGotAnswers: true }
+    expect(silenceOf(asked(excused, nothing, 100))).toBeUndefined()
+    expect(silenceOf(asked(asked(excused, all), nothing, mostMisses))).toBe('link')
+  })
+
+  test('counts lost pings only while the owner answers pings to its own address', () => {
+    expect(silenceOf(asked(known, { ...all, packet: false }, mostMisses))).toBe('packet')
+    const filtered = asked(known, { ...nothing, link: true }, mostMisses)
+    expect([silenceOf(filtered), isInDoubt(filtered)]).toEqual([undefined, false])
+  })
+
+  test('expects pings only from a node that has answered them', () => {
+    expect(silenceOf(asked({ ...known, owner: 'gamma' }, { ...all, packet: false }, 100))).toBeUndefined()
+  })
+})
+
+describe('the owner', () => {
+  const [service, own, asker] = ['0a000009', '0a000001', '0a000002']
+  const [broadcast, toThisHost, toOtherHost, outgoing] = [1, 0, 3, 4]
+  const arp = (kind: number, operation: number, from: string, to: string): string =>
+    `${kind} 806 000108000604000${operation}020000000001${from}020000000002${to}`
+  const icmp = (kind: number, type: string, from: string, to: string): string =>
+    `${kind} 800 450000540000400040010000${from}${to}${type}00`
+  const thrice = (line: string): string[] => [line, line, line]
+  const requests = thrice(arp(broadcast, 1, asker, service))
+  const answer = arp(outgoing, 2, service, asker)
+  const pings = thrice(icmp(toThisHost, '08', asker, service))
+
+  test.each([
+    ['answered', 'requests and an answer', [...requests, answer]],
+    ['ignored', 'requests without an answer', requests],
+    ['ignored', 'requests, and only its own announcement', [...requests, arp(outgoing, 2, service, service)]],
+    ['answered', 'too few requests to tell', requests.slice(1)],
+    ['unasked', 'no request', []],
+    ['unasked', 'requests for other hosts', [...thrice(arp(toOtherHost, 1, asker, service)), arp(1, 1, asker, own)]],
+    ['ignored', 'pings that only its own address answers', [...requests, answer, ...pings, icmp(4, '00', own, asker)]],
+    ['answered', 'a firewall that drops all pings', [...requests, answer, ...pings]],
+  ])('finds "%s" for %s', (found, _, lines) => {
+    expect(foundIn([...lines, 'end 0\n'].join('\n'), ['10.0.0.9'])).toBe(found)
+  })
+
+  test('concludes nothing if the look was cut short, or has missed packets', () => {
+    for (const end of ['', 'end 7\n']) expect(foundIn([...requests, end].join('\n'), ['10.0.0.9'])).toBeUndefined()
+  })
+})

@@ -1,0 +1,35 @@
+/** Mutants of the rules for addresses that do not answer; see `list.ts`. */
+import type { Mutant } from './list.ts'
+
+export const silentAddressMutants: readonly Mutant[] = [
+  {
+    name: 'a silent address moves without evidence of its owner',
+    rule: 'owner-needs-own-evidence',
+    part: "found === 'ignored'",
+    becomes: 'true',
+  },
+  {
+    name: 'a silent address moves because requests are lost somewhere',
+    rule: 'lost-requests-need-second-sign',
+    part: '> c.connectivity.pings',
+    becomes: '>= 0',
+  },
+  { name: 'a silent address stays on a node that knows its fault', rule: 'group-leaves-mute-node', becomes: '' },
+  { name: 'a silent address goes to a node with the same fault', rule: 'no-move-to-mute-node', becomes: '' },
+  { name: 'a group returns to a home where its address was silent', rule: 'no-failback-to-mute-home', becomes: '' },
+  { name: 'the mark of a silent address never ends', rule: 'mark-ends', part: 'nowMs >= untilMs', becomes: 'false' },
+  { name: 'a silent address moves after it answers again', rule: 'evidence-ends', part: 'lasts && ', becomes: '' },
+  {
+    name: 'a silent address is held against a later owner',
+    rule: 'silence-is-of-one-owner',
+    part: ' && sameEpoch(answers.silentIn, assignment.epoch)',
+    becomes: '',
+  },
+  { name: 'lapses of a silent address move nothing', rule: 'lapses-are-evidence', becomes: 'return [next, []]' },
+  {
+    name: 'old lapses of a silent address count for ever',
+    rule: 'old-lapses-are-forgotten',
+    part: 'nowMs - atMs < lapsesWithinMs',
+    becomes: 'true',
+  },
+]
