@@ -4,8 +4,10 @@
  */
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { claimOf } from '../core/claims.ts'
+import { lacksCarrier } from '../core/connectivity.ts'
 import { checksOf, failingText } from '../core/health.ts'
 import { isStoppedByOperator } from '../core/operatorStops.ts'
+import { isMute } from '../core/silentAddresses.ts'
 import type { Cluster } from '../core/state.ts'
 import { isLongSilent } from '../core/takeover.ts'
 import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
@@ -35,9 +37,11 @@ export function healthOf(c: Cluster, group: Group): Pick<GroupStatus, 'healthyOn
   return checksOf(group).length + sickOn.length === 0 ? {} : { healthyOn: where('healthy'), sickOn }
 }
 
-/** Why it is not known that the group would work on that node; undefined: its checks pass there, or it has none. */
+/** Why it is not known that the group would work on that node; undefined: nothing speaks against it. */
 export function whyUnproven(c: Cluster, group: Group, node: NodeId): string | undefined {
   if (isSickFor(c, group, node)) return `${node} is sick`
+  if (isMute(c, group, node)) return `${node} could not keep its address answering`
+  if (lacksCarrier(c, group, node)) return `${node} has no carrier for its address`
   const isProven = checksOf(group).length === 0 || isFlagged(c, group, node, 'healthy')
   return isProven ? undefined : `${node} has no result of its health checks yet`
 }

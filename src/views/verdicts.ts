@@ -42,4 +42,4 @@ export const isWell = (group: GroupStatus): boolean =>
   group.state === 'running' && group.on.length < 2 && !runsSick(group)
 
 export const verdictOf = (group: GroupStatus): Status['state'] =>
-  isDown(group) || runsSick(group) ? 'down' : isWell(group) ? 'ok' : 'degraded'
+  isDown(group) || runsSick(group) ? 'down' : isWell(group) && group.answers !== false ? 'ok' : 'degraded'

@@ -501,3 +501,27 @@ describe('history', () => {
     expect(history.sinceMs(db)).toBe(sinceMs)
   })
 })
+
+describe('an address that does not answer', () => {
+  test('is not well for a check of its group alone', () => {
+    const core = wellCore()
+    core.hear({ web: { answered: true, unanswered: true } })
+    const status = statusFrom(core)
+    expect(status.headline).toBe('DEGRADED: web runs on alpha, but an address does not answer beta')
+    const firstLine = (name: string): string => pluginOutput(status, name)[1].split(' |')[0]!
+    expect(firstLine('web')).toBe('TANDEM WARNING - web runs on alpha, but an address does not answer')
+    expect(firstLine('db')).toBe('TANDEM OK - db runs on beta')
+  })
+
+  test.each([
+    ['mute', 'beta could not keep its address answering'],
+    ['noCarrier', 'beta has no carrier for its address'],
+  ])('is expected on a node that reports %s, so no take-over is promised', (flag, why) => {
+    const core = wellCore()
+    core.hear({ web: { [flag]: true } })
+    expect(group(statusFrom(core), 'web')).toMatchObject({
+      takeover: { promised: false, why },
+      ifDies: `if alpha dies now: web would start on beta, but might NOT work (${why})`,
+    })
+  })
+})

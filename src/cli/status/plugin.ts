@@ -79,6 +79,7 @@ function groupSentences(status: Status): string {
   const rows = groupRows(status, 'none')
   const sentences = rows.map(({ name, state, place, sentences: [why] }) => {
     const group = status.groups.find(one => clean(one.name) === name)!
+    if (group.answers === false && !runsSick(group)) return `${name} runs on ${place}, but an address does not answer`
     if (isWell(group)) return `${name} runs on ${place}`
     const condition = runsSick(group) ? 'does not work' : `is ${isDown(group) ? 'down' : state}`
     return `${name} ${condition}${why === undefined ? '' : `: ${why.text}`}`
