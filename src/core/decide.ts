@@ -51,7 +51,7 @@ export function decide(c: Cluster, nowMs: number): Next<Cluster, Effect> {
     next = moved === undefined ? assigned : updateTravels(assigned, group, nowMs)
     next = advance(next, group, nowMs, effects)
   }
-  next = updateMutes(next, nowMs) // a group may have left just now
+  next = updateMutes(updateYields(next, nowMs, effects), nowMs) // a group may have left just now
   next = ask(next, nowMs, effects)
   next = lookForDuplicates(next, nowMs, effects)
   next = fence(next, nowMs, effects)

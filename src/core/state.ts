@@ -120,8 +120,8 @@ export interface Mute {
 }
 
 export interface Yield {
-  /** What the group has lost here, and when. */
-  readonly cause: 'carrier' | 'lease'
+  /** What the group has lost here, or that this node is giving it away or has done so; and when. */
+  readonly cause: 'carrier' | 'lease' | 'giving' | 'given'
   readonly sinceMs: number
   /** Until when this node keeps the group stopped for the lost carrier. Missing: it has not released the group yet. */
   readonly untilMs?: number

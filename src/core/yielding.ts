@@ -34,12 +34,13 @@ const releaseAtMs = ({ config: { timing } }: Cluster, { sinceMs }: Yield): numbe
   sinceMs + Math.min(carrierWaitMs(timing), timing.deadtimeMs)
 
 export function updateYields(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
-  if (c.yields.size + c.lapsed.size + c.connectivity.noCarrier.size === 0) return c
   const peer = probedPeer(c)
+  const isQuiet = c.yields.size + c.lapsed.size + c.connectivity.noCarrier.size === 0
+  if (isQuiet && (peer === undefined || !c.config.groups.some(group => isGiving(c, group)))) return c
   const yields = new Map<GroupName, Yield>()
   for (const group of c.config.groups) {
     const was = c.yields.get(group.name)
-    const update = c.connectivity.noCarrier.has(group.name) ? withoutCarrier : withoutLease
+    const update = c.connectivity.noCarrier.has(group.name) ? withoutCarrier : withCarrier
     const now = peer && update(c, group, peer, was, nowMs)
     if (now === undefined) continue
     yields.set(group.name, now)
@@ -50,10 +51,18 @@ export function updateYields(c: Cluster, nowMs: number, effects: Effect[]): Clus
   return isSame ? c : { ...c, yields }
 }
 
-function withoutLease(c: Cluster, group: Group, _: Peer, was: Yield | undefined, nowMs: number): Yield | undefined {
-  const before = was?.cause === 'lease' ? was : undefined
-  if (c.lapsed.has(group.name)) return before ?? { cause: 'lease', sinceMs: nowMs }
-  return holds(c.groups.get(group.name)!.run) ? undefined : before
+function isGiving({ groups, config }: Cluster, { name }: Group): boolean {
+  const { assignment, run } = groups.get(name)!
+  return assignment.owner !== config.self && run.job?.op === 'stop'
+}
+
+function withCarrier(c: Cluster, group: Group, peer: Peer, was: Yield | undefined, nowMs: number): Yield | undefined {
+  const before = was?.cause === 'carrier' ? undefined : was
+  if (isGiving(c, group)) return before?.cause === 'giving' ? before : { cause: 'giving', sinceMs: nowMs } // rule: giver-goes-second
+  if (c.lapsed.has(group.name)) return before?.cause === 'lease' ? before : { cause: 'lease', sinceMs: nowMs }
+  if (holds(c.groups.get(group.name)!.run)) return before?.cause === 'giving' ? before : undefined
+  if (before?.cause === 'giving') return { cause: 'given', sinceMs: nowMs }
+  return before?.cause === 'given' && before.sinceMs <= c.members.traces.get(peer.node)!.saidAtMs ? undefined : before
 }
 
 function withoutCarrier(c: Cluster, group: Group, peer: Peer, was: Yield | undefined, nowMs: number): Yield {
@@ -94,14 +103,15 @@ export const everReleased = ({ yields }: Cluster): readonly GroupName[] =>
 export const isRival = (c: Cluster, peer: Peer): boolean => ['alive', 'deserted'].includes(silence(c, peer))
 
 /**
- * Whether it is the turn of the silent peer to start the group. That is so after a lapse of the lease, a start, a pause or an
+ * Whether it is the turn of the silent peer to start the group. That is so after a lapse of the lease, a move away, a start, a pause or an
  * isolation of this node which the peer has not heard of. If both have been away, the home of the group comes first.
  */
 export function letsPeerGoFirst(c: Cluster, group: Group, peer: Peer): boolean {
   if (peer !== probedPeer(c) || !isRival(c, peer)) return false
   const { members, config } = c
-  const lapse = c.yields.get(group.name)
-  const backAtMs = Math.max(lapse?.cause === 'lease' ? lapse.sinceMs : never, members.bornAtMs, members.wokeAtMs) // rule: absent-node-goes-second
+  const away = c.yields.get(group.name)
+  const awayAtMs = away === undefined || away.cause === 'carrier' ? never : away.sinceMs
+  const backAtMs = Math.max(awayAtMs, members.bornAtMs, members.wokeAtMs) // rule: absent-node-goes-second
   if (backAtMs <= members.traces.get(peer.node)!.saidAtMs) return false
   const hadTurn = (c.outside.inquiries.get(peer.node)?.answeredAtMs ?? never) > backAtMs + config.timing.deadtimeMs
   const behindHomeMs = group.homes[0] === config.self ? 0 : 2 * answerAgeMs(config.timing) // rule: home-goes-first-after-absence

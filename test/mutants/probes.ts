@@ -45,9 +45,10 @@ export const probeMutants: readonly Mutant[] = [
   {
     name: 'a node whose lease has ended does not let its peer go first',
     rule: 'absent-node-goes-second',
-    part: 'lapse.sinceMs',
+    part: 'awayAtMs',
     becomes: 'never',
   },
+  { name: 'a node that gave a group away unheard takes it back at once', rule: 'giver-goes-second', becomes: '' },
   {
     name: 'after an isolation of both, both wait equally long',
     rule: 'home-goes-first-after-absence',
