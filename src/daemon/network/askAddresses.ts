@@ -45,6 +45,8 @@ export interface AskOptions {
 }
 
 export interface AddressClient {
+  /** Called each time the core has processed all waiting events. */
+  look(c: Cluster): void
   /** The addresses of the group that are silent now. */
   silent(group: GroupName): readonly string[]
   /** An operator has said that the silence is the work of a filter. */
@@ -85,6 +87,7 @@ export function askAddresses(options: AskOptions): AddressClient {
   const keys = new Map<GroupName, readonly string[]>()
   const pinged = new Set<string>()
   let calmAtMs = Number.NEGATIVE_INFINITY
+  let roundAtMs = clock.nowMs()
   let turn = 0
   let cancel = (): void => {}
 
@@ -232,8 +235,9 @@ export function askAddresses(options: AskOptions): AddressClient {
     if (isDue) calmAtMs = clock.nowMs() + calmEveryMs - doubtEveryMs
     for (const { one, isDoubted } of [...doubted, ...calm]) ask(one, isDoubted, network())
     askHosts()
-    // A group that has just started is asked soon, so that its answer is known before anything can happen to it.
+    // The first answer of an address is counted soon.
     const isNew = calm.some(({ one }) => memoryOf(one.key).link === undefined && one.misses.link === 0)
+    roundAtMs = clock.nowMs()
     cancel = clock.after(doubted.length > 0 || isNew ? doubtEveryMs : calmEveryMs, round)
   }
 
@@ -245,7 +249,19 @@ export function askAddresses(options: AskOptions): AddressClient {
   }
 
   if (groups.length > 0) cancel = clock.after(doubtEveryMs, round)
+  let last: { readonly groups: unknown; readonly peers: unknown; readonly owners: readonly unknown[] } | undefined
   return {
+    look(c) {
+      if (last?.groups === c.groups && last.peers === c.members.peers) return
+      const owners = groups.map(group => ownerToAsk(c, group))
+      const hasStarted = owners.some((owner, at) => owner !== undefined && owner !== last?.owners[at])
+      last = { groups: c.groups, peers: c.members.peers, owners }
+      if (!hasStarted) return
+      // An address that falls silent before its first answer would raise no alarm.
+      calmAtMs = Number.NEGATIVE_INFINITY
+      cancel()
+      cancel = clock.after(Math.max(0, roundAtMs + doubtEveryMs - clock.nowMs()), round)
+    },
     silent: group => (targets.get(group) ?? []).filter(one => one.isSilent).map(({ address }) => address),
     excuse(names) {
       for (const one of names.flatMap(name => targets.get(name) ?? [])) {

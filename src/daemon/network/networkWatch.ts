@@ -218,6 +218,7 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
       members = c.members
       hardware?.look(members.peers)
       rehearsals?.look(members)
+      client.look(c)
       ownLook.look(c)
     },
     client,
