@@ -32,6 +32,9 @@ const deadtimeMs = (network: Network): number => 1000 * deadtimeS(network)
 /** Whether `status` must say "all well" and promise the take-over. */
 const mustPromise = (network: Network): boolean => isOrdinary(network) && !hasPoorPing(network)
 
+/** A limit of docs/addresses.md: Tandem does not know over which cable an address on `lo` is reached. */
+const hasCable = ({ addresses }: Group): boolean => addresses.some(({ kind }) => kind !== 'lo' && kind !== 'wan')
+
 export interface Played {
   readonly scenes: readonly Scene[]
   readonly violations: readonly string[]
@@ -77,7 +80,7 @@ interface Staged {
 /** Asks both nodes for their status whenever the client has missed an address for longer than a deadtime. */
 function watchClient(network: Network, site: Site): { readonly calms: readonly Calm[]; stop(): Promise<void> } {
   const calms: Calm[] = []
-  const addresses = network.groups.flatMap(group => group.addresses.map(({ address }) => address))
+  const addresses = network.groups.filter(hasCable).flatMap(group => group.addresses.map(({ address }) => address))
   const beganMs = nowMs()
   const answeredMs = (address: string): number => site.answers.get(address)?.atMs ?? beganMs
   let isOver = false
@@ -201,16 +204,29 @@ async function cutHeartbeats(network: Network, site: Site): Promise<Staged> {
   const said = await forecast(network, site)
   for (const node of nodeNames) await site.shell(node, cutCommands)
   // A node may wait for a second deadtime after the last answer to its probes.
-  const onBoth = await watch(network.groups, site, ms => ms > 2 * deadtimeMs(network) + aboutS * 1000)
+  let isAware = hasPoorPing(network)
+  const watched = watch(network.groups, site, ms => isAware && ms > 2 * deadtimeMs(network) + aboutS * 1000)
   const isNoticed = (status: Status): boolean => status.nodes.some(({ state }) => state === 'dead')
   const areBothAware = async (): Promise<boolean> =>
     (await statuses(site)).filter(isNoticed).length === nodeNames.length
   // A node whose ping node is too poor is isolated again and again, and then counts the silence anew.
-  if (!hasPoorPing(network))
-    await until('both nodes to notice that the heartbeats are cut', 6000, areBothAware, askEveryMs)
+  const patienceMs = 2 * deadtimeMs(network) + aboutS * 1000 + 6000
+  if (!isAware)
+    await until('both nodes to notice that the heartbeats are cut', patienceMs, areBothAware, askEveryMs).finally(
+      () => {
+        isAware = true
+      },
+    )
+  const onBoth = await watched
   if (judge({ kind: 'cut', said, onBoth }, false).length > 0) return { scene: { kind: 'cut', said, onBoth } }
-  for (const node of nodeNames) await site.shell(node, healCommands)
-  const later = await watch(network.groups, site, ms => ms > 2000)
+  let healedMs = Number.POSITIVE_INFINITY
+  const healing = watch(network.groups, site, () => nowMs() > healedMs + 2000)
+  try {
+    for (const node of nodeNames) await site.shell(node, healCommands)
+  } finally {
+    healedMs = nowMs()
+  }
+  const later = await healing
   return { scene: { kind: 'cut', said, onBoth: [...new Set([...onBoth, ...later])] } }
 }
 
@@ -228,17 +244,19 @@ async function loseCable(network: Network, site: Site, cable: Cable): Promise<St
   const said = await forecast(network, site)
   await site.shell(...cableCommands(network, cable, 'down'))
   const what = cable.over === 'cable' ? 'the direct cable' : `the ${cable.over} cable of ${cable.node}`
+  const { onBoth, down } = await outcome(network, site, deadtimeMs(network) + 2000)
+  const watched = network.groups.filter(hasCable).map(({ name }) => name)
   return {
-    scene: { kind: 'lost cable', what, said, ...(await outcome(network, site, deadtimeMs(network) + 2000)) },
+    scene: { kind: 'lost cable', what, said, onBoth, down: down.filter(name => watched.includes(name)) },
     repair: () => site.shell(...cableCommands(network, cable, 'up')),
   }
 }
 
 async function silence(network: Network, site: Site, dropped: 'arp' | 'all'): Promise<Staged> {
-  // Only an address that has answered the waiting node can be missed. That node asks every 2 s, and counts at the next question.
-  await sleep(4500)
-  const said = await forecast(network, site)
   const group = network.groups[0]!
+  // Only an address that has answered the waiting node can be missed. It is asked as soon as it runs.
+  await sleep(1500)
+  const said = await forecast(network, site)
   const { address } = silenced(network)
   const owner = ownerOf(site, group)
   await site.shell(owner, silenceCommands(address, dropped))
