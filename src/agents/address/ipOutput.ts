@@ -24,6 +24,8 @@ export function readEvent(line: string): NetworkEvent | undefined {
   if (line.includes(' deprecated ')) return undefined
   const link = /^(Deleted )?(\d+): ([^\s:@]+)(?:@[^\s:]+)?: <([^>]*)>/.exec(line)
   if (link) {
+    // A bridge reports a port that leaves it as deleted. Only the messages about the interface itself name its qdisc.
+    if (link[1] !== undefined && line.includes(' master ') && !line.includes(' qdisc ')) return undefined
     const carrier = link[1] === undefined && link[4]!.split(',').includes('LOWER_UP')
     return { type: 'link', index: Number(link[2]), device: link[3]!, carrier, mac: /link\/ether (\S+)/.exec(line)?.[1] }
   }

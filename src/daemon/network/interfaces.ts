@@ -1,5 +1,6 @@
 /** Takes snapshots of the network of this host for the rules of `hostNetwork.ts`, and watches the carrier of service interfaces. */
 import { networkInterfaces } from 'node:os'
+import { readEvent } from '../../agents/address/ipOutput.ts'
 import { parseServiceAddress } from '../../agents/address/serviceAddress.ts'
 import type { ServiceAddress } from '../../agents/base/addresses.ts'
 import { isProblem } from '../../agents/base/results.ts'
@@ -201,11 +202,11 @@ export function watchCarrier(options: CarrierOptions): CarrierWatch {
   return {
     line(text) {
       if (text === undefined) return services.length > 0 ? list(listAgainMs) : undefined
-      const [, deleted, device, flags] = linkLine.exec(text) ?? []
-      if (device === undefined || flags === undefined) return
+      const event = readEvent(text)
+      if (event?.type !== 'link') return
+      const { device, carrier } = event
       changed.add(device)
-      const up = deleted === undefined && flags.split(',').includes('LOWER_UP')
-      for (const written of devices.keys()) if (realName(written) === device) note(written, up)
+      for (const written of devices.keys()) if (realName(written) === device) note(written, carrier)
       // A new interface may be the one for a service address, by an alternative name or by its subnet.
       if (
         services.length > 0 &&
@@ -224,6 +225,3 @@ export function watchCarrier(options: CarrierOptions): CarrierWatch {
     },
   }
 }
-
-/** A line of `ip monitor` about an interface, such as `2: eth0@if3: <BROADCAST,MULTICAST,UP,LOWER_UP> mtu 1500`. */
-const linkLine = /^(Deleted )?\d+: ([^\s:@]+)(?:@[^\s:]+)?: <([^>]*)>/

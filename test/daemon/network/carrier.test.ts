@@ -42,6 +42,13 @@ test('nothing is posted while all interfaces have carrier', () => {
   expect(posted).toEqual([])
 })
 
+test('an interface that leaves a bridge keeps its carrier', () => {
+  const watch = open('10.0.0.100/24/eth0')
+  probes.all[0]!.end(shown({ eth0: up }))
+  watch.line(`Deleted 2: eth0@if3: <${up}> mtu 1500 master br0 state UP \\    link/ether 02:00:00:00:00:01`)
+  expect(posted).toEqual([])
+})
+
 test('each change is posted once, for service interfaces only', () => {
   const watch = open('10.0.0.100/24/eth0')
   probes.all[0]!.end(shown({ eth0: up, eth1: up }))
