@@ -151,6 +151,18 @@ describe('a silent service address', needs('nftables'), () => {
     await staysWell()
   })
 
+  test.for([
+    ['on that network', (haCf: string) => haCf],
+    ['only on another network', (haCf: string) => `${haCf}ucast eth1 10.78.0.1\nucast eth1 10.78.0.2\n`],
+  ] as const)('a new hardware address is no other host, if the owner is known %s', async ([, edit]) => {
+    await start(edit)
+    await untilAsked()
+    await outlast(beta, 3_000)
+    await run(inNetwork(alpha.host.place, ['ip', 'link', 'set', 'eth0', 'address', '02:00:00:77:00:99']))
+    await staysWell()
+    expect(log(beta)).not.toContain('is also used by a host')
+  })
+
   test('another host that answers for the address is named, and does not stand in for the owner', async () => {
     await start()
     await untilAsked()

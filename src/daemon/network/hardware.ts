@@ -28,9 +28,9 @@ export interface PeerHardwareAddresses {
   of(node: NodeId, device: string): readonly string[] | undefined
   /**
    * Called when an unknown hardware address has answered for a service address. If it also answers for the peer's own IP address,
-   * it is stored as a hardware address of the peer.
+   * it is stored as a hardware address of the peer. Calls back with the result.
    */
-  check(node: NodeId, device: string, hardware: string): void
+  check(node: NodeId, device: string, hardware: string, then?: (isPeer: boolean) => void): void
   close(): void
 }
 
@@ -69,6 +69,8 @@ export function learnHardwareAddresses(options: HardwareOptions): PeerHardwareAd
   let pauseMs = againMs
   const known = new Map<NodeId, Known>()
   const probes = new Set<Probe>()
+  /** Who waits for each `check` that is under way: all addresses of an interface show a new hardware address at once. */
+  const checks = new Map<string, ((isPeer: boolean) => void)[]>()
   let peers: Peers = new Map()
   /** The boot IDs of the peers that were up during the last round of ARP requests. */
   let asked: ReadonlySet<string> = new Set()
@@ -176,12 +178,23 @@ export function learnHardwareAddresses(options: HardwareOptions): PeerHardwareAd
       const found = peer && knownOf(peer).devices[device]?.filter(one => !routers().includes(one))
       return found?.length ? found : undefined
     },
-    check(node, device, hardware) {
+    check(node, device, hardware, then = () => {}) {
+      const key = `${node} ${device} ${hardware}`
+      if (checks.has(key)) return void checks.get(key)!.push(then)
       const peer = peers.get(node)
       const network = tools.network()
-      const own = addressesOf(node).find(address => isOn(address, device, network))
-      if (peer === undefined || own === undefined) return
-      ask({ address: own, device }, answers => answers.includes(hardware) && learn(peer, device, [hardware]))
+      const all = addressesOf(node).filter(address => !address.includes(':'))
+      // Linux answers for its addresses on other networks too, unless arp_ignore is set.
+      const own = all.find(address => isOn(address, device, network)) ?? all[0]
+      if (peer === undefined || own === undefined) return then(false)
+      checks.set(key, [then])
+      ask({ address: own, device }, answers => {
+        const isPeer = answers.includes(hardware)
+        const waiting = checks.get(key)!
+        checks.delete(key)
+        if (isPeer) learn(peer, device, [hardware])
+        for (const one of waiting) one(isPeer)
+      })
     },
     close() {
       closed = true

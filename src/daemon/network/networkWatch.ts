@@ -86,8 +86,11 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
   const notes = textFiles(join(runDir, 'peers'))
   const foreignHosts = newForeignHosts(monotonicClock, say)
   const onForeignHost: OnForeignHost = (address, device, found) => {
-    foreignHosts.seen(address, device, found)
-    if (peer !== undefined && found !== undefined) hardware?.check(peer, device, found)
+    if (peer === undefined || hardware === undefined || found === undefined)
+      return foreignHosts.seen(address, device, found)
+    // The peer may have a new hardware address, as a bond has after a change of its port. One that is heard will soon say so.
+    if (members?.peers.get(peer)?.health !== 'up') foreignHosts.seen(address, device, found)
+    hardware.check(peer, device, found, isPeer => foreignHosts.seen(address, device, isPeer ? undefined : found))
   }
   const knowledge = () => rehearsals?.knowledge() ?? nothingKnown
   const routers = (): readonly string[] => knowledge().routers
