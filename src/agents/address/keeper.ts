@@ -8,7 +8,7 @@ import type { Outcome } from '../../common/types.ts'
 import { pause } from '../../system/clock.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
 import type { AddressKeeper, ServiceAddress } from '../base/addresses.ts'
-import { failed, isProblem, type Seen } from '../base/results.ts'
+import { failed, isProblem, type ResourceProblem, type Seen } from '../base/results.ts'
 import { addTogether, noTimeLeft, planFor, removeNow } from './addRemove.ts'
 import {
   adoptLeases,
@@ -145,7 +145,9 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       const around = await lookRecently(wanted)
       if ('noAnswer' in around) return around
       const plan = planFor(state, wanted, around.of(wanted))
-      return isProblem(plan) ? plan : interfaceNamed(plan.placed.device, around.interfaces)!
+      if (isProblem(plan)) return plan
+      const { family, device } = plan.placed
+      return (family === 6 ? lackOfIpv6(state, device) : undefined) ?? interfaceNamed(device, around.interfaces)!
     },
     follow(address, changed) {
       options.monitor.wake()
@@ -212,6 +214,19 @@ const waitForRenewalMs = 10_000
 const reuseForMs = 5
 
 const outcomeOf = (answer: Outcome | NoAnswer): Outcome => ('noAnswer' in answer ? failed(answer.noAnswer) : answer)
+
+/** Why the kernel would refuse an IPv6 address on the interface. Without IPv6 it has only the settings of IPv4. */
+function lackOfIpv6({ sysctl }: KeeperState, device: string): ResourceProblem | undefined {
+  const setting = `ipv6/conf/${device}/disable_ipv6`
+  const value = sysctl.read(setting)?.trim()
+  if (value === '0' || sysctl.read(`ipv4/conf/${device}/forwarding`) === undefined) return undefined
+  return {
+    problem:
+      value === undefined
+        ? `${device} has no IPv6; it needs an MTU of at least 1280, and a kernel that was started without ipv6.disable=1`
+        : `IPv6 is switched off on ${device}; type: sysctl -w ${shellWord(`net/${setting}=0`)}, and correct /etc/sysctl.d or the profile of the interface`,
+  }
+}
 
 interface Around {
   readonly interfaces: readonly Interface[]

@@ -17,6 +17,7 @@ import type { Group, GroupName, Job, Outcome, Resource } from '../../common/type
 import type { Settings } from '../../config/settings.ts'
 import type { Effect } from '../../core/events.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
+import { addressReturns } from './addressReturns.ts'
 import { whyNoUmount } from './heldMounts.ts'
 import { type Shortage, shortagesHere } from './readiness.ts'
 
@@ -32,7 +33,7 @@ export interface LocalResources {
   /** Why the file systems of these groups could not be unmounted, if the groups were stopped now. Never rejects. */
   whyNoUmount(groups: readonly Group[]): Promise<string | undefined>
   /**
-   * Calls back when the agent notices that the resource may have stopped. Most agents cannot notice it, and never call back.
+   * Calls back when the resource may have stopped: its agent has noticed that, or an address before it in the group was away.
    * Returns a function that ends this.
    */
   follow(group: Group, at: number, mayHaveFailed: () => void): () => void
@@ -104,6 +105,7 @@ export function openLocalResources(
 ): LocalResources {
   const seconds = leaseSeconds(settings.timing)
   let cutOff = new AbortController()
+  const returns = addressReturns(() => host.addresses.held())
   const host = createHost({
     ...dirs,
     leaseSeconds: seconds,
@@ -114,7 +116,9 @@ export function openLocalResources(
     ...more,
     onMonitor(line) {
       more.onMonitor?.(line)
-      if (line !== undefined) void lookForCopy(line)
+      if (line === undefined) return
+      void lookForCopy(line)
+      returns.monitorLine(line)
     },
   })
   const isHome = ({ homes }: Group): boolean => homes.includes(settings.self)
@@ -130,6 +134,7 @@ export function openLocalResources(
   function passOn(told: AddressReport): void {
     report(told)
     if (told.type === 'note') return
+    if (told.type === 'restored') returns.restored(told.address)
     for (const [group, own] of bounds) {
       if (!addressesOf(own).includes(told.address)) continue
       more.onAddress?.(group, told)
@@ -212,7 +217,14 @@ export function openLocalResources(
         () => whyNoUmount(host, settings.self, groups, boundAt),
         why => void host.note(`Tandem cannot check whether the file systems could be unmounted: ${why}`),
       ),
-    follow: (group, at, mayHaveFailed) => boundAt(group, at).follow?.(host, mayHaveFailed) ?? (() => {}),
+    follow(group, at, mayHaveFailed) {
+      const bound = boundAt(group, at)
+      const before = bound.address ? [] : addressesOf(bounds.get(group.name)!.slice(0, at))
+      const ends = [bound.follow?.(host, mayHaveFailed), returns.follow(before, mayHaveFailed)]
+      return () => {
+        for (const end of ends) end?.()
+      }
+    },
     reporting: () =>
       [...bounds].flatMap(([group, own]) =>
         own.flatMap(({ resource, tending }, at) =>
