@@ -1,9 +1,9 @@
 /** A router has `fe80::1` on each of its networks. Those are different addresses. */
 import { expect, test } from 'vitest'
 import { inNetwork } from '../hosts/place.ts'
-import { run, signal } from '../hosts/shell.ts'
+import { run } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
-import { ip, patienceMs, pidOf, runs, startNodes, type, until, untilStatus, well } from './nodeLab.ts'
+import { ip, killAll, patienceMs, runs, startNodes, type, until, untilStatus, well } from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'new hosts' })
@@ -42,7 +42,7 @@ test.for([
     for (const node of [alpha, beta]) expect((await type(node, 'reload')).code).toBe(0)
     await untilStatus(beta, 'all is well', status => well(status) && runs('inside', 'alpha')(status))
     await untilServedBy(alpha, beta)
-    for (const name of ['tandemd', 'beat'] as const) signal(pidOf(alpha, name)!, 'SIGKILL')
+    await killAll(alpha)
     await untilServedBy(beta, beta)
   },
 )
