@@ -264,7 +264,12 @@ async function silence(network: Network, site: Site, dropped: 'arp' | 'all'): Pr
   const what = `${dropped === 'arp' ? 'ARP' : 'all'} for ${address} dropped on ${owner}`
   return {
     scene: { kind: 'silence', what, said, ...(await outcome(network, site, 2000)) },
-    repair: () => site.shell(owner, unsilenceCommands),
+    async repair() {
+      await site.shell(owner, unsilenceCommands)
+      // As `status` advises: until then it promises no take-over to the node that gave way.
+      const order = { verb: 'clear', group: group.name }
+      await ask(site.hosts[owner], { verb: 'order', order, wait: false, timeoutMs: 0 })
+    },
   }
 }
 
