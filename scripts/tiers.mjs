@@ -24,6 +24,7 @@ export const change = [
     lines: [
       ['long', ...scenes],
       ['mysql', '--times', '1', '--only', 'nodes'],
+      ['long', 'node-silent-address', '--title', 'drops its ARP'],
     ],
   },
   {
