@@ -236,8 +236,13 @@ const downIn = ({ groups }: Network, site: Site): string[] =>
 /** Watches a fault for at least `leastMs`; then until the client is served, or until `status` has had the time to notice. */
 async function outcome(network: Network, site: Site, leastMs: number): Promise<Pick<Mishap, 'onBoth' | 'down'>> {
   const mostMs = 1000 * (detectionS(deadtimeS(network)) + aboutS)
-  const isOver = (ms: number): boolean => ms > mostMs || (ms > leastMs && downIn(network, site).length === 0)
-  return { onBoth: await watch(network.groups, site, isOver), down: downIn(network, site) }
+  let down: readonly string[] = []
+  function isOver(ms: number): boolean {
+    down = downIn(network, site)
+    return ms > mostMs || (ms > leastMs && down.length === 0)
+  }
+  const onBoth = await watch(network.groups, site, isOver)
+  return { onBoth, down }
 }
 
 async function loseCable(network: Network, site: Site, cable: Cable): Promise<Staged> {
