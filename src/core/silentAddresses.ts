@@ -70,6 +70,8 @@ export function learnLook(
 
 /** The lease of an address of the group has ended while the group was to run. */
 export function learnLapse(c: Cluster, name: GroupName, nowMs: number): Next<Cluster, Effect> {
+  // A host that catches up after one stall may report several lapses.
+  if (nowMs - (muteOf(c, name).lapsesMs.at(-1) ?? never) < c.config.timing.deadtimeMs) return [c, []] // rule: one-stall-is-one-lapse
   const recent = muteOf(c, name).lapsesMs.filter(atMs => nowMs - atMs < lapsesWithinMs) // rule: old-lapses-are-forgotten
   const next = withMute(c, name, { lapsesMs: [...recent, nowMs].slice(-mostLapses) })
   return recent.length + 1 >= mostLapses ? muted(next, name, 'lapses') : [next, []] // rule: lapses-are-evidence

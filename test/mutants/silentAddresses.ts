@@ -25,6 +25,7 @@ export const silentAddressMutants: readonly Mutant[] = [
     part: ' && sameEpoch(answers.silentIn, assignment.epoch)',
     becomes: '',
   },
+  { name: 'one stall counts as many lapses of a silent address', rule: 'one-stall-is-one-lapse', becomes: '' },
   { name: 'lapses of a silent address move nothing', rule: 'lapses-are-evidence', becomes: 'return [next, []]' },
   {
     name: 'old lapses of a silent address count for ever',

@@ -237,6 +237,12 @@ const actions: Readonly<Record<string, Action>> = {
     host.feed({ type: 'answers', group: group as GroupName, answered: true, silentIn })
     return host.manager !== undefined
   },
+  /** `lapsed NODE GROUP`: the lease was renewed a moment too late, and the address answers again. */
+  lapsed(world, [name, group]) {
+    const host = world.host(name as NodeId)
+    for (const is of [true, false]) host.feed({ type: 'lapsed', group: group as GroupName, is, isExpired: true })
+    return host.manager !== undefined
+  },
   /** `looked NODE GROUP ignored`: what the node sees on the wire of the requests for the group; or `answered`, `unasked`. */
   looked(world, [name, group, found]) {
     const host = world.host(name as NodeId)
