@@ -5,6 +5,7 @@ import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import type { Answers, Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
 import { sameEpoch } from '../../resources/epoch.ts'
+import { holds } from '../../resources/run.ts'
 import type { Clock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import type { TryConnect } from '../../system/probe.ts'
@@ -279,7 +280,9 @@ export function askAddresses(options: AskOptions): AddressClient {
 
 /** The node that runs the group, if this node hears it and is one of those that ask. */
 function ownerToAsk({ config, groups, members }: Cluster, group: Group): NodeId | undefined {
-  const { owner } = groups.get(group.name)!.assignment
+  const { assignment, run } = groups.get(group.name)!
+  if (holds(run)) return undefined // after a split, the addresses are still here
+  const { owner } = assignment
   const peer = members.peers.get(owner)
   if (peer?.health !== 'up' || peer.report?.claims.get(group.name)?.state !== 'running') return undefined
   const waiting = group.homes.filter(node => node !== owner && members.peers.get(node)?.health !== 'dead')
