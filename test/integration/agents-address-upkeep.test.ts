@@ -349,7 +349,7 @@ describe('the route of an IPv6 subnet does not end with the lease of a service a
 
   test('and one that has expired counts as missing', async () => {
     ip(own, 'addr add fd09::8/64 dev eth0 nodad', 'addr change fd09::8/64 dev eth0 valid_lft 1 preferred_lft 0')
-    await until('the end of the route', patienceMs, () => !/expires \d/.test(subnetRoute()))
+    await until('the end of the route', patienceMs, () => /expires -[1-9]|^\s*$/.test(subnetRoute()))
     await start('[fd09::9]/64/eth0')
     await expect.poll(subnetRoute, { timeout: 5_000 }).toContain('metric 32000') // the kernel drops it after 30 s
     expect(answers('fd09::9')).toBe(true)
