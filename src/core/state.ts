@@ -120,7 +120,7 @@ export interface Mute {
 }
 
 export interface Yield {
-  /** What the group has lost here, or that this node is giving it away or has done so; and when. */
+  /** What the group has lost here, or that this node is giving it up or has done so; and when. */
   readonly cause: 'carrier' | 'lease' | 'giving' | 'given'
   readonly sinceMs: number
   /** Until when this node keeps the group stopped for the lost carrier. Missing: it has not released the group yet. */

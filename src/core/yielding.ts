@@ -59,6 +59,9 @@ function isGiving({ groups, config }: Cluster, { name }: Group): boolean {
 function withCarrier(c: Cluster, group: Group, peer: Peer, was: Yield | undefined, nowMs: number): Yield | undefined {
   const before = was?.cause === 'carrier' ? undefined : was
   if (isGiving(c, group)) return before?.cause === 'giving' ? before : { cause: 'giving', sinceMs: nowMs } // rule: giver-goes-second
+  const isStopping = c.groups.get(group.name)!.run.job?.op === 'stop'
+  if (isStopping && before?.cause === 'lease') return { ...before, cause: 'giving' } // rule: lapse-outlasts-its-stop
+  if (isStopping && before?.cause === 'giving') return before
   if (c.lapsed.has(group.name)) return before?.cause === 'lease' ? before : { cause: 'lease', sinceMs: nowMs }
   if (holds(c.groups.get(group.name)!.run)) return before?.cause === 'giving' ? before : undefined
   if (before?.cause === 'giving') return { cause: 'given', sinceMs: nowMs }
@@ -103,8 +106,8 @@ export const everReleased = ({ yields }: Cluster): readonly GroupName[] =>
 export const isRival = (c: Cluster, peer: Peer): boolean => ['alive', 'deserted'].includes(silence(c, peer))
 
 /**
- * Whether it is the turn of the silent peer to start the group. That is so after a lapse of the lease, a move away, a start, a pause or an
- * isolation of this node which the peer has not heard of. If both have been away, the home of the group comes first.
+ * Whether it is the turn of the silent peer to start the group. That is so after a lapse of the lease, a move away, a start, a
+ * pause or an isolation of this node which the peer has not heard of. If both have been away, the home comes first.
  */
 export function letsPeerGoFirst(c: Cluster, group: Group, peer: Peer): boolean {
   if (peer !== probedPeer(c) || !isRival(c, peer)) return false

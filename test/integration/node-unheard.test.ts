@@ -95,6 +95,8 @@ describe('nodes that do not hear each other', { ...needs('nftables'), timeout: i
     }
     await until('a host answers', 2 * patienceMs, async () => (await holderNow()) !== undefined)
     const seen = await holders.since(beganMs)
+    const around = (node: TestNode): string => log(node).replace(/.*(debug|may be alive).*\n/g, '')
+    if (withTwoHolders(seen).length > 0) console.error(around(alpha), around(beta))
     expect(withTwoHolders(seen).length).toBe(0)
     expect(log(alpha) + log(beta)).not.toContain('Both ')
     report(`${pauses} pauses: two holders in 0 of ${seen.length} rounds of questions`)

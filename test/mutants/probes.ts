@@ -48,6 +48,7 @@ export const probeMutants: readonly Mutant[] = [
     part: 'awayAtMs',
     becomes: 'never',
   },
+  { name: 'a short lapse is forgotten during its stop', rule: 'lapse-outlasts-its-stop', becomes: '' },
   { name: 'a node that gave a group away unheard takes it back at once', rule: 'giver-goes-second', becomes: '' },
   {
     name: 'after an isolation of both, both wait equally long',
