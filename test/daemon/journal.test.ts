@@ -73,4 +73,5 @@ test('lines are written in the background, and a disk that hangs delays neither 
     journal.flush()
   })
   answerAgain()
+  await eventually(() => expect(readFileSync(hanging, 'utf8')).toContain('three'))
 })

@@ -96,6 +96,8 @@ describe('records', () => {
       expect(records.flushNow()).toBe('the disk does not answer')
     })
     answerAgain()
+    await records.flushed()
+    expect(numbers((await records.list(all)).records)).toEqual([1])
   })
 
   test('survive a crash while the files are being replaced', async () => {
