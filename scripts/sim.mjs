@@ -49,7 +49,7 @@ async function main() {
   const startedMs = Date.now()
   const sum = await onAllCores(sim, { bundle, mixed: values.mixed }, first, seeds, workers, values.json)
   const minutes = (Date.now() - startedMs) / 60_000
-  const missingKinds = [...sim.everyKind, ...(values.mixed ? sim.mixedKinds : [])].filter(kind => !sum.kinds[kind])
+  const missingKinds = (values.mixed ? sim.kindsOfMixedRun(seeds) : sim.everyKind).filter(kind => !sum.kinds[kind])
   const report = {
     seeds: sum.seeds,
     first,

@@ -255,7 +255,7 @@ export const everyKind: readonly string[] = [
 ]
 
 /** Further kinds of faults that must occur if a run mixes all families of schedules (see `changes.ts`). */
-export const mixedKinds = [
+const mixedKinds = [
   'state restored',
   'state copied',
   'state hangs',
@@ -267,6 +267,12 @@ export const mixedKinds = [
   'sick',
   'moved unhealthy',
 ]
+
+/** A mixed run has each of these about once in 1 500 seeds. So only one of 20 000 seeds cannot miss them by chance. */
+const rareKinds = ['duplicateAddresses', 'order takeover all two-holders', 'order takeover all stale-disk']
+
+export const kindsOfMixedRun = (seeds: number): readonly string[] =>
+  [...everyKind, ...mixedKinds].filter(kind => seeds >= 20_000 || !rareKinds.includes(kind))
 
 /** Returns the kind of an action, which is its text without names and numbers. */
 function kindOf(words: string): string {
