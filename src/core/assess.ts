@@ -245,6 +245,9 @@ function isPeerTakingOver(c: Cluster, peer: Peer, listeningMs: number): boolean 
   if ((peer.health !== 'up' && peer.health !== 'late') || isSilent(c, peer)) return false
   if (![...c.groups.values()].some(({ run }) => run.live > 0)) return false
   const timing = holdingTimes(c)
+  // The latest heartbeat must show that ours are missing. If it does not, the peer has only fallen silent.
+  const { heardAtMs, countedAtMs } = members.traces.get(peer.node)!
+  if (heardAtMs - countedAtMs < 1.5 * config.timing.keepaliveMs) return false // rule: silent-peer-is-not-deaf
   // A peer that has paused counts our silence anew, and needs a moment before it acknowledges our heartbeats again.
   const metMs = Math.max(peer.upSinceMs, members.traces.get(peer.node)!.wokeAtMs, listeningMs) + voteAgeMs(timing)
   return members.turnAtMs >= Math.max(safeUntilMs(c, peer) - addressReleaseMs(timing), metMs)
