@@ -23,6 +23,8 @@ export interface Outlook {
   readonly why?: string
   /** The status shows no fault for `why`: ha.cf asks for it, or it follows from a dead node. */
   readonly isChosen?: true
+  /** The settings of the nodes differ, so it might turn out otherwise. */
+  readonly isUnsure?: true
 }
 
 export interface FenceFacts {
@@ -114,11 +116,30 @@ export function isLongSilent({ members }: Cluster, node: NodeId): boolean {
   return members.turnAtMs - members.traces.get(node)!.arrivedAtMs >= deadtimeOf(members, peer) // rule: silence-counts-from-last-heartbeat
 }
 
+const votersOn = (c: Cluster, from: NodeId): readonly NodeId[] =>
+  c.config.nodes.filter(one => one !== from && c.members.peers.get(one)?.health !== 'dead' && !isLongSilent(c, one))
+
+/** The silence after which that voter calls `from` dead. */
+function deadAfterMs({ c, from }: Case, voter: NodeId): number {
+  const ownMs = (node: NodeId): number => (c.members.peers.get(node) ?? c.members.timing).deadtimeMs
+  return Math.max(ownMs(from), ownMs(voter))
+}
+
+/** The silence after which `to`, and a majority if one decides, call `from` dead. */
+function decidedAfterMs(x: Case): number {
+  const { c, from, to } = x
+  const votes = byMajority(c) ? votersOn(c, from).map(voter => deadAfterMs(x, voter)) : [] // rule: promise-waits-for-last-vote
+  return Math.max(deadAfterMs(x, to), votes.toSorted((a, b) => a - b)[majorityOf(c.config.nodes.length) - 1] ?? 0)
+}
+
+function hasOtherSettings({ c, to }: Case): boolean {
+  const report = c.members.peers.get(to)?.report
+  return report !== undefined && report.configDigest !== c.config.configDigest // rule: refusal-needs-same-settings
+}
+
 function expected({ c, from, to, peer, flags }: Case): Evidence {
   const { nodes, fencing, pings } = c.config
-  const voters = nodes.filter(
-    one => one !== from && c.members.peers.get(one)?.health !== 'dead' && !isLongSilent(c, one),
-  )
+  const voters = votersOn(c, from)
   return {
     isGone: false,
     fencing,
@@ -140,25 +161,34 @@ export function outlookOf(c: Cluster, group: Group, from: NodeId, to: NodeId, fe
   const evidence = expected(x)
   const verdict = verdictBy(evidence)
   const refusal = refusals.find(({ when }) => when(x, verdict, evidence))
-  if (refusal !== undefined) return { why: refusal.says(x), ...(refusal.isChosen && { isChosen: true }) }
+  if (refusal !== undefined)
+    return {
+      why: refusal.says(x),
+      ...(refusal.isChosen && { isChosen: true }),
+      ...(hasOtherSettings(x) && { isUnsure: true }),
+    }
   if (verdict === 'not-fenced') return withFencing(x)
   // Beside a host that may be alive, the home of a group of addresses comes first.
   const waitMs = verdict === 'alive' && group.homes[0] !== to ? 3 * c.config.timing.keepaliveMs : 0
-  return { afterS: (deadtimeOf(c.members, peer) + waitMs) / 1000 }
+  const afterS = (decidedAfterMs(x) + waitMs) / 1000
+  // A node that calls a peer dead long before the others takes that for a fault of its own, and holds back: see `isHeardByMost`.
+  const isEarly = deadAfterMs(x, to) < decidedAfterMs(x)
+  return isEarly ? { afterS, remark: ' (or later, or elsewhere: the deadtimes differ)', isUnsure: true } : { afterS }
 }
 
 /** The time of one call of a fence program, until it has been measured. */
 const usualCallMs = 2_000
 
 /** A node that hangs, or has an outlet of its own, is still "on". Then the other node waits for its turn, and switches it off. */
-function withFencing({ c, from, to, peer, fences }: Case): Outlook {
+function withFencing(x: Case): Outlook {
+  const { c, from, to, peer, fences } = x
   const { self, timing } = c.config
   const askMs = fences.tookMs(from, 'ask') ?? fences.tookMs(to, 'ask') ?? usualCallMs
   const offMs = fences.tookMs(from, 'off') ?? fences.tookMs(to, 'off') ?? 2 * askMs
   const ours = byMajority(c) ? 0 : Math.min(3, firstTurn(c, peer))
   // The two nodes have the turns 0 and 1, or else 2 and 3.
   const turn = byMajority(c) || to === self ? ours : ours ^ 1
-  const deadtimeMs = deadtimeOf(c.members, peer)
+  const deadtimeMs = decidedAfterMs(x)
   const afterS = Math.round((deadtimeMs + turnBeginsMs(c, peer, turn) + askMs + offMs) / 1000)
   // The answer of a board counts as soon as the node is late: see `foundOff`.
   const earlyMs = Math.max(warntimeOf(c.members, peer), askAfterMs(timing) + askMs)

@@ -70,7 +70,9 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
   const takeovers = around.takeovers?.(group.name)
   const taker = outlook.why === undefined ? successor : undefined
   const { afterS = c.config.timing.deadtimeMs / 1000, remark = '' } = outlook
-  const doubtful = unproven && !outlook.why ? `would start on ${able}, but might NOT work (${unproven})` : undefined
+  const unsure =
+    outlook.isUnsure && outlook.why && `might NOT start elsewhere (${outlook.why}, but the settings on ${able} differ)`
+  const doubtful = unproven && !outlook.why ? `would start on ${able}, but might NOT work (${unproven})` : unsure
   const start = taker === undefined ? doubtful : `starts on ${taker} about ${afterS} s later${remark}`
   const fate = ifDies(c, group, on, start, lacking ?? outlook.why)
   const takeover =

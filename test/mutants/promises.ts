@@ -7,6 +7,17 @@ export const promiseMutants: readonly Mutant[] = [
     becomes: 'return first',
   },
   {
+    name: 'the promised time ignores a voter with a longer deadtime',
+    rule: 'promise-waits-for-last-vote',
+    becomes: 'const votes: number[] = []',
+  },
+  {
+    name: 'a node judges for a peer with other settings',
+    rule: 'refusal-needs-same-settings',
+    becomes: 'return false',
+  },
+  { name: 'a node stops its groups because its peer has died', rule: 'silent-peer-is-not-deaf', becomes: '' },
+  {
     name: 'a take-over is promised against "split_policy wait"',
     rule: 'no-promise-against-split-policy',
     becomes: 'when: () => false,',

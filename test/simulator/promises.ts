@@ -16,10 +16,11 @@ import type { SimulatedWorld } from './world.ts'
 /** The slowest calls of `powerSwitches.ts`. */
 const fences: FenceFacts = { works: () => true, tookMs: (_, step) => (step === 'ask' ? 1_500 : 4_700) }
 
-/** The status of the group on that host, and whether the table of take-overs has refused one. */
-export function statusOn(host: Host, group: Group): GroupStatus & { readonly isRefused: boolean } {
+/** The status of the group on that host, and whether the table of take-overs has refused one, or says that it cannot tell. */
+export function statusOn(host: Host, group: Group): GroupStatus & Readonly<Record<'isRefused' | 'isUnsure', boolean>> {
   const c = host.manager!.cluster
   let isRefused = false
+  let isUnsure = false
   const status = groupStatus(c, group, {
     nowMs: host.localMs,
     leaseS: () => undefined,
@@ -28,10 +29,11 @@ export function statusOn(host: Host, group: Group): GroupStatus & { readonly isR
     outlook(_, from, to) {
       const outlook = outlookOf(c, group, from, to, fences)
       isRefused = outlook.why !== undefined
+      isUnsure = outlook.isUnsure === true
       return outlook
     },
   })
-  return { ...status, isRefused }
+  return { ...status, isRefused, isUnsure }
 }
 
 /** Is there a fault that no node can know of, or only by a rehearsal, which the simulation lacks? */
@@ -69,8 +71,8 @@ export function holdToPromises(world: SimulatedWorld, dying: SimulatedHost, quie
   let lastMs = nowMs
   for (const teller of hosts)
     for (const group of teller.files.groups) {
-      const { on, takeover, isRefused, ifDies } = statusOn(teller, group)
-      if (on.join() !== dying.node || !(takeover?.promised || isRefused)) continue
+      const { on, takeover, isRefused, isUnsure, ifDies } = statusOn(teller, group)
+      if (on.join() !== dying.node || isUnsure || !(takeover?.promised || isRefused)) continue
       // "About": a heartbeat for the turn, one for the votes, and a round of probes.
       const dueMs =
         nowMs +
