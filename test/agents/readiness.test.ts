@@ -58,6 +58,27 @@ describe('a service address', () => {
   test('on an interface that does not exist', async () => {
     expect(texts(await ready(fakeKeeper(), at('eth7')))).toEqual(['error: there is no interface eth7 on this node'])
   })
+  test.each(['eth0', 'eth1'])('that the host has as its own on %s', async device => {
+    const fake = fakeKeeper()
+    fake.kernel.devices.push('eth1')
+    fake.kernel.entries.push({ address: nine.address, prefix: 24, device, expiresMs: undefined })
+    expect(texts(await ready(fake, nine))).toEqual([
+      expect.stringMatching(
+        `^error: 10.9.0.9 is an address of this host itself.*ip addr del 10.9.0.9/24 dev ${device}`,
+      ),
+    ])
+  })
+  test.each([
+    ['0', '0', [expect.stringMatching(/^warning: .*10.9.0.9 is on lo too.*conf\/eth0\/arp_ignore=1/)]],
+    ['1', '0', []],
+    ['0', '2', []],
+  ])('that is on lo too, with arp_ignore %s for all interfaces and %s for its own', async (all, own, expected) => {
+    const fake = fakeKeeper()
+    fake.kernel.entries.push({ address: nine.address, prefix: 32, device: 'lo', expiresMs: undefined })
+    fake.sysctls.set('ipv4/conf/all/arp_ignore', `${all}\n`).set('ipv4/conf/eth0/arp_ignore', `${own}\n`)
+    expect(texts(await ready(fake, nine))).toEqual(expected)
+    expect(await ready(fake, ten)).toEqual([])
+  })
   test('addresses on the same interface share one question', async () => {
     const { keeper, ip } = fakeKeeper()
     const checks = [nine, ten].map(one => addressReadiness({ addresses: keeper }, one))

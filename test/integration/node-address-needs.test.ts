@@ -38,6 +38,17 @@ test.for([
   expect(await hasAddress(beta, 'fd78::99')).toBe(true)
 })
 
+test('a node that has the address as its own is promised no take-over, and says why', async () => {
+  await startNodes(lab, [alpha, beta], { haCf: quickPair, haresources: 'alpha name=lb [fd78::99]/64/eth1\n' })
+  await ip(beta, 'addr add fd78::99/64 dev eth1 nodad')
+  expect(await type(beta, 'takeover', 'all')).toMatchObject({ code: 4 })
+  const status = await untilStatus(beta, 'the group alone', now => group(now, 'lb').state === 'alone')
+  expect(status.problems.map(({ text }) => text).join('\n')).toContain('ip addr del fd78::99/64 dev eth1')
+  expect(group(status, 'lb').takeover?.promised).toBe(false)
+  await ip(beta, 'addr del fd78::99/64 dev eth1')
+  expect(await type(beta, 'takeover', 'all')).toMatchObject({ code: 0 })
+})
+
 describe('a route through the only address of an interface', needs('resource-agents'), () => {
   const route = 'ocf::heartbeat:Route::destination=default::gateway=192.0.2.1::family=ip4'
 

@@ -1,4 +1,4 @@
-import { scoped } from '../../common/hostNetwork.ts'
+import { addressesOn, type Interface, scoped } from '../../common/hostNetwork.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { ServiceAddress } from '../base/addresses.ts'
 import { type Agent, defaultTimeouts, neverStops } from '../base/agent.ts'
@@ -66,7 +66,21 @@ export async function addressReadiness(
   if (!link.up) return [cannot(`${device} is down; type: ip link set ${shellWord(device)} up`)]
   if (!link.carrier) return [might(`${device} has no carrier; check its cable and the port of the switch`)]
   const handicap = host.addresses.handicap(scoped(wanted))
-  return handicap === undefined ? [] : [might(handicap)]
+  return [...(handicap === undefined ? [] : [might(handicap)]), ...(await answersFromLo(host, wanted, link))]
+}
+
+/** By default Linux answers ARP on each interface for an address on `lo`, where a server behind a load balancer has it. */
+async function answersFromLo(
+  host: Pick<Host, 'addresses'>,
+  { family, address }: ServiceAddress,
+  { device, mac }: Interface,
+): Promise<readonly Hindrance[]> {
+  if (family !== 4 || mac === undefined || !host.addresses.answersAnyArp(device)) return []
+  const lo = await host.addresses.destination({ family, address, prefix: 32, device: 'lo' })
+  if (!('device' in lo) || addressesOn(lo, address).length === 0) return []
+  const settings = ['arp_ignore=1', 'arp_announce=2'].map(one => shellWord(`net/ipv4/conf/${device}/${one}`)).join(' ')
+  const text = `${address} is on lo too, so this node answers ARP for it while another node runs it; remove it from lo, or type: sysctl -w ${settings}, and add that to /etc/sysctl.d`
+  return [{ ...might(text), startsAnyway: true }]
 }
 
 /** The settings of NetworkManager, read once for all addresses. */

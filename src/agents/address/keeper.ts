@@ -144,11 +144,15 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
     async destination(wanted) {
       const around = await lookRecently(wanted)
       if ('noAnswer' in around) return around
+      const own = findAnywhere(wanted, around.interfaces).find(one => one.own && one.device !== 'lo')
+      if (own) return { problem: ownAddressText(own) }
       const plan = planFor(state, wanted, around.of(wanted))
       if (isProblem(plan)) return plan
       const { family, device } = plan.placed
       return (family === 6 ? lackOfIpv6(state, device) : undefined) ?? interfaceNamed(device, around.interfaces)!
     },
+    answersAnyArp: device =>
+      ['all', device].every(name => state.sysctl.read(`ipv4/conf/${name}/arp_ignore`)?.trim() === '0'),
     follow(address, changed) {
       options.monitor.wake()
       return watching.follow(address, changed)

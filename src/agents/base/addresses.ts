@@ -69,6 +69,8 @@ export interface AddressKeeper {
   destination(wanted: ServiceAddress): Promise<Interface | ResourceProblem | NoAnswer>
   /** Calls back when the interfaces, the host's addresses or the routes to this address change. Returns a function that ends this. */
   follow(address: string, changed: () => void): () => void
+  /** Whether this interface answers ARP for the addresses of other interfaces too, as it does unless `arp_ignore` is set. */
+  answersAnyArp(device: string): boolean
   /** Why this node cannot serve the address as it should, and cannot repair that. The reason outlasts a stop, but not its cause. */
   handicap(address: string): string | undefined
   remove(wanted: readonly ServiceAddress[]): Promise<Outcome>
