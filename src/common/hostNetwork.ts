@@ -53,6 +53,8 @@ export interface Route {
   readonly refuses?: string
   /** The kernel goes on listing an IPv6 route for a while after its end. */
   readonly isExpired?: true
+  /** Its interface has no carrier. The kernel uses it all the same, unless `ignore_routes_with_linkdown` is set. */
+  readonly unplugged?: 'used' | 'skipped'
 }
 
 export interface HostNetwork {
@@ -279,6 +281,7 @@ interface RawRoute extends RawHop {
   /** Only IPv6 routes have it. */
   readonly pref?: string
   readonly expires?: number
+  readonly flags?: readonly string[]
   readonly nexthops?: readonly RawHop[]
 }
 
@@ -312,7 +315,7 @@ function interfacesIn(entries: readonly RawLink[]): readonly Interface[] {
 
 function routesIn(entries: readonly RawRoute[]): readonly Route[] {
   return entries.flatMap(route => {
-    const { type = 'unicast', dst, table, protocol, prefsrc, pref, expires = 0 } = route
+    const { type = 'unicast', dst, table, protocol, prefsrc, pref, expires = 0, flags = [] } = route
     const refuses = ['blackhole', 'unreachable', 'prohibit'].includes(type)
     const { dev = refuses ? 'lo' : undefined, gateway, via } = route.nexthops?.[0] ?? route
     if ((type !== 'unicast' && !refuses) || dst === undefined || dev === undefined) return []
@@ -328,6 +331,7 @@ function routesIn(entries: readonly RawRoute[]): readonly Route[] {
       ...(table !== undefined && table !== 'main' && { table }),
       ...(refuses && { refuses: type }),
       ...(expires < 0 && { isExpired: true as const }),
+      ...(flags.includes('linkdown') && { unplugged: flags.includes('dead') ? 'skipped' : 'used' }),
     }
   })
 }

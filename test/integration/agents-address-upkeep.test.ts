@@ -204,6 +204,34 @@ describe('another node should serve an address', () => {
     expect(host.addresses.troubles()).toEqual([])
   })
 
+  async function startOnSecondCard(): Promise<void> {
+    ip('addr flush dev eth0', `link add first type veth peer name first netns ${there}`, 'link set first up')
+    client('link set first up')
+    ip('addr add 10.9.0.2/24 dev first', 'addr add 10.9.0.1/24 dev eth0')
+    await start('10.9.0.9/24/eth0')
+  }
+
+  test('whose replies leave by another card without carrier', async () => {
+    await startOnSecondCard()
+    client('link set first down')
+    await expect.poll(() => host.addresses.troubles().join(), soon).toContain('leave by first, which has no carrier')
+    expect(answers('10.9.0.9')).toBe(false)
+    client('link set first up')
+    await expect.poll(() => host.addresses.handicap('10.9.0.9'), soon).toBeUndefined()
+  })
+
+  test.each([
+    ['the kernel skips its routes', 'echo 1 >/proc/sys/net/ipv4/conf/all/ignore_routes_with_linkdown'],
+    ['a rule avoids it', 'ip route add 10.9.0.0/24 dev eth0 table 9; ip rule add from 10.9.0.9 table 9'],
+  ])('not because another card has no carrier, if %s', async (_, setting) => {
+    await startOnSecondCard()
+    runIn(here, setting)
+    client('link set first down')
+    await expect.poll(() => ip('route'), soon).toContain('linkdown')
+    await outlastKeeper(host, 1_000)
+    expect([host.addresses.handicap('10.9.0.9'), answers('10.9.0.9')]).toEqual([undefined, true])
+  })
+
   test('not because the default route is gone, if it has a subnet', async () => {
     ip('route add default via 10.9.0.254')
     await start('10.9.0.9/24/eth0')
@@ -238,7 +266,7 @@ test.each(['enp0s3', 'enp0s3:web', 'the-cable-to-the-clients'])('an interface ma
 
 test('the readiness check agrees with the start about an address that lo has too', async () => {
   ip('addr add 10.9.0.9/32 dev lo')
-  expect(await bind('10.9.0.9').ready?.(host)).toEqual([])
+  expect(await bind('10.9.0.9').ready?.(host)).toMatchObject([{ level: 'warning', startsAnyway: true }])
 })
 
 test('an address that is not started follows the changes of the network', async () => {

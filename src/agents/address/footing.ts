@@ -76,10 +76,17 @@ export function handicapOf(
   if (!link?.carrier) return undefined
   const [best] = routes
     .filter(one => !one.table && one.prefix < fullPrefix(address) && subnetContains(one.network, one.prefix, address))
+    .filter(one => one.unplugged !== 'skipped')
     .sort((a, b) => b.prefix - a.prefix)
   if (subnet !== undefined && best?.refuses && best.prefix >= subnet) {
     const network = `${best.network}/${best.prefix}`
     const why = `the ${best.refuses} route ${network} discards the replies of ${address}; type: ip route del ${best.refuses} ${network}`
+    return { why, isUnreachable: true }
+  }
+  // A route by this interface in another table means that a rule chooses the way of the replies.
+  const isSteered = routes.some(one => one.table !== undefined && one.device === device)
+  if (family === 4 && route !== 'none' && best?.unplugged && best.device !== device && !isSteered) {
+    const why = `the replies of ${address} leave by ${best.device}, which has no carrier; check its cable, or type: sysctl -w net.ipv4.conf.all.ignore_routes_with_linkdown=1`
     return { why, isUnreachable: true }
   }
   if (subnet === undefined && route !== 'none' && routesTo(address, routes).length === 0)
