@@ -31,6 +31,8 @@ export function withGap(before: PingGaps, gapMs: number, limitMs: number, nowMs:
     if (isOver) return { ...noGaps, longestMs: longest(before.longestMs.filter(ms => ms < limitMs)) }
     return gapMs > usualGapMs(before) ? { ...before, longestMs: longest(before.longestMs) } : before
   }
+  // Requests wait for ARP during an outage. Their answers then come together, and all end the same gap.
+  if (nowMs - (before.tooLongAtMs.at(-1) ?? Number.NEGATIVE_INFINITY) < limitMs / 2) return before
   const tooLongAtMs = [...before.tooLongAtMs, nowMs].slice(-habit)
   const spanMs = nowMs - tooLongAtMs[0]!
   const isHabit = tooLongAtMs.length === habit && (spanMs <= Math.max(withinMs, 10 * limitMs) || isPoor(before, nowMs))

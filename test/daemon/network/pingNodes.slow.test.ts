@@ -82,8 +82,9 @@ function open(changes: Partial<typeof usual> = {}, timing: Timing = fast): void 
       let cancel = (): void => {}
       const ping = (): void => {
         cancel = clock.after(1_000 * Number(args[args.indexOf('-i') + 1]) + 4, ping)
+        const { tripMs } = world
         const line = (): string =>
-          `[${(clock.nowMs() / 1_000).toFixed(6)}] 64 bytes from ${address}: icmp_seq=1 ttl=${world.ttl} time=${world.tripMs} ms`
+          `[${(clock.nowMs() / 1_000).toFixed(6)}] 64 bytes from ${address}: icmp_seq=1 ttl=${world.ttl} time=${tripMs} ms`
         reply(true, () => events.line(line()))
       }
       cancel = clock.after(5, ping)
@@ -246,4 +247,17 @@ test('an address of this host is not probed', async () => {
   open({ isMine: true })
   await pass(3_000)
   expect([probes, toldMs]).toEqual([0, Number.NEGATIVE_INFINITY])
+})
+
+test('answers that were held up by one outage, and then come together, are one gap', async () => {
+  open({ isOnLink: false })
+  await pass(5_000)
+  const endMs = clock.nowMs() + 3_000
+  while (clock.nowMs() < endMs) {
+    world.tripMs = Math.round(0.9 * (endMs - clock.nowMs()))
+    await pass(100)
+  }
+  world.tripMs = 1
+  await pass(1_000)
+  expect([nodes.whyTooPoor(), verdicts]).toEqual([undefined, 0])
 })
