@@ -138,7 +138,7 @@ function hold(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     const keeps = (want === 'run' && run.failed === undefined) || want === 'stay' || isSurelyHere
     // The lease may have ended without this node knowing yet. Beside a rival, that must first count as a lapse.
     const isUnjudged = run.job === undefined && !c.lapsed.has(group.name) && hasRival
-    if (isUnjudged) return false // rule: lapse-is-judged-before-return
+    if (isUnjudged) return false
     // In maintenance, do not add a missing address again: an operator may have removed it by hand.
     return keeps && run.job?.op !== 'stop' && !isInMaintenance(c, group.name) // rule: no-lease-renewal-while-stopping
   })

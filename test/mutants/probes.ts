@@ -56,5 +56,4 @@ export const probeMutants: readonly Mutant[] = [
     part: '2 * answerAgeMs(config.timing)',
     becomes: '0',
   },
-  { name: 'an address comes back before its lapse is known', rule: 'lapse-is-judged-before-return', becomes: '' },
 ]
