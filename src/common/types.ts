@@ -57,7 +57,7 @@ export interface Retry {
   readonly stopOf?: string | undefined
   /** The failed start was killed at its time limit. */
   readonly killed?: boolean | undefined
-  /** A readiness check has found that the cause of the failure is gone. */
+  /** A readiness check or a health check has found that the cause of the failure is gone. */
   readonly repaired?: boolean | undefined
   /** The node that had the storage of the group last, if the start failed here before it reached the storage. */
   readonly returnTo?: string | undefined

@@ -45,7 +45,10 @@ export function expireFailures(c: Cluster, group: Group, nowMs: number): Cluster
   if (atMs === undefined || (nowMs < atMs && !repaired)) return c // rule: failures-expire
   if (holds(state.run) || state.assignment.owner === c.config.self) return c
   const owner = c.members.peers.get(state.assignment.owner)
-  if (owner?.health !== 'up' || owner.report?.claims.get(group.name)?.state !== 'running') return c
+  const there = owner?.report?.claims.get(group.name)
+  // On a sick node, a start may wait for its check until its time is up.
+  const waitsThere = repaired && there?.state === 'starting' && there.unhealthy // rule: repair-counts-beside-sick-start
+  if (owner?.health !== 'up' || !(there?.state === 'running' || waitsThere)) return c
   return withGroup(c, group.name, { ...state, run: repaired ? withoutMark(state.run) : forgetFailures(state.run) })
 }
 

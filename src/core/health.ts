@@ -12,12 +12,13 @@ import { listed } from '../common/words.ts'
 import { describesOtherwise } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
 import type { Effect, Event } from './events.ts'
-import { type Cluster, groupOf, note, type Verdict } from './state.ts'
+import { type Cluster, groupOf, note, type Verdict, withGroup } from './state.ts'
 
 /** Stores the verdict of the checks on this node. Only a change between passing and failing is told. */
 export function learnVerdict(
   c: Cluster,
   { group, why, wavers = false, rising = false, failing }: Extract<Event, { type: 'health' }>,
+  nowMs: number,
 ): Next<Cluster, Effect> {
   if (!c.groups.has(group)) return [c, []]
   const before = c.verdicts.get(group)
@@ -27,11 +28,22 @@ export function learnVerdict(
     rising,
     failing: bitsOf(groupOf(c, group), failing?.names),
     everyMs: failing?.everyMs ?? 0,
+    failsSinceMs: why !== undefined || wavers ? (before?.failsSinceMs ?? nowMs) : undefined,
   }
   if (Object.entries(now).every(([key, value]) => before?.[key as keyof Verdict] === value)) return [c, []]
   const next = { ...c, verdicts: new Map(c.verdicts).set(group, now) }
   if ((before?.why === undefined) === (why === undefined)) return [next, []]
-  return [next, [note(why === undefined ? { code: 'healthy', group } : { code: 'unhealthy', group, why })]]
+  if (why !== undefined) return [next, [note({ code: 'unhealthy', group, why })]]
+  return [afterSickness(next, group, before!.failsSinceMs!), [note({ code: 'healthy', group })]]
+}
+
+/** A failure of the group during the sickness probably had the same cause. So it must not keep the group from this node now. */
+function afterSickness(c: Cluster, name: GroupName, sinceMs: number): Cluster {
+  const state = c.groups.get(name)!
+  const { retry } = state.run
+  if (retry.failedAtMs === undefined) return c // rule: recovery-repairs-failure
+  if (retry.failedAtMs < sinceMs) return c // rule: recovery-repairs-no-older-failure
+  return withGroup(c, name, { ...state, run: { ...state.run, retry: { ...retry, repaired: true } } })
 }
 
 export const checksOf = ({ resources }: Group): readonly string[] =>

@@ -100,7 +100,7 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
     case 'looked':
       return learnLook(c, event)
     case 'health':
-      return learnVerdict(c, event)
+      return learnVerdict(c, event, nowMs)
     case 'flags':
       return [{ ...c, flags: new Set(event.flags) }, []]
     case 'duplicate-address':

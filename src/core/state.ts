@@ -133,6 +133,8 @@ export interface Verdict extends Pick<Claim, 'failing' | 'rising'> {
   readonly wavers: boolean
   /** The longest interval of the checks that fail. */
   readonly everyMs: number
+  /** When a check first failed; undefined: all pass. */
+  readonly failsSinceMs: number | undefined
 }
 
 export interface Travels {
