@@ -8,11 +8,21 @@ import { flag, list, number, object, oneOf, onlyTrue, optional, record, type Typ
 
 const names = (about?: string) => list(text(), about)
 
+const commands = list(
+  object({
+    text: text('What to do, or the words before the command.'),
+    command: optional(text('A line for a shell.')),
+    on: optional(text('The node on which to type it; missing: the node that has written the status.')),
+  }),
+  'The steps of fix, in order.',
+)
+
 const problem = object({
   level: oneOf(['error', 'warning'], 'An error makes the cluster degraded; a warning does not.'),
   code: text('The kind of the problem, such as LINK. Programs should use this, because the texts can change.'),
   text: text(),
   fix: optional(text('What to do, often with a command.')),
+  commands: optional(commands),
 })
 
 const node = object({

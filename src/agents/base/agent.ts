@@ -156,11 +156,20 @@ export interface Tending {
   tend(host: Host, stand: () => GroupPresence): Promise<DataReport>
 }
 
+/** A problem of the data, or only its text. */
+export type DataProblem = string | (Pick<StatusProblem, 'text'> & Partial<StatusProblem>)
+
+export const wholeProblem = (one: DataProblem): StatusProblem => ({
+  level: 'error',
+  code: 'DATA',
+  ...(typeof one === 'string' ? { text: one } : one),
+})
+
 /** The state of a database, as sentences that `tandem status` shows. */
 export interface DataReport {
   readonly lines: readonly string[]
   /** What the operator should take care of. */
-  readonly problems: readonly string[]
+  readonly problems: readonly DataProblem[]
   /** What happens to the data if the node that runs the resource dies now. */
   readonly ifDies?: string
   /** Why no other node could take over the database now. A report has either this field or `ifDies`, never both. */

@@ -2,8 +2,9 @@
  * Everything that is checked from time to time: whether running resources work, whether the other resources could start here,
  * DRBD copies, disk space and memory.
  */
-import type { DataReport, GroupPresence } from '../../agents/base/agent.ts'
+import { type DataReport, type GroupPresence, wholeProblem } from '../../agents/base/agent.ts'
 import { runCheck } from '../../agents/check/check.ts'
+import { withFix } from '../../common/advice.ts'
 import type { GroupName, NodeFlag } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
@@ -195,8 +196,9 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
   async function look(one: ReportingResource, stand: GroupPresence): Promise<void> {
     const next = await one.tend(() => (ended.aborted ? 'leave-alone' : presenceOf(state(), one)))
     if (ended.aborted) return
-    for (const problem of next.problems)
-      if (!looks.get(one.resource)?.told.problems.includes(problem)) say(`${one.resource}: ${problem}`)
+    const known = looks.get(one.resource)?.told.problems.map(one => wholeProblem(one).text)
+    for (const problem of next.problems.map(wholeProblem))
+      if (!known?.includes(problem.text)) say(`${one.resource}: ${withFix(problem)}`)
     looks.set(one.resource, { told: { ...next, group: one.group }, stand })
   }
 

@@ -1,5 +1,5 @@
 /** Builds the answer of `tandem status` from the state of the core and other facts of the daemon. Pure. */
-import type { DataReport } from '../../agents/base/agent.ts'
+import { type DataReport, wholeProblem } from '../../agents/base/agent.ts'
 import { exactSeconds } from '../../common/duration.ts'
 import { leaseKind, leaseMs, leaseSeconds } from '../../common/lease.ts'
 import { fencedText } from '../../common/reasons.ts'
@@ -170,7 +170,7 @@ function withData(status: GroupStatus, { told = new Map() }: Surroundings): Grou
 
 const dataProblems = ({ told = new Map() }: Surroundings): StatusProblem[] =>
   [...told].flatMap(([resource, { problems }]) =>
-    problems.map((text: string) => ({ level: 'error' as const, code: 'DATA', text: `${resource}: ${text}` })),
+    problems.map(wholeProblem).map((one: StatusProblem) => ({ ...one, text: `${resource}: ${one.text}` })),
   )
 
 function heard({ config, members }: Cluster, { nowMs, ears }: Surroundings, hearing: Hearing): HearingStatus {
