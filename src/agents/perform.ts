@@ -45,7 +45,7 @@ async function inOrder(
   let outcome = done
   for (const batch of batches) {
     outcome = await perform(batch)
-    if (!outcome.ok) return failed(`${batch.map(({ resource }) => resource).join(' ')}: ${outcome.why}`)
+    if (!outcome.ok) return { ...outcome, why: `${batch.map(({ resource }) => resource).join(' ')}: ${outcome.why}` }
   }
   return outcome
 }
@@ -59,7 +59,7 @@ function startBatch(batch: readonly Bound[], holdUntilMs: number | undefined, ho
     const outcome = await bound!.start(host, { holdUntilMs })
     // The core must learn of this whatever words the agent has chosen: it does not repeat such a start in a group with storage.
     const isUntold = !outcome.ok && nowMs() >= untilMs && !wasKilled(outcome.why)
-    return isUntold ? failed(`${outcome.why} (${killedText})`) : outcome
+    return isUntold ? { ...outcome, why: `${outcome.why} (${killedText})` } : outcome
   })
 }
 

@@ -1,7 +1,7 @@
 /** Advice as data. The sentence that people read is made from the steps, so the page and programs need not parse it. */
 
 export interface Step {
-  /** What to do, or the words before the command. */
+  /** What to do, or the words before the command. Empty: the command of the step before, on another node. */
   readonly text: string
   /** A line for a shell. */
   readonly command?: string
@@ -21,10 +21,15 @@ export const toType = (purpose: string, command: string, on?: string): Step => (
   ...(on !== undefined && { on }),
 })
 
+/** One command for several nodes. The sentence has it once. */
+export const onEach = (text: string, command: string, nodes: readonly string[]): readonly Step[] =>
+  nodes.map((on, at) => ({ text: at === 0 ? text : '', command, on }))
+
 /** The fields `fix` and `commands` of a problem. A string is a step without a command. */
 export function advise(...steps: readonly (Step | string)[]): Advised {
   const commands = steps.map(step => (typeof step === 'string' ? { text: step } : step))
-  const fix = commands.map(({ text, command }) => (command === undefined ? text : `${text}: ${command}`)).join('; ')
+  const said = commands.filter(({ text }) => text !== '')
+  const fix = said.map(({ text, command }) => (command === undefined ? text : `${text}: ${command}`)).join('; ')
   return { fix, commands }
 }
 

@@ -1,4 +1,5 @@
 /** The types that all parts share. */
+import type { Step } from './advice.ts'
 import type { Reason } from './reasons.ts'
 
 declare const brand: unique symbol
@@ -321,7 +322,13 @@ export type Outcome =
       /** For a stop: how long it waited for the service to finish its work. A node that is cut off does not wait for that. */
       readonly drainMs?: number
     }
-  | { readonly ok: false /** One line: the resource and what it printed. */; readonly why: string }
+  | {
+      readonly ok: false
+      /** One line: the resource and what it printed. */
+      readonly why: string
+      /** The steps of the advice in `why`. The core and the state file keep only `why`. */
+      readonly commands?: readonly Step[]
+    }
 
 /** What an agent adds to its reason if a start was ended at its time limit, and the reason does not say so yet. */
 export const killedText = 'killed at its time limit'

@@ -8,14 +8,13 @@ import { flag, list, number, object, oneOf, onlyTrue, optional, record, type Typ
 
 const names = (about?: string) => list(text(), about)
 
-const commands = list(
-  object({
-    text: text('What to do, or the words before the command.'),
-    command: optional(text('A line for a shell.')),
-    on: optional(text('The node on which to type it; missing: the node that has written the status.')),
-  }),
-  'The steps of fix, in order.',
-)
+const step = object({
+  text: text('What to do, or the words before the command. Empty: the command of the step before, on another node.'),
+  command: optional(text('A line for a shell.')),
+  on: optional(text('The node on which to type it; missing: the node that has written the status.')),
+})
+
+const commands = list(step, 'The steps of fix, in order.')
 
 const problem = object({
   level: oneOf(['error', 'warning'], 'An error makes the cluster degraded; a warning does not.'),
@@ -88,6 +87,7 @@ const group = object({
   because: text('Why the owner has it.'),
   why: optional(text('Why it is in this state.')),
   fix: optional(text('What to do, often with a command.')),
+  commands: optional(list(step, 'The steps that an agent advises in why, and then those of fix.')),
   sinceS: optional(number('The time in this state. Absent: since before the start of this tandemd.')),
   failedOn: names(),
   outdatedOn: names('The nodes with an outdated copy of its data.'),

@@ -1,4 +1,5 @@
 /** What `tandem status` shows about one group: where it is, why, what it waits for, and what happens if its node dies. Pure. */
+import { type Advised, advise, onEach, type Step, toType } from '../common/advice.ts'
 import { exactSeconds } from '../common/duration.ts'
 import { becauseOf, isolatedText } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
@@ -36,6 +37,8 @@ export interface GroupSurroundings {
   /** The node to which the group was assigned before its last move; undefined: not known. */
   readonly formerOwner: (group: string) => NodeId | undefined
   readonly takeovers?: (group: string) => GroupStatus['takeovers']
+  /** The steps that an agent has advised in this text about a failure. */
+  readonly stepsIn?: (group: GroupName, why: string) => readonly Step[]
   /** The checks from agents.ini that run on this node for the group. */
   readonly checksOf?: (group: GroupName) => readonly CheckStatus[]
 }
@@ -65,7 +68,8 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
   const checks = around.checksOf?.(group.name) ?? []
   const attempt = nextAttempt(c, group)
   const failback = failbackOf(c, group, around.nowMs)
-  const fix = fixOf(c, group, on, failedOn)
+  const advice = adviceOf(c, group, on, failedOn)
+  const cure = (why !== undefined && around.stepsIn?.(group.name, why)) || []
   const since = around.sinceMs(group.name)
   const takeovers = around.takeovers?.(group.name)
   const taker = outlook.why === undefined ? successor : undefined
@@ -89,7 +93,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
     by,
     because: becauseOf(because, owner, around.formerOwner(group.name)),
     ...(why === undefined ? {} : { why }),
-    ...(fix === undefined ? {} : { fix }),
+    ...(advice && { fix: advice.fix, commands: [...cure, ...advice.commands] }),
     ...(since === undefined ? {} : { sinceS: Math.round((around.nowMs - since) / 100) / 10 }),
     failedOn,
     ...(attempt && {
@@ -267,15 +271,21 @@ const blockedNode = (c: Cluster, group: Group, on: readonly NodeId[]): NodeId | 
   on.find(node => claimOf(c, group, node)?.state === 'blocked')
 
 /** Advice for a group that is failed, blocked, stopped by an operator or in maintenance: what to type, and on which node. */
-function fixOf(c: Cluster, group: Group, on: readonly NodeId[], failedOn: readonly NodeId[]): string | undefined {
+function adviceOf(c: Cluster, group: Group, on: readonly NodeId[], failedOn: readonly NodeId[]): Advised | undefined {
+  const name = shellWord(group.name)
   if (c.standing.maintained.has(group.name))
-    return `to end the maintenance, type: tandem maintenance off ${shellWord(group.name)}`
+    return advise(toType('to end the maintenance', `tandem maintenance off ${name}`))
   const blockedOn = blockedNode(c, group, on)
+  const command = `tandem clear ${name}`
   if (blockedOn !== undefined)
-    return `make sure that ${group.name} is stopped on ${blockedOn}, then type there: tandem clear ${shellWord(group.name)}`
-  if (isStoppedByOperator(c, group.name)) return `to start it, type: tandem start ${shellWord(group.name)}`
+    return advise({
+      text: `make sure that ${group.name} is stopped on ${blockedOn}, then type there`,
+      command,
+      on: blockedOn,
+    })
+  if (isStoppedByOperator(c, group.name)) return advise(toType('to start it', `tandem start ${name}`))
   if (failedOn.length === 0) return undefined
-  return `repair the cause, then type on ${failedOn.join(' and on ')}: tandem clear ${shellWord(group.name)}`
+  return advise(...onEach(`repair the cause, then type on ${failedOn.join(' and on ')}`, command, failedOn))
 }
 
 function resourcesOf(

@@ -1,9 +1,15 @@
 import * as v from 'valibot'
 import { describe, expect, test } from 'vitest'
+import { type Bound, defaultTimeouts } from '../../src/agents/base/agent.ts'
+import type { Host } from '../../src/agents/base/host.ts'
+import { failedWith } from '../../src/agents/base/results.ts'
+import { performJob } from '../../src/agents/perform.ts'
 import { pluginOutput } from '../../src/cli/status/plugin.ts'
 import { renderStatus } from '../../src/cli/status/renderStatus.ts'
+import { advise, toType } from '../../src/common/advice.ts'
 import { contentsOf } from '../../src/common/digest.ts'
-import type { LinkName } from '../../src/common/types.ts'
+import type { LinkName, Outcome } from '../../src/common/types.ts'
+import { keepAdvice, stepsIn } from '../../src/daemon/resources/failureAdvice.ts'
 import { newGroupHistory } from '../../src/daemon/status/groupHistory.ts'
 import { type Surroundings, statusOf } from '../../src/daemon/status/status.ts'
 import { type GroupStatus, type LinkStatus, type Status, StatusSchema } from '../../src/protocol/status.ts'
@@ -285,6 +291,31 @@ describe('failures', () => {
       fix: 'repair the cause, then type on alpha and on beta: tandem clear web',
       ifDies: 'web runs nowhere',
     })
+    expect(group(status, web).commands?.map(({ on }) => on)).toEqual([alpha, beta])
+  })
+
+  test('the steps that an agent advises after a failed start come before those of Tandem', async () => {
+    const repair = toType('to repair it', 'fsck -f /dev/sdb')
+    const start = async () => failedWith('errors remain', advise(repair))
+    const disk = { resource: 'disk', timeouts: defaultTimeouts, start } as unknown as Bound
+    const host = { alone: (_: string, work: () => unknown) => work() } as Host
+    const job = { id: 1, group: web, op: 'start', first: 0, last: 0, holdUntilMs: undefined } as const
+    const outcome = await performJob(job, [disk], host)
+    keepAdvice(job, outcome)
+    const toldOf = (failure: Outcome): GroupStatus => {
+      const core = newCore()
+      core.obey()
+      core.hear()
+      core.finish(web, failure)
+      core.finish(web)
+      return group(statusFrom(core, { stepsIn }), web)
+    }
+    const clear = 'tandem clear web'
+    expect(toldOf(outcome)).toMatchObject({
+      why: 'alpha failed to run it: disk: errors remain; to repair it, type: fsck -f /dev/sdb',
+      commands: [repair, { command: clear, on: alpha }],
+    })
+    expect(toldOf(failing).commands).toMatchObject([{ command: clear }])
   })
 })
 

@@ -1,8 +1,16 @@
 /** What agents and the programs that they run return. */
+import { type Advised, withFix } from '../../common/advice.ts'
 import type { Outcome, Status } from '../../common/types.ts'
 
 export const done: Outcome = { ok: true }
 export const failed = (why: string): Outcome => ({ ok: false, why })
+
+/** A failure whose sentence ends with advice. The status of the group has its steps in `commands`. */
+export const failedWith = (text: string, { fix, commands }: Advised): Outcome => ({
+  ok: false,
+  why: withFix({ text, fix }),
+  commands,
+})
 
 /** The status of a resource. `why` explains an unknown or unexpected status. */
 export interface Seen {

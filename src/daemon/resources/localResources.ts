@@ -18,6 +18,7 @@ import type { Settings } from '../../config/settings.ts'
 import type { Effect } from '../../core/events.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { addressReturns } from './addressReturns.ts'
+import { keepAdvice } from './failureAdvice.ts'
 import { whyNoUmount } from './heldMounts.ts'
 import { type Shortage, shortagesHere } from './readiness.ts'
 
@@ -175,6 +176,7 @@ export function openLocalResources(
 
   async function perform(job: Job): Promise<Outcome> {
     const outcome = await performJob(job, bounds.get(job.group) ?? [], host)
+    keepAdvice(job, outcome)
     tellLapsed(job.group) // the job might have restored a missing address, and `passOn` is not called for that
     tellHandicapped(job.group)
     return outcome
