@@ -3,6 +3,7 @@
  * of the old primary.
  */
 import { exactSeconds, wholeSeconds } from '../../common/duration.ts'
+import type { Login } from './cures.ts'
 import { type DatabaseState, type Replica, replicationFailure } from './databaseState.ts'
 import { formatGtids, type Gtids, hasReached, isWrittenBy, parseGtids, subtract, union } from './gtids.ts'
 import type { Memory, Sighting } from './memory.ts'
@@ -36,7 +37,7 @@ export interface Situation extends OthersSeen {
   /** The path of the file of the sighting, if that file is damaged. */
   readonly damagedSighting?: string | undefined
   readonly nowMs?: number
-  readonly settings: Pick<MysqlSettings, 'addresses' | 'maxLagMs' | 'semiSync' | 'semiSyncTimeoutMs'>
+  readonly settings: Pick<MysqlSettings, 'addresses' | 'maxLagMs' | 'semiSync' | 'semiSyncTimeoutMs'> & Login
 }
 
 export type Refusal =

@@ -93,6 +93,8 @@ export interface HostPort {
 export interface MysqlSettings extends Credentials {
   /** The NAME in `mysqlrole::NAME`, or `database` if there is none. It is part of the names of the state files. */
   readonly name: string
+  /** As written in haresources. */
+  readonly resource: string
   /** The address of the database of each node. */
   readonly addresses: ReadonlyMap<string, HostPort>
   readonly socket: string
@@ -131,6 +133,7 @@ export function readMysqlSettings(
     ...credentials,
     replicationPassword: credentials.replicationPassword ?? '',
     name,
+    resource,
     addresses: addresses.found,
     socket: text('socket'),
     maxLagMs: ms('max_lag'),
