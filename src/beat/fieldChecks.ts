@@ -108,6 +108,9 @@ const isClaim = hasFields<Claim>({
   answered: isMissingOr(isBoolean),
   unanswered: isMissingOr(isBoolean),
   mute: isMissingOr(isBoolean),
+  marked: isMissingOr(isBoolean),
+  markSaved: isMissingOr(isBoolean),
+  recalls: isMissingOr(isBoolean),
   halts: isCounter,
   contents: isMissingOr(isDigest),
 })
@@ -135,6 +138,7 @@ export const reportChecks: FieldChecks<WireReport> = {
   aside: isMissingOr(isAside),
   sharesTurn: isMissingOr(isBoolean),
   poorPings: isMissingOr(isBoolean),
+  asksMark: isMissingOr(isBoolean),
   fenceTurnMs: isMissingOr(isFenceTurn),
   nodes: isList(isText, mostNodes),
   splitPolicy: isOneOf(splitPolicies),

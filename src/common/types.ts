@@ -172,6 +172,12 @@ export const claimFlags = [
   'unanswered',
   /** This node has found that it cannot keep the addresses answering, now or when it last had the group. */
   'mute',
+  /** The other node of the pair may run the group, or have run it, without a record of that; see `core/marks.ts`. */
+  'marked',
+  /** That mark is on disk. */
+  'markSaved',
+  /** The manager of this node has seen the group run. Reported only where a mark makes that matter. */
+  'recalls',
 ] as const
 export type ClaimFlags = Readonly<Record<(typeof claimFlags)[number], boolean>>
 
@@ -215,7 +221,7 @@ export const nodeFlags = [
   'leaving',
   /** The node has stopped everything and was shut down. */
   'left',
-  /** The node cannot write its state folder, so it takes no groups. */
+  /** The node cannot write its state folder, so it takes no groups from a node that may be alive. */
   'unwritable',
   /**
    * The node may be cut off, and promises to start none of its stopped groups for at least a deadtime after this report. If the
@@ -257,6 +263,8 @@ export const nodeFlags = [
   'sharesTurn',
   /** The ping nodes answer the node too seldom for its times. It also has the flag `noTakeover`, for earlier releases. */
   'poorPings',
+  /** Beside `unwritable`, which earlier releases send alone: the node may take over as the last one; see `core/marks.ts`. */
+  'asksMark',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
 export type NodeFlags = Readonly<Record<NodeFlag, boolean>>

@@ -48,6 +48,9 @@ export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim
     answered: answers?.answered === true,
     unanswered: answers?.silentIn !== undefined && sameEpoch(answers.silentIn, assignment.epoch), // rule: silence-is-of-one-owner
     mute: c.mutes.get(name)?.cause !== undefined,
+    marked: false,
+    markSaved: false,
+    recalls: false,
     halts: halt.count,
     ...(verdict?.failing !== undefined && { failing: verdict.failing }),
   }
