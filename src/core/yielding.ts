@@ -5,14 +5,14 @@
  * longer than the other one needs to take the group. A node that cannot serve a group stops it for that time, because it has no
  * other way to say so. If nobody has taken the group by then, the usual rules apply again.
  */
-import type { Group, GroupName } from '../common/types.ts'
+import { type Group, type GroupName, isHealthCheck } from '../common/types.ts'
 import { deadtimeOf, type Peer } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
 import { hasData } from '../resources/safetyClass.ts'
 import { carrierWaitMs } from './connectivity.ts'
 import type { Effect } from './events.ts'
 import { answerAgeMs, isSilent, longestRoundMs, policyTowards, silence } from './silence.ts'
-import { acceptanceOf, type Cluster, note, type Yield } from './state.ts'
+import { acceptanceOf, type Cluster, groupOf, note, type Yield } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
 import { byMajority, voteAgeMs } from './votes.ts'
 
@@ -29,9 +29,11 @@ function probedPeer(c: Cluster): Peer | undefined {
 const peerNeedsMs = (c: Cluster, peer: Peer): number =>
   deadtimeOf(c.members, peer) + 3 * c.config.timing.keepaliveMs + longestRoundMs
 
-/** A port that renegotiates is back sooner. */
-const releaseAtMs = ({ config: { timing } }: Cluster, { sinceMs }: Yield): number =>
-  sinceMs + Math.min(carrierWaitMs(timing), timing.deadtimeMs)
+/** Addresses wait for a port that renegotiates. A service must have stopped by deadtime, so it waits only for the silence of the peer. */
+function releaseAtMs({ config: { timing } }: Cluster, { resources }: Group, { sinceMs }: Yield): number {
+  if (resources.some(one => !one.address && !isHealthCheck(one))) return sinceMs // rule: service-is-released-in-time
+  return sinceMs + Math.min(carrierWaitMs(timing), timing.deadtimeMs)
+}
 
 export function updateYields(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const peer = probedPeer(c)
@@ -88,7 +90,7 @@ function withoutCarrier(c: Cluster, group: Group, peer: Peer, was: Yield | undef
   }
   const isTaken = !c.standing.disarmed && (unfencedTakeover !== false || !hasData(group))
   if (!isTaken || isInMaintenance(c, group.name) || assignment.owner !== self || !holds(run)) return was
-  return nowMs < releaseAtMs(c, was) ? was : { ...was, untilMs: nowMs + peerNeedsMs(c, peer) }
+  return nowMs < releaseAtMs(c, group, was) ? was : { ...was, untilMs: nowMs + peerNeedsMs(c, peer) }
 }
 
 /** Whether this node keeps the group stopped, so that the silent peer finds no address of it. */
@@ -124,8 +126,8 @@ export function letsPeerGoFirst(c: Cluster, group: Group, peer: Peer): boolean {
 /** When a release begins or ends. */
 export function nextYieldMs(c: Cluster): number {
   let atMs = Number.POSITIVE_INFINITY
-  for (const one of c.yields.values()) {
-    const dueMs = one.untilMs ?? (one.cause === 'carrier' ? releaseAtMs(c, one) : never)
+  for (const [name, one] of c.yields) {
+    const dueMs = one.untilMs ?? (one.cause === 'carrier' ? releaseAtMs(c, groupOf(c, name), one) : never)
     if (dueMs > c.decidedAtMs) atMs = Math.min(atMs, dueMs)
   }
   return atMs

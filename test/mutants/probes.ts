@@ -2,6 +2,7 @@
 import type { Mutant } from './list.ts'
 
 export const probeMutants: readonly Mutant[] = [
+  { name: 'a service without carrier begins to stop at deadtime', rule: 'service-is-released-in-time', becomes: '' },
   { name: 'a failed probe pauses a take-over', rule: 'failed-probe-pauses-no-takeover', becomes: '' },
   {
     name: 'a failed probe during a take-over causes a promise',
