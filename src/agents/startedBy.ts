@@ -8,12 +8,13 @@
  * On a node that is not allowed to run the group, a service of the same name does not belong to the cluster, and counts as stopped.
  * Exception: the manager started it there before haresources was changed.
  */
+import { advise, adviseIn, typed } from '../common/advice.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { isHealthCheck, type Outcome, type Resource } from '../common/types.ts'
 import { fileName, logName } from '../system/logs.ts'
 import { type BindContext, type Bound, defaultTimeouts, type NoAgent, neverStops } from './base/agent.ts'
 import type { Host } from './base/host.ts'
-import { done, failed, isProblem, type Seen } from './base/results.ts'
+import { done, failed, failedWith, isProblem, type Seen } from './base/results.ts'
 import { agentsFor, builtinFor, mayYield, resolve } from './resolve.ts'
 import { isScript, type Recorded, scriptStatus } from './scripts/scriptStatus.ts'
 import { systemd } from './systemd/systemd.ts'
@@ -39,6 +40,8 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     return before ?? agent
   }
 
+  const forget = typed(`rm ${shellWord(record.path)}`)
+
   function find(): Bound | NoAgent {
     if (always !== undefined) return always
     const agents = [...agentsFor(resource, context, host)].flatMap(agent => (isProblem(agent) ? [] : agent))
@@ -54,11 +57,11 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     const here = resolve(resource, context, host)
     if (by.startsWith(builtInPrefix) && isProblem(here)) return { why: here.problem, mayRun: true }
     const [what, remedy] = host.exists(by)
-      ? ['not executable', `type: chmod +x ${shellWord(by)}`]
+      ? ['not executable', advise({ text: 'type', command: `chmod +x ${shellWord(by)}` })]
       : ['gone', 'put it back']
-    const otherwise = `or stop ${resource.name} by hand and remove the record of its start: rm ${shellWord(record.path)}`
+    const advice = adviseIn`${remedy}, or stop ${resource.name} by hand and remove the record of its start: ${forget}`
     const why = `${by}, which started ${resource.name} on this node, is ${what}`
-    return { why, fix: `${remedy}, ${otherwise}`, mayRun: true }
+    return { why, ...advice, mayRun: true }
   }
 
   /**
@@ -129,13 +132,16 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     async stop() {
       if (isForeign()) return done
       const agent = find()
-      if (isMissing(agent)) return agent.mayRun ? failed(sentence(agent)) : done
+      if (isMissing(agent))
+        return agent.mayRun
+          ? { ok: false, why: sentence(agent), ...(agent.commands && { commands: agent.commands }) }
+          : done
       const outcome = await change(() => agent.stop(host))
       if (outcome.ok) await record.write('')
       if (outcome.ok || !isScript(agent) || ofScript.isProven()) return outcome
       await record.write(nameOf(agent), 'unsure')
-      const remedy = `the script cannot tell whether the service still runs: check that by hand. To tell Tandem that it is stopped, type: rm ${shellWord(record.path)}`
-      return failed(`${outcome.why}; ${remedy}`)
+      const remedy = adviseIn`the script cannot tell whether the service still runs: check that by hand. To tell Tandem that it is stopped, type: ${forget}`
+      return failedWith(outcome.why, remedy)
     },
     monitor,
     troubles: () => [

@@ -5,7 +5,7 @@ export interface Step {
   readonly text: string
   /** A line for a shell. */
   readonly command?: string
-  /** The node on which to type it; missing: the node that gives the advice. */
+  /** The node on which to type it, or words such as `the other node` if its name is not known; missing: the node that gives the advice. */
   readonly on?: string
 }
 
@@ -33,6 +33,51 @@ export function advise(...steps: readonly (Step | string)[]): Advised {
   return { fix, commands }
 }
 
+export interface Typed {
+  readonly command: string
+  readonly nodes: readonly string[]
+}
+
+/** A command for `adviseIn`. @param nodes where to type it; none: on the node that gives the advice. */
+export const typed = (command: string, ...nodes: readonly string[]): Typed => ({ command, nodes })
+
+/**
+ * Like `advise`, for a sentence that goes on after a command: adviseIn`type ${typed('tandem check')}, and correct what it shows`.
+ * A part may be other advice.
+ */
+export function adviseIn(words: TemplateStringsArray, ...parts: readonly (string | Typed | Advised)[]): Advised {
+  const commands: Step[] = []
+  let [fix, open] = ['', '']
+  /** The words since the last command, without the punctuation that joins them to their neighbours. */
+  function take(more = ''): string {
+    const text = `${open}${more}`.replace(/^[\s;,.()"]+|[\s:("]+$/g, '')
+    open = ''
+    return text
+  }
+  for (const part of words.flatMap((text, at) => [text, parts[at] ?? ''])) {
+    if (typeof part === 'string') {
+      fix += part
+      open += part
+    } else if ('command' in part) {
+      const { command, nodes } = part
+      fix += command
+      commands.push(...(nodes.length > 0 ? onEach(take(), command, nodes) : [{ text: take(), command }]))
+    } else {
+      fix += part.fix
+      commands.push(...part.commands.map(step => ({ ...step, text: take(step.text) })))
+    }
+  }
+  const rest = take()
+  return { fix, commands: rest === '' ? commands : [...commands, { text: rest }] }
+}
+
 /** A problem and its advice as one sentence, for the log and for messages. */
 export const withFix = ({ text, fix }: { readonly text: string; readonly fix?: string | undefined }): string =>
   fix === undefined ? text : `${text}; ${fix}`
+
+/** The fields of a problem whose text ends with its advice, so that it has no `fix`. */
+export const endingWith = (
+  text: string,
+  advice?: Advised,
+): { readonly text: string; readonly commands?: readonly Step[] } =>
+  advice === undefined ? { text } : { text: withFix({ text, ...advice }), commands: advice.commands }

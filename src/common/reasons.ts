@@ -2,6 +2,7 @@
  * Sentences for operators: why a group was given to a node, and why a node stops all its groups. The log, `tandem status`,
  * `tandem explain` and `--dry-run` use them. This file imports nothing, because `types.ts` imports it.
  */
+import { type Advised, advise, toType } from './advice.ts'
 import { seconds } from './duration.ts'
 
 interface Text {
@@ -175,7 +176,14 @@ export const isolations = {
   },
   version: {
     what: 'the versions of Tandem differ so much that the nodes cannot read the heartbeats of each other',
-    fix: 'install the newer package on the older node too; type there: apt install ./tandem_*.deb; on RHEL: dnf install ./tandem-[0-9]*.rpm',
+    ...advise(
+      {
+        text: 'install the newer package on the older node too; type there',
+        command: 'apt install ./tandem_*.deb',
+        on: 'the older node',
+      },
+      { text: 'on RHEL', command: 'dnf install ./tandem-[0-9]*.rpm', on: 'the older node' },
+    ),
   },
 } as const
 export type Isolation = keyof typeof isolations
@@ -186,18 +194,31 @@ export const isolatedText = (why: Isolation): string => `${isolations[why].what}
 export const muteCauses = {
   ignores: {
     what: 'requests for its address arrive, but this host sends no answer',
-    fix: 'look for a rule of the firewall that drops them, with: nft list ruleset; and check the sysctl arp_ignore',
+    ...advise(
+      { text: 'look for a rule of the firewall that drops them, with', command: 'nft list ruleset' },
+      'and check the sysctl arp_ignore',
+    ),
   },
   unasked: {
     what: 'requests for its address do not arrive, and this host reaches fewer ping nodes than the one that asks',
-    fix: 'check the switch port and the VLAN of this host',
+    ...advise('check the switch port and the VLAN of this host'),
   },
   lapses: {
     what: 'the lease of its address keeps ending before tandemd renews it',
-    fix: 'find out what holds up tandemd on this host, or choose longer times with: tandem timing',
+    ...advise({
+      text: 'find out what holds up tandemd on this host, or choose longer times with',
+      command: 'tandem timing',
+    }),
   },
 } as const
 export type MuteCause = keyof typeof muteCauses
+
+/** What to do if the files of two nodes differ. */
+export const pushAdvice = advise(toType('to do that in one step', 'tandem push', 'the node with the right files'))
+
+/** What to do if no power switch confirms that a dead node is off. */
+export const confirmAdvice = (node: string): Advised =>
+  advise(toType(`once you have checked that ${node} is off`, `tandem fence confirm ${node} --reason WHY`))
 
 /** What an operator should check if a node is alive but sends no heartbeats. */
 export const silentAlive =

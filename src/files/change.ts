@@ -3,6 +3,7 @@
  * saves it on all nodes before its first step, and removes it after its last. So after an interruption `tandem status` can say on
  * each node which state the cluster is in, and the command can go on where it stopped.
  */
+import { advise } from '../common/advice.ts'
 import { listed } from '../common/words.ts'
 import type { Keys } from '../config/settings.ts'
 import type { StatusProblem } from '../protocol/status.ts'
@@ -21,7 +22,7 @@ export interface Change {
   readonly id: string
   /** The command without options, such as `node add gamma`. */
   readonly name: string
-  /** How to finish the change, such as `type on alpha: tandem push`. */
+  /** How to finish the change: `type: COMMAND` or `type on BY: COMMAND`. One text, as all releases store it. */
   readonly advice: string
   /** The node where the command was typed, and when (ISO 8601). */
   readonly by: string
@@ -66,11 +67,16 @@ export interface ChangeFacts {
 /** What `tandem status` says about the change. */
 export function changeProblem(change: Change, facts: ChangeFacts): StatusProblem {
   const state = change.key === undefined ? filesState(change, facts) : keyState(change.key, facts)
+  const [words, ...command] = change.advice.split(': ')
   return {
     level: 'warning',
     code: 'CHANGE',
     text: `the change "${change.name}", typed on ${change.by}, is not finished: ${state}`,
-    fix: `unless the command still runs, ${change.advice}`,
+    ...advise({
+      text: `unless the command still runs, ${words}`,
+      command: command.join(': '),
+      ...(words !== 'type' && { on: change.by }),
+    }),
   }
 }
 

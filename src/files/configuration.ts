@@ -1,8 +1,10 @@
 /** Chooses the settings of this node: from the files in /etc/ha.d, or at a start perhaps from a stored copy of older files. */
+
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { mkdir, open, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { adviseIn, typed } from '../common/advice.ts'
 import type { ConfigFiles, SourceFile } from '../config/inputs.ts'
 import type { ConfigProblem } from '../config/problem.ts'
 import { checkSettings, type Reading, readSettings } from '../config/readSettings.ts'
@@ -119,7 +121,7 @@ export function oldFilesProblem(problems: readonly ConfigProblem[]): StatusProbl
     level: 'error',
     code: 'FILES',
     text: `${problemPlace(first!)}: ${first!.text}${rest}: this node uses an older copy of its configuration files, and starts only groups that no other node can run`,
-    fix: 'type "tandem check", correct what it shows, then type "tandem reload"',
+    ...adviseIn`type "${typed('tandem check')}", correct what it shows, then type "${typed('tandem reload')}"`,
   }
 }
 
@@ -140,7 +142,7 @@ export function changedFilesProblem(why?: string): StatusProblem {
     level: 'error',
     code: 'FILES',
     text,
-    fix: 'correct the files or remove the cause, then type "tandem reload"',
+    ...adviseIn`correct the files or remove the cause, then type "${typed('tandem reload')}"`,
   }
 }
 

@@ -11,10 +11,17 @@ const names = (about?: string) => list(text(), about)
 const step = object({
   text: text('What to do, or the words before the command. Empty: the command of the step before, on another node.'),
   command: optional(text('A line for a shell.')),
-  on: optional(text('The node on which to type it; missing: the node that has written the status.')),
+  on: optional(
+    text(
+      'The node on which to type it, or words for it if its name is not known; missing: the node that has written the status.',
+    ),
+  ),
 })
 
-const commands = list(step, 'The steps of fix, in order.')
+const commands = list(
+  step,
+  'The steps of fix, or of the advice in text, in order. Absent in earlier releases, and may be if there is no command.',
+)
 
 const problem = object({
   level: oneOf(['error', 'warning'], 'An error makes the cluster degraded; a warning does not.'),
@@ -204,6 +211,7 @@ const hearing = object(
         unheard: names(),
         text: text(),
         fix: text(),
+        commands: optional(commands),
       }),
       'Live nodes that do not hear each other.',
     ),

@@ -1,12 +1,11 @@
 /** What the server sends to the page: each event of `/events` is one `Update` as JSON, and replaces the one before it. */
+import type { Advised } from '../common/advice.ts'
 import type { Overview } from './overview.ts'
 
 /** Why the server has no answer of tandemd. */
-export interface NoAnswer {
+export interface NoAnswer extends Advised {
   readonly kind: 'not-running' | 'no-permission' | 'no-answer'
   readonly text: string
-  /** Advice that ends with a command, such as `type: systemctl start tandemd`. */
-  readonly fix: string
 }
 
 export type Update = { readonly overview: Overview } | { readonly noAnswer: NoAnswer }

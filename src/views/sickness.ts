@@ -2,6 +2,7 @@
  * What `tandem status` says about sick nodes: those where a `healthy::` check fails. Heartbeats say which checks fail on a
  * node. What a check has found is known only on its own node. Pure.
  */
+import { advise, toType } from '../common/advice.ts'
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { claimOf } from '../core/claims.ts'
 import { lacksCarrier } from '../core/connectivity.ts'
@@ -64,7 +65,10 @@ export function sicknessOf(c: Cluster, node: NodeId) {
   const repair = `repair the service on ${node}; Tandem notices that by itself`
   return {
     why: [...texts.slice(0, mostChecks), ...more].join('; '),
-    fix: node === c.config.self ? repair : `${repair}; to see what the check has found, type on ${node}: tandem status`,
+    ...advise(
+      repair,
+      ...(node === c.config.self ? [] : [toType('to see what the check has found', 'tandem status', node)]),
+    ),
     isPlanned: groups.every(({ name }) => isSetAside(c, name, node)),
   }
 }
@@ -73,6 +77,6 @@ export const sickProblems = (c: Cluster): readonly StatusProblem[] =>
   c.config.nodes.flatMap(node => {
     const found = sicknessOf(c, node)
     if (found === undefined) return []
-    const { why, fix, isPlanned } = found
-    return { level: isPlanned ? 'warning' : 'error', code: 'SICK', text: `${node} is sick: ${why}`, fix }
+    const { why, isPlanned, ...advice } = found
+    return { level: isPlanned ? 'warning' : 'error', code: 'SICK', text: `${node} is sick: ${why}`, ...advice }
   })

@@ -1,4 +1,5 @@
 /** What `tandem status` says about addresses that do not answer although their group runs. Pure. */
+import { type Advised, advise, toType } from '../common/advice.ts'
 import { muteCauses } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId } from '../common/types.ts'
@@ -24,10 +25,10 @@ export function answersOf(c: Cluster, group: Group): Pick<GroupStatus, 'answers'
 }
 
 /** What is known here of why that node cannot keep the address answering. */
-function findingOf(c: Cluster, group: Group, node: NodeId): { readonly what: string; readonly fix: string } {
+function findingOf(c: Cluster, group: Group, node: NodeId): Advised & { readonly what: string } {
   const { cause } = muteOf(c, group.name)
   if (node === c.config.self && cause !== undefined) return muteCauses[cause]
-  return { what: 'it has found the fault on its side', fix: `to see the cause, type on ${node}: tandem status` }
+  return { what: 'it has found the fault on its side', ...advise(toType('to see the cause', 'tandem status', node)) }
 }
 
 /** @param silent the addresses of a group that this node gets no answer from. */
@@ -40,21 +41,24 @@ export function silenceProblem(c: Cluster, group: Group, silent: readonly string
   const address = silent.length > 0 ? listed(silent) : 'an address'
   const text = `${group.name} runs on ${owner}, but ${address} does not answer ${asking.length > 0 ? listed(asking) : 'all the time'}`
   if (isFound) {
-    const { what, fix } = findingOf(c, group, owner)
-    return { ...error, text: `${text}: ${what}`, fix }
+    const { what, ...advice } = findingOf(c, group, owner)
+    return { ...error, text: `${text}: ${what}`, ...advice }
   }
   const clear = `tandem clear ${shellWord(group.name)}`
-  const fix = `ask the address from a client, and check the switch ports and firewalls of both nodes; if a filter between the nodes is meant so, type on ${asking[0]}: ${clear}`
-  return { ...error, text, fix }
+  const advice = advise(
+    'ask the address from a client, and check the switch ports and firewalls of both nodes',
+    toType('if a filter between the nodes is meant so', clear, asking[0]),
+  )
+  return { ...error, text, ...advice }
 }
 
 function formerProblem(c: Cluster, group: Group, node: NodeId): StatusProblem {
-  const { what, fix } = findingOf(c, group, node)
+  const { what, commands } = findingOf(c, group, node)
   return {
     level: 'warning',
     code: 'GAVE-WAY',
     text: `${node} gave ${group.name} away, and gets it back only in an emergency or by an order: ${what}`,
-    fix: `${fix}; after the repair, type on ${node}: tandem clear ${shellWord(group.name)}`,
+    ...advise(...commands, toType('after the repair', `tandem clear ${shellWord(group.name)}`, node)),
   }
 }
 

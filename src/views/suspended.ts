@@ -1,4 +1,5 @@
 /** Describes suspensions of fail-over (`tandem disarm`, `tandem maintenance`) in the status and in command output. Pure. */
+import { type Advised, advise, adviseIn, toType, typed } from '../common/advice.ts'
 import type { NodeId } from '../common/types.ts'
 import type { SuspensionOrder } from '../core/events.ts'
 import type { Cluster } from '../core/state.ts'
@@ -28,20 +29,33 @@ export function suspendedStatus(c: Cluster, nowMs: number, time: Date): Suspende
 
 export function suspensionProblems(c: Cluster): readonly StatusProblem[] {
   const { disarmed, maintained } = c.standing
-  const problem = (code: string, text: string, fix: string): StatusProblem => ({ level: 'error', code, text, fix })
+  const problem = (code: string, text: string, advice: Advised): StatusProblem => ({
+    level: 'error',
+    code,
+    text,
+    ...advice,
+  })
   const open = disarmed || maintained.size > 0 ? unconfirmed(c) : []
   return [
-    ...(disarmed ? [problem('DISARMED', disarmedMeaning(c), 'to allow fail-over again, type: tandem arm')] : []),
+    ...(disarmed
+      ? [problem('DISARMED', disarmedMeaning(c), advise(toType('to allow fail-over again', 'tandem arm')))]
+      : []),
     ...(maintained.size === 0
       ? []
-      : [problem('MAINTENANCE', maintenanceMeaning(c), 'to end the maintenance, type: tandem maintenance off')]),
+      : [
+          problem(
+            'MAINTENANCE',
+            maintenanceMeaning(c),
+            advise(toType('to end the maintenance', 'tandem maintenance off')),
+          ),
+        ]),
     ...(open.length === 0
       ? []
       : [
           problem(
             'UNCONFIRMED',
             unconfirmedText(c),
-            'check those nodes; or, to cancel the order, type "tandem arm" or "tandem maintenance off"',
+            adviseIn`check those nodes; or, to cancel the order, type "${typed('tandem arm')}" or "${typed('tandem maintenance off')}"`,
           ),
         ]),
   ]

@@ -1,4 +1,5 @@
 /** What `tandem status` says about a group that waits to return to its home, or that moves again and again. Pure. */
+import { advise, toType } from '../common/advice.ts'
 import { span } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group } from '../common/types.ts'
@@ -49,6 +50,6 @@ export const restlessProblems = (c: Cluster, nowMs: number): readonly StatusProb
       level: 'warning',
       code: 'RESTLESS',
       text,
-      fix: `to see why, type: tandem explain ${shellWord(group.name)}`,
+      ...advise(toType('to see why', `tandem explain ${shellWord(group.name)}`)),
     }
   })

@@ -91,7 +91,11 @@ describe('a missing script', () => {
       damage()
       const bound = bind()
       expect(await bound.monitor(host)).toMatchObject({ status: 'unknown', blind: true })
-      expect(await stop(bound)).toEqual({ ok: false, why: expect.stringContaining(why) })
+      expect(await stop(bound)).toEqual({
+        ok: false,
+        why: expect.stringContaining(why),
+        commands: expect.arrayContaining([expect.objectContaining({ command: expect.stringMatching(/^rm /) })]),
+      })
       expect(bound.noAgent?.()).toMatchObject({ mayRun: true })
       // The last-resort stop must fail, or the resource would count as released.
       expect(bound.lastStop?.(host)).toMatchObject({ by: 'program', file: 'false' })

@@ -14,6 +14,7 @@ import { newGroupHistory } from '../../src/daemon/status/groupHistory.ts'
 import { type Surroundings, statusOf } from '../../src/daemon/status/status.ts'
 import { type GroupStatus, type LinkStatus, type Status, StatusSchema } from '../../src/protocol/status.ts'
 import { metricsText } from '../../src/views/metrics.ts'
+import { untoldCommands } from '../commandsInAdvice.ts'
 import { alpha, beta, type Core, db, groups, newCore, web, wellCore } from './cores.ts'
 
 const up: LinkStatus = { name: 'bcast eth0', state: 'up', received: 9, lost: 0, lastS: 0.1, longestGapS: 1 }
@@ -43,6 +44,7 @@ function statusFrom(core: Core, changes: Partial<Surroundings> = {}): Status {
   })
   // The check drops fields that the schema lacks.
   expect(v.parse(StatusSchema, status)).toEqual(status)
+  expect(untoldCommands(status)).toEqual([])
   return status
 }
 const group = (status: Status, name: string): GroupStatus => status.groups.find(one => one.name === name)!

@@ -1,5 +1,6 @@
-/** Which band the page shows, and how it finds commands in advice. These tests need no browser. */
+/** Which band the page shows, and how it shows advice. These tests need no browser. */
 import { expect, test } from 'vitest'
+import { advise, onEach, toType } from '../../src/common/advice.ts'
 import type { GroupStatus, NodeStatus } from '../../src/protocol/status.ts'
 import { stepsOf } from '../../src/web/browser/status/advice.ts'
 import { bandOf } from '../../src/web/browser/status/band.ts'
@@ -34,27 +35,34 @@ test.each<[band: string, mail: Partial<GroupStatus>, beta: Partial<NodeStatus>, 
   expect(`${band.sign}: ${band.title}`).toBe(wanted)
 })
 
-test.each([
-  ['check the cable, the switch and the firewall', ['check the cable, the switch and the firewall']],
-  [
-    'repair it, then type on beta: tandem clear 10.0.0.9/24',
-    ['repair it, then type on beta:', 'tandem clear 10.0.0.9/24'],
-  ],
-  [
-    'type on this node: drbdadm disconnect r0; drbdadm connect --discard-my-data r0; then on the other node: drbdadm connect r0',
-    [
-      'type on this node:',
-      'drbdadm disconnect r0; drbdadm connect --discard-my-data r0',
-      'then on the other node:',
-      'drbdadm connect r0',
-    ],
-  ],
-  [
-    'type: drbdadm attach r0 (for a new disk first: drbdadm create-md r0)',
-    ['type:', 'drbdadm attach r0', 'for a new disk first:', 'drbdadm create-md r0'],
-  ],
-  ['type: tandem check. Then wait', ['type:', 'tandem check', 'Then wait']],
-])('advice: %s', (advice, parts) => expect(stepsOf(advice).flatMap(Object.values)).toEqual(parts))
+test('each command is shown with the nodes on which it is typed', () => {
+  const advice = advise(
+    'repair it',
+    toType('to look', 'tandem check'),
+    ...onEach('then type on both', 'tandem clear web', ['alpha', 'beta']),
+  )
+  expect(stepsOf(advice, 'alpha')).toEqual([
+    { text: 'repair it' },
+    { text: 'to look, type:', command: 'tandem check', on: ['alpha'] },
+    { text: 'then type on both:', command: 'tandem clear web', on: ['alpha', 'beta'] },
+  ])
+})
+
+test('the advice of an earlier release is plain text', () => {
+  const fix = 'repair it, then type on beta: tandem clear web'
+  expect(stepsOf({ fix }, 'alpha')).toEqual([{ text: fix }])
+})
+
+test('the band shows the commands of a group and of a problem, and equal advice once', () => {
+  const advice = advise(toType('to repair it', 'fsck -f /dev/sdb', 'beta'))
+  const groups = well.groups.map(one => ({ ...one, state: 'blocked' as const, ...advice }))
+  const problems = [{ level: 'error' as const, code: 'X', text: 'x', ...advise(toType('to see', 'dmesg')) }]
+  const band = bandOf({ overview: overviewOf({ ...well, state: 'down', groups, problems }) })!
+  expect(band.fixes.map(({ command, on }) => [command, on])).toEqual([
+    ['fsck -f /dev/sdb', ['beta']],
+    ['dmesg', ['alpha']],
+  ])
+})
 
 test('the check of the schema finds a wrong, a missing and an unknown field', () => {
   const errors = schemaErrors({ ...well, state: 'fine', lease: {}, colour: 'red' }).join('\n')

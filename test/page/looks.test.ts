@@ -1,9 +1,11 @@
 /** The status view with unusual clusters, behind a proxy, in many tabs and on paper. A fake daemon supplies the states. */
+
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createServer, type RequestListener, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { advise } from '../../src/common/advice.ts'
 import type { GroupStatus, Status } from '../../src/protocol/status.ts'
 import { needs } from '../needs.ts'
 import { forPages, looks, screenshot, setLook, type Tab, useChromium } from './chromium.ts'
@@ -31,8 +33,8 @@ function fiveNodes(): Status {
         ifDies,
       }
     })
-  const fix = 'repair the cause, then type on beta: tandem clear backup'
-  const failed = { state: 'failed', on: [], failedOn: ['beta'], ifDies: 'backup runs nowhere', fix } as const
+  const advice = advise({ text: 'repair the cause, then type on beta', command: 'tandem clear backup', on: 'beta' })
+  const failed = { state: 'failed', on: [], failedOn: ['beta'], ifDies: 'backup runs nowhere', ...advice } as const
   return {
     ...well,
     state: 'down',
@@ -152,7 +154,7 @@ describe('the status view', needs(forPages), () => {
       level: 'warning',
       code: 'DRBD',
       text: 'r0 is Inconsistent on beta',
-      fix: 'type: drbdadm status r0',
+      ...advise({ text: 'type', command: 'drbdadm status r0' }),
     } as const
     await show({ ...status, drbd: [copy], problems: [...status.problems, warning] }, 'db is down')
     expect(await textOf(tab.page, '.checks')).toMatch(/DRBD r0\s+Primary, UpToDate\s+Secondary, Inconsistent, 33 %/)

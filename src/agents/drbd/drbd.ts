@@ -1,3 +1,4 @@
+import { advise, toType } from '../../common/advice.ts'
 import type { Outcome } from '../../common/types.ts'
 import { parseDuration } from '../../config/values.ts'
 import { type Agent, type Timeouts, timeoutsFor } from '../base/agent.ts'
@@ -283,5 +284,5 @@ const problem = (why: string): DrbdProblem => ({
   level: 'error',
   code: 'DRBD',
   text: `${why}; the group keeps running, and its last known DRBD state is shown`,
-  fix: 'to find what hangs, type: ps -eo pid,stat,wchan:30,args | grep drbd; dmesg | grep drbd',
+  ...advise(toType('to find what hangs', 'ps -eo pid,stat,wchan:30,args | grep drbd; dmesg | grep drbd')),
 })

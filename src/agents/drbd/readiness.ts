@@ -9,7 +9,7 @@ import { type DrbdOperation, explainFailure, readState, resourceNames, runComman
 import { type DrbdHost, isSameHost, type Link, type Options, type ResourceConfig, readResources } from './config.ts'
 import { drbdEvents } from './events.ts'
 import { keepsQuorum, votersOf, votesNeeded } from './quorum.ts'
-import { progressOf, quorumFix, sayProgress } from './report.ts'
+import { progressOf, quorumAdvice, sayProgress } from './report.ts'
 import {
   copiesOf,
   type DrbdNames,
@@ -123,7 +123,7 @@ function readinessIn({ host }: DrbdOperation, name: string, state: DrbdState): r
   const progress = sayProgress(progressOf(state, host.read('/proc/drbd')))
   const promotable = mayPromote(name, state, state.splitBrain, progress)
   if (promotable.is === 'no') return [cannot(promotable.why)]
-  if (lacksQuorum(state)) return [cannot(`${name} has no quorum on this node; ${quorumFix(name, state)}`)]
+  if (lacksQuorum(state)) return [cannot(`${name} has no quorum on this node; ${quorumAdvice(name, state).fix}`)]
   if (promotable.is === 'wait') return [might(promotable.why)]
   if (isConnected(state)) return []
   const words = copiesOf(state).map(one => one.state)

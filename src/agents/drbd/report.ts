@@ -1,4 +1,5 @@
 /** What `tandem status` shows about DRBD: the state of each resource, its problems, and commands to fix them. Does no I/O. */
+import { type Advised, advise, adviseIn, typed } from '../../common/advice.ts'
 import type { DrbdReport, ResyncProgress, StatusProblem } from '../../protocol/status.ts'
 import { isSameHost } from './config.ts'
 import { keepsQuorum, votersOf } from './quorum.ts'
@@ -54,7 +55,7 @@ export function problemOf(name: string, state: DrbdState, procDrbd: string | und
       level: 'error',
       code: 'SPLIT-BRAIN',
       text: `${name} has a split brain: both nodes have changed it, and DRBD copies nothing between them`,
-      fix: splitBrainFix(name, isPrimary),
+      ...splitBrainAdvice(name, isPrimary),
     }
   if (lacksQuorum(state) || state.suspended?.includes('quorum')) return quorumProblem(name, state, isPrimary)
   if (state.suspended !== undefined)
@@ -62,7 +63,10 @@ export function problemOf(name: string, state: DrbdState, procDrbd: string | und
       level: 'error',
       code: 'DRBD',
       text: `I/O on ${name} is frozen (${state.suspended}): programs that write to it hang until its peer is back or known to be off`,
-      fix: `bring the peer back, or make sure that it is off and type on this node: drbdadm resume-io ${name}`,
+      ...advise({
+        text: 'bring the peer back, or make sure that it is off and type on this node',
+        command: `drbdadm resume-io ${name}`,
+      }),
     }
   if (isClient(state)) return lostPeersProblem(name, state)
   if (isLost(disk)) return diskProblem(name, state, disk)
@@ -77,23 +81,36 @@ function quorumProblem(name: string, state: DrbdState, isPrimary: boolean): Drbd
   const onPrimary =
     state.suspended === undefined ? 'programs that use it get I/O errors' : 'its I/O is frozen until the quorum is back'
   const text = `${name} has no quorum on this node: ${isPrimary ? onPrimary : 'this node cannot take over'}`
-  return { level: isPrimary ? 'error' : 'warning', code: 'DRBD', text, fix: quorumFix(name, state) }
+  return { level: isPrimary ? 'error' : 'warning', code: 'DRBD', text, ...quorumAdvice(name, state) }
 }
 
 /** What to do to get the quorum back. */
-export function quorumFix(name: string, state: DrbdState): string {
+export function quorumAdvice(name: string, state: DrbdState): Advised {
   const lost = lostOf(state)
-  if (lost.length === 0) return `see which disks are not UpToDate: drbdadm status ${name}`
+  if (lost.length === 0) return advise({ text: 'see which disks are not UpToDate', command: `drbdadm status ${name}` })
   return reconnect(name, lost)
 }
 
-function reconnect(name: string, lost: readonly Connection[]): string {
+const otherNode = 'the other node'
+
+/** DRBD 8.4 has no name for its peer. */
+const placeOf = ({ peer }: Connection): string => (peer === 'peer' ? otherNode : peer)
+
+function reconnect(name: string, lost: readonly Connection[]): Advised {
   if (lost.length === 0 || lost.some(one => one.state === 'StandAlone'))
-    return `an operator or an error has disconnected ${name}; when the cause is gone, type on this node: drbdadm connect ${name}`
-  const where = lost[0]!.peer === 'peer' ? 'the other node' : namesOf(lost)
+    return advise({
+      text: `an operator or an error has disconnected ${name}; when the cause is gone, type on this node`,
+      command: `drbdadm connect ${name}`,
+    })
+  const places = lost.map(placeOf)
   // Tandem brings DRBD up only on the nodes that may run the group.
-  const atBoot = lost.some(isDisklessPeer) ? '; on a host without a disk, also type: systemctl enable drbd' : ''
-  return `check that ${name} is up on ${where} (drbdadm up ${name}) and that its port can be reached${atBoot}`
+  const diskless = lost.filter(isDisklessPeer).map(placeOf)
+  const atBoot =
+    diskless.length > 0
+      ? adviseIn`; on a host without a disk, also type: ${typed('systemctl enable drbd', ...diskless)}`
+      : ''
+  const up = typed(`drbdadm up ${name}`, ...places)
+  return adviseIn`check that ${name} is up on ${places.join(' and ')} (${up}) and that its port can be reached${atBoot}`
 }
 
 /** Some peers of DRBD 9 are not connected, but not all. */
@@ -107,22 +124,31 @@ function lostPeersProblem(name: string, state: DrbdState): DrbdProblem | undefin
       ? `no copy of new data reaches ${namesOf(copies)}`
       : 'if another node fails, the quorum of DRBD may be lost'
   const text = `${name} is not connected to ${peers}: ${effect}`
-  return { level: 'warning', code: 'DRBD', text, fix: reconnect(name, lost) }
+  return { level: 'warning', code: 'DRBD', text, ...reconnect(name, lost) }
 }
 
 /** The commands that solve a split brain and keep the changes of the primary. The text is short, as terminals cut long lines. */
-function splitBrainFix(name: string, isPrimary: boolean): string {
-  const [loser, keeper] = isPrimary ? ['on the other node', 'on this node'] : ['on this node', 'on the other node']
-  const of = isPrimary ? 'of the other node' : 'of this node'
-  return `to discard the changes ${of}, type ${loser}: drbdadm disconnect ${name}; drbdadm connect --discard-my-data ${name}; then ${keeper}: drbdadm connect ${name}`
+function splitBrainAdvice(name: string, isPrimary: boolean): Advised {
+  const [loser, keeper] = isPrimary ? [otherNode, 'this node'] : ['this node', otherNode]
+  const on = (place: string) => place === otherNode && { on: place }
+  const discard = `drbdadm disconnect ${name}; drbdadm connect --discard-my-data ${name}`
+  return advise(
+    { text: `to discard the changes of ${loser}, type on ${loser}`, command: discard, ...on(loser) },
+    { text: `then on ${keeper}`, command: `drbdadm connect ${name}`, ...on(keeper) },
+  )
 }
 
 function diskProblem(name: string, state: DrbdState, disk: string): DrbdProblem {
   const effect = hasGoodPeer(state)
     ? 'DRBD uses the disk of the peer instead'
     : 'no peer has an UpToDate disk, so no other node can take over'
-  const fix = `repair the disk, then type on this node: drbdadm attach ${name} (for a new disk first: drbdadm create-md ${name})`
-  return { level: 'error', code: 'DRBD', text: `the disk of ${name} has failed on this node (${disk}): ${effect}`, fix }
+  const advice = adviseIn`repair the disk, then type on this node: ${typed(`drbdadm attach ${name}`)} (for a new disk first: ${typed(`drbdadm create-md ${name}`)})`
+  return {
+    level: 'error',
+    code: 'DRBD',
+    text: `the disk of ${name} has failed on this node (${disk}): ${effect}`,
+    ...advice,
+  }
 }
 
 function connectionProblem(name: string, state: DrbdState, isPrimary: boolean): DrbdProblem {
@@ -132,12 +158,11 @@ function connectionProblem(name: string, state: DrbdState, isPrimary: boolean): 
       level: 'warning',
       code: 'DRBD',
       text: `no other node has a disk for each volume of ${name}, so none can take over`,
-      fix: `look for "disk none" and "bitmap no" in the output of: drbdadm dump ${name}`,
+      ...advise({ text: 'look for "disk none" and "bitmap no" in the output of', command: `drbdadm dump ${name}` }),
     }
   const effect = isPrimary ? 'the peer gets no copy of new data' : 'this node gets no copy of new data'
-  const fix = reconnect(name, lostOf(state))
   const text = `${name} is not connected (${words.join(', ') || 'StandAlone'}): ${effect}`
-  return { level: 'warning', code: 'DRBD', text, fix }
+  return { level: 'warning', code: 'DRBD', text, ...reconnect(name, lostOf(state)) }
 }
 
 function syncProblem(name: string, state: DrbdState, isPrimary: boolean, progress: string): DrbdProblem | undefined {

@@ -14,7 +14,7 @@ import {
 } from './commands.ts'
 import { drbdEvents, isApart, splitsInLog } from './events.ts'
 import { mayPromote, peerTimeoutMs } from './readiness.ts'
-import { progressOf, quorumFix, sayProgress } from './report.ts'
+import { progressOf, quorumAdvice, sayProgress } from './report.ts'
 import { type DrbdState, diskOf, isClient, lacksQuorum, primaryPeer, reachesAllCopies } from './state.ts'
 
 export interface StartWaits {
@@ -160,7 +160,7 @@ async function whyRefused(operation: DrbdOperation, name: string, ran: Ran): Pro
   const seen = await readState(operation, name)
   const state = 'state' in seen ? seen.state : undefined
   if (state === undefined) return why
-  if (error === stateErrors.noQuorum) return `${why}; to get the quorum, ${quorumFix(name, state)}`
+  if (error === stateErrors.noQuorum) return `${why}; to get the quorum, ${quorumAdvice(name, state).fix}`
   // Exit code 17 means "Need access to UpToDate data".
   const promotable = mayPromote(name, state, false)
   if (promotable.is !== 'yes') return promotable.why

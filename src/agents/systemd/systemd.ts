@@ -1,4 +1,5 @@
 /** Systemd units as resources. A unit runs if it and its parts run, and is stopped if none of them has a process: see family.ts. */
+import { advise, toType } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
@@ -132,6 +133,6 @@ function failedJobs(resource: string, family: Family): readonly StatusProblem[] 
       level: 'warning',
       code: 'UNIT',
       text: `${resource}: the last run of ${id} failed (${result})`,
-      fix: `to see why, type: journalctl -u ${shellWord(id)}`,
+      ...advise(toType('to see why', `journalctl -u ${shellWord(id)}`)),
     }))
 }

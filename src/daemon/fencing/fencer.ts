@@ -1,5 +1,8 @@
 /** Switches off dead nodes with the power switches in the `fence` lines of ha.cf, and tests these power switches regularly. */
+
 import { join } from 'node:path'
+import { type Advised, advise } from '../../common/advice.ts'
+import { confirmAdvice } from '../../common/reasons.ts'
 import type { NodeId } from '../../common/types.ts'
 import { isForBoard } from '../../config/fencePrograms.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -141,21 +144,24 @@ export function openFencer(options: FencerOptions): Fencer {
       : [...turnNotShared(c), ...[...fences.keys()].flatMap(node => turnTooShort(measured(node, c)))]
 
   function problemsOf(node: NodeId): readonly StatusProblem[] {
-    const problem = (text: string, fix?: string): StatusProblem => ({
+    const problem = (text: string, advice?: Advised): StatusProblem => ({
       level: 'error',
       code: 'FENCE',
       text,
-      ...(fix !== undefined && { fix }),
+      ...advice,
     })
-    if (saidOff.get(node)?.isHeard) return [{ ...problem(liedText(node), liedFix(node)), code: 'NOT_OFF' }]
+    if (saidOff.get(node)?.isHeard) return [{ ...problem(liedText(node), advise(liedFix(node))), code: 'NOT_OFF' }]
     const failed = targets.get(node)?.why
     const { why } = proofOf(node)
-    const fix = `compare the fence line of ${node} in ha.cf with the cables, then type: tandem fence prove ${node}`
+    const advice = advise({
+      text: `compare the fence line of ${node} in ha.cf with the cables, then type`,
+      command: `tandem fence prove ${node}`,
+    })
     return [
       // This problem does not advise `tandem fence confirm`, because `tandem status` prints that advice for the dead node anyway.
       ...(failed === undefined ? [] : [problem(failedText(node, failed))]),
       ...tests.problemsOf(node),
-      ...(why === undefined ? [] : [problem(why, fix)]),
+      ...(why === undefined ? [] : [problem(why, advice)]),
     ]
   }
 
@@ -210,7 +216,7 @@ export function openFencer(options: FencerOptions): Fencer {
         },
         failed(why) {
           target.why = why
-          if (why !== before?.why) say('ERROR', `${failedText(node, why)}; ${confirmText(node)}`)
+          if (why !== before?.why) say('ERROR', `${failedText(node, why)}; ${confirmAdvice(node).fix}`)
         },
       })
       const target: Target = { attempt, orderAtMs, shortMs, ...(before?.why !== undefined && { why: before.why }) }
@@ -301,8 +307,6 @@ const realTools = ({ dirs, say }: FencerOptions): PowerSwitchTools => ({
 })
 
 const failedText = (node: NodeId, why: string): string => `${node} could not be switched off: ${why}`
-const confirmText = (node: NodeId): string =>
-  `once you have checked that ${node} is off, type: tandem fence confirm ${node} --reason WHY`
 const liedText = (node: NodeId): string =>
   `the power switch of ${node} said off, but ${node} went on sending heartbeats`
 const liedFix = (node: NodeId): string =>

@@ -3,6 +3,7 @@
  * names and dead devices before a node has to be fenced. Also, the "off" of a power switch is believed only if it has said "on"
  * before.
  */
+import { type Advised, advise } from '../../common/advice.ts'
 import { tenths } from '../../common/duration.ts'
 import type { NodeId } from '../../common/types.ts'
 import type { Membership, Peer } from '../../membership/membership.ts'
@@ -93,7 +94,7 @@ export function startPowerTests({ switches, clock, say, cancel }: PowerTestsOpti
         ? []
         : devices
             .filter(device => device.power !== 'on')
-            .map(device => ({ level, code: 'FENCE', text: troubleText(node, device), fix: fixFor(node, device) })),
+            .map(device => ({ level, code: 'FENCE', text: troubleText(node, device), ...adviceFor(node, device) })),
     )
   }
 
@@ -159,7 +160,10 @@ const troubleText = (node: NodeId, device: DeviceAnswer): string =>
     ? `the power switch of ${node} is not reliable: ${wrongText(node, device)}`
     : `the power switch of ${node} does not answer: ${device.text}`
 
-const fixFor = (node: NodeId, { power }: DeviceAnswer): string => {
+const adviceFor = (node: NodeId, { power }: DeviceAnswer): Advised => {
   const what = power === 'off' ? 'address and plug' : 'the device, and the address, user and password'
-  return `check ${what} in the fence line of ${node} in ha.cf, then type: tandem fence test ${node}`
+  return advise({
+    text: `check ${what} in the fence line of ${node} in ha.cf, then type`,
+    command: `tandem fence test ${node}`,
+  })
 }

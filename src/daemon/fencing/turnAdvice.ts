@@ -1,4 +1,5 @@
 /** What the measured times of a power switch mean for `fence_turn`: the advice of `tandem fence prove`, and the warnings. */
+import { advise } from '../../common/advice.ts'
 import { sayDuration, tenths } from '../../common/duration.ts'
 import { advisedTurnMs, neededTurnMs, usualTurnMs } from '../../common/fenceTurn.ts'
 import type { NodeId } from '../../common/types.ts'
@@ -41,8 +42,10 @@ export function turnTooShort({ node, proof, lines, keepaliveMs, fenceTurnMs }: M
   if (fenceTurnMs >= neededTurnMs(offMs, lines, keepaliveMs)) return []
   const turnMs = advisedTurnMs(offMs, lines, keepaliveMs)
   const text = `a fence_turn of ${sayDuration(fenceTurnMs)} is too short for the power switch of ${node}, which has needed ${tenths(offMs / 1_000)} for an "off": if the links fail, both nodes may be switched off`
-  const fix = `in ha.cf of both nodes, ${turnMs === usualTurnMs ? 'remove fence_turn' : `write ${inFile(turnMs)}`}; then type: tandem reload`
-  return [{ level: 'warning', code: 'FENCE_TURN', text, fix }]
+  const change = `in ha.cf of both nodes, ${turnMs === usualTurnMs ? 'remove fence_turn' : `write ${inFile(turnMs)}`}`
+  return [
+    { level: 'warning', code: 'FENCE_TURN', text, ...advise(change, { text: 'then type', command: 'tandem reload' }) },
+  ]
 }
 
 /** For `tandem check --live`: the same warnings, for files that need not be in force yet. */

@@ -1,5 +1,7 @@
 /** Pure functions that turn the statistics of the heartbeat process into the status of links and refused datagrams. */
+
 import type { BeatStats, FromBeat } from '../../beat/lines.ts'
+import { advise } from '../../common/advice.ts'
 import type { LinkName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { LinkStatus, Status, StatusProblem } from '../../protocol/status.ts'
@@ -26,8 +28,11 @@ export const watchdogProblems = (
 ): readonly StatusProblem[] => {
   if (isOpen !== false) return []
   const text = `the watchdog ${device} is not open, so nothing resets this node if it hangs`
-  const fix = 'type: systemctl status tandem-watchdog; correct the cause, then type: systemctl restart tandem-watchdog'
-  return [{ level: 'warning', code: 'WATCHDOG', text, fix }]
+  const advice = advise(
+    { text: 'type', command: 'systemctl status tandem-watchdog' },
+    { text: 'correct the cause, then type', command: 'systemctl restart tandem-watchdog' },
+  )
+  return [{ level: 'warning', code: 'WATCHDOG', text, ...advice }]
 }
 
 /** The state of each link towards this peer. */

@@ -1,5 +1,7 @@
 /** What the manager does and says about the lease of its addresses at a start, at a reload, and when nftables fails. */
+
 import { getPriority, setPriority } from 'node:os'
+import { type Advised, advise } from '../../common/advice.ts'
 import { sayDuration } from '../../common/duration.ts'
 import { leaseFor, leaseMs } from '../../common/lease.ts'
 import { muteCauses } from '../../common/reasons.ts'
@@ -36,19 +38,22 @@ export function whyNoExactLease(node: {
   state(): Cluster
 }): LostLease | undefined {
   const why = node.whyLeaseFails()
-  if (why !== undefined) return { problem: lostLeaseProblem(why, 'make nftables work, and type: tandem reload') }
+  if (why !== undefined)
+    return {
+      problem: lostLeaseProblem(why, advise({ text: 'make nftables work, and type', command: 'tandem reload' })),
+    }
   const group = groupWithoutUseOfLease(node.state())
   if (group === undefined) return undefined
-  const fix = `${muteCauses.lapses.fix}; Tandem tries the lease again after 10 minutes, and at a reload`
+  const advice = advise(...muteCauses.lapses.commands, 'Tandem tries the lease again after 10 minutes, and at a reload')
   const lapses = `it ended ${mostLapses} times within ${sayDuration(lapsesWithinMs)}, and no other node can take ${group}`
-  return { problem: lostLeaseProblem(lapses, fix), againAfterMs: 600_000 }
+  return { problem: lostLeaseProblem(lapses, advice), againAfterMs: 600_000 }
 }
 
-const lostLeaseProblem = (why: string, fix: string): StatusProblem => ({
+const lostLeaseProblem = (why: string, advice: Advised): StatusProblem => ({
   level: 'warning',
   code: 'LEASE',
   text: `the exact lease has stopped working (${why}), so service addresses have no lease: if tandemd is killed, two nodes might have the same address`,
-  fix,
+  ...advice,
 })
 
 /** As in tandemd.service. */

@@ -1,4 +1,5 @@
 /** Finds out, with the addresses of this moment, whether a `healthy::` check measures another node than this one. */
+import { advise } from '../../common/advice.ts'
 import type { Group, NodeId } from '../../common/types.ts'
 import type { CheckTarget } from '../../config/check.ts'
 import { aimAtOwnNode, hostsAsked, isBackend, isLoopback, plainHost, servicePlaces } from '../../config/checkAim.ts'
@@ -26,12 +27,15 @@ export function wrongAim(facts: AimFacts, name: string, target: CheckTarget): ()
   if (hosts.length === 0) return () => undefined
   const places = servicePlaces(facts.groups)
   const homes = facts.groups.flatMap(group => (group.resources.some(one => one.name === name) ? group.homes : []))
-  const fix = `correct its line "check" in agents.ini: ${aimAtOwnNode}; then type: tandem reload`
+  const correct = `correct its line "check" in agents.ini: ${aimAtOwnNode}`
   const problem = (level: StatusProblem['level'], what: string): StatusProblem => ({
     level,
     code: 'CHECK',
     text: `${name} asks ${what}`,
-    fix: level === 'error' ? fix : `unless that is meant, ${fix}`,
+    ...advise(level === 'error' ? correct : `unless that is meant, ${correct}`, {
+      text: 'then type',
+      command: 'tandem reload',
+    }),
   })
 
   function aimAt(address: string): WrongAim | undefined {

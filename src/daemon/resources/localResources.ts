@@ -284,11 +284,12 @@ export function openLocalResources(
       ...all.flatMap(({ troubles }) => troubles?.() ?? []),
     ],
     missingAgents: () =>
-      withoutAgent().map(({ resource, why, fix }) => ({
+      withoutAgent().map(({ resource, why, fix, commands }) => ({
         level: 'error',
         code: 'AGENT',
         text: `${resource}: ${why}`,
         ...(fix === undefined ? {} : { fix }),
+        ...(commands && { commands }),
       })),
     missingScripts: () => withoutAgent().flatMap(({ resource, why, mayRun }) => (mayRun ? `${resource}: ${why}` : [])),
     isUnit(group, at) {

@@ -2,7 +2,9 @@
  * Checks the running resources, each at its own interval (agents.ini), and tells the core which of them failed. Where a group does
  * not run, looks at its systemd units instead: a package upgrade or a socket may have started a second copy.
  */
+
 import type { Seen } from '../../agents/base/results.ts'
+import { advise, toType, withFix } from '../../common/advice.ts'
 import { type Group, isHealthCheck } from '../../common/types.ts'
 import { agentIntervalMs, type Operations, usualOperations } from '../../config/operations.ts'
 import type { Event } from '../../core/events.ts'
@@ -137,9 +139,9 @@ function copyFinder(options: MonitorOptions, group: Group, at: number, ended: Ab
     if (!isFound) return wasFound ? options.onCopy?.(name, undefined) : undefined
     const detail = seen?.why === undefined ? '' : ` (${seen.why})`
     const text = `${name} of ${group.name} ${isSure ? 'runs' : 'might run'} on this node, but Tandem has not started it${detail}`
-    const fix = 'to see what may have started it, type: tandem check --live'
-    if (!wasFound) options.say(`${text}; ${fix}`)
-    options.onCopy?.(name, { level: 'warning', code: 'COPY', text, fix })
+    const advice = advise(toType('to see what may have started it', 'tandem check --live'))
+    if (!wasFound) options.say(withFix({ text, ...advice }))
+    options.onCopy?.(name, { level: 'warning', code: 'COPY', text, ...advice })
     options.post({ type: 'stray-copy', group: group.name })
   }
 }

@@ -5,6 +5,7 @@
  * A node that is not heard might be dead, and a death must not be shown as a network fault. So a fault is shown only if one node
  * has not heard it for a deadtime, while another node has heard it recently.
  */
+import { type Advised, advise, adviseIn, onEach, typed } from '../../common/advice.ts'
 import type { NodeId, Timing } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import type { Cluster } from '../../core/state.ts'
@@ -136,16 +137,16 @@ function oneWayCut({ deaf, unheard }: Cut, commands: string): CutStatus {
   const [from, to] = [listed(unheard), listed(deaf)]
   const [they, them] = [unheard.length > 1 ? 'they' : from, deaf.length > 1 ? 'them' : to]
   const text = `${to} ${verb(deaf, 'does', 'do')} not hear ${from}, but ${they} ${verb(unheard, 'hears', 'hear')} ${them}: heartbeats pass in one direction only`
-  const incoming = `what arrives at ${to} (there, "tandem status" counts the refused datagrams; also type there: ${commands})`
-  const outgoing = `what leaves ${from} (type there: ${commands})`
+  const incoming = adviseIn`what arrives at ${to} (there, "tandem status" counts the refused datagrams; also type there: ${typed(commands, ...deaf)})`
+  const outgoing = adviseIn`what leaves ${from} (type there: ${typed(commands, ...unheard)})`
   // If one node hears none of several others, suspect its input. If several nodes do not hear one node, suspect its output.
-  const fix =
+  const advice =
     deaf.length > unheard.length
-      ? `check ${outgoing}`
+      ? adviseIn`check ${outgoing}`
       : unheard.length > deaf.length
-        ? `check ${incoming}`
-        : `check ${outgoing}, and ${incoming}`
-  return { kind: 'one-way', deaf, unheard, text, fix }
+        ? adviseIn`check ${incoming}`
+        : adviseIn`check ${outgoing}, and ${incoming}`
+  return { kind: 'one-way', deaf, unheard, text, ...advice }
 }
 
 function bothWaysCut({ deaf, unheard }: Cut, commands: string): CutStatus {
@@ -159,13 +160,22 @@ function bothWaysCut({ deaf, unheard }: Cut, commands: string): CutStatus {
     deaf,
     unheard,
     text: `${text}: no heartbeats pass between them`,
-    fix: `check the network between them, and compare the ucast lines in their ha.cf; to see which heartbeats pass, type on these nodes: ${commands}`,
+    ...advise(
+      'check the network between them, and compare the ucast lines in their ha.cf',
+      ...onEach('to see which heartbeats pass, type on these nodes', commands, [...deaf, ...unheard]),
+    ),
   }
 }
 
 function untoldCut({ deaf, unheard }: Cut, node: NodeId, witnesses: readonly NodeId[]): CutStatus {
   const text = `${listed(deaf)} ${verb(deaf, 'does', 'do')} not hear ${node}, but ${node} is alive: ${listed(witnesses)} ${verb(witnesses, 'hears', 'hear')} it`
-  return { kind: 'untold', deaf, unheard, text, fix: `to see what ${node} hears, type there: tandem status --links` }
+  return {
+    kind: 'untold',
+    deaf,
+    unheard,
+    text,
+    ...advise({ text: `to see what ${node} hears, type there`, command: 'tandem status --links', on: node }),
+  }
 }
 
 /**
@@ -201,7 +211,7 @@ export function noPeerHeard(
   c: Cluster,
   nowMs: number,
   { listening, refused, device, port, isBehind }: Listening,
-): { readonly text: string; readonly fix: string } | undefined {
+): (Advised & { readonly text: string }) | undefined {
   const peers = [...c.members.peers.values()]
   const waitMs = 3 * c.config.timing.keepaliveMs
   const isUnheard = ({ node, boot }: (typeof peers)[number]): boolean =>
@@ -213,6 +223,13 @@ export function noPeerHeard(
   const received = reasons.length > 0 ? `refused datagrams: ${reasons.join(', ')}` : 'no datagram has arrived'
   return {
     text: `no heartbeat from ${peers.map(({ node }) => node).join(', ')} has arrived since tandemd started; ${where}; ${received}`,
-    fix: `check that authkeys is the same on all nodes; to see whether heartbeats pass, type on both nodes: nft list ruleset; tcpdump -ni ${device} udp port ${port}`,
+    ...advise(
+      'check that authkeys is the same on all nodes',
+      ...onEach(
+        'to see whether heartbeats pass, type on both nodes',
+        `nft list ruleset; tcpdump -ni ${device} udp port ${port}`,
+        c.config.nodes,
+      ),
+    ),
   }
 }

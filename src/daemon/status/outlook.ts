@@ -1,4 +1,5 @@
 /** What the rehearsal of a take-over means for the flags of this node, and for the problems in `tandem status`. Pure. */
+import { advise, endingWith } from '../../common/advice.ts'
 import type { Group, NodeFlag, NodeId, SplitPolicy } from '../../common/types.ts'
 import { needsFencing, policyTowards } from '../../core/silence.ts'
 import type { Cluster } from '../../core/state.ts'
@@ -53,18 +54,20 @@ export function rehearsalProblems(c: Cluster, verdict: Verdict | undefined): rea
   const unable = `if ${node} dies, this node cannot check that, and does not take over`
   const both = 'if only the heartbeats fail, groups might run on both nodes'
   const isMissed = peer.health === 'up' && peer.report?.missesPeer
+  const there = advise({ text: 'type there', command: 'tandem status', on: node })
   const found = [
     ['NETWORK', poorPings && `if ${node} dies, this node does not take over, and stops its own groups: ${poorPings}`],
     [
       'NETWORK',
-      peer.health === 'up' &&
-        peer.report?.poorPings &&
-        `the ping node of ${node} answers too seldom for these times; type there: tandem status`,
+      peer.health === 'up' && peer.report?.poorPings && `the ping node of ${node} answers too seldom for these times`,
+      there,
     ],
     ['NETWORK', noTakeover !== poorPings && noTakeover && `${unable}: ${noTakeover}`],
     ['NETWORK', takesOnlyAddresses && held[0] && `${unable} ${held[0].name}: ${takesOnlyAddresses}`],
     ['SPLIT', missesPeer && `${both}: ${missesPeer}`],
-    ['SPLIT', isMissed && `${both}: this node does not answer the probes of ${node}; type there: tandem status`],
+    ['SPLIT', isMissed && `${both}: this node does not answer the probes of ${node}`, there],
   ] as const
-  return found.flatMap(([code, text]) => (text ? { level: 'warning' as const, code, text } : []))
+  return found.flatMap(([code, text, advice]) =>
+    text ? { level: 'warning' as const, code, ...endingWith(text, advice) } : [],
+  )
 }

@@ -1,5 +1,6 @@
 /** For `tandem status`: network problems of this node (such as silent ping nodes), and whether each group is up or down. Pure. */
-import { isolatedText } from '../../common/reasons.ts'
+import { advise, toType } from '../../common/advice.ts'
+import { confirmAdvice, type Isolation, isolatedText, isolations } from '../../common/reasons.ts'
 import { lacksCarrier, pingsReachedBy } from '../../core/connectivity.ts'
 import { mustAsk, silenceText } from '../../core/silence.ts'
 import type { Cluster } from '../../core/state.ts'
@@ -23,16 +24,26 @@ export function pingStatus(c: Cluster, nowMs: number): readonly PingStatus[] {
 const duplicateText = (group: string): string =>
   `another host also uses an address of ${group}, which runs here: stop ${group} on one of the two hosts, then repair the heartbeat links between them`
 
+function isolationProblem(why: Isolation): StatusProblem {
+  const found = isolations[why]
+  return {
+    level: 'error',
+    code: 'ISOLATED',
+    text: isolatedText(why),
+    ...('commands' in found && { commands: found.commands }),
+  }
+}
+
 export function standingProblems(c: Cluster, nowMs: number): readonly StatusProblem[] {
   const problem = (code: string, text: string): StatusProblem => ({ level: 'error', code, text })
-  const isolated = c.standing.isolated ? [problem('ISOLATED', isolatedText(c.standing.isolated))] : []
+  const isolated = c.standing.isolated ? [isolationProblem(c.standing.isolated)] : []
   const unreadable = [...c.members.peers.values()].filter(peer => hasOtherVersion(c.members, peer))
   const versions = unreadable.map(({ node }) => ({
     ...problem(
       'VERSION',
       `${node} is alive, but runs another version of Tandem, whose heartbeats this node cannot read`,
     ),
-    fix: `to see what runs there, type on ${node}: tandem status`,
+    ...advise(toType('to see what runs there', 'tandem status', node)),
   }))
   const silences = [...c.standing.silences].flatMap(([node, silence]) => {
     if (unreadable.some(peer => peer.node === node)) return []
@@ -40,7 +51,8 @@ export function standingProblems(c: Cluster, nowMs: number): readonly StatusProb
     // peer is alive. In the second case the state is `asking`, but no check runs.
     const idle = silence === 'free' || (silence === 'asking' && !mustAsk(c, c.members.peers.get(node)!))
     const text = idle ? undefined : silenceText(c, node, silence)
-    return text === undefined ? [] : [problem('SILENT', text)]
+    if (text === undefined) return []
+    return [{ ...problem('SILENT', text), ...(silence === 'not-fenced' && { commands: confirmAdvice(node).commands }) }]
   })
   const pings = pingStatus(c, nowMs)
     .filter(({ state }) => state !== 'up')

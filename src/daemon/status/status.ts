@@ -1,8 +1,10 @@
 /** Builds the answer of `tandem status` from the state of the core and other facts of the daemon. Pure. */
+
 import { type DataReport, wholeProblem } from '../../agents/base/agent.ts'
+import { advise } from '../../common/advice.ts'
 import { exactSeconds } from '../../common/duration.ts'
 import { leaseKind, leaseMs, leaseSeconds } from '../../common/lease.ts'
-import { fencedText } from '../../common/reasons.ts'
+import { fencedText, pushAdvice } from '../../common/reasons.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { type ShortNames, withShortNames } from '../../config/shortNames.ts'
 import { deadtimeForDelay } from '../../config/timing.ts'
@@ -10,7 +12,7 @@ import { otherLines } from '../../core/changedFiles.ts'
 import { turnInForce } from '../../core/fenceTurn.ts'
 import { shortagesOf } from '../../core/hosting.ts'
 import { differing } from '../../core/learn.ts'
-import { differsText, pushAdvice } from '../../core/noteText.ts'
+import { differsText } from '../../core/noteText.ts'
 import { stoppedText } from '../../core/operatorStops.ts'
 import type { Cluster } from '../../core/state.ts'
 import { disarmText } from '../../core/suspensionOrders.ts'
@@ -27,7 +29,7 @@ import type {
   StatusProblem,
 } from '../../protocol/status.ts'
 import { type GroupSurroundings, groupStatus } from '../../views/groupStatus.ts'
-import { groupsSickOn, sickProblems } from '../../views/sickness.ts'
+import { groupsSickOn, sicknessOf, sickProblems } from '../../views/sickness.ts'
 import { silenceProblems } from '../../views/silentAddresses.ts'
 import { suspendedStatus, suspensionProblems } from '../../views/suspended.ts'
 import { restlessProblems } from '../../views/travels.ts'
@@ -179,11 +181,12 @@ function heard({ config, members }: Cluster, { nowMs, ears }: Surroundings, hear
 }
 
 const cutProblems = (hearing: HearingStatus | undefined): readonly StatusProblem[] =>
-  (hearing?.cuts ?? []).map(({ kind, text, fix }) => ({
+  (hearing?.cuts ?? []).map(({ kind, text, fix, commands }) => ({
     level: 'error',
     code: kind === 'one-way' ? 'ONE-WAY' : 'CUT',
     text,
     fix,
+    ...(commands && { commands }),
   }))
 
 const isTroubled = (node: NodeStatus): boolean => node.state !== 'up' || node.standby || node.leaving
@@ -202,8 +205,8 @@ function headlineOf(
   const node = nodes.find(isTroubled)
   if (node !== undefined) return `DEGRADED: ${node.name} is ${conditionOf(c, node)}`
   if (c.standing.disarmed) return `DEGRADED: fail-over ${disarmText(c)}`
-  const sick = problems.find(({ code, level }) => code === 'SICK' && level === 'error')
-  if (sick !== undefined) return `DEGRADED: ${sick.text.slice(0, sick.text.indexOf(':'))}`
+  const sick = c.config.nodes.find(name => sicknessOf(c, name)?.isPlanned === false)
+  if (sick !== undefined) return `DEGRADED: ${sick} is sick`
   const group = groups.find(one => !isWell(one))
   if (group?.state === 'alone') return `DEGRADED: ${group.name} runs, but no other node could take it`
   if (group?.state === 'halted') return `DEGRADED: ${stoppedText(c, group.name as GroupName)}`
@@ -306,7 +309,10 @@ function liveProblems(c: Cluster, around: Surroundings): StatusProblem[] {
       level: 'error',
       code: 'BEAT',
       text: 'the heartbeat process of this node does not answer: after deadtime the other nodes consider this node dead',
-      fix: 'type: systemctl restart tandem-beat; if that does not help, see: journalctl -u tandem-beat',
+      ...advise(
+        { text: 'type', command: 'systemctl restart tandem-beat' },
+        { text: 'if that does not help, see', command: 'journalctl -u tandem-beat' },
+      ),
     })
   for (const { node, health, report } of c.members.peers.values()) {
     if (health !== 'up' || report === undefined) continue
@@ -321,7 +327,7 @@ function liveProblems(c: Cluster, around: Surroundings): StatusProblem[] {
     const what = peer.health === 'up' || peer.health === 'late' ? differing(c, peer.report) : undefined
     if (what === undefined) continue
     const text = differsText(peer.node, what, otherLines(c, peer))
-    found.push({ level: 'error', code: 'DIFFERS', text, ...(what !== 'nodes' && { fix: pushAdvice }) })
+    found.push({ level: 'error', code: 'DIFFERS', text, ...(what !== 'nodes' && pushAdvice) })
   }
   const silence = around.beat.state === 'up' ? noPeerHeard(c, around.nowMs, around.ears) : undefined
   if (silence !== undefined) found.push({ level: 'error', code: 'SILENCE', ...silence })

@@ -1,5 +1,7 @@
 /** Reports incidents to the recipients in the `alert` lines of ha.cf, and answers `tandem alert test`. */
+
 import { join } from 'node:path'
+import { adviseIn, typed } from '../../common/advice.ts'
 import type { NodeId } from '../../common/types.ts'
 import { sayAlert } from '../../config/alerts.ts'
 import type { Cluster } from '../../core/state.ts'
@@ -84,8 +86,8 @@ export function alertsFeature(daemon: Daemon, history: HistoryFeature): Feature 
     const waiting = outbox.waiting()
     if (waiting === undefined) return []
     const text = `${waiting.count} alert ${waiting.count === 1 ? 'message' : 'messages'} could not be sent, because all alert lines in ha.cf failed: ${waiting.why}`
-    const fix = 'correct the alert lines in ha.cf, then type: tandem reload, and after that: tandem alert test'
-    return [{ level: 'error', code: 'ALERT', text, fix }]
+    const advice = adviseIn`correct the alert lines in ha.cf, then type: ${typed('tandem reload')}, and after that: ${typed('tandem alert test')}`
+    return [{ level: 'error', code: 'ALERT', text, ...advice }]
   }
 
   /** Sends a test message by each `alert` line. The code is 1 if none has succeeded. */

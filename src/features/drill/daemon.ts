@@ -2,6 +2,7 @@
  * Answers `tandem drill`. The drill runs in tandemd and not in the command, because the operator may be logged in through a service
  * address, and then loses the terminal.
  */
+import { advise, toType } from '../../common/advice.ts'
 import { exit } from '../../common/exitCodes.ts'
 import type { Report } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
@@ -153,5 +154,5 @@ const runningProblem: StatusProblem = {
   level: 'warning',
   code: 'DRILL',
   text: 'a drill is running on this node, and undoes itself',
-  fix: 'to end it early, type: tandem drill abort',
+  ...advise(toType('to end it early', 'tandem drill abort')),
 }

@@ -1,6 +1,8 @@
 /** Sends one request to the monitoring socket of tandemd. Nothing that a web client has sent is ever part of a request. */
+
 import { connect } from 'node:net'
 import { hostname } from 'node:os'
+import { advise, type Step } from '../../common/advice.ts'
 import { exactSeconds } from '../../common/duration.ts'
 import { answerLimitMs, type NoAnswer } from '../../protocol/update.ts'
 import { readJsonLines } from '../../system/jsonLines.ts'
@@ -40,10 +42,16 @@ export const daemonAt =
       readJsonLines(socket, answerBytesMax, take, fail)
     })
 
+const here = (text: string, command: string): Step => ({ text, command, on: hostname() })
+const showLog = 'journalctl -u tandemd -n 30'
+
 const unanswered = (why: string): NoAnswer => ({
   kind: 'no-answer',
   text: `tandemd on ${hostname()} does not answer: ${why}`,
-  fix: 'to see the reason, type: journalctl -u tandemd -n 30; to restart it while the resources keep running, type: systemctl restart tandemd',
+  ...advise(
+    here('to see the reason, type', showLog),
+    here('to restart it while the resources keep running, type', 'systemctl restart tandemd'),
+  ),
 })
 
 function unreachable({ code, message }: NodeJS.ErrnoException): NoAnswer {
@@ -51,13 +59,13 @@ function unreachable({ code, message }: NodeJS.ErrnoException): NoAnswer {
     return {
       kind: 'not-running',
       text: `tandemd does not run on ${hostname()}`,
-      fix: 'to see why, type there: journalctl -u tandemd -n 30; to start it, type: systemctl start tandemd',
+      ...advise(here('to see why, type there', showLog), here('to start it, type', 'systemctl start tandemd')),
     }
   if (code === 'EACCES' || code === 'EPERM')
     return {
       kind: 'no-permission',
       text: `the server of this page has no permission to read the status on ${hostname()}`,
-      fix: 'start it as a member of the status_group in ha.cf, or type as root: tandem page',
+      ...advise(here('start it as a member of the status_group in ha.cf, or type as root', 'tandem page')),
     }
   return unanswered(message)
 }

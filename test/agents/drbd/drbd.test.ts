@@ -118,6 +118,7 @@ describe('monitor', () => {
         code: 'DRBD',
         text: 'cannot read the state of r0: drbdsetup events2 --now r0: still running after 10 s, killed; the group keeps running, and its last known DRBD state is shown',
         fix: expect.stringContaining('dmesg | grep drbd'),
+        commands: [{ text: 'to find what hangs, type', command: expect.stringMatching(/^ps /) }],
       },
     ])
     // Not every check starts another process that hangs.

@@ -24,6 +24,10 @@ describe('the reported problem', () => {
       code: 'SPLIT-BRAIN',
       text: 'r0 has a split brain: both nodes have changed it, and DRBD copies nothing between them',
       fix: 'to discard the changes of this node, type on this node: drbdadm disconnect r0; drbdadm connect --discard-my-data r0; then on the other node: drbdadm connect r0',
+      commands: [
+        { text: expect.any(String), command: 'drbdadm disconnect r0; drbdadm connect --discard-my-data r0' },
+        { text: expect.any(String), command: 'drbdadm connect r0', on: 'the other node' },
+      ],
     })
     expect(problem({ connection: 'StandAlone', role: 'Primary' }, splits)?.fix).toContain(
       'to discard the changes of the other node, type on the other node: drbdadm disconnect',

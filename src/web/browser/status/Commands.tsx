@@ -1,14 +1,16 @@
 /** Sentences, each with a command and a button that copies it. */
 import { useRef, useState } from 'preact/hooks'
-import type { Step } from './advice.ts'
+import { listed } from '../../../common/words.ts'
+import type { Shown } from './advice.ts'
 import { bound, capital } from './Text.tsx'
 
-export const Commands = ({ steps }: { readonly steps: readonly Step[] }) => (
+export const Commands = ({ steps }: { readonly steps: readonly Shown[] }) => (
   <ul class="commands">
-    {steps.map(({ text, command }) => (
-      <li key={command ?? text}>
+    {steps.map(({ text, command, on }, at) => (
+      <li key={`${at} ${command}`}>
         {bound(capital(text))}
         {command !== undefined && <Command command={command} />}
+        {on !== undefined && <small>on {listed(on)}</small>}
       </li>
     ))}
   </ul>

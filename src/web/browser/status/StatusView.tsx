@@ -24,7 +24,10 @@ export function StatusView({ band, connection }: { readonly band: Band | undefin
         <div class={lost ? 'old' : ''}>
           <div class="wide">
             <dl class="answers">{answersOf(overview.status).map(answerRow)}</dl>
-            <Problems problems={problemsOf(overview).filter(one => !band.problems?.includes(one))} />
+            <Problems
+              here={overview.status.node}
+              problems={problemsOf(overview).filter(one => !band.problems?.includes(one))}
+            />
             <Parts overview={overview} isMoving={band.sign === 'moving'} />
           </div>
         </div>
@@ -65,7 +68,7 @@ function TopBand({ band, overview }: { readonly band: Band; readonly overview: O
             <Reason key={at} text={reason} />
           ))}
         </div>
-        {bars.length > 0 ? <Phases bars={bars} /> : fixes.length > 0 && <Commands steps={fixes.flatMap(stepsOf)} />}
+        {bars.length > 0 ? <Phases bars={bars} /> : fixes.length > 0 && <Commands steps={fixes} />}
       </div>
     </div>
   )
@@ -110,28 +113,29 @@ function problemsOf({ status }: Overview): readonly StatusProblem[] {
   const failed = status.groups.filter(({ state, failedOn }) => state === 'running' && failedOn.length > 0)
   return [
     ...status.problems,
-    ...failed.map(({ name, failedOn, fix }): StatusProblem => {
+    ...failed.map(({ name, failedOn, fix, commands }): StatusProblem => {
       return {
         level: 'warning',
         code: 'FAILED',
         text: `${name} has failed on ${failedOn.join(' and ')}`,
         ...(fix && { fix }),
+        ...(commands && { commands }),
       }
     }),
   ]
 }
 
-const Problems = ({ problems }: { readonly problems: readonly StatusProblem[] }) =>
+const Problems = ({ problems, here }: { readonly problems: readonly StatusProblem[]; readonly here: string }) =>
   problems.length > 0 && (
     <section class="problems">
       <h2>{problems.some(({ level }) => level === 'error') ? 'Problems' : 'Warnings'}</h2>
       <ul>
-        {problems.map(({ level, text, fix }, at) => (
+        {problems.map(({ level, text, ...advice }, at) => (
           <li key={at}>
             <p>
               <Text text={capital(text)} sign={level === 'error' ? 'soon' : undefined} />
             </p>
-            {fix !== undefined && <Commands steps={stepsOf(fix)} />}
+            {(advice.fix ?? advice.commands) && <Commands steps={stepsOf(advice, here)} />}
           </li>
         ))}
       </ul>

@@ -1,4 +1,5 @@
 /** Commands to copy: those in the advice of tandemd, and those that make sense in the present state. */
+import type { Step } from '../../../common/advice.ts'
 import { shellWord } from '../../../common/shellWord.ts'
 import { briefName } from '../../../config/groupNames.ts'
 import type { Overview } from '../../../protocol/overview.ts'
@@ -6,26 +7,35 @@ import type { Status } from '../../../protocol/status.ts'
 import { successorOf } from '../../../views/answers.ts'
 import { isWell } from '../../../views/verdicts.ts'
 
-export interface Step {
+/** A step as the page shows it. */
+export interface Shown {
   readonly text: string
   readonly command?: string
+  /** Where to type the command; missing: on any node. */
+  readonly on?: readonly string[]
 }
 
-const program = '(?:tandem|systemctl|journalctl|drbdadm|nft|tcpdump|modprobe|apt|apt-get|dnf|ip|ss) '
-const one = `${program}(?:"[^"]*"|[^;,()".]|\\.(?=\\S))+`
-const commandIn = new RegExp(`: (${one}(?:; ${one})*)`)
-
-/** Splits advice such as `repair the cause, then type: tandem clear web` into sentences and their commands. */
-export function stepsOf(advice: string): readonly Step[] {
-  const parts = advice.split(commandIn)
-  return parts.flatMap((part, at) => {
-    if (at % 2 === 1) return []
-    const [text, command] = [part.replace(/^[\s;,.()]+/, ''), parts[at + 1]?.trim()]
-    return command === undefined ? (text === '' ? [] : { text }) : { text: `${text}:`, command }
-  })
+/** A status of an earlier release has only `fix`. */
+export interface Advice {
+  readonly fix?: string | undefined
+  readonly commands?: readonly Step[] | undefined
 }
 
-export function nextSteps({ status, lastMove }: Overview): readonly Step[] {
+/** @param here the node that gives the advice. */
+export function stepsOf({ fix, commands }: Advice, here?: string): readonly Shown[] {
+  const shown: Shown[] = []
+  for (const { text, command, on = here } of commands ?? (fix === undefined ? [] : [{ text: fix }])) {
+    const nodes = on === undefined ? [] : [on]
+    const last = shown.at(-1)
+    if (command === undefined) shown.push({ text })
+    else if (text === '' && last?.command === command)
+      shown.splice(-1, 1, { ...last, on: [...(last.on ?? []), ...nodes] })
+    else shown.push({ text: `${text}:`, command, ...(nodes.length > 0 && { on: nodes }) })
+  }
+  return shown
+}
+
+export function nextSteps({ status, lastMove }: Overview): readonly Shown[] {
   const { groups, nodes } = status
   const group = groups.find(one => !isWell(one)) ?? groups[0]
   const name = group ? briefName(group, groups) : ''

@@ -8,6 +8,7 @@ import { clockOf } from '../../../views/localTime.ts'
 import { isDown, isFailed, isServing, runsSick } from '../../../views/verdicts.ts'
 import type { Connection } from '../shared/connection.ts'
 import type { Sign } from '../shared/Mark.tsx'
+import { type Advice, type Shown, stepsOf } from './advice.ts'
 
 export interface Band {
   readonly sign: Sign
@@ -16,13 +17,16 @@ export interface Band {
   /** The first line of `tandem status`, or why there is none. */
   readonly headline: string
   readonly reasons: readonly string[]
-  /** Advice in the words of tandemd, with commands. */
-  readonly fixes: readonly string[]
+  /** What to do. */
+  readonly fixes: readonly Shown[]
   /** The problems that `reasons` and `fixes` contain already. */
   readonly problems?: readonly StatusProblem[]
 }
 
-type Rule = (overview: Overview) => Omit<Band, 'headline'> | undefined
+/** Each of its fixes is the steps of one piece of advice. */
+type Found = Omit<Band, 'headline' | 'fixes'> & { readonly fixes: readonly Fix[] }
+type Fix = readonly Shown[]
+type Rule = (overview: Overview) => Found | undefined
 
 /** Undefined until the first update. */
 export function bandOf({ overview, lost }: Connection): Band | undefined {
@@ -31,7 +35,8 @@ export function bandOf({ overview, lost }: Connection): Band | undefined {
   const found = [twice, down, failing, moving, suspended, late, sick, noTakeover, degraded]
     .map(rule => rule(overview))
     .find(Boolean)
-  return { headline: overview.status.headline, ...(found ?? { sign: 'ok', title: 'All well', reasons: [], fixes: [] }) }
+  const band: Found = found ?? { sign: 'ok', title: 'All well', reasons: [], fixes: [] }
+  return { ...band, headline: overview.status.headline, fixes: band.fixes.flat() }
 }
 
 function lostBand(lost: NonNullable<Connection['lost']>, status: Status | undefined): Band {
@@ -43,12 +48,11 @@ function lostBand(lost: NonNullable<Connection['lost']>, status: Status | undefi
       'no-answer': 'Tandem does not answer',
       'no-permission': 'No permission',
     }
-    return { sign: 'soon', title: title[lost.kind], headline: lost.text, reasons, fixes: [lost.fix] }
+    return { sign: 'soon', title: title[lost.kind], headline: lost.text, reasons, fixes: stepsOf(lost) }
   }
   const node = status?.node ?? 'the node'
-  const fixes = [
-    `The page tries again by itself. Check your tunnel or network, and type on ${node}: systemctl status tandem-page.socket`,
-  ]
+  const text = `The page tries again by itself. Check your tunnel or network, and type on ${node}:`
+  const fixes = [{ text, command: 'systemctl status tandem-page.socket', on: [node] }]
   return { sign: 'soon', title: 'This page is cut off', headline: `${node} does not answer`, reasons, fixes }
 }
 
@@ -61,15 +65,22 @@ const subject = (groups: readonly GroupStatus[], one: string, many: string): str
 const unique = (texts: readonly (string | undefined | false)[]): readonly string[] =>
   [...new Set(texts)].filter(text => typeof text === 'string').slice(0, most)
 
+const distinct = (fixes: readonly Fix[]): readonly Fix[] =>
+  [...new Map(fixes.map(fix => [JSON.stringify(fix), fix])).values()].filter(fix => fix.length > 0)
+
+/** The first advice about these nodes and groups. */
+const fixesOf = ({ node }: Status, nodes: readonly NodeStatus[], groups: readonly Advice[]): readonly Fix[] =>
+  distinct([...nodes.map(nodeFix), ...groups.map(one => stepsOf(one, node))]).slice(0, most)
+
 /** Adds the first errors of the status to the reasons and fixes. */
-function withErrors({ problems, headline }: Status, band: Omit<Band, 'headline'>): Omit<Band, 'headline'> {
+function withErrors({ problems, headline, node }: Status, band: Found): Found {
   const errors = problems.filter(({ level }) => level === 'error').slice(0, most)
   const texts = errors.map(({ text }) => text).filter(text => !headline.includes(text))
   const reasons = [...band.reasons.filter(reason => !texts.some(text => reason.includes(text))), ...texts]
   return {
     ...band,
     reasons,
-    fixes: [...new Set([...band.fixes, ...errors.flatMap(({ fix }) => fix ?? [])])],
+    fixes: distinct([...band.fixes, ...errors.map(one => stepsOf(one, node))]),
     problems: errors,
   }
 }
@@ -110,7 +121,7 @@ const down: Rule = overview => {
     ? subject(groups, 'is out of reach', 'are out of reach')
     : subject(groups, 'is down', 'are down')
   const reasons = unique(groups.map(({ name, why }) => why && (groups.length > 1 ? `${name}: ${why}` : why)))
-  const fixes = unique(groups.map(({ fix }) => fix))
+  const fixes = fixesOf(status, [], groups)
   return withErrors(status, { sign: 'now', title, reasons, fixes })
 }
 
@@ -120,7 +131,7 @@ const failing: Rule = ({ status }) => {
   if (groups.length === 0) return undefined
   const title = subject(groups, 'runs on a sick node', 'run on a sick node')
   const reasons = unique(groups.map(({ name, why }) => why && (groups.length > 1 ? `${name}: ${why}` : why)))
-  return withErrors(status, { sign: 'now', title, reasons, fixes: unique(status.nodes.map(nodeFix)) })
+  return withErrors(status, { sign: 'now', title, reasons, fixes: fixesOf(status, status.nodes, []) })
 }
 
 const moving: Rule = overview => {
@@ -160,21 +171,21 @@ const suspended: Rule = ({ status }) => {
     : disarmed
       ? 'Fail-over is disarmed'
       : subject(halted, 'is stopped', 'are stopped')
-  const band = withErrors(status, { sign: 'pause', title, reasons: [], fixes: unique(halted.map(({ fix }) => fix)) })
+  const band = withErrors(status, { sign: 'pause', title, reasons: [], fixes: fixesOf(status, [], halted) })
   return { ...band, reasons: [...band.reasons, ...(end ? [end] : [])] }
 }
 
-function nodeFix({ name, state, death, standby }: NodeStatus): string | false {
+function nodeFix({ name, state, death, standby }: NodeStatus): Fix {
   if (standby && state === 'up')
-    return `to let ${name} run groups again, type: tandem --on ${shellWord(name)} unstandby`
-  if (death === 'left') return `to bring ${name} back, type there: systemctl start tandemd`
-  if (death === 'fenced')
-    return `${name} is off. Switch it on; it joins by itself. To see what has happened, type: tandem history --since 1h`
-  const isSilent = state === 'dead' || state === 'unseen'
-  return (
-    isSilent &&
-    `bring ${name} back; it joins by itself. If it runs, find out which heartbeats arrive: tandem status --links`
-  )
+    return [{ text: `to let ${name} run groups again, type:`, command: `tandem --on ${shellWord(name)} unstandby` }]
+  if (death === 'left')
+    return [{ text: `to bring ${name} back, type there:`, command: 'systemctl start tandemd', on: [name] }]
+  if (death === 'fenced') {
+    const text = `${name} is off. Switch it on; it joins by itself. To see what has happened, type:`
+    return [{ text, command: 'tandem history --since 1h' }]
+  }
+  const text = `bring ${name} back; it joins by itself. If it runs, find out which heartbeats arrive:`
+  return state === 'dead' || state === 'unseen' ? [{ text, command: 'tandem status --links' }] : []
 }
 
 const nodeReasons = ({ nodes }: Status): readonly string[] =>
@@ -184,7 +195,7 @@ const late: Rule = ({ status }) => {
   const names = status.nodes.filter(({ state }) => state === 'late').map(({ name }) => name)
   if (names.length === 0) return undefined
   const title = `${someOf(names)} ${names.length > 1 ? 'are' : 'is'} late`
-  const fixes = ['to see which heartbeats arrive, type: tandem status --links']
+  const fixes = [[{ text: 'to see which heartbeats arrive, type:', command: 'tandem status --links' }]]
   return withErrors(status, { sign: 'soon', title, reasons: nodeReasons(status), fixes })
 }
 
@@ -205,12 +216,16 @@ const noTakeover: Rule = ({ status }) => {
   const names = someOf(groups.map(({ name }) => name))
   const risk = `If ${hosts.join(' or ')} dies now, no other node takes over ${names}.`
   const causes = status.nodes.some(isTroubled) ? nodeReasons(status) : unique(groups.map(({ why }) => why))
-  const fixes = unique([...status.nodes.map(nodeFix), ...groups.map(one => !isMaintained(status, one) && one.fix)])
+  const fixes = fixesOf(
+    status,
+    status.nodes,
+    groups.filter(one => !isMaintained(status, one)),
+  )
   return withErrors(status, { sign: 'soon', title: 'No node to take over', reasons: [...causes, risk], fixes })
 }
 
 const degraded: Rule = ({ status }) => {
   if (status.state === 'ok') return undefined
-  const fixes = unique([...status.nodes.map(nodeFix), ...status.groups.map(({ fix }) => fix)])
+  const fixes = fixesOf(status, status.nodes, status.groups)
   return withErrors(status, { sign: 'soon', title: 'Needs attention', reasons: nodeReasons(status), fixes })
 }
