@@ -96,6 +96,9 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     const seen = isScript(agent) ? await ofScript.ask(agent) : await agent.monitor(host, purpose)
     // If the script was removed or another agent took its place during the check, the answer is not reliable: check again.
     if (seen.status !== 'running' && find() !== agent) return monitor()
+    // While Tandem is turned away, its record counts. Otherwise a new manager would restart what the last one had running.
+    const isTrusted = (agent.kind === 'systemd' || agent.kind === 'ocf') && record.state() === 'started'
+    if (seen.advice && isTrusted) return { ...seen, status: 'running' }
     if (!wasWorking && changes === before && seen.status !== 'unknown') {
       await record.write(seen.status === 'running' ? nameOf(agent) : '')
     }

@@ -126,6 +126,29 @@ test('can be started and stopped while the run folder is full', async () => {
   expect(await bound.monitor(host)).toEqual({ status: 'stopped' })
 })
 
+test.each([
+  [1045, `correct the password of the account tandem in agents.ini, [${resource}]`],
+  [1130, 'on that database server, create the account tandem and let it log in from this host'],
+  [1040, 'raise max_connections'],
+  [3118, 'unlock the account tandem'],
+])(
+  'a database that refuses Tandem with error %i holds up no start, and each node says what to do',
+  async (errno, fix) => {
+    const text = 'the database at 10.0.0.50:3306: no'
+    database = new DatabaseError('error', text, errno)
+    let outcome: unknown
+    void start().then(ended => (outcome = ended))
+    await clock.advance(0)
+    expect(outcome).toEqual({ ok: true })
+    for (const stand of ['held', 'not-held'] as const)
+      expect((await bound.tending!.tend(host, () => stand)).problems).toMatchObject([
+        { text, fix: expect.stringContaining(fix) },
+      ])
+    expect(await bound.ready!(host)).toEqual([])
+    expect(await bound.advice!(host)).toEqual([{ level: 'error', text: expect.stringContaining(fix) }])
+  },
+)
+
 describe('readiness', () => {
   test.each([
     ['OFF' as const, []],
@@ -135,24 +158,6 @@ describe('readiness', () => {
         {
           level: 'warning',
           text: 'a start would wait until the database accepts writes: the database at 10.0.0.50:3306 is read-only',
-        },
-      ],
-    ],
-    [
-      new DatabaseError('error', 'the database at 10.0.0.50:3306: Access denied', 1045),
-      [
-        {
-          level: 'error',
-          text: `the database at 10.0.0.50:3306: Access denied: correct the password of the account tandem in agents.ini, [${resource}]`,
-        },
-      ],
-    ],
-    [
-      new DatabaseError('error', "the database at 10.0.0.50:3306: Host 'alpha' is not allowed to connect", 1130),
-      [
-        {
-          level: 'error',
-          text: "the database at 10.0.0.50:3306: Host 'alpha' is not allowed to connect: on that database server, create the account tandem and let it log in from this host",
         },
       ],
     ],

@@ -1,5 +1,6 @@
 /** How the daemon counts `rise` and `fall`, and what it tells the core. */
 import { describe, expect, test } from 'vitest'
+import { advise } from '../../src/common/advice.ts'
 import { operationsWith } from '../../src/config/operations.ts'
 import type { Event } from '../../src/core/events.ts'
 import { startChecks } from '../../src/daemon/resources/checks.ts'
@@ -17,7 +18,7 @@ function lab(own = groups, keys = {}, memory = new Map()) {
   const clock = fakeClock(0)
   const values = { check: 'tcp://web:1', monitor_interval: 1_000, rise: 2, fall: 3, ...keys }
   const operations = operationsWith(new Map(Object.entries(values)), [])
-  const failing = new Set<string>()
+  const [failing, refusing] = [new Set<string>(), new Set<string>()]
   const [asked, posted]: [string[], Event[]] = [[], []]
   const slow = { ms: 0 }
   const [names, stale] = [new Map<string, string[]>(), new Set<string>()]
@@ -33,6 +34,7 @@ function lab(own = groups, keys = {}, memory = new Map()) {
     async run(_, resource) {
       asked.push(resource)
       if (slow.ms > 0) await new Promise<void>(resolve => clock.after(slow.ms, resolve))
+      if (refusing.has(resource)) return { why: 'answers 401', advice: advise('correct the password') }
       return failing.has(resource) ? 'down' : undefined
     },
     post: event => posted.push(event),
@@ -40,8 +42,33 @@ function lab(own = groups, keys = {}, memory = new Map()) {
   })
   /** Lets time pass, and returns what the core was told. */
   const pass = (ms: number) => clock.advance(ms).then(() => posted.splice(0))
-  return { core, failing, asked, slow, checks, memory, pass, names, stale }
+  return { core, failing, refusing, asked, slow, checks, memory, pass, names, stale }
 }
+
+describe('a check that is turned away', () => {
+  const error = { level: 'error', code: 'UNCHECKED', fix: 'correct the password' }
+
+  test('is no failure of its resource, and an error until it is let in', async () => {
+    const { refusing, pass, checks } = lab()
+    refusing.add('web')
+    expect(await pass(10_000)).toEqual([])
+    expect(checks.problems()).toMatchObject([{ ...error, text: 'web of web cannot be checked: answers 401' }])
+    expect(checks.results()).toMatchObject([{ passes: undefined }])
+    refusing.clear()
+    await pass(1_000)
+    expect(checks.problems()).toEqual([])
+  })
+
+  test('makes no node sick, and no sick node healthy', async () => {
+    const { failing, refusing, pass, checks } = lab(withHealth)
+    failing.add('healthy::b')
+    await pass(5_000)
+    refusing.add('healthy::a').add('healthy::b')
+    expect(await pass(10_000)).toEqual([])
+    expect(checks.problems()).toMatchObject([error, error])
+    expect(checks.results().map(({ passes }) => passes)).toEqual([undefined, undefined, false])
+  })
+})
 
 describe('the check of a resource', () => {
   test('runs only where the resource does, and reports it after `fall` failures in a row', async () => {

@@ -1,8 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import type { Seen } from '../../src/agents/base/results.ts'
+import { advise, toType } from '../../src/common/advice.ts'
 import { usualOperations } from '../../src/config/operations.ts'
 import type { Event } from '../../src/core/events.ts'
 import { startMonitors } from '../../src/daemon/resources/monitors.ts'
+import type { StatusProblem } from '../../src/protocol/status.ts'
 import { groups, newCore, web } from './cores.ts'
 
 /** Time as the test wants it, and looks that answer when it says so. */
@@ -16,7 +18,9 @@ function lab(options: { everyMs?: number | 'off'; found?: (resource: string) => 
   const posted: Event[] = []
   const said: string[] = []
   const nudges: (() => void)[] = []
+  const shown = new Map<string, StatusProblem | undefined>()
   const end = startMonitors({
+    onRefusal: (resource, problem) => shown.set(resource, problem),
     groups,
     operations: new Map(
       groups
@@ -51,6 +55,7 @@ function lab(options: { everyMs?: number | 'off'; found?: (resource: string) => 
     posted,
     said,
     nudges,
+    shown,
     end,
     async pass(ms: number) {
       const untilMs = nowMs + ms
@@ -81,6 +86,26 @@ describe('checks of running resources', () => {
     await pass(60_000)
     expect(said).toEqual(['disk', 'web'].map(name => `${name} of web cannot be checked: its script is gone`))
     expect(posted).toEqual([])
+  })
+
+  test('that are turned away stop nothing, and are an error until they work again or the group stops', async () => {
+    const advice = advise(toType('to see why', 'systemctl status web'))
+    const refused: Seen = { status: 'unknown', why: 'Access denied', blind: true, advice }
+    let seen = refused
+    const { core, said, pass, posted, shown } = lab({ found: name => (name === 'web' ? seen : { status: 'running' }) })
+    await pass(60_000)
+    const text = 'web of web cannot be checked: Access denied'
+    expect(shown.get('web')).toEqual({ level: 'error', code: 'UNCHECKED', text, ...advice })
+    expect([said, posted]).toEqual([[`${text}; ${advice.fix}`], []])
+    seen = { status: 'running' }
+    await pass(10_000)
+    expect(shown.get('web')).toBeUndefined()
+    seen = refused
+    await pass(10_000)
+    expect(shown.get('web')).toBeDefined()
+    core.order({ verb: 'maintenance-on', forMs: 600_000 })
+    await pass(10_000)
+    expect(shown.get('web')).toBeUndefined()
   })
 
   test('do not take place with monitor_interval off', async () => {

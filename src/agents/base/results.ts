@@ -1,5 +1,5 @@
 /** What agents and the programs that they run return. */
-import { type Advised, withFix } from '../../common/advice.ts'
+import { type Advised, advise, toType, withFix } from '../../common/advice.ts'
 import type { Outcome, Status } from '../../common/types.ts'
 
 export const done: Outcome = { ok: true }
@@ -16,13 +16,35 @@ export const failedWith = (text: string, { fix, commands }: Advised): Outcome =>
 export interface Seen {
   readonly status: Status
   readonly why?: string
-  /** Set if the status is only assumed, because the resource has no agent or its script does not know the argument `status`. */
+  /** Set if the status is only assumed: the resource has no agent, its script does not know `status`, or Tandem is turned away. */
   readonly blind?: true
+  /** Set if Tandem is turned away: what to do. `tandem status` shows it as an error, with `why`. */
+  readonly advice?: Advised
   /** Set if the script said explicitly that the resource is stopped, which proves that it supports the argument `status`. */
   readonly plain?: true
   /** Set with the status `unknown` if the resource has certainly failed, but is not stopped: processes of it still run. */
   readonly isBroken?: true
 }
+
+/** A server or program does not let Tandem in. That is no failure: its clients may be served, and a restart would not cure it. */
+export interface Refusal {
+  readonly why: string
+  readonly advice: Advised
+}
+
+/** @param status `running` if that is known from another source. */
+export const turnedAway = (why: string, advice: Advised, status: Status = 'unknown'): Seen => ({
+  status,
+  why,
+  blind: true,
+  advice,
+})
+
+/** The words of the C library for EACCES and EPERM. */
+export const isDenied = (text: string): boolean => /Permission denied|Operation not permitted/.test(text)
+
+/** @param cure what to correct. */
+export const thenCheck = (cure: string): Advised => advise(cure, toType('to try it', 'tandem check --live'))
 
 /** Why the arguments of a resource cannot be used, and what to write instead. */
 export interface ResourceProblem {

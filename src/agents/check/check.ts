@@ -9,20 +9,30 @@ import type { Clock } from '../../system/clock.ts'
 import { explain } from '../../system/ran.ts'
 import type { Bound } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { done, failed } from '../base/results.ts'
+import { done, failed, type Refusal } from '../base/results.ts'
 import { type Failure, inTime } from './inTime.ts'
 import { askPort } from './network.ts'
-import { askPage } from './page.ts'
+import { askPage, letInAdvice, notLetIn } from './page.ts'
 
-/** Returns why the check fails, in one line that begins with the check; undefined if it passes. Never rejects. */
-export async function runCheck(
+/**
+ * Returns why the check fails or is turned away, in one line that begins with the check; undefined if it passes. Never rejects.
+ */
+export async function tryCheck(
   check: Check,
   resource: string,
   host: Host,
   cancel?: AbortSignal,
-): Promise<string | undefined> {
+): Promise<string | Refusal | undefined> {
   const answer = await ask(check, resource, host, cancel)
-  return 'failure' in answer ? withoutKeys(clean(`${check.target.shown}: ${answer.failure}`)) : undefined
+  if (!('failure' in answer)) return undefined
+  const why = withoutKeys(clean(`${check.target.shown}: ${answer.failure}`))
+  return 'isRefusal' in answer ? { why, advice: letInAdvice('agents.ini') } : why
+}
+
+/** For an operator who tries the check: a refusal counts as a failure. */
+export async function runCheck(...args: Parameters<typeof tryCheck>): Promise<string | undefined> {
+  const found = await tryCheck(...args)
+  return typeof found === 'object' ? found.why : found
 }
 
 /** `inTime` sets the limit of a command. This one is never reached. */
@@ -33,8 +43,10 @@ async function ask(check: Check, resource: string, host: Host, cancel?: AbortSig
   if (target.by === 'tcp') return askPort(target.host, target.port, { timeoutMs, cancel })
   if (target.by === 'http') {
     const request = { url: new URL(target.url), timeoutMs, cancel, certificate, certificateKey: 'check_certificate' }
-    const failure = await askPage(host, { ...request, name: check.host }, { status, below: 400, text })
-    return failure === undefined ? {} : { failure }
+    // Not 429: some servers answer their health checks with it while they do not serve.
+    return (
+      (await askPage(host, { ...request, name: check.host }, { status, below: 400, text, refusals: notLetIn })) ?? {}
+    )
   }
   const run = async (ended: AbortSignal): Promise<object> => {
     const ran = await host.run({
@@ -80,7 +92,8 @@ export async function untilWorks(
   const everyMs = monitorIntervalMs === 'off' ? 1_000 : monitorIntervalMs
   let askedAtMs = clock.nowMs()
   for (let passes = 0; ; ) {
-    const why = await runCheck(check, bound.resource, host, unwanted)
+    const why = await tryCheck(check, bound.resource, host, unwanted)
+    if (typeof why === 'object') return done // the server answers; the regular checks show the refusal
     passes = why === undefined ? passes + 1 : 0
     if (passes >= check.rise || unwanted?.aborted) return done
     const tookMs = clock.nowMs() - beganMs

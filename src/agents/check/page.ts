@@ -1,5 +1,7 @@
 /** Judges the page of a web server, for an HTTP check and for `webui::`. */
+import { type Advised, advise } from '../../common/advice.ts'
 import type { Host } from '../base/host.ts'
+import type { Failure } from './inTime.ts'
 import { type WebAnswer, type WebRequest, webClient } from './network.ts'
 
 export interface Expected {
@@ -8,6 +10,15 @@ export interface Expected {
   /** Without `status`, all below this one are accepted. */
   readonly below: number
   readonly text?: string | undefined
+  /** The statuses with which a server that works turns Tandem away. */
+  readonly refusals: readonly number[]
+}
+
+/** Unauthorized, and Forbidden. */
+export const notLetIn = [401, 403]
+
+export interface PageFault extends Failure {
+  readonly isRefusal?: true
 }
 
 /**
@@ -19,17 +30,28 @@ export async function askPage(
   request: WebRequest,
   expected: Expected,
   isWhole = false,
-): Promise<string | undefined> {
+): Promise<PageFault | undefined> {
   const textAfter = (status: number): string | undefined => (isAccepted(status, expected) ? expected.text : undefined)
   return faultOf(await host.use(webClient)(isWhole ? request : { ...request, textAfter }), expected)
 }
 
-function faultOf(answer: WebAnswer, expected: Expected): string | undefined {
-  const { status, text } = expected
-  if ('failure' in answer) return answer.failure
-  if (!isAccepted(answer.status, expected)) return `answers ${answer.status}${status ? `, not ${status}` : ''}`
-  return text === undefined || answer.text.includes(text) ? undefined : `the page does not contain "${text}"`
+function faultOf(answer: WebAnswer, expected: Expected): PageFault | undefined {
+  const { status, text, refusals } = expected
+  if ('failure' in answer) return answer
+  const isRight = isAccepted(answer.status, expected)
+  if (isRight && (text === undefined || answer.text.includes(text))) return undefined
+  const failure = `answers ${answer.status}${status ? `, not ${status}` : ''}`
+  const isAskedFor = isRight && status !== undefined
+  if (refusals.includes(answer.status) && !isAskedFor) return { failure, isRefusal: true }
+  return { failure: isRight ? `the page does not contain "${text}"` : failure }
 }
+
+/** @param place where the URL is written. */
+export const letInAdvice = (place: string): Advised =>
+  advise(`let this node in at the web server, or correct the user and password of the URL in ${place}`, {
+    text: 'after a change of that file, type',
+    command: 'tandem reload',
+  })
 
 const isAccepted = (found: number, { status, below }: Expected): boolean =>
   status === undefined

@@ -3,7 +3,16 @@ import type { Outcome } from '../../common/types.ts'
 import { parseDuration } from '../../config/values.ts'
 import { type Agent, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { cannot, done, failed, isProblem, type ResourceProblem, type Seen } from '../base/results.ts'
+import {
+  cannot,
+  done,
+  failed,
+  isDenied,
+  isProblem,
+  type ResourceProblem,
+  type Seen,
+  turnedAway,
+} from '../base/results.ts'
 import {
   type DrbdOperation,
   drbdPackage,
@@ -219,9 +228,12 @@ export function judgeState(name: string, state: DrbdState | undefined): Seen {
 /** Returns the worst status of several resources. If two are equally bad, prefers the one that has an explanation. */
 export function worstOf(seen: readonly Seen[]): Seen {
   const rank = ({ status, why }: Seen): number => ['running', 'stopped', 'unknown'].indexOf(status) * 2 + (why ? 1 : 0)
-  const worst = seen.reduce((a, b) => (rank(b) > rank(a) ? b : a), { status: 'running' })
+  // A refusal must not hide that another resource has failed.
+  const told = seen.filter(({ blind }) => !blind)
+  const counted = told.some(({ status }) => status !== 'running') ? told : seen
+  const worst = counted.reduce((a, b) => (rank(b) > rank(a) ? b : a), { status: 'running' })
   // If some of the resources still run, do not report `stopped`: another node would then start them too.
-  const some = worst.status === 'stopped' && seen.some(({ status }) => status === 'running')
+  const some = worst.status === 'stopped' && seen.some(({ status }) => status !== 'stopped')
   return some ? { ...worst, status: 'unknown' } : worst
 }
 
@@ -260,6 +272,11 @@ export function newMonitor(): DrbdMonitor {
         return judgeState(name, seen.state)
       }
       const heard = lastHeard(operation, name)
+      if (heard === undefined && isDenied(seen.unknown))
+        return turnedAway(
+          seen.unknown,
+          advise('let tandemd run drbdsetup', toType('to try it', `drbdsetup status ${name}`)),
+        )
       if (heard === undefined) return { status: 'unknown', why: seen.unknown }
       unreadable.set(name, { why: seen.unknown, retryAtMs: clock.nowMs() + retryAfterMs })
       return heard

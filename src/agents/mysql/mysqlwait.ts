@@ -1,4 +1,5 @@
 /** The agent that delays the start of a group until a database on other servers accepts writes. */
+import { type Advised, advise, withFix } from '../../common/advice.ts'
 import { exactSeconds } from '../../common/duration.ts'
 
 import { type AgentKey, usualOperations } from '../../config/operations.ts'
@@ -120,6 +121,10 @@ function bound(database: Database, context: BindContext): Bound {
     },
     monitor: async host => ({ status: isUp(host) ? 'running' : 'stopped' }),
     ready: async host => hindrances(await ask(host, database)),
+    async advice(host) {
+      const { notReady, advice } = await ask(host, database)
+      return advice ? [cannot(withFix({ text: notReady!, ...advice }))] : []
+    },
     tending: {
       everyMs: lookEveryMs,
       tend: async (host, stand) => statusOf(database, await ask(host, database), stand() === 'held'),
@@ -132,16 +137,38 @@ const up = '"up"\n'
 interface Answer {
   /** Why the database accepts no writes; undefined: it accepts them. */
   readonly notReady: string | undefined
-  /** Advice for the operator; set if the database runs, but refuses the login. */
-  readonly fix?: string | undefined
+  /** Set if the database runs, but turns Tandem away. The application has an account of its own, and may be let in. */
+  readonly advice?: Advised | undefined
 }
 
-/** Advice for a refused login, by the error number of the server. 1698 means that the account does not use a password. */
-function fixOf({ user, accountPlace }: Database, errno: number): string | undefined {
-  if (errno === 1045 || errno === 1698) return `correct the password of the account ${user} in ${accountPlace}`
-  return errno === 1130
-    ? `on that database server, create the account ${user} and let it log in from this host`
-    : undefined
+/** Advice for a refused login, by the error number of the server. */
+function adviceFor({ user, accountPlace }: Database, errno: number): Advised | undefined {
+  const there = (text: string): Advised => advise(`on that database server, ${text}`)
+  switch (errno) {
+    case 1045:
+    case 1698: // the account does not use a password
+      return advise(`correct the password of the account ${user} in ${accountPlace}`, {
+        text: 'then type',
+        command: 'tandem reload',
+      })
+    case 1130:
+      return there(`create the account ${user} and let it log in from this host`)
+    case 1129:
+      return there('empty the host cache, which blocks this host')
+    case 1040:
+    case 1203:
+    case 1226:
+      return there(`end idle sessions, or raise max_connections or the limits of the account ${user}`)
+    case 1820:
+    case 1862:
+      return there(`renew the expired password of the account ${user}`)
+    case 3118:
+    case 3955:
+    case 4151: // MariaDB
+      return there(`unlock the account ${user}`)
+    default:
+      return undefined
+  }
 }
 
 /** Asks the database whether it accepts writes. A failed connection or query is returned as `notReady`, not thrown. */
@@ -159,16 +186,20 @@ async function ask({ use }: Pick<Host, 'use'>, database: Database): Promise<Answ
     }
   } catch (error) {
     if (!(error instanceof DatabaseError)) throw error
-    return { notReady: error.message, fix: fixOf(database, error.errno) }
+    return { notReady: error.message, advice: adviceFor(database, error.errno) }
   }
 }
 
-/** Waits until the database accepts writes, and returns undefined. If the time limit passes first, returns an error message. */
+/** Waits until the database accepts writes or turns Tandem away, and returns undefined. If the time limit passes first, returns an error message. */
 async function waitFor(database: Database, resource: string, limitMs: number, host: Host): Promise<string | undefined> {
   const untilMs = host.clock.nowMs() + limitMs
   let last: string | undefined
   for (;;) {
-    const { notReady } = await ask(host, database)
+    const { notReady, advice } = await ask(host, database)
+    if (advice !== undefined) {
+      host.note(`${resource}: the start continues without knowing whether the database accepts writes: ${notReady}`)
+      return undefined
+    }
     if (notReady === undefined) {
       if (last !== undefined) host.note(`${resource}: the database accepts writes now, so the start continues`)
       return undefined
@@ -181,13 +212,12 @@ async function waitFor(database: Database, resource: string, limitMs: number, ho
   }
 }
 
-const statusOf = ({ place }: Database, { notReady }: Answer, held: boolean): DataReport => ({
+const statusOf = ({ place }: Database, { notReady, advice }: Answer, held: boolean): DataReport => ({
   lines: [notReady ?? `the database at ${place} accepts writes`],
-  problems: held && notReady ? [notReady] : [],
+  problems: advice ? [{ text: notReady!, ...advice }] : held && notReady ? [notReady] : [],
 })
 
-function hindrances({ notReady, fix }: Answer): readonly Hindrance[] {
-  if (notReady === undefined) return []
-  if (fix !== undefined) return [cannot(`${notReady}: ${fix}`)]
+function hindrances({ notReady, advice }: Answer): readonly Hindrance[] {
+  if (notReady === undefined || advice !== undefined) return []
   return [might(`a start would wait until the database accepts writes: ${notReady}`)]
 }

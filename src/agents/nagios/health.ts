@@ -1,8 +1,11 @@
 /** Checks whether a running daemon works: its status file, its command file and its query socket. */
+
+import { advise, toType } from '../../common/advice.ts'
+import { shellWord } from '../../common/shellWord.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { type PerlRequest, runPerl } from '../base/perl.ts'
-import type { Seen } from '../base/results.ts'
+import { isDenied, type Seen, turnedAway } from '../base/results.ts'
 import type { MainConfig } from './mainConfig.ts'
 
 /** Time limit for an answer on the query socket, in seconds. A daemon that works answers at once. */
@@ -15,16 +18,16 @@ const mostIntervals = 3
  * ends if the daemon does not answer there.
  */
 const program = String.raw`
-use strict; use Fcntl; use Socket; $| = 1;
+use strict; use Fcntl; use Socket; $| = 1; $SIG{PIPE} = 'IGNORE';
 my ($status, $command, $within, @sockets) = @ARGV;
 my ($socket) = grep { -S $_ } @sockets;
 my @file = stat $status;
 print @file ? 'status ' . (time - $file[9]) . "\n" : "status $!\n";
 if ($command ne '') {
-  if (!lstat $command) { print "command missing\n" }
+  if (!lstat $command) { print $!{EACCES} ? "command denied\n" : "command missing\n" }
   elsif (!-p _) { print "command file\n" }
   elsif (sysopen my $pipe, $command, O_WRONLY | O_NONBLOCK) { print "command read\n" }
-  else { print "command unread\n" }
+  else { print $!{EACCES} ? "command denied\n" : "command unread\n" }
 }
 if (defined $socket) {
   print "socket $socket\n";
@@ -34,7 +37,7 @@ if (defined $socket) {
   if (!connect $query, pack_sockaddr_un($socket)) { print "echo $!\n"; exit }
   syswrite $query, "\@echo tandem\0";
   sysread $query, my $answer, 64;
-  print $answer =~ /^tandem/ ? "echo heard\n" : "echo cut\n";
+  print $answer =~ /^tandem/ ? "echo heard\n" : $answer =~ /^503/ ? "echo full\n" : "echo cut\n";
 }
 `
 
@@ -56,14 +59,30 @@ export function judgeHealth(ran: Ran, { statusFile, statusEveryMs, commandFile =
   if (echo === 'silent') return bad(`the daemon does not answer on ${socket} within ${echoWithinS} s: it hangs`)
   if (echo === 'cut')
     return bad(`the daemon closes connections to ${socket} without an answer: its main process has ended`)
-  if (echo !== undefined && echo !== 'heard') return bad(`the daemon does not accept connections to ${socket}: ${echo}`)
-  if (statusEveryMs !== undefined) {
+  if (echo !== undefined && echo !== 'heard' && echo !== 'full' && !isDenied(echo))
+    return bad(`the daemon does not accept connections to ${socket}: ${echo}`)
+  if (statusEveryMs !== undefined && !isDenied(age)) {
     if (!/^-?\d+$/.test(age)) return bad(`the status file ${statusFile} cannot be read: ${age}`)
     if (Number(age) > (mostIntervals * statusEveryMs) / 1_000)
       return bad(`the daemon has not written ${statusFile} for ${age} s: it hangs`)
   }
   const problem = commandProblem(command, commandFile)
-  return problem === undefined ? { status: 'running' } : bad(problem)
+  if (problem !== undefined) return bad(problem)
+  if (echo === 'full') {
+    const advice = advise(toType('to see who holds them', `ss -xp src ${shellWord(socket!)}`))
+    return turnedAway(`the daemon has too many connections on ${socket}`, advice, 'running')
+  }
+  if (isDenied(echo ?? '')) return denied(socket!)
+  if (statusEveryMs !== undefined && isDenied(age)) return denied(statusFile)
+  return command === 'denied' ? denied(commandFile) : { status: 'running' }
+}
+
+function denied(path: string): Seen {
+  const advice = advise(
+    'let root use it; SELinux, AppArmor or root_squash may forbid that',
+    toType('to see its rights', `namei -l ${shellWord(path)}`),
+  )
+  return turnedAway(`${path}: Permission denied`, advice, 'running')
 }
 
 function commandProblem(found: string | undefined, file: string): string | undefined {

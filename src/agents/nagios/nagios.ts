@@ -10,7 +10,7 @@ import { explain, type Ran } from '../../system/ran.ts'
 import { type Agent, type BindContext, type Bound, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { runPerl } from '../base/perl.ts'
-import { done, failed, type Hindrance, isProblem, might } from '../base/results.ts'
+import { done, failed, type Hindrance, isDenied, isProblem, might, thenCheck, turnedAway } from '../base/results.ts'
 import { unitTimeouts } from '../systemd/limits.ts'
 import { unitName } from '../systemd/lookup.ts'
 import { systemd } from '../systemd/systemd.ts'
@@ -129,7 +129,10 @@ function bound(args: Arguments, context: BindContext): Bound {
       if (seen.status === 'stopped') troubles = []
       if (seen.status !== 'running') return seen
       const config = await loadMainConfig(args, resource, host)
-      if (isProblem(config)) return { status: 'unknown', why: config.problem }
+      if (isProblem(config))
+        return isDenied(config.problem)
+          ? turnedAway(config.problem, thenCheck('let root read that file'), 'running')
+          : { status: 'unknown', why: config.problem }
       const health = await checkHealth(host, { resource, action: 'monitor' }, config)
       if (health.status !== 'running') return health
       const found = await warningsOf(host, config, 'loaded')

@@ -3,7 +3,7 @@ import { usualOperations } from '../../config/operations.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import { type BindContext, type Bound, scriptTimeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { cannot, done, failed, might, type ResourceProblem, type Seen } from '../base/results.ts'
+import { cannot, done, failed, might, type ResourceProblem, type Seen, thenCheck, turnedAway } from '../base/results.ts'
 import { type Action, lastStopOf, limitOf, outcomeOf, runScript, type Script } from '../scripts/scripts.ts'
 import { type InstanceRecord, instanceNames, instanceRecord, lastingParameters } from './instance.ts'
 import { needsOf, refusalOf, sentenceOf } from './needs.ts'
@@ -241,6 +241,10 @@ export function judgeOcf(ran: Ran): Seen {
     case 190:
     case 191:
       return { status: 'running', why: `degraded: ${exitReason(ran.output) ?? 'no reason given'}` }
+    case 4: // With this code, pgsql and postfix also report that the service cannot write its own files.
+      return /not writable|can't (write|create)/i.test(ran.output)
+        ? { status: 'unknown', why: explainOcf(ran) }
+        : turnedAway(explainOcf(ran), thenCheck('give the agent the rights or the credentials that it lacks'))
     case 5: // If the program of a resource is not installed, the resource cannot be running.
       return { status: 'stopped', why: explainOcf(ran) }
     case 7:

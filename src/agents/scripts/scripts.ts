@@ -1,7 +1,9 @@
 /** Resources that a script starts: a script in resource.d, as for Heartbeat, or an init script (LSB). */
+
 import { basename } from 'node:path'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
+import { clean } from '../../common/untrustedText.ts'
 import { beginningOf } from '../../system/program.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import {
@@ -13,7 +15,7 @@ import {
   timeoutsFor,
 } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { done, failed, type Hindrance, type Seen, startsAtBoot } from '../base/results.ts'
+import { done, failed, type Hindrance, type Seen, startsAtBoot, thenCheck } from '../base/results.ts'
 
 export type Action = 'start' | 'stop' | 'monitor'
 
@@ -215,10 +217,16 @@ export function resourceD(file: string, args: readonly string[], context: BindCo
   }
 }
 
+/** With this line, a script says that a server has turned it away. */
+const refusalLine = /^tandem-refused: (.+)$/m
+
 /** Reads the status from the printed text and ignores the exit code, as ResourceManager of Heartbeat 3.0.6 did. */
 export function judgeByText(ran: Ran): Seen {
   if (ran.end.by !== 'exit') return { status: 'unknown', why: explain(ran) }
-  if (/[Nn][Oo][Tt] .*[Rr]unning/s.test(ran.output)) return { status: 'stopped', plain: true }
-  if (/[Rr]unning/.test(ran.output) || ran.output.includes('OK')) return { status: 'running' }
-  return { status: 'stopped', ...(/\b(stopped|inactive|down|dead)\b/i.test(ran.output) && { plain: true }) }
+  const output = ran.output.replace(refusalLine, '')
+  const why = refusalLine.exec(ran.output)?.[1]
+  if (/[Nn][Oo][Tt] .*[Rr]unning/s.test(output)) return { status: 'stopped', plain: true }
+  if (/[Rr]unning/.test(output) || output.includes('OK'))
+    return { status: 'running', ...(why && { why: clean(why), advice: thenCheck('correct that on each node') }) }
+  return { status: 'stopped', ...(/\b(stopped|inactive|down|dead)\b/i.test(output) && { plain: true }) }
 }

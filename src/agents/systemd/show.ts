@@ -15,7 +15,13 @@ export interface Unit {
 
 export interface Unknown {
   readonly unknown: string
+  /** systemd or D-Bus has turned `systemctl` away. The units run on. */
+  readonly isRefusal?: true
 }
+
+/** With too many connections, systemd closes a new one without a word. A time-out is no refusal: systemd may hang. */
+const refusal =
+  /^Failed to (connect to .*bus|get properties).*: (Access denied|Permission denied|Operation not permitted|Connection (refused|reset by peer)|Transport endpoint is not connected|Broken pipe|No such file or directory|No buffer space available|Resource temporarily unavailable|The maximum number of)/m
 
 export const isUnknown = (value: object): value is Unknown => 'unknown' in value
 
@@ -63,7 +69,9 @@ function readUnits(ran: Ran, names: readonly string[]): readonly Unit[] | Unknow
     const unit = all.find(one => one.id === name || listed(one, 'Names').includes(name)) ?? byPlace
     return unit === undefined ? [] : { ...unit, id: unit.id || name }
   })
-  return units.length === names.length ? units : { unknown: explain(ran) }
+  return units.length === names.length
+    ? units
+    : { unknown: explain(ran), ...(refusal.test(ran.output) && { isRefusal: true }) }
 }
 
 export function readUnit(ran: Ran, name = ''): Unit | Unknown {

@@ -1,12 +1,12 @@
 /** Systemd units as resources. A unit runs if it and its parts run, and is stopped if none of them has a process: see family.ts. */
-import { advise, toType } from '../../common/advice.ts'
+import { type Advised, advise, toType } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { pause } from '../../system/clock.ts'
 import { type BindContext, type Bound, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { cannot, done, failed, might, type Seen } from '../base/results.ts'
+import { cannot, done, failed, might, type Seen, turnedAway } from '../base/results.ts'
 import { watchDeaths } from './deaths.ts'
 import { broken, companions, type Family, findFamily, judgeFamily, notGone } from './family.ts'
 import { ownLimitMs, unitTimeouts } from './limits.ts'
@@ -85,7 +85,10 @@ export function systemd(unit: string, context: BindContext): Bound {
     const untilMs = host.clock.nowMs() + timeouts.monitorMs
     for (;;) {
       const family = await look(host)
-      if (isUnknown(family)) return { status: 'unknown', why: family.unknown }
+      if (isUnknown(family))
+        return family.isRefusal
+          ? turnedAway(family.unknown, busAdvice(unit))
+          : { status: 'unknown', why: family.unknown }
       if (!broken(family).some(isChanging) || host.clock.nowMs() >= untilMs) {
         const seen = judgeFamily(family, host)
         const why = seen.status === 'running' ? await deaths.since(asking(host), family) : undefined
@@ -111,7 +114,8 @@ export function systemd(unit: string, context: BindContext): Bound {
     async ready(host) {
       const asker = checking(host)
       const family = await findFamily(asker, unit, [...obstacleProperties, ...starterProperties])
-      if (isUnknown(family)) return [might(`the state of ${unit} is unknown: ${family.unknown}`)]
+      if (isUnknown(family))
+        return [(family.isRefusal ? cannot : might)(`the state of ${unit} is unknown: ${family.unknown}`)]
       if (!('LoadState' in family.main.has) && !runsSystemd(host)) return [cannot('systemd does not run on this host')]
       const found = await obstacles(asker, unit, family, context)
       return family.main.load === 'loaded' ? [...found, ...(await starters(asker, unit, family))] : found
@@ -122,6 +126,12 @@ export function systemd(unit: string, context: BindContext): Bound {
     },
   }
 }
+
+const busAdvice = (unit: string): Advised =>
+  advise(
+    toType('to see whether systemd answers', `systemctl status ${shellWord(unit)}`),
+    toType('to see why it refuses', 'journalctl -b -n 30 _PID=1 + _TRANSPORT=audit + _SYSTEMD_UNIT=dbus.service'),
+  )
 
 /** A timer or socket still works if its service has failed, and a move would rarely help. So this is only a warning. */
 function failedJobs(resource: string, family: Family): readonly StatusProblem[] {

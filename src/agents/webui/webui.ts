@@ -3,8 +3,8 @@ import { withoutPasswords } from '../../common/untrustedText.ts'
 import { isStatusList } from '../../config/check.ts'
 import type { Agent, BindContext } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { cannot, type Hindrance, isProblem, type ResourceProblem } from '../base/results.ts'
-import { askPage } from '../check/page.ts'
+import { cannot, type Hindrance, isProblem, type ResourceProblem, turnedAway } from '../base/results.ts'
+import { askPage, letInAdvice, notLetIn } from '../check/page.ts'
 import { unitTimeouts } from '../systemd/limits.ts'
 import { unitName } from '../systemd/lookup.ts'
 import { systemd } from '../systemd/systemd.ts'
@@ -53,9 +53,12 @@ export const webui: Agent = {
       async monitor(host) {
         const seen = await bound.monitor(host)
         if (seen.status !== 'running') return seen
-        const why = await askPage(host, { url, timeoutMs, certificate }, expected, true)
+        const fault = await askPage(host, { url, timeoutMs, certificate }, expected, true)
+        if (fault === undefined) return { status: 'running' }
+        const why = `${shown}: ${fault.failure}`
+        if (fault.isRefusal) return turnedAway(why, letInAdvice('haresources'), 'running')
         // Not `stopped`, because the server still runs. The manager treats the second `unknown` in a row as a failure.
-        return why === undefined ? { status: 'running' } : { status: 'unknown', why: `${shown}: ${why}` }
+        return { status: 'unknown', why }
       },
       ready: async host => [...((await bound.ready?.(host)) ?? []), ...(await checkPort(host, context.resource, url))],
     }
@@ -83,7 +86,7 @@ function readSettings(args: readonly string[], { resource, operations }: BindCon
     unit,
     url,
     shown,
-    expected: { status, below: 500, text: textOf('text') }, // even 401 shows that the server works
+    expected: { status, below: 500, text: textOf('text'), refusals: [...notLetIn, 429] }, // even 401 shows that the server works
     timeoutMs: typeof within === 'number' ? within : defaultWithinMs,
     certificate: own('certificate') !== false,
   }

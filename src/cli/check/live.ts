@@ -150,11 +150,11 @@ async function checkResource(host: Host, resource: Resource, context: BindContex
 
 /** The state of a resource, and what is wrong with it on this host. */
 export async function look(bound: Bound, host: Host): Promise<Pick<ResourceResult, 'status' | 'findings'>> {
-  const { status, blind, why: reason = 'its monitor gives no clear answer' } = await bound.monitor(host)
+  const { status, blind, advice: cure, why: reason = 'its monitor gives no clear answer' } = await bound.monitor(host)
   const why =
     blind && isScript(bound) ? `${reason}, so Tandem will not monitor the resource; ${statusRemedy(bound)}` : reason
   const advice = (await bound.advice?.(host)) ?? []
-  const unclear: readonly Finding[] = status === 'unknown' ? [{ level: 'warning', text: why }] : []
+  const unclear: readonly Finding[] = status === 'unknown' || cure ? [{ level: 'warning', text: why }] : []
   const hindrances = ((await bound.ready?.(host)) ?? []).filter(({ atBoot }) => atBoot || status === 'stopped')
   return { status, findings: [...unclear, ...hindrances, ...advice] }
 }

@@ -2,6 +2,9 @@
  * Runs the checks of agents.ini again and again, counts `rise` and `fall`, and tells the core. The check of a `healthy::` resource
  * runs all the time, and gives a verdict on this node. Any other check runs while its resource does, and reports it as failed.
  */
+
+import type { Refusal } from '../../agents/base/results.ts'
+import { withFix } from '../../common/advice.ts'
 import { type Group, type GroupName, isHealthCheck, type Resource } from '../../common/types.ts'
 import type { Check } from '../../config/check.ts'
 import { hostsAsked } from '../../config/checkAim.ts'
@@ -10,7 +13,7 @@ import type { Event } from '../../core/events.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import type { Clock } from '../../system/clock.ts'
 import { type AimFacts, wrongAim } from './checkAims.ts'
-import { steadyRun } from './monitors.ts'
+import { refusalProblem, steadyRun } from './monitors.ts'
 import { ending, repeat } from './repeat.ts'
 
 interface Verdict {
@@ -44,8 +47,8 @@ export interface ChecksOptions extends AimFacts {
   readonly memory: HealthMemory
   /** Whether checks use the last known address of this host, because no name server answers. */
   isStale(host: string): boolean
-  /** Runs a check once, and returns why it has failed. */
-  run(check: Check, resource: string, cancel: AbortSignal): Promise<string | undefined>
+  /** Runs a check once, and returns why it has failed, or that it was turned away. */
+  run(check: Check, resource: string, cancel: AbortSignal): Promise<string | Refusal | undefined>
   post(event: Event): void
   say(text: string): void
 }
@@ -116,12 +119,12 @@ export function startChecks(options: ChecksOptions): Checks {
   const { ended, end } = ending()
   const health = watchHealth(options, all, ended)
   const parts = [
-    health.results,
+    health,
     ...[...all].flatMap(([group, own]) =>
       own.filter(({ resource }) => !isHealthCheck(resource)).map(one => watchResource(options, group, one, ended)),
     ),
   ]
-  const results = (): readonly CheckResult[] => parts.flatMap(part => part())
+  const results = (): readonly CheckResult[] => parts.flatMap(part => part.results())
   const named = new Map([...all.values()].flat().map(({ resource, check }) => [resource.name, check.target]))
 
   function staleName(resource: string): readonly StatusProblem[] {
@@ -133,9 +136,24 @@ export function startChecks(options: ChecksOptions): Checks {
 
   return {
     results,
-    problems: () => [...health.problems(), ...[...new Set(results().map(one => one.resource))].flatMap(staleName)],
+    problems: () => [
+      ...parts.flatMap(part => part.problems()),
+      ...[...new Set(results().map(one => one.resource))].flatMap(staleName),
+    ],
     end,
   }
+}
+
+/** The problem of a check that was turned away, logged if it is new; undefined for any other result. */
+function refusalIn(
+  { say }: ChecksOptions,
+  what: string,
+  found: string | Refusal | undefined,
+  before: StatusProblem | undefined,
+): StatusProblem | undefined {
+  const problem = typeof found === 'object' ? refusalProblem(what, found) : undefined
+  if (problem && problem.text !== before?.text) say(withFix(problem))
+  return problem
 }
 
 /** The core may put off a start until the first verdict, so a long interval does not apply before it. */
@@ -184,11 +202,16 @@ function watchHealth(
   tell()
   const aims = new Map([...distinct].map(([key, one]) => [key, wrongAim(options, one.resource.name, one.check.target)]))
   const said = new Set<string>()
+  const refusals = new Map<string, StatusProblem | undefined>()
   for (const [key, one] of distinct)
     atIntervals(clock, ended, 0, async () => {
       const aimBefore = aims.get(key)!()
-      const why = await options.run(one.check, one.resource.name, ended)
+      const found = await options.run(one.check, one.resource.name, ended)
       if (ended.aborted) return one.everyMs
+      refusals.set(key, refusalIn(options, one.resource.name, found, refusals.get(key)))
+      // A refusal makes no node sick, and no sick node healthy.
+      if (typeof found === 'object' && verdictOf(one).passes === false) return one.everyMs
+      const why = typeof found === 'object' ? undefined : found
       const aim = aims.get(key)!()
       if (aim && !said.has(aim.problem.text)) options.say(`${aim.problem.text}; ${aim.problem.fix}`)
       if (aim) said.add(aim.problem.text)
@@ -213,31 +236,37 @@ function watchHealth(
 
   /** That this node counts as healthy is no result. */
   function shown(one: Checked): Verdict {
+    if (verdictOf(one).passes === true && refusals.get(keyOf(one))) return { ...noVerdict, why: 'it is turned away' }
     const isAssumed = verdictOf(one).passes === true && aims.get(keyOf(one))!()?.counts === false
     return isAssumed ? { ...noVerdict, why: 'it does not measure this node' } : verdictOf(one)
   }
 
   return {
     results: () => groups.flatMap(({ group, own }) => own.map(one => resultOf(group, one, shown(one)))),
-    problems: () => [...aims.values()].flatMap(aim => aim()?.problem ?? []),
+    problems: () => [...[...aims.values()].map(aim => aim()?.problem), ...refusals.values()].flatMap(one => one ?? []),
   }
 }
 
-function watchResource(options: ChecksOptions, group: Group, one: Checked, ended: AbortSignal): Checks['results'] {
+function watchResource(options: ChecksOptions, group: Group, one: Checked, ended: AbortSignal): Omit<Checks, 'end'> {
   const { resource, check, everyMs } = one
   const at = group.resources.indexOf(resource)
   const running = () => steadyRun(options.state(), group, at)
   let verdict = noVerdict
   /** The state of the group for which the failures are counted. After a restart of the resource they begin anew. */
   let countedIn = running()
+  let refusal: StatusProblem | undefined
   atIntervals(options.clock, ended, everyMs, async () => {
     const before = running()
     if (before !== countedIn) verdict = noVerdict
     countedIn = before
-    if (before === undefined) return everyMs
+    if (before === undefined) {
+      refusal = undefined
+      return everyMs
+    }
     const why = await options.run(check, resource.name, ended)
     if (ended.aborted || running() !== before) return everyMs
-    verdict = judged(check, verdict, why)
+    refusal = refusalIn(options, `${resource.name} of ${group.name}`, why, refusal)
+    verdict = typeof why === 'object' ? noVerdict : judged(check, verdict, why)
     if (verdict.passes === false) {
       const often = check.fall === 1 ? '' : ` ${check.fall} times in a row`
       verdict = noVerdict
@@ -246,7 +275,10 @@ function watchResource(options: ChecksOptions, group: Group, one: Checked, ended
       options.say(`${resource.name} of ${group.name} might have failed: ${why}; Tandem checks it again`)
     return everyMs
   })
-  return () => (running() ? [resultOf(group.name, one, running() === countedIn ? verdict : noVerdict)] : [])
+  return {
+    results: () => (running() ? [resultOf(group.name, one, running() === countedIn ? verdict : noVerdict)] : []),
+    problems: () => (running() && refusal ? [refusal] : []),
+  }
 }
 
 const resultOf = (group: GroupName, { resource, check }: Checked, { passes, why }: Verdict): CheckResult => ({

@@ -3,7 +3,7 @@
  * not run, looks at its systemd units instead: a package upgrade or a socket may have started a second copy.
  */
 
-import type { Seen } from '../../agents/base/results.ts'
+import type { Refusal, Seen } from '../../agents/base/results.ts'
 import { advise, toType, withFix } from '../../common/advice.ts'
 import { type Group, isHealthCheck } from '../../common/types.ts'
 import { agentIntervalMs, type Operations, usualOperations } from '../../config/operations.ts'
@@ -29,6 +29,8 @@ export interface MonitorOptions {
   isUnit?(group: Group, at: number): boolean
   /** Called when such a copy is found, and with undefined when it is gone. */
   onCopy?(resource: string, problem: StatusProblem | undefined): void
+  /** Called when a check is turned away, and with undefined when that is over. */
+  onRefusal?(resource: string, problem: StatusProblem | undefined): void
   post(event: Event): void
   say(text: string): void
 }
@@ -69,6 +71,14 @@ export function steadyRun(state: Cluster, { name }: Group, at: number): Run | un
   return runs && !isInMaintenance(state, name) ? run : undefined
 }
 
+/** @param what the resource, and its group if it has only one. */
+export const refusalProblem = (what: string, { why, advice }: Refusal): StatusProblem => ({
+  level: 'error',
+  code: 'UNCHECKED',
+  text: `${what} cannot be checked: ${why}`,
+  ...advice,
+})
+
 function watch(options: MonitorOptions, { group, at, everyMs }: Watched, firstMs: number, ended: AbortSignal): void {
   const { name } = group.resources[at]!
   let doubts = 0
@@ -82,8 +92,10 @@ function watch(options: MonitorOptions, { group, at, everyMs }: Watched, firstMs
     const wasTold = told
     told = false
     const before = running()
-    if (before === undefined) doubts = 0
-    else judge(before, await options.monitor(group, at))
+    if (before === undefined) {
+      doubts = 0
+      options.onRefusal?.(name, undefined)
+    } else judge(before, await options.monitor(group, at))
     await lookForCopy?.()
     told ||= wasTold && doubts > 0 && doubts < doubtsMax
     return told ? secondLookMs : everyMs
@@ -96,11 +108,14 @@ function watch(options: MonitorOptions, { group, at, everyMs }: Watched, firstMs
     lookNow()
   }
 
-  function judge(before: Run, { status, why, blind, isBroken }: Seen): void {
+  function judge(before: Run, { status, why, blind, advice, isBroken }: Seen): void {
     if (ended.aborted || running() !== before) return // discard the result: monitoring has ended, or the group changed during the check
-    if (blind) {
-      // Do not report a failure. The core would try to stop the resource, but whatever prevents the check also prevents a stop.
-      if (why !== blindWhy) options.say(`${name} of ${group.name} cannot be checked: ${why}`)
+    options.onRefusal?.(name, advice && refusalProblem(`${name} of ${group.name}`, { why: why!, advice }))
+    if (blind || advice) {
+      // Do not report a failure. The core would try to stop the resource, but whatever prevents the check often prevents a stop.
+      if (why !== blindWhy)
+        options.say(withFix({ text: `${name} of ${group.name} cannot be checked: ${why}`, ...advice }))
+      doubts = 0
       blindWhy = why
       return
     }

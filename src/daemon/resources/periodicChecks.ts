@@ -3,7 +3,7 @@
  * DRBD copies, disk space and memory.
  */
 import { type DataReport, type GroupPresence, wholeProblem } from '../../agents/base/agent.ts'
-import { runCheck } from '../../agents/check/check.ts'
+import { tryCheck } from '../../agents/check/check.ts'
 import { withFix } from '../../common/advice.ts'
 import type { GroupName, NodeFlag } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -60,9 +60,11 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
   })
   const readiness = startReadinessChecks({ ...shared, groups, ready, follow, post })
   const data = startDataReports({ ...shared, reporting: resources.reporting() })
-  const strays = new Map<string, StatusProblem>()
-  const onCopy = (resource: string, problem: StatusProblem | undefined): void =>
-    void (problem === undefined ? strays.delete(resource) : strays.set(resource, problem))
+  const [strays, refusals] = [new Map<string, StatusProblem>(), new Map<string, StatusProblem>()]
+  const keepIn =
+    (found: Map<string, StatusProblem>) =>
+    (resource: string, problem: StatusProblem | undefined): void =>
+      void (problem === undefined ? found.delete(resource) : found.set(resource, problem))
   const checks = startChecks({
     ...shared,
     groups,
@@ -72,11 +74,21 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
     addressesOf: knownAddresses,
     isStale: host => lookUpState(host) === 'stale',
     sources: peer => options.heartbeat.sources(peer),
-    run: (check, resource, cancel) => runCheck(check, resource, resources.host, cancel),
+    run: (check, resource, cancel) => tryCheck(check, resource, resources.host, cancel),
   })
   const ends = [
     checks.end,
-    startMonitors({ ...shared, groups, operations, monitor, follow, isUnit, onCopy, post }),
+    startMonitors({
+      ...shared,
+      groups,
+      operations,
+      monitor,
+      follow,
+      isUnit,
+      onCopy: keepIn(strays),
+      onRefusal: keepIn(refusals),
+      post,
+    }),
     readiness.end,
     copies.watch({
       clock: monotonicClock,
@@ -97,6 +109,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
     problems: isTold => [
       ...shortages.found().map(({ level, text }) => ({ level, text, code: 'ROOM' })),
       ...strays.values(),
+      ...refusals.values(),
       ...checks.problems(),
       ...readiness.problems(isTold),
     ],

@@ -39,6 +39,10 @@ describe('a start', () => {
     expect(await start([503]).end()).toEqual({ ok: false, why, atMs: 10_000 })
   })
 
+  test.each([401, 403])('does not wait for a server that answers %i', async status =>
+    expect(await start([503, status]).end()).toEqual({ ok: true, atMs: 100 }),
+  )
+
   test('fails early if the agent says stopped', async () => {
     const outcome = await start([503], { status: 'stopped' }).end()
     expect(outcome).toMatchObject({ ok: false, why: expect.stringContaining('it stopped before its check had passed') })

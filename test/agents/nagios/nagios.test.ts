@@ -59,8 +59,8 @@ describe('health', () => {
     ],
     [
       'echo heard',
-      'echo Permission denied',
-      'the daemon does not accept connections to /rw/nagios.qh: Permission denied',
+      'echo Connection refused',
+      'the daemon does not accept connections to /rw/nagios.qh: Connection refused',
     ],
     ['status 3', 'status 31', 'the daemon has not written /s for 31 s: it hangs'],
     ['status 3', 'status No such file or directory', 'the status file /s cannot be read: No such file or directory'],
