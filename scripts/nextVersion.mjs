@@ -24,7 +24,7 @@ const changes = [
   },
   {
     file: 'src/daemon/state/stateFile.ts',
-    replacements: [['const format = { version: 2, readableBy: 1 }', 'const format = { version: 3, readableBy: 3 }']],
+    replacements: [['const format = { version: 3, readableBy: 1 }', 'const format = { version: 4, readableBy: 4 }']],
   },
   {
     file: 'src/daemon/state/savedState.ts',

@@ -39,7 +39,7 @@ export async function upgrading(guests, scene) {
       await until('the reason in the log', async () => {
         const log = await sh('beta', 'journalctl -u tandemd --no-pager -o cat --since=-20s')
         return (
-          /not started: .*state\.json has format version 3, but this tandem reads only versions up to 2: install the later tandem/.test(
+          /not started: .*state\.json has format version 4, but this tandem reads only versions up to 3: install the later tandem/.test(
             log,
           ) || log
         )

@@ -11,6 +11,7 @@ import {
 import { sameEpoch } from '../resources/epoch.ts'
 import { claimState, holds } from '../resources/run.ts'
 import { sharesTurn } from './fenceTurn.ts'
+import { isMarkSaved } from './marks.ts'
 import type { Cluster } from './state.ts'
 
 export const flagsHere = (c: Cluster): NodeFlags => ({
@@ -20,6 +21,7 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   leaving: c.leaving !== undefined,
   left: c.leaving?.leftAtMs !== undefined && ![...c.groups.values()].some(group => holds(group.run)),
   unwritable: !c.disk.writable, // rule: no-takeover-without-state-folder
+  asksMark: !c.disk.writable,
   startsNothing: c.standing.startsNothing,
   oldFiles: c.config.oldFiles === true,
   fences: c.config.fencing,
@@ -48,9 +50,9 @@ export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim
     answered: answers?.answered === true,
     unanswered: answers?.silentIn !== undefined && sameEpoch(answers.silentIn, assignment.epoch), // rule: silence-is-of-one-owner
     mute: c.mutes.get(name)?.cause !== undefined,
-    marked: false,
-    markSaved: false,
-    recalls: false,
+    marked: c.marks.marked.has(name),
+    markSaved: isMarkSaved(c, name),
+    recalls: c.marks.recalled.has(name),
     halts: halt.count,
     ...(verdict?.failing !== undefined && { failing: verdict.failing }),
   }

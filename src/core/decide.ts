@@ -13,7 +13,9 @@ import { expireFailures, failuresToSave, successorAfterFailures } from './failur
 import { fence } from './fencing.ts'
 import { heldUntilMs, lookForDuplicates } from './heldAddresses.ts'
 import { leavesToOthers, successors } from './hosting.ts'
+import { updateMarks } from './lastNode.ts'
 import { forgetReadiness, namesOf } from './learn.ts'
+import { marksToSave } from './marks.ts'
 import { assign, isAnyUnseen, movesToSave, runsOnlyHere } from './moves.ts'
 import { newestToSave, noDataToSave, updateNewest, updateNoData } from './newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stopsToSave } from './operatorStops.ts'
@@ -41,7 +43,7 @@ import { everReleased, isReleased, updateYields } from './yielding.ts'
 export function decide(c: Cluster, nowMs: number): Next<Cluster, Effect> {
   const effects: Effect[] = []
   let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat: false } // rule: no-decision-on-old-tick
-  next = updateExempt(updateNewest(updateNoData(next)), nowMs)
+  next = updateExempt(updateMarks(updateNewest(updateNoData(next))), nowMs)
   next = updateMutes(updateYields(next, nowMs, effects), nowMs)
   for (const group of c.config.groups) {
     next = expireFailures(next, group, nowMs)
@@ -177,12 +179,14 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const { known } = c
   const exempt = exemptToSave(c)
   const noData = noDataToSave(c)
+  const marked = marksToSave(c)
   const want: Saved = {
     known,
     epochCeiling: short ? highest + epochReserve : disk.saved.epochCeiling,
     standby: c.standby,
     newestData: newestToSave(c),
     ...(noData && { noData }),
+    ...(marked && { marked }),
     halts: stopsToSave(c),
     failures: failuresToSave(c),
     moves: movesToSave(c),
@@ -195,6 +199,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     want.standby !== disk.saved.standby ||
     want.newestData !== disk.saved.newestData ||
     noData !== disk.saved.noData ||
+    marked !== disk.saved.marked ||
     want.halts !== disk.saved.halts ||
     want.failures !== disk.saved.failures ||
     want.moves !== disk.saved.moves ||

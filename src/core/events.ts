@@ -135,6 +135,8 @@ export interface Saved {
   readonly newestData: readonly GroupName[]
   /** Groups with the word `data=none` on all nodes, as far as this node has last heard. Missing: none. */
   readonly noData?: readonly GroupName[]
+  /** Groups that the other node of the pair may run without a record; see `marks.ts`. Missing: none. */
+  readonly marked?: readonly GroupName[]
   /** For each group that an operator has ever stopped: how many `tandem stop` and `tandem start` orders it has had. */
   readonly halts: ReadonlyMap<GroupName, Halt>
   /** Failures since the last reboot. The daemon drops older ones. */
@@ -252,6 +254,8 @@ export type Answer =
       readonly groups: readonly GroupName[]
       /** What to print if nothing moves. */
       readonly text?: string
+      /** What to print after the result. */
+      readonly warning?: string
     }
   | { readonly ok: false; readonly why: string }
 

@@ -18,8 +18,9 @@ import {
 } from '../common/types.ts'
 import { warntimeOf } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
-import { claimOf, flagsHere } from './claims.ts'
+import { claimOf, flagsHere, holders } from './claims.ts'
 import { isUnchecked } from './health.ts'
+import { takesUnsaved } from './lastNode.ts'
 import { startsHereFirst } from './newestData.ts'
 import type { Cluster } from './state.ts'
 import { voteAgeMs } from './votes.ts'
@@ -32,6 +33,8 @@ interface Host {
   /** Missing: the node has not reported yet. */
   readonly flags: NodeFlags | undefined
   readonly claim: Claim | undefined
+  /** No other node is left to serve, so this one does even if it cannot save that. */
+  readonly isLast: boolean
 }
 
 interface Reason {
@@ -53,7 +56,11 @@ const reasons: readonly Reason[] = [
   { when: host => host.flags === undefined, says: 'has not been heard yet' },
   { when: host => host.flags?.standby, says: 'is in standby', fix: () => 'type there: tandem unstandby' },
   { when: host => host.flags?.leaving, says: 'is shutting down' },
-  { when: host => host.flags?.unwritable, says: 'cannot write its state folder', fix: () => 'repair that first' },
+  {
+    when: host => host.flags?.unwritable && !host.isLast,
+    says: 'cannot write its state folder',
+    fix: () => 'repair that first',
+  },
   { when: host => host.flags?.startsNothing, says: 'does not hear all other nodes, and starts nothing' },
   {
     when: host => host.flags?.oldFiles,
@@ -71,19 +78,39 @@ const reasons: readonly Reason[] = [
   },
 ]
 
-function hostOf(c: Cluster, group: Group, node: NodeId): Host | undefined {
+function hostOf(c: Cluster, group: Group, node: NodeId, isOrder: boolean): Host | undefined {
   const claim = claimOf(c, group, node)
   if (node === c.config.self) {
     // This node's own promise to start no groups does not rule it out here: `starting.ts` checks that for each group.
     const flags = { ...flagsHere(c), startsNothing: false, oldFiles: leavesToOthers(c, group) }
-    return { health: 'up', left: false, sick: false, flags, claim }
+    const isLast = flags.unwritable && (isOrder ? servedBy(c, group) === undefined : takesUnsaved(c, group, node))
+    return { health: 'up', left: false, sick: false, flags, claim, isLast }
   }
   const peer = c.members.peers.get(node)
-  return peer && { health: peer.health, left: peer.left, sick: peer.sick, flags: peer.report, claim }
+  return peer && { health: peer.health, left: peer.left, sick: peer.sick, flags: peer.report, claim, isLast: false }
+}
+
+/** The other node that runs the group, or will start it by itself. No order takes it from there to a node that cannot write. */
+export function servedBy(c: Cluster, group: Group): NodeId | undefined {
+  const { self } = c.config
+  const { owner } = c.groups.get(group.name)!.assignment
+  const waits = c.newest.has(group.name) || (claimOf(c, group, owner)?.marked && !c.marks.seen.has(group.name))
+  const starter = owner !== self && !waits && canRun(c, group, owner) ? owner : undefined
+  return holders(c, group).find(node => node !== self) ?? starter // rule: unwritable-node-takes-no-served-group
+}
+
+/** The node that cannot write its state folder, but would take the group once the power switch of `dying` has confirmed "off". */
+export function lastHeir(c: Cluster, group: Group, dying: NodeId): NodeId | undefined {
+  if (!c.config.fencing) return undefined
+  return group.homes.find(node => {
+    const host = node === dying ? undefined : hostOf(c, group, node, false)
+    if (!host?.flags?.asksMark || reasons.some(reason => reason.when({ ...host, isLast: true }))) return false
+    return takesUnsaved(c, group, node, dying) // rule: no-promise-without-mark
+  })
 }
 
 function reasonAgainst(c: Cluster, group: Group, node: NodeId, isOrder = false): Reason | undefined {
-  const host = hostOf(c, group, node)
+  const host = hostOf(c, group, node, isOrder)
   if (host === undefined) return { when: () => true, says: 'is not a node of this cluster' }
   return reasons.find(reason => !(isOrder && reason.yieldsToOrder) && reason.when(host))
 }

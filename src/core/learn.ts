@@ -66,11 +66,13 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
       const disk = { ...c.disk, saved: event.saved, asked: undefined, writable: true }
       return [{ ...c, disk }, c.disk.writable ? [] : [note({ code: 'saved-again' })]]
     }
-    case 'not-saved':
+    case 'not-saved': {
+      const failsSinceMs = c.disk.writable ? nowMs : c.disk.failsSinceMs
       return [
-        { ...c, disk: { ...c.disk, asked: undefined, writable: false } },
+        { ...c, disk: { ...c.disk, asked: undefined, writable: false, failsSinceMs } },
         c.disk.writable ? [note({ code: 'not-saved', why: event.why })] : [],
       ]
+    }
     case 'fenced':
       return confirmedOff(c, event.node, nowMs)
     case 'off':

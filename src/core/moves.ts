@@ -73,7 +73,7 @@ export function assign(c: Cluster, group: Group, nowMs: number): readonly [Clust
   const assignment = moveBeforeRestart(c, group)
   if (assignment !== undefined) return [withGroup(c, group.name, { ...state, assignment })]
   const move = moveDue(c, group, nowMs)
-  const counter = move && nextCounter(c, state.assignment)
+  const counter = move && nextCounter(c, state.assignment, move.owner)
   if (counter === undefined) return [c]
   const now: Assignment = {
     ...move!,

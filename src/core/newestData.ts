@@ -12,9 +12,10 @@ import type { Group, GroupName } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
 import type { ClusterConfig, Saved } from './events.ts'
+import { mayHaveForgotten } from './marks.ts'
 import { withSharers } from './sharedDevices.ts'
 import { seemsOff, silence, waitsUnfenced } from './silence.ts'
-import { acceptanceOf, type Cluster } from './state.ts'
+import { acceptanceOf, type Cluster, isSameSet } from './state.ts'
 import { isPair, partners } from './votes.ts'
 
 type Facts = Pick<Cluster, 'config' | 'noData'>
@@ -25,7 +26,7 @@ export const countsAsNoData = ({ noData }: Facts, { name }: Group): boolean => n
 export const mayHaveData = (c: Facts, group: Group): boolean =>
   safetyClass(group) === 'at-most-one' && !countsAsNoData(c, group)
 
-const withData = (c: Facts): readonly Group[] =>
+export const withData = (c: Facts): readonly Group[] =>
   isPair(c.config) ? c.config.groups.filter(group => mayHaveData(c, group)) : [] // rule: newest-data-only-for-data-groups
 
 /** At its very first start a node has only its files to go by. A word that is added later waits for the other nodes. */
@@ -48,9 +49,6 @@ export function updateNoData(c: Cluster): Cluster {
   )
   return isSameSet(c.noData, names) ? c : { ...c, noData: new Set(names) }
 }
-
-const isSameSet = (set: ReadonlySet<GroupName>, names: readonly GroupName[]): boolean =>
-  names.length === set.size && names.every(name => set.has(name))
 
 /** The groups for which `data=none` counts, to be saved; the saved list itself if nothing changed. */
 export function noDataToSave({ noData, disk: { saved } }: Cluster): Saved['noData'] {
@@ -78,9 +76,12 @@ const groupNames = (groups: readonly Group[]): readonly GroupName[] => groups.ma
 export function updateNewest(c: Cluster): Cluster {
   const peers = partners(c).filter(isInContact)
   const { saved } = c.disk
+  const isKept = ({ name }: Group): boolean => saved.newestData.includes(name) || (c.ranLast && c.newest.has(name)) // rule: survivor-keeps-newest-data-claim
+  const isUnsaved = (group: Group): boolean =>
+    c.newest.has(group.name) || (c.groups.get(group.name)!.run.live > 0 && isNewestHere(c, group))
   const counts =
     peers.length === 0
-      ? ({ name }: Group) => saved.newestData.includes(name) || (c.ranLast && c.newest.has(name)) // rule: survivor-keeps-newest-data-claim
+      ? (group: Group) => isKept(group) || (!c.disk.writable && isUnsaved(group)) // rule: unsaved-claim-is-kept
       : (group: Group) => (c.ranLast || isNewestThere(c, group)) && c.newest.has(group.name) && !hasStarted(c, group) // rule: newest-data-claim-ends-at-start
   const newest = withData(c).filter(counts)
   const ranLast = c.ranLast && (peers.length === 0 || newest.length > 0)
@@ -89,14 +90,14 @@ export function updateNewest(c: Cluster): Cluster {
 }
 
 /** Is the peer alive, and was it heard after the last pause, restart or isolation of this node? */
-const isInContact = ({ gen, health, doubtful }: Peer): boolean => gen > 0 && health !== 'dead' && !doubtful // rule: isolated-node-has-met-no-peer
+export const isInContact = ({ gen, health, doubtful }: Peer): boolean => gen > 0 && health !== 'dead' && !doubtful // rule: isolated-node-has-met-no-peer
 
 /** Does another node claim the newest data of the group? */
 const isNewestThere = ({ members }: Cluster, { name }: Group): boolean =>
   [...members.peers.values()].some(({ report }) => report?.claims.get(name)?.newest)
 
 /** Groups that mount one device have the same data. */
-const hasStarted = (c: Cluster, group: Group): boolean => withSharers(c, group).some(one => runsAnywhere(c, one))
+export const hasStarted = (c: Cluster, group: Group): boolean => withSharers(c, group).some(one => runsAnywhere(c, one))
 
 function runsAnywhere(c: Cluster, { name, resources }: Group): boolean {
   if (c.groups.get(name)!.run.up === resources.length) return true
@@ -168,6 +169,7 @@ function isOutlived(c: Cluster, group: Group, peer: Peer): boolean {
   const why = silence(c, peer)
   const free = peer.left || (runs ? seemsOff(why) : why === 'free')
   if (!runs && (c.standby || failed !== undefined)) return false // rule: newest-data-claim-needs-able-node
+  if (!runs && mayHaveForgotten(c, group, peer)) return false // rule: marked-data-are-not-newest
   if (!runs && waitsUnfenced(c, group, peer)) return false // rule: newest-data-stay-with-silent-node
   if (free && peer.gen > 0) return true // rule: newest-data-claim-needs-met-peer
   return runs && (free || c.accepted.has(acceptanceOf('two-holders', name, peer))) // rule: accepted-takeover-has-newest-data

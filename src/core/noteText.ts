@@ -150,7 +150,7 @@ export function textOf(note: Note): Line {
     case 'not-saved':
       return {
         level: 'CRIT',
-        text: `the state folder cannot be written (${note.why}): this node takes over no groups until that is repaired`,
+        text: `the state folder cannot be written (${note.why}): until that is repaired, this node takes over no groups from a node that may be alive`,
       }
     case 'saved-again':
       return { level: 'info', text: 'the state folder can be written again' }

@@ -10,7 +10,8 @@ import { movesBetween } from './decision.ts'
 import type { Effect, Order, Scope, SuspensionOrder } from './events.ts'
 import { confirmFenced } from './fencing.ts'
 import { isLessSick, isUnhealthy, sickText } from './health.ts'
-import { canRun, successors, whyNotOrdered, whyUnable } from './hosting.ts'
+import { canRun, servedBy, successors, whyNotOrdered, whyUnable } from './hosting.ts'
+import { unsavedText } from './lastNode.ts'
 import { startsHereFirst } from './newestData.ts'
 import type { Note } from './note.ts'
 import { isStoppedByOperator, start, stop } from './operatorStops.ts'
@@ -126,13 +127,14 @@ function inScope(c: Cluster, group: Group, scope: Scope): boolean {
 /** Handles the order that this node takes groups. With the scope `failback`, it takes those that have this node as their home. */
 function takeover(c: Cluster, { scope, accept }: Extract<Order, { verb: 'takeover' }>): Verdict {
   if (c.standing.isolated) return [c, refuse(isolatedText(c.standing.isolated))]
-  if (!c.disk.writable) return [c, refuse('the state folder of this node cannot be written; repair that first')]
   const wanted = c.config.groups.filter(
     group =>
       group.homes.includes(c.config.self) &&
       inScope(c, group, scope === 'failback' ? 'local' : scope) &&
       !isStoppedByOperator(c, group.name),
   )
+  const served = c.disk.writable ? undefined : wanted.find(group => servedBy(c, group))
+  if (served !== undefined) return [c, refuse(servedText(c, served))]
   for (const group of wanted) {
     const comes = c.groups.get(group.name)!.assignment.owner !== c.config.self
     const notTaken = whyNotTaken(c, group, accept)
@@ -155,7 +157,15 @@ function takeover(c: Cluster, { scope, accept }: Extract<Order, { verb: 'takeove
     next = given
     moved.push(group.name)
   }
-  return [next, { ok: true, groups: moved }]
+  return [next, { ok: true, groups: moved, ...warningFor(c, wanted) }]
+}
+
+const servedText = (c: Cluster, group: Group): string =>
+  `the state folder of this node cannot be written, and ${group.name} is served by ${servedBy(c, group)}; repair the folder first, or take only a group that runs nowhere: tandem move GROUP --to ${c.config.self}`
+
+function warningFor(c: Cluster, groups: readonly Group[]): { readonly warning?: string } {
+  const warning = unsavedText(c, groups)
+  return warning === undefined ? {} : { warning }
 }
 
 /** Handles the order that this node gives groups away. With the scope `failback`, each goes to its home if that can run it. */
@@ -280,7 +290,8 @@ export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Verdi
   const sticks = assignment.owner === to && assignment.by === 'operator' // rule: move-to-owner-is-remembered
   const given = sticks ? informed : give(informed, group, to, 'moved')
   if (given === undefined) return [c, refuse(noEpoch)]
-  if (!isThere) return [given, { ok: true, groups: [group.name] }]
+  if (!isThere)
+    return [given, { ok: true, groups: [group.name], ...warningFor(c, to === c.config.self ? [group] : []) }]
   const text = `${group.name} is on ${to} already; it stays there until ${to} dies or an operator moves it`
   return [given, { ok: true, groups: [], text }]
 }

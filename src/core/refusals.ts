@@ -20,7 +20,7 @@ export const noEpoch = 'this node is still saving data that a move needs; try ag
  */
 export function give(c: Cluster, group: Group, to: NodeId, because: Reason): Cluster | undefined {
   const state = c.groups.get(group.name)!
-  const counter = nextCounter(c, state.assignment)
+  const counter = nextCounter(c, state.assignment, to)
   if (counter === undefined) return undefined
   const by = because === 'failback-order' ? 'policy' : 'operator'
   return withGroup(c, group.name, {

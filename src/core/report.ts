@@ -93,6 +93,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.leaving === before.leaving &&
     c.disk === before.disk &&
     c.newest === before.newest &&
+    c.marks === before.marks &&
     c.unready === before.unready &&
     c.verdicts === before.verdicts &&
     c.answers === before.answers &&
@@ -112,9 +113,11 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
   if (lastReport !== undefined && same && samePeers && sameDetail) return c // rule: report-deaths-at-once
   const sameClaims =
     sameDetail &&
+    (c.disk === before.disk || c.marks.marked.size === 0) &&
     c.groups === before.groups &&
     c.connectivity.noCarrier === before.connectivity.noCarrier &&
     c.newest === before.newest &&
+    c.marks === before.marks &&
     c.unready === before.unready &&
     c.verdicts === before.verdicts &&
     c.answers === before.answers &&

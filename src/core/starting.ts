@@ -13,10 +13,11 @@ import { hasOtherFiles, isOnUnlistedNode, mayUnlistedStop, otherFilesText } from
 import { claimOf } from './claims.ts'
 import type { Risk } from './events.ts'
 import { hasChecks, isUnchecked, isUnhealthy } from './health.ts'
-import { canRun, whyUnable } from './hosting.ts'
+import { canRun, whyNotOrdered, whyUnable } from './hosting.ts'
+import { hasOldRecord, mayHaveForgotten } from './marks.ts'
 import { mayHaveData, startsThereFirst } from './newestData.ts'
 import { sharersOf } from './sharedDevices.ts'
-import { silenceFor, silences, type Text } from './silence.ts'
+import { isGone, silenceFor, silences, type Text } from './silence.ts'
 import { acceptanceOf, type Cluster, keyOnBoot, type Silence } from './state.ts'
 import { byMajority, isPair, knowsWeStart, safeUntilMs, supportedAtMs } from './votes.ts'
 import { isReleased, letsPeerGoFirst } from './yielding.ts'
@@ -114,15 +115,15 @@ const constraints: readonly Constraint[] = [
     of: 'dead',
     when: ({ c, group, peer }) => reliesOnFullDisk(c, peer) && c.groups.get(group.name)!.run.live === 0, // rule: no-start-with-full-disk-beside-silent-peer
     says: (_, node) =>
-      `this node cannot write its state folder, so it has reported that it takes nothing over; ${node} is silent, and might rely on that and still run the group; repair the state folder`,
+      `this node cannot write its state folder, so it has reported that it takes nothing over; ${node} is silent, and might rely on that and still run the group`,
     override: 'two-holders',
   },
   {
     code: 'stale',
     of: 'dead',
     when: ({ c, group, peer }) => mayBeStale(c, group, peer), // rule: no-start-on-stale-data
-    says: (_, node, { noData }) =>
-      `${node} has not been heard since this node started, and may have newer data${noData ? ` ("data=none" does not count until ${node} has been heard with that word too)` : ''}`,
+    says: (c, node, group) =>
+      `${node} has not been heard since this node started, and may have newer data${staleRemark(c, node, group)}`,
     override: 'stale-disk',
   },
   blockedOnDead,
@@ -155,6 +156,20 @@ const constraints: readonly Constraint[] = [
       const why = whyUnable(c, group, node)
       return `${node} was running when this node was not, and may have newer data, so ${node} must start the group first${why === undefined ? '' : `, but ${why}`}`
     },
+    override: 'stale-disk',
+  },
+  {
+    code: 'marked',
+    when: ({ c, group, peer }) => mayHaveForgotten(c, group, peer), // rule: no-start-of-marked-group
+    says: (_, node) =>
+      `${node} may have newer data: it could not write its state folder, so it has no record of whether it ran the group last; to start the group there, type on ${node}: tandem takeover all`,
+    override: 'stale-disk',
+  },
+  {
+    code: 'marked',
+    when: ({ c, group, peer }) => hasOldRecord(c, group, peer), // rule: old-record-gives-way
+    says: (_, node) =>
+      `${node} may have newer data: it ran the group alone after this node could not write its state folder; to start the group there, type on ${node}: tandem takeover all`,
     override: 'stale-disk',
   },
   {
@@ -275,8 +290,18 @@ function mayBeStale(c: Cluster, group: Group, peer: Peer): boolean {
   const { splitPolicy, witness } = c.config
   if (!isPair(c.config) || peer.node === witness || peer.gen > 0) return false
   if (splitPolicy === 'take' && witness === undefined) return false // rule: witness-keeps-old-data-from-starting
-  if (c.disk.saved.newestData.includes(group.name)) return false
+  if (c.disk.saved.newestData.includes(group.name) && isRecordCurrent(c, group)) return false
   return mayHaveData(c, group) && c.groups.get(group.name)!.run.up === 0
+}
+
+/** A node that cannot write could not remove its record of the newest data either, when its peer came back. */
+const isRecordCurrent = ({ disk, marks }: Cluster, { name }: Group): boolean => disk.writable || marks.seen.has(name) // rule: unwritable-record-may-be-old
+
+function staleRemark(c: Cluster, node: NodeId, { name, noData }: Group): string {
+  if (noData) return ` ("data=none" does not count until ${node} has been heard with that word too)`
+  return c.disk.saved.newestData.includes(name)
+    ? ' (this node has saved that it ran last, but it cannot write its state folder, so that may be out of date)'
+    : ''
 }
 
 /** Has that node stopped the group, and reported that it starts nothing? */
@@ -335,6 +360,18 @@ export function whyNotTaken(c: Cluster, group: Group, accept: Risk | undefined, 
   return first && obstacleText(c, group, first, words)
 }
 
+/** Why this node does not take a group from its dead owner by itself, if only its state folder keeps it from that. */
+export function whyOnlyByOrder(c: Cluster, group: Group, owner: NodeId): string | undefined {
+  const { self } = c.config
+  if (c.disk.writable || !group.homes.includes(self) || whyNotOrdered(c, group, self) !== undefined) return undefined
+  if (group.homes.some(node => canRun(c, group, node))) return undefined
+  const cause =
+    isPair(c.config) && isGone(c, c.members.peers.get(owner)!)
+      ? `it could not save that it has the newest data, and ${owner} has not confirmed that it would wait after a reboot`
+      : 'it takes over by itself only when all other nodes of the group are confirmed to be off'
+  return `this node cannot write its state folder: ${cause}; repair the folder, or, once you have checked that ${seen['two-holders'](owner)}, type: tandem takeover all --accept-two-holders --reason WHY`
+}
+
 /** Records that an operator accepts a risk (`--accept-...`). It covers the peers that are silent now, until they return. */
 export function accepting(c: Cluster, groups: readonly Group[], damage: Risk | undefined): Cluster['accepted'] {
   if (damage === undefined || damage === 'outage') return c.accepted
@@ -342,8 +379,10 @@ export function accepting(c: Cluster, groups: readonly Group[], damage: Risk | u
   for (const peer of c.members.peers.values()) {
     const isUnfenced = c.config.fencing && !peer.left && !peer.fenced
     if (damage === 'two-holders' && isUnfenced) continue
-    for (const { name } of groups) {
-      const isNewest = damage === 'stale-disk' && peer.report?.claims.get(name)?.newest
+    for (const group of groups) {
+      const { name } = group
+      const isNewest =
+        damage === 'stale-disk' && (peer.report?.claims.get(name)?.newest || mayHaveForgotten(c, group, peer))
       if (peer.health === 'dead' || isNewest) accepted.add(acceptanceOf(damage, name, peer))
     }
   }

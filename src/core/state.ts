@@ -20,6 +20,8 @@ interface Disk {
   readonly asked: Saved | undefined
   readonly askedAtMs: number
   readonly writable: boolean
+  /** When `writable` last became false. */
+  readonly failsSinceMs: number
   /** Earlier managers of this node may have used all move numbers (epoch counters) up to this one. New moves get higher ones. */
   readonly epochFloor: number
 }
@@ -55,6 +57,7 @@ export interface Cluster {
   readonly ranLast: boolean
   /** Groups of which this node has the newest data, as far as it knows, and that have not started since. */
   readonly newest: ReadonlySet<GroupName>
+  readonly marks: Marks
   /** Groups for which `data=none` counts, because all nodes have the word. */
   readonly noData: ReadonlySet<GroupName>
   /** Groups that do not run here and could not start here, by the last readiness check. */
@@ -104,6 +107,15 @@ export interface Cluster {
   readonly lagging: boolean
   /** Something waits until a peer acknowledges a heartbeat of this node, such as a start. So `decide` runs at every heartbeat. */
   readonly awaitsHeartbeat: boolean
+}
+
+/** See `marks.ts`. The object is replaced only when it changes. */
+export interface Marks {
+  /** Groups that the other node may run, or have run, without a record. */
+  readonly marked: ReadonlySet<GroupName>
+  /** Groups that this manager has seen run, on either node; and those of them that it reports. */
+  readonly seen: ReadonlySet<GroupName>
+  readonly recalled: ReadonlySet<GroupName>
 }
 
 /** What this node has found out about its own ability to keep the addresses of a group answering. */
@@ -307,6 +319,9 @@ export const withGroup = (c: Cluster, name: GroupName, state: GroupState): Clust
   groups: new Map(c.groups).set(name, state),
 })
 
+export const isSameSet = (set: ReadonlySet<GroupName>, names: readonly GroupName[]): boolean =>
+  names.length === set.size && names.every(name => set.has(name))
+
 export const groupOf = (c: Cluster, name: GroupName): Group => c.config.groups.find(group => group.name === name)!
 
 /**
@@ -325,9 +340,13 @@ export const keyOnBoot = (group: GroupName, { node, boot }: Peer): string => `${
 export const acceptanceOf = (damage: Risk, group: GroupName, peer: Peer): string =>
   `${damage}/${keyOnBoot(group, peer)}` // rule: acceptance-ends-when-peer-returns
 
-/** The counter of the next move of a group; undefined: that number is not reserved on disk yet. */
-export function nextCounter(c: Cluster, now: Assignment): number | undefined {
+/**
+ * The counter of the next move of a group; undefined: that number is not reserved on disk yet. A node that cannot reserve any may
+ * still take a group itself. If it uses the number again after a restart, `newer` decides, as after the loss of a state folder.
+ */
+export function nextCounter(c: Cluster, now: Assignment, to?: NodeId): number | undefined {
   const counter = Math.max(now.epoch.counter, c.disk.epochFloor) + 1 // rule: epochs-only-grow
+  if (to === c.config.self && !c.disk.writable) return counter // rule: last-node-needs-no-reserve
   return counter <= c.disk.saved.epochCeiling ? counter : undefined // rule: epoch-is-reserved-on-disk
 }
 

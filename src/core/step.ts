@@ -17,6 +17,7 @@ import type { ClusterConfig, Effect, Event, Saved } from './events.ts'
 import { runAtStart } from './failures.ts'
 import { nextDuplicateLookMs, nextHoldTickMs } from './heldAddresses.ts'
 import { learn } from './learn.ts'
+import { marksAtStart } from './marks.ts'
 import { settledAtMs } from './moves.ts'
 import { newestAtStart, noDataAtStart } from './newestData.ts'
 import { neverStopped } from './operatorStops.ts'
@@ -55,6 +56,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
       asked: undefined,
       askedAtMs: Number.NEGATIVE_INFINITY,
       writable: true,
+      failsSinceMs: Number.NEGATIVE_INFINITY,
       epochFloor: saved.epochCeiling,
     },
     suspension: saved.suspension,
@@ -64,6 +66,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     flags: new Set(),
     ranLast: saved.newestData.length > 0,
     newest: newestAtStart(config, saved),
+    marks: marksAtStart(saved),
     noData: noDataAtStart(config, saved),
     unready: new Set(),
     outdated: new Set(),

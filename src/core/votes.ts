@@ -130,7 +130,7 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
  * True if that node has acknowledged a heartbeat that this node sent well after `sinceMs`, so it knows what changed then. The
  * margin gives older heartbeats that are still in transit time to expire.
  */
-const knowsSince = ({ members, config }: Cluster, node: NodeId, sinceMs: number): boolean =>
+export const knowsSince = ({ members, config }: Cluster, node: NodeId, sinceMs: number): boolean =>
   (members.traces.get(node)!.echoedSentAtMs ?? 0) >= Math.max(sinceMs, members.wokeAtMs) + voteAgeMs(config.timing) // rule: exemption-ends-when-it-is-known
 
 /** The nodes that this node has promised not to declare dead, for its heartbeats. A promise is reported only once it is saved. */

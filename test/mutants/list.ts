@@ -8,6 +8,7 @@
 import { fenceTurnMutants } from './fenceTurn.ts'
 import { healthMutants } from './health.ts'
 import { leaseMutants } from './leases.ts'
+import { markMutants } from './marks.ts'
 import { probeMutants } from './probes.ts'
 import { promiseMutants } from './promises.ts'
 import { retryMutants } from './retries.ts'
@@ -43,6 +44,7 @@ export const mutants: readonly Mutant[] = [
   ...leaseMutants,
   ...fenceTurnMutants,
   ...healthMutants,
+  ...markMutants,
   ...promiseMutants,
   ...sharedDeviceMutants,
   ...silentAddressMutants,

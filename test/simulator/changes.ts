@@ -27,6 +27,8 @@ export const families = {
   unfenced: 9e6,
   /** Any faults, at times that need the exact lease. */
   exact: 12e6,
+  /** The last node cannot write its state folder. Every third seed has any other faults too. */
+  unwritable: 13e6,
 } as const
 type Family = keyof typeof families
 
@@ -61,6 +63,10 @@ export function adaptedSetting(random: Setting): Setting {
   const family = familyOf(setting.seed)
   if (family === 'any' || family === 'mishaps' || family === 'copy') return setting
   if (family === 'exact') return withExactLease(setting)
+  if (family === 'unwritable') {
+    const fenced = { ...setting, fencing: setting.seed % 2 === 0 }
+    return setting.seed % 5 === 0 ? withWitness(fenced) : fenced
+  }
   if (family === 'witness') return withWitness(setting)
   if (family === 'health') return withChecks(setting.seed % 5 === 0 ? withWitness(setting) : setting)
   const plain = { ...setting, fencing: false }

@@ -81,6 +81,7 @@ export class Law extends OneHolderRule {
     if (job.first === 0) {
       this.checkActivation(host, job.group)
       this.checkNewestFirst(host, job.group)
+      this.checkNotOlder(host, job.group)
     }
     for (const other of this.world.hosts) {
       if (other === host || !this.recordOf(other).blocked.has(job.group)) continue
@@ -136,6 +137,7 @@ export class Law extends OneHolderRule {
     const isBack = before.standing.isolated !== false && after.standing.isolated === false
     if (event.type === 'turn' && !after.turnWasLate && !isBack) this.checkDeaths(host, after)
     if (before.members.peers !== after.members.peers) this.checkDeadReported(host, after)
+    this.noteMeeting(after)
     if (before.groups === after.groups) return
     this.checkHaltCount(host, before, after)
     for (const [name, state] of after.groups) {
@@ -307,11 +309,15 @@ export class Law extends OneHolderRule {
     }
     if (mine && (now.because === 'owner-dead' || now.because === 'owner-left')) {
       const knownMs = this.world.nowMs - host.disk.unwritableSinceMs
+      const { members, disk } = host.manager!.cluster
+      const peer = members.peers.get(was.owner)
+      const isOff = peer?.fenced !== undefined || peer?.report?.left === true
       this.check(
-        host.disk.writable || knownMs < 40_000,
+        host.disk.writable || knownMs < 40_000 || isOff,
         'S16',
-        () => `${host.node} takes ${group} although its state folder cannot be written`,
+        () => `${host.node} takes ${group} from a node that may be alive, although its state folder cannot be written`,
       )
+      if (!disk.writable) this.tookUnsaved(host, group, false)
     }
   }
 
@@ -323,6 +329,8 @@ export class Law extends OneHolderRule {
       for (const { name } of this.world.files.groups)
         if (ordered.verb !== 'move' || name === ordered.group) record.acceptedRisks.add(`${ordered.accept}/${name}`)
     }
+    if (answer.warning?.includes('does not start its older data'))
+      for (const name of answer.groups) this.tookUnsaved(host, name, true)
     if (ordered.verb === 'standby') record.standbyOrdered = true
     if (ordered.verb === 'unstandby' || ordered.verb === 'takeover') record.standbyOrdered = false
     if (ordered.verb === 'clear') {

@@ -3,11 +3,13 @@
  *
  * - S1: a resource runs on one node only, except if the nodes could not know of each other.
  * - S20: after a cold start (all nodes were off), the node with the newest data starts a group first.
+ * - S22: after a take-over that the node could not save, the older data of its partner do not start without an order.
  * - S18: a group that an operator stopped stays stopped.
  */
 
 import { leaseSeconds } from '../../src/common/lease.ts'
 import type { GroupName, Job, Resource } from '../../src/common/types.ts'
+import { mayHaveData } from '../../src/core/newestData.ts'
 import type { Cluster } from '../../src/core/state.ts'
 import { voteAgeMs } from '../../src/core/votes.ts'
 import { type Instance, instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
@@ -141,7 +143,43 @@ class ColdStartRules extends StopOrderRules {
   }
 }
 
-export class OneHolderRule extends ColdStartRules {
+/** Rule S22. It holds if the node has taken the group by itself, or if the answer to the order has promised it. */
+class UnsavedDataRules extends ColdStartRules {
+  /** For each group: the host that alone has its newest data, and the manager that knows it. */
+  private readonly unsaved = new Map<GroupName, { readonly host: Host; readonly manager: Host['manager'] }>()
+
+  protected tookUnsaved(host: Host, name: GroupName, isOrdered: boolean): void {
+    const pair = this.world.hosts.filter(({ node }) => node !== host.files.witness)
+    const other = pair.find(one => one !== host)!
+    if (pair.length !== 2 || other.powered || !mayHaveData(host.manager!.cluster, host.groupOf(name))) return
+    if (isOrdered && other.disk.saved?.newestData.includes(name)) return // it ran on alone
+    this.count(isOrdered ? 'unsaved take-over by order' : 'unsaved take-over')
+    this.unsaved.set(name, { host, manager: host.manager })
+  }
+
+  /** The data are equal again when the nodes meet while the group runs, or while its manager still knows of the take-over. */
+  protected noteMeeting({ members }: Cluster): void {
+    for (const [name, newer] of this.unsaved) {
+      if (members.peers.get(newer.host.node)?.health !== 'up') continue
+      const { manager } = newer.host
+      if (manager === newer.manager || (manager?.cluster.groups.get(name)?.run.live ?? 0) > 0) this.unsaved.delete(name)
+    }
+  }
+
+  protected checkNotOlder(host: Host, name: GroupName): void {
+    const newer = this.unsaved.get(name)?.host
+    if (newer === undefined || newer === host) return
+    const { acceptedRisks, disksLost } = this.recordOf(host)
+    this.check(
+      acceptedRisks.has(`stale-disk/${name}`) || disksLost > 0,
+      'S22',
+      () => `${host.node} starts ${name}, but ${newer.node} ran it last and could not save that`,
+    )
+    this.unsaved.delete(name)
+  }
+}
+
+export class OneHolderRule extends UnsavedDataRules {
   private readonly checkedDuplicates = new Set<string>()
 
   resourceAppeared(host: Host, name: GroupName): void {

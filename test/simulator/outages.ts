@@ -58,6 +58,11 @@ const allowed: readonly Outage[] = [
   },
   {
     endedBy: 'person',
+    reason: 'One node could not write its state and has restarted since, so no node knows where the newest data are.',
+    when: x => hasObstacle(x, 'marked') || x.others.some(one => waitsAtMark(one, x.group.name)),
+  },
+  {
+    endedBy: 'person',
     reason: 'The start of a group with storage was killed at its time limit here. It may have been repairing the data.',
     when: ({ group, run }) => hasData(group) && run.retry.killed === true,
   },
@@ -240,6 +245,12 @@ const canStop = (host: SimulatedHost): boolean =>
   works(host) && host.agents.behaviour === 'well' && ![...host.machine.instances.values()].some(one => one.lostPid)
 
 const hasObstacle = ({ c, group }: Case, code: string): boolean => obstacles(c, group).some(one => one.code === code)
+
+export function waitsAtMark(host: SimulatedHost, name: GroupName): boolean {
+  const c = host.manager?.cluster
+  if (c?.groups.get(name)?.assignment.owner !== host.node) return false
+  return obstacles(c, host.groupOf(name)).some(({ code }) => code === 'marked')
+}
 
 /** Have all nodes that may run the group the word `data=none`? */
 const isFreeOfData = ({ world, group }: Case): boolean =>

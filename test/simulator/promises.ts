@@ -39,13 +39,15 @@ export function statusOn(host: Host, group: Group): GroupStatus & Readonly<Recor
 /** Is there a fault that no node can know of, or only by a rehearsal, which the simulation lacks? */
 function hasHiddenFault(world: SimulatedWorld): boolean {
   const { network, serviceNetwork, machines, powerSwitches } = world
-  const isOdd = ({ node, label, manager, beat, agents, disk }: SimulatedHost): boolean =>
+  const settleMs = 8 * world.files.timing.keepaliveMs // until the partner has confirmed its mark
+  const isOdd = ({ node, label, manager, beat, agents, disk, localMs }: SimulatedHost): boolean =>
     label !== node ||
     manager?.paused !== false ||
     beat?.paused !== false ||
     agents.behaviour !== 'well' ||
     agents.failing.size + agents.jobs.size > 0 ||
-    !disk.writable ||
+    (!disk.writable && localMs - manager.cluster.disk.failsSinceMs < settleMs) ||
+    disk.writable !== manager.cluster.disk.writable ||
     disk.hangs === true ||
     !powerSwitches.answer(node)
   return (

@@ -17,7 +17,7 @@ import { filesFor } from '../../src/forecast/hosts/setting.ts'
 import type { Run } from '../../src/resources/run.ts'
 import { act } from './faults.ts'
 import { heal, repairPidFiles, setCondition } from './hostFaults.ts'
-import { isUnderWay, obliged, suspendedUntilMs } from './outages.ts'
+import { isUnderWay, obliged, suspendedUntilMs, waitsAtMark } from './outages.ts'
 import { checkFollowsHealth } from './sickness.ts'
 import type { SimulatedWorld } from './world.ts'
 
@@ -185,7 +185,7 @@ function checkHandOver(world: SimulatedWorld): void {
   if (awaitReturns(world) > 0) runUntilQuiet(world, moveMs)
 }
 
-/** Gives the orders with which an operator would start all groups: `unstandby`, `clear` and `start`, on every node. */
+/** Gives the orders with which an operator would start all groups: `unstandby`, `clear` and `start` on every node, and a choice of the data. */
 function clearByOrders(world: SimulatedWorld): void {
   for (const host of world.members) {
     if (host.manager?.cluster.standby) act(world, `order ${host.node} unstandby`)
@@ -195,6 +195,9 @@ function clearByOrders(world: SimulatedWorld): void {
       if (isHaltedAnywhere(world, world.groupOf(name))) act(world, `order ${host.node} start ${name}`)
     }
   }
+  for (const host of world.members)
+    for (const { name } of host.files.groups)
+      if (waitsAtMark(host, name)) act(world, `order ${host.node} move ${name} ${host.node} stale-disk`)
 }
 
 const isHaltedAnywhere = (world: SimulatedWorld, { name }: Group): boolean =>

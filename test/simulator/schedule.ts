@@ -10,6 +10,7 @@ import type { Fault } from './faults.ts'
 import { anyNode, copyOfNode, type IncidentKind, kinds, mishaps, round, span, suspensions } from './incidents.ts'
 import { randomSetting } from './randomSetting.ts'
 import { sicknessesOf } from './sickness.ts'
+import { lastNodeOf } from './unwritable.ts'
 
 export interface Schedule {
   readonly setting: Setting
@@ -22,9 +23,12 @@ export function scheduleOf(seed: number): Schedule {
   const setting = settingOf(seed)
   if (familyOf(seed) === 'files' || familyOf(seed) === 'unheard') return { setting, faults: changesOf(setting) }
   if (familyOf(seed) === 'copy') return { setting, faults: copyOf(setting) }
+  const last = familyOf(seed) === 'unwritable' ? lastNodeOf(setting) : []
+  if (last.length > 0 && seed % 3 > 0) return { setting, faults: last }
   return {
     setting,
     faults: [
+      ...last,
       ...faultsOf(setting),
       ...movesOf(setting),
       ...suspensionsOf(setting),

@@ -68,8 +68,8 @@ const failures: Readonly<Record<number, string>> = {
 }
 
 /**
- * The lines to print after an order. `moved`: one line for each group that has moved. `text`: the daemon's own message, which is
- * left out after a successful move because it would say the same.
+ * The lines to print after an order. `moved`: one line for each group that has moved. `text`: the daemon's own message. Its first
+ * paragraph is left out after a successful move because it would say the same.
  */
 function resultOf(
   order: Order,
@@ -80,7 +80,8 @@ function resultOf(
     ? moved.map(({ group, owner, ms }) => `group ${group} active on ${owner} after ${after(ms)}`)
     : []
   const told = code === exit.done && lines.length > 0
-  return { moved: lines, text: told ? [] : text.split('\n').filter(line => line !== '') }
+  const paragraphs = text.split('\n\n').slice(told ? 1 : 0)
+  return { moved: lines, text: paragraphs.flatMap(one => one.split('\n')).filter(line => line !== '') }
 }
 
 function after(ms: number): string {

@@ -29,6 +29,8 @@ interface Waiting {
   groups: readonly GroupName[] | undefined
   /** The message for the operator if the order moves no group. */
   text: string | undefined
+  /** Follows the last message as a paragraph of its own, however the order ends. */
+  warning?: string | undefined
   readonly arrivedMs: Map<GroupName, number>
   /** For an order that all nodes must confirm: a sentence with the nodes that have not confirmed it yet. */
   lacks?: string
@@ -71,7 +73,8 @@ export class Orders {
       let limit: NodeJS.Timeout | undefined
       const end = (value: Result): void => {
         clearTimeout(limit)
-        if (this.waiting.delete(id)) resolve(value)
+        const warning = this.waiting.get(id)?.warning
+        if (this.waiting.delete(id)) resolve(warning ? { ...value, text: `${value.text}\n\n${warning}` } : value)
       }
       this.waiting.set(id, {
         order,
@@ -103,6 +106,7 @@ export class Orders {
     if (!answer.ok) return waiting.end({ code: 4, text: answer.why, moved: [] })
     waiting.groups = answer.groups
     waiting.text = answer.text
+    waiting.warning = answer.warning
     if (!waiting.wait)
       waiting.end({
         code: 0,

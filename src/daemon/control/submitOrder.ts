@@ -124,6 +124,7 @@ export function planOf(c: Cluster, order: Order, nowMs: number): Result {
     ...moves,
     ...changesOf(c, after),
     ...(moves.length > 0 ? [] : [answer.text ?? whereNothingMoves(order)]),
+    ...(answer.warning === undefined ? [] : [answer.warning]),
   ]
   return { code: 0, text: [...lines, 'nothing has been changed'].join('\n'), moved: [] }
 }

@@ -220,7 +220,7 @@ async function diskShortage(stateDir: string): Promise<readonly Shortage[]> {
     const { bavail, bsize } = await statfs(stateDir)
     const freeBytes = bavail * bsize
     if (freeBytes >= leastFreeBytes) return []
-    const text = `${stateDir} has only ${Math.floor(freeBytes / 2 ** 20)} MiB left: free some space, because with a full disk this node takes over no groups`
+    const text = `${stateDir} has only ${Math.floor(freeBytes / 2 ** 20)} MiB left: free some space, because with a full disk this node may need an order to take over`
     return [{ level: 'error', text, flag: 'lowDisk' }]
   } catch {
     return [] // for example, the state folder does not exist before the first start of tandemd

@@ -64,6 +64,8 @@ export const savedSchema = {
   newestData: v.optional(v.array(v.string()), []),
   /** Groups with `data=none` on all nodes, when they were last heard. */
   noData: v.optional(v.array(Name)),
+  /** Groups that the other node may run without a record, because it cannot write its state folder. */
+  marked: v.optional(v.array(Name)),
   /**
    * Groups that operators have stopped or started again. `count`: the number of these orders; if it is odd, the group is stopped.
    */
@@ -108,7 +110,7 @@ const Kept = v.object(savedSchema)
 export type StoredSaved = v.InferOutput<typeof Kept>
 
 export function storedOf(
-  { known, epochCeiling, standby, newestData, noData, halts, failures, moves, exempt, suspension }: Saved,
+  { known, epochCeiling, standby, newestData, noData, marked, halts, failures, moves, exempt, suspension }: Saved,
   now: Clocks,
 ): StoredSaved {
   return {
@@ -117,6 +119,7 @@ export function storedOf(
     standby,
     newestData: [...newestData],
     ...(noData && { noData: [...noData] }),
+    ...(marked && { marked: [...marked] }),
     halts: storedHalts(halts),
     failures: { boot: now.boot, groups: [...failures].map(([group, one]) => ({ group, ...failuresToKeep(one) })) },
     moves: { boot: now.boot, groups: [...moves].map(([group, { epoch, ...move }]) => ({ group, ...move, ...epoch })) },
@@ -141,7 +144,7 @@ const failuresToKeep = ({ failed, blocked, givenUp, failures, retry }: GroupFail
  * reboot, because the reboot has stopped all groups on this node.
  */
 export function savedOf(
-  { known, epochCeiling, standby, newestData, noData, halts, failures, moves, exempt, suspension }: StoredSaved,
+  { known, epochCeiling, standby, newestData, noData, marked, halts, failures, moves, exempt, suspension }: StoredSaved,
   now: Clocks,
 ): Saved {
   const failed = failures?.boot === now.boot ? failures.groups : []
@@ -152,6 +155,7 @@ export function savedOf(
     standby,
     newestData: newestData as GroupName[],
     ...(noData && { noData: noData as GroupName[] }),
+    ...(marked && { marked: marked as GroupName[] }),
     halts: new Map(
       halts.map(({ group, count, why }): [GroupName, Halt] => [
         group as GroupName,

@@ -1,0 +1,76 @@
+/**
+ * A node that cannot write its state folder asks its partner for a mark (`marks.ts`). With the mark saved, it takes over by itself
+ * from nodes that are certainly off. In all other cases it needs an order.
+ */
+import type { Group, GroupName, NodeId } from '../common/types.ts'
+import { listed } from '../common/words.ts'
+import { claimOf } from './claims.ts'
+import { hasStarted, isInContact, withData } from './newestData.ts'
+import { isGone } from './silence.ts'
+import { type Cluster, isSameSet, type Marks } from './state.ts'
+import { knowsSince, partners } from './votes.ts'
+
+export function updateMarks(c: Cluster): Cluster {
+  const [peer] = partners(c)
+  if (peer === undefined) return c
+  const { marks, disk } = c
+  const there = ({ name }: Group) => peer.report?.claims.get(name)
+  const isMarked = (group: Group): boolean => {
+    if (!isInContact(peer)) return marks.marked.has(group.name)
+    if (peer.report?.asksMark) return true // rule: partner-saves-mark
+    return marks.marked.has(group.name) && !there(group)?.recalls && !hasStarted(c, group) // rule: mark-outlives-repair
+  }
+  const groups = withData(c)
+  const seen = groups.filter(group => marks.seen.has(group.name) || hasStarted(c, group)) // rule: only-seen-groups-are-recalled
+  const recalled = seen.filter(group => !disk.writable || there(group)?.marked) // rule: node-tells-what-it-recalls
+  const set = (was: ReadonlySet<GroupName>, now: readonly Group[]): ReadonlySet<GroupName> => {
+    const names = now.map(({ name }) => name)
+    return isSameSet(was, names) ? was : new Set(names)
+  }
+  const next: Marks = {
+    marked: set(marks.marked, groups.filter(isMarked)),
+    seen: set(marks.seen, seen),
+    recalled: set(marks.recalled, recalled),
+  }
+  const isSame = next.marked === marks.marked && next.seen === marks.seen && next.recalled === marks.recalled
+  return isSame ? c : { ...c, marks: next }
+}
+
+/** If `to` runs the group without a record, is its partner `from` kept from starting older data later? */
+function isCovered(c: Cluster, group: Group, from: NodeId, to: NodeId): boolean {
+  if (!withData(c).includes(group)) return true
+  // A report from before this fault may be of a mark that has been removed since.
+  const isCurrent = to !== c.config.self || knowsSince(c, from, c.disk.failsSinceMs) // rule: mark-must-be-current
+  return isCurrent && claimOf(c, group, from)?.markSaved === true // rule: no-unsaved-takeover-without-mark
+}
+
+/**
+ * Does the node `to` take the group by itself, although it cannot write its state folder?
+ * @param dying a node that counts as switched off.
+ */
+export function takesUnsaved(c: Cluster, group: Group, to: NodeId, dying?: NodeId): boolean {
+  const isOff = (node: NodeId): boolean => {
+    const peer = c.members.peers.get(node)
+    return node === dying || (peer?.health === 'dead' && isGone(c, peer)) // rule: unsaved-takeover-needs-off
+  }
+  return group.homes.every(node => node === to || (isOff(node) && isCovered(c, group, node, to)))
+}
+
+/** What an operator must know who gives these groups to this node; undefined: its state is saved as usual. */
+export function unsavedText(c: Cluster, groups: readonly Group[]): string | undefined {
+  if (c.disk.writable || groups.length === 0) return undefined
+  const { self } = c.config
+  const data = groups.filter(group => withData(c).includes(group))
+  const lost = [
+    'this order',
+    ...(c.disk.saved.standby ? ['the end of the standby'] : []),
+    'failed starts and stops',
+    ...(data.length > 0 ? [`that ${self} has the newest data of ${listed(data.map(({ name }) => name))}`] : []),
+  ]
+  const text = `${self} cannot write its state folder; until that is repaired, this is not saved: ${lost.join('; ')}`
+  const other = partners(c)[0]?.node
+  if (data.length === 0 || other === undefined) return text
+  return data.every(group => isCovered(c, group, other, self))
+    ? `${text}\nif ${self} reboots before that, ${other} does not start its older data by itself, unless it ran on alone after the nodes lost contact`
+    : `${text}\nif ${self} reboots before that, ${other} could start its older data: keep ${other} off until ${self} serves again`
+}
