@@ -238,5 +238,3 @@ export function differsText(
       return `ha.cf or agents.ini on ${node} differs from this node in keepalive, deadtime, auto_failback, retries or a similar setting: make the files equal if necessary, then type on both nodes: tandem reload`
   }
 }
-
-export const pushAdvice = 'to do that in one step, type on the node with the right files: tandem push'

@@ -6,7 +6,7 @@
  * with `split_policy ask`, a node first checks on the service network whether the silent node is alive.
  */
 import { silentAfterMs } from '../common/lease.ts'
-import { silentAlive } from '../common/reasons.ts'
+import { confirmAdvice, silentAlive } from '../common/reasons.ts'
 import { type Group, type NodeId, type Report, type SplitPolicy, splitPolicies, type Timing } from '../common/types.ts'
 import { deadtimeOf, type Heard, hasOtherVersion, type Peer, warntimeOf } from '../membership/membership.ts'
 import { hasData, safetyClass } from '../resources/safetyClass.ts'
@@ -310,8 +310,7 @@ function notFencedText(c: Cluster, node: NodeId): string {
 export const silences: Readonly<Record<Exclude<Silence, 'free'>, SilenceText>> = {
   disarmed: { says: disarmedText },
   'not-fenced': {
-    says: (c, node) =>
-      `${notFencedText(c, node)}; once you have checked that ${node} is off, type: tandem fence confirm ${node} --reason WHY`,
+    says: (c, node) => `${notFencedText(c, node)}; ${confirmAdvice(node).fix}`,
   },
   unproven: {
     says: (_, node) =>
