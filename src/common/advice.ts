@@ -16,7 +16,7 @@ export interface Advised {
 
 /** @param purpose such as `to copy its data`. */
 export const toType = (purpose: string, command: string, on?: string): Step => ({
-  text: `${purpose}, type${on === undefined ? '' : ` on ${on}`}`,
+  text: `${purpose}${purpose.endsWith('then') ? '' : ','} type${on === undefined ? '' : ` on ${on}`}`,
   command,
   ...(on !== undefined && { on }),
 })

@@ -205,7 +205,13 @@ export type Event =
       readonly by?: string
     }
   /** A status check found resource number `at` of a running group stopped or broken. */
-  | { readonly type: 'resource-failed'; readonly group: GroupName; readonly at: number; readonly why: string }
+  | {
+      readonly type: 'resource-failed'
+      readonly group: GroupName
+      readonly at: number
+      readonly why: string
+      readonly isFinal?: true
+    }
   /** A check found a resource of the group running here, although this node does not run the group. */
   | { readonly type: 'stray-copy'; readonly group: GroupName }
   /** The result of a check whether the group could start on this node. `is`: true if it could not, false if it could or runs. */

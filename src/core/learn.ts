@@ -281,7 +281,7 @@ function withoutJobs(c: Cluster, name: GroupName): Cluster {
 /** Handles a resource that a status check found broken. Ignores it in maintenance, during a job, or if it is not meant to run. */
 function resourceFailed(
   c: Cluster,
-  { group: name, at, why }: Extract<Event, { type: 'resource-failed' }>,
+  { group: name, at, why, isFinal }: Extract<Event, { type: 'resource-failed' }>,
   nowMs: number,
 ): Next<Cluster, Effect> {
   const state = c.groups.get(name)
@@ -290,7 +290,7 @@ function resourceFailed(
   if (run.job !== undefined || at >= run.up || run.toRestart !== undefined || run.failed !== undefined) return [c, []]
   const group = groupOf(c, name)
   const resource = group.resources[at]!
-  const after = afterFailure(run, group, at, why, nowMs)
+  const after = afterFailure(run, group, at, why, nowMs, isFinal)
   const again = after.failures.filter(failure => failure.at === at).length
   const told: Effect[] = [
     note({
@@ -299,7 +299,7 @@ function resourceFailed(
       resource: resource.name,
       why,
       again,
-      of: failureLimitsOf(resource).retries,
+      of: isFinal ? 0 : failureLimitsOf(resource).retries,
     }),
   ]
   if (after.failed !== undefined) told.push(note({ code: 'group-failed', group: name, why: after.failed }))

@@ -1,4 +1,5 @@
 /** The way of an operator's order to the core: first come the checks that the core cannot make itself. */
+import type { GroupName, NodeId } from '../common/types.ts'
 import type { Order } from '../core/events.ts'
 import type { Tell } from '../protocol/requests.ts'
 import { nowMs } from '../system/clock.ts'
@@ -18,7 +19,12 @@ export interface NodeOrders {
 export function nodeOrders({ core, resources, questions, orders }: NodeParts, checks: PeriodicChecks): NodeOrders {
   const { state, post, noted } = core
   /** Why the state of its data forbids a move of the group; undefined: it allows the move, or it is unknown. */
-  const refusal = (order: Order): string | undefined => whyNoData(state(), order, resources.copies.whyNoMove, nowMs())
+  const refusal = (order: Order): string | undefined => {
+    const acceptsOutage = 'accept' in order && order.accept === 'outage'
+    const why = (group: GroupName, to: NodeId): string | undefined =>
+      resources.copies.whyNoMove(group, to) ?? (acceptsOutage ? undefined : checks.delaysMove(group))
+    return whyNoData(state(), order, why, nowMs())
+  }
   const whyInUse = (order: Order, tell: Tell): Promise<string | undefined> =>
     whyNoStop(state(), order, groups => questions.whyHeld(groups, note => tell({ note })), nowMs())
 

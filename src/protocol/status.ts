@@ -163,6 +163,19 @@ const group = object({
     ),
   ),
   data: optional(names('Sentences about its replicated databases.')),
+  waits: optional(
+    list(
+      object({
+        node: text('The node of the database.'),
+        who: oneOf(['commits', 'replication']),
+        cause: text(
+          'What they wait for: disk-space, disk, replica, global-lock, table-lock, row-lock, pause or delay.',
+        ),
+        seconds: number('For how long this node has seen that; with delay, its length.'),
+      }),
+      'What holds up its databases.',
+    ),
+  ),
 })
 
 // Only the node `by`, where the order was typed, knows `reason`.

@@ -251,13 +251,13 @@ export const defaultFailureLimits: FailureLimits = { retries: 2, failoverLimit: 
  */
 export const failureLimitsOf = (resource: Resource): FailureLimits => resource.failureLimits ?? defaultFailureLimits
 
-/** Called when a status check finds that resource `at`, which should be running, is stopped or broken. */
-export function afterFailure(run: Run, group: Group, at: number, why: string, nowMs: number): Run {
+/** Called when a status check finds that resource `at`, which should be running, is stopped or broken. `isFinal`: no restart would help. */
+export function afterFailure(run: Run, group: Group, at: number, why: string, nowMs: number, isFinal = false): Run {
   const resource = group.resources[at]!
   const { retries, forgetAfterMs } = failureLimitsOf(resource)
   const failures = [...recentFailures(run, group, nowMs), { at, atMs: nowMs }]
   const times = failures.filter(failure => failure.at === at).length
-  if (times <= retries) return { ...run, failures, toRestart: at } // rule: restarts-are-limited
+  if (times <= retries && !isFinal) return { ...run, failures, toRestart: at } // rule: restarts-are-limited
   const often = times === 1 ? 'failed' : `failed ${times} times within ${Math.ceil(forgetAfterMs / 60_000)} min`
   return { ...run, failures, givenUp: at, failed: `${resource.name} ${often}: ${why}` }
 }

@@ -137,6 +137,15 @@ export const metrics: readonly Metric[] = [
       ),
   },
   {
+    name: 'tandem_database_wait_seconds',
+    type: 'gauge',
+    help: 'For how long commits or replication (label "who") have waited on the node in the label "node". Without a wait there is no value.',
+    samples: ({ groups }) =>
+      groups.flatMap(({ name, waits = [] }) =>
+        waits.map(({ seconds, ...labels }) => ({ labels: { group: name, ...labels }, value: seconds })),
+      ),
+  },
+  {
     name: 'tandem_takeover_seconds',
     type: 'summary',
     help: 'How long groups were down when this node took them over because of a fault, since the start of the daemon.',

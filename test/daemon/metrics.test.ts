@@ -43,10 +43,11 @@ describe('the metrics', () => {
     } satisfies DrillRecord
     const drills = { last, measured: [{ group: 'mail', from: 'beta', time, tookS: 10.6 }] }
     const checks = [{ resource: 'healthy::smtp', check: 'tcp://127.0.0.1:25', passes: true }]
+    const waits = [{ node: 'beta', who: 'commits' as const, cause: 'disk-space', seconds: 7 }]
     const groups = status.groups
       .filter(({ name }) => name !== 'db')
       .map(one =>
-        one.name === 'mail' ? { ...one, healthyOn: ['alpha', 'beta'], sickOn: [], checks, answers: true } : one,
+        one.name === 'mail' ? { ...one, healthyOn: ['alpha', 'beta'], sickOn: [], checks, answers: true, waits } : one,
       )
     const lease = { seconds: 1, kind: 'exact', exactMs: 850 } as const
     const text = metricsText({ ...status, nodes, drills, groups, lease, fenceTurn: { seconds: 8 } })
@@ -68,6 +69,7 @@ tandem_group_healthy{cluster="shop",group="mail",node="alpha"} 1
 tandem_group_healthy{cluster="shop",group="mail",node="beta"} 1
 tandem_group_answers{cluster="shop",group="mail"} 1
 tandem_check_passes{cluster="shop",group="mail",node="alpha",resource="healthy::smtp"} 1
+tandem_database_wait_seconds{cluster="shop",group="mail",node="beta",who="commits",cause="disk-space"} 7
 tandem_takeover_seconds_sum{cluster="shop",group="10.0.0.9/24/eth0",node="alpha"} 0
 tandem_takeover_seconds_count{cluster="shop",group="10.0.0.9/24/eth0",node="alpha"} 0
 tandem_takeover_seconds_sum{cluster="shop",group="mail",node="alpha"} 0

@@ -1,23 +1,25 @@
 /** Single situations in which a real server behaves differently from what one might assume. Each gets a fresh pair. */
+
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { statementsFor } from '../../src/agents/mysql/statements.ts'
+import { said } from '../agents/mysqlrole/said.ts'
 import { ensureOk, openPair, swapRoles, type TestPair, until, untilEqual, untilInSync } from './course.ts'
 import { type LabNode, openLab, type Values } from './pair.ts'
 import { getProduct, inDialect, isMysql, product, programOf } from './products.ts'
 import type { Server } from './server.ts'
 import { addFormerServers, connectAsRoot, killWhileSending, newCertificate, offerTls, withLines } from './variations.ts'
 
-interface Case {
+export interface Case {
   readonly name: string
   /** The names of the products for which the case exists; undefined: all. */
   readonly only?: RegExp
   run(): Promise<void>
 }
 
-const onPair =
+export const onPair =
   (run: (pair: TestPair) => Promise<void>, values: Values = {}, prepare?: (server: Server) => void) =>
   async (): Promise<void> => {
     const pair = await openPair(values, 0, prepare)
@@ -29,12 +31,13 @@ const onPair =
     }
   }
 
-const insert = ({ server }: LabNode, count: number): Promise<void> =>
+export const insert = ({ server }: LabNode, count: number): Promise<void> =>
   server.run(...Array.from({ length: count }, (_, id) => `INSERT INTO app.t VALUES (${id}, 'x')`))
 
-const rowsOn = async ({ server }: LabNode): Promise<number> => Number(await server.value('SELECT COUNT(*) FROM app.t'))
+export const rowsOn = async ({ server }: LabNode): Promise<number> =>
+  Number(await server.value('SELECT COUNT(*) FROM app.t'))
 
-const problemsOf = async (node: LabNode): Promise<string> => (await node.tend()).problems.join('\n')
+export const problemsOf = async (node: LabNode): Promise<string> => said(await node.tend()).join('\n')
 
 const hindrancesOf = async ({ bound, host }: LabNode): Promise<string> =>
   (await bound.ready!(host)).map(({ level, text }) => `${level}: ${text}`).join('\n')
@@ -159,7 +162,7 @@ export const cases: readonly Case[] = [
       async ({ primary, replica }) => {
         await setPassword(primary, 'tandem', 'another')
         const { problems, lacking } = await replica.tend()
-        assert.match(problems.join(), /alpha: answers with an error: .*Access denied/)
+        assert.match(said({ problems }).join(), /alpha: answers with an error: .*Access denied/)
         assert.match(lacking ?? '', /would NOT be promoted/)
         assert.match(await hindrancesOf(replica), /^error: .*Access denied/m)
         await replica.accept('no consent may make two primaries')
@@ -264,7 +267,7 @@ export const cases: readonly Case[] = [
       const lab = await openLab({}, bare)
       try {
         const adviceNow = async (): Promise<string[]> =>
-          (await lab.alpha.tend()).problems.flatMap(text => /^alpha: .*write in my\.cnf: (.*)$/.exec(text)?.[1] ?? [])
+          said(await lab.alpha.tend()).flatMap(text => /^alpha: .*write in my\.cnf: (.*)$/.exec(text)?.[1] ?? [])
         const advice = await adviceNow()
         assert.equal(advice.length, isMysql() ? 6 : 5, advice.join('; '))
         for (const one of advice) {

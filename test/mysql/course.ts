@@ -1,6 +1,8 @@
 /** A primary and a replica, with clients that write all the time: the start of most tests, and their common steps. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { hasReached } from '../../src/agents/mysql/gtids.ts'
+import { said } from '../agents/mysqlrole/said.ts'
 import { type Lab, type LabNode, openLab, type Values } from './pair.ts'
 import { type Product, product } from './products.ts'
 import type { Server } from './server.ts'
@@ -54,7 +56,7 @@ export async function untilInSync({ primary, replica }: TestPair, withinMs = 60_
     const seen = await replica.tend()
     if (/^\w+ (has every transaction that was acknowledged$|can be primary)/.test(seen.ifDies ?? '')) return
     if (Date.now() > untilMs)
-      throw new Error(`not in sync: ${ifDies ?? lacking}; ${[...problems, ...seen.problems].join('; ')}`)
+      throw new Error(`not in sync: ${ifDies ?? lacking}; ${[...said({ problems }), ...said(seen)].join('; ')}`)
     await sleep(150)
   }
 }

@@ -1,6 +1,8 @@
 /** Kills the primary with SIGKILL while clients write, also when its replica has received transactions that it has not applied. */
+
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { said } from '../agents/mysqlrole/said.ts'
 import { seeded } from '../seed.ts'
 import { ensureOk, swapRoles, type TestPair, untilInSync, untilWritten } from './course.ts'
 import { isMysql } from './products.ts'
@@ -133,7 +135,7 @@ async function rejoin(pair: TestPair, startsAsReplica: boolean): Promise<boolean
   const { replica } = pair
   // Started as a replica, MariaDB discards transactions that no replica has acknowledged. By default it keeps them, as MySQL does.
   await replica.server.start(startsAsReplica && !isMysql() ? ['--init-rpl-role=SLAVE'] : [])
-  const { problems } = await replica.tend()
+  const problems = said(await replica.tend())
   const refused = problems.find(text => text.includes('transactions that the primary does not have'))
   if (refused !== undefined) {
     const [, file = ''] = /[Tt]hey are saved in (\S+)\. /.exec(refused) ?? []

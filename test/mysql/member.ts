@@ -33,12 +33,18 @@ export const recipe = (path: string): string =>
     .replace('"THIRD SECRET"', '"looker-secret"')
 
 /** Starts the server and creates the accounts. Tandem is not started yet. */
-export async function newMember(lab: NodeLab, node: TestNode, id: number): Promise<Member> {
+export async function newMember(
+  lab: NodeLab,
+  node: TestNode,
+  id: number,
+  prepare?: (server: Server) => void,
+): Promise<Member> {
   for (const dir of [lab.dir, node.host.dir]) chmodSync(dir, 0o755) // the servers run as another user
   await writeHosts(lab, node)
   const server = newServer(lab.dir, `${node.name}-db`, id, node.host.address, 3306, (file, args) =>
     spawnIn(node.host, [file, ...args], 'database.log'),
   )
+  prepare?.(server)
   await startServer({ node, server })
   await server.force(...accounts())
   return { node, server }
@@ -64,11 +70,11 @@ export const startServer = ({ server }: Member, more: readonly string[] = []): P
   server.start(['--bind-address=0.0.0.0', ...more])
 
 /** Writes the files of the recipe and starts Tandem. @param folder the recipe, relative to etc-examples */
-export function startTandem(lab: NodeLab, { node, server }: Member, folder: string): void {
+export function startTandem(lab: NodeLab, { node, server }: Member, folder: string, keys = ''): void {
   const [haCf, haresources] = ['ha.cf', 'haresources'].map(file => recipe(`${folder}/${file}`)) as [string, string]
   const options = join(node.configDir, 'tandem.cnf')
   const agentsIni = recipe(`${folder}/agents.ini`)
-    .replace(`[${name}]\n`, `[${name}]\nsocket = ${join(server.dir, 's.sock')}\n`)
+    .replace(`[${name}]\n`, `[${name}]\nsocket = ${join(server.dir, 's.sock')}\n${keys}\n`)
     .replace('/etc/mysql/tandem.cnf', options)
   if (agentsIni.includes(options)) writeFileSync(options, recipe(`${folder}/tandem.cnf`), { mode: 0o600 })
   configure(node, { haCf, haresources, agentsIni })

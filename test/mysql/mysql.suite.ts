@@ -3,10 +3,12 @@ import { execFileSync } from 'node:child_process'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { chosen, needs, program } from '../needs.ts'
 import { options } from '../suite.ts'
+import { scenes } from './administration.ts'
 import { cases } from './cases.ts'
 import { compare, describeAll, isSafe } from './compare.ts'
 import { crashes } from './crashes.ts'
 import { demotes } from './demotes.ts'
+import { duties } from './duties.ts'
 import { fourNodes } from './fourNodes.ts'
 import { hang } from './hang.ts'
 import { nodes } from './nodes.ts'
@@ -17,6 +19,7 @@ import { reseeds } from './reseeds.ts'
 import { standstill } from './standstill.ts'
 import { switchovers } from './switchovers.ts'
 import { setups } from './variations.ts'
+import { lostRows, openWholePair, untilWell } from './wholePair.ts'
 
 const { times = 100, servers = ['mariadb'], case: words = [''] } = options
 const print = (line: string): void => console.log(`  ${line}`)
@@ -75,7 +78,7 @@ const usualParts: Readonly<Record<string, (server: string) => void>> = {
       expect(stop).toContain('does not answer within 1 s')
     }),
   cases(server) {
-    for (const { name, only, run } of cases)
+    for (const { name, only, run } of [...cases, ...duties])
       if (only?.test(server) !== false && words.some((word: string) => name.includes(word))) test(name, () => run())
   },
 }
@@ -87,6 +90,19 @@ const parts: typeof usualParts = {
     test('whole nodes lose no row at a switchover and a power loss', needs('root'), async () => {
       expect(shown(await nodes(times, print)).lost).toBe(0)
     }),
+  administration() {
+    for (const scene of scenes.filter(({ name }) => words.some((word: string) => name.includes(word))))
+      test(scene.name, needs('root'), async () => {
+        const pair = await openWholePair(scene.keys)
+        try {
+          await scene.run(pair)
+          await untilWell(pair)
+          expect(await lostRows(pair)).toEqual([])
+        } finally {
+          await pair.close()
+        }
+      })
+  },
   standstill: () =>
     // A check starts every 2 s and takes at most 5 s.
     test(

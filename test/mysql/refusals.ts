@@ -1,6 +1,8 @@
 /** Replicas that must not become primary. Each kind must be refused every time, and its database must stay read-only. */
+
 import { existsSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { said } from '../agents/mysqlrole/said.ts'
 import { ensureOk, openPair, type TestPair, until, untilEqual, untilInSync } from './course.ts'
 import type { LabNode } from './pair.ts'
 import { inDialect, isMysql } from './products.ts'
@@ -40,7 +42,7 @@ const kinds: readonly Kind[] = [
       // The replica lacks the row that the next transaction deletes.
       await replica.server.force('SET sql_log_bin=0', `DELETE FROM app.t WHERE id=${nth}`)
       await primary.server.run(`DELETE FROM app.t WHERE id=${nth}`)
-      await until('the damage', async () => (await replica.tend()).problems.some(text => text.includes('1032')))
+      await until('the damage', async () => said(await replica.tend()).some(text => text.includes('1032')))
     },
     async repair({ replica }) {
       if (isMysql()) await replica.reseed()
@@ -204,7 +206,7 @@ export async function returns(count: number, print: (line: string) => void): Pro
       await next.server.run(insert(3_000_000 + nth))
       old.stand = 'not-held'
       await old.server.start()
-      const { problems } = await old.tend()
+      const problems = said(await old.tend())
       const reason = problems.find(text => text.includes('transactions that the primary does not have')) ?? ''
       const [, file = ''] = /They are saved in (\S+)\. /.exec(reason) ?? []
       const text = existsSync(file) ? readFileSync(file, 'utf8') : ''

@@ -17,6 +17,7 @@ export interface Server {
   /** Kills the server with SIGKILL, and returns when it has ended. */
   kill(): Promise<void>
   signal(name: NodeJS.Signals): void
+  hasEnded(): boolean
   /** Runs `work` in a session as root over the socket. */
   root<T>(work: (session: Session) => Promise<T>): Promise<T>
   /** Runs statements as root. They are written for MariaDB, and translated for MySQL. */
@@ -169,6 +170,7 @@ export function newServer(
       ended.kill('SIGKILL')
       await gone
     },
+    hasEnded: () => child === undefined || child.exitCode !== null || child.signalCode !== null,
     signal: name => void child?.kill(name),
     run,
     force: (...statements) => run(...(isMysql() ? ['SET GLOBAL super_read_only = OFF'] : []), ...statements),

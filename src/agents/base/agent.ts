@@ -7,7 +7,7 @@ import type { Installer } from '../../common/packages.ts'
 import type { Group, GroupName, NodeId, Outcome, Resource, ResourceFacts } from '../../common/types.ts'
 import type { AgentKey, Operations } from '../../config/operations.ts'
 import type { ProblemText } from '../../config/problem.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { GroupStatus, StatusProblem } from '../../protocol/status.ts'
 import type { ServiceAddress } from './addresses.ts'
 import type { Copies } from './copies.ts'
 import type { Host } from './host.ts'
@@ -176,6 +176,9 @@ export interface DataReport {
   readonly ifDies?: string
   /** Why no other node could take over the database now. A report has either this field or `ifDies`, never both. */
   readonly lacking?: string
+  /** Why a planned move would cost clients an outage now, although a take-over would work. */
+  readonly delaysMove?: string
+  readonly waits?: GroupStatus['waits']
 }
 
 /** A built-in agent chooses a word of its own. It is shown in JSON, and stored in the record of a start. */

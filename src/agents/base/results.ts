@@ -24,6 +24,8 @@ export interface Seen {
   readonly plain?: true
   /** Set with the status `unknown` if the resource has certainly failed, but is not stopped: processes of it still run. */
   readonly isBroken?: true
+  /** Set if a restart on this node would not help, so that the group moves at once. */
+  readonly isFinal?: true
 }
 
 /** A server or program does not let Tandem in. That is no failure: its clients may be served, and a restart would not cure it. */

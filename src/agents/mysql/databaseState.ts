@@ -82,6 +82,8 @@ export interface Replica {
    * missing.
    */
   readonly behindS: number | undefined
+  /** It applies each transaction only this long after its commit. */
+  readonly delayS: number
 }
 
 const variableNames = [
@@ -243,6 +245,7 @@ function replicaOf(flavour: Flavour, row: Row): Replica {
       text('Master_Log_File', 'Source_Log_File') === text('Relay_Master_Log_File', 'Relay_Source_Log_File') &&
       number('Read_Master_Log_Pos', 'Read_Source_Log_Pos') === number('Exec_Master_Log_Pos', 'Exec_Source_Log_Pos'),
     behindS: behind === null || behind === undefined ? undefined : Number(behind),
+    delayS: number('SQL_Delay'),
   }
 }
 
@@ -282,4 +285,11 @@ export function replicationFailure(replica: Replica): string | undefined {
   return undefined
 }
 
-export const short = (text: string): string => text.replace(/\s+/g, ' ').slice(0, 200)
+/** An error of a server as one line. A long one ends after a whole sentence or word. */
+export function short(text: string): string {
+  const line = text.replace(/\s+/g, ' ').trim()
+  if (line.length <= 240) return line
+  const start = line.slice(0, 241)
+  const end = start.lastIndexOf('. ')
+  return end > 60 ? start.slice(0, end) : `${start.replace(/\s*\S*$/, '')} ...`
+}

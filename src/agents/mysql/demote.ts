@@ -3,10 +3,12 @@ import type { Outcome } from '../../common/types.ts'
 import { pause } from '../../system/clock.ts'
 import { done, failed } from '../base/results.ts'
 import { type DatabaseState, readState } from './databaseState.ts'
+import { readSchedule, recordOwn, stopEvents } from './events.ts'
 import { formatGtids, isWrittenBy } from './gtids.ts'
 import { executeSlowly, type Pair, readOthers, recorded, withOwn } from './pair.ts'
 import { livingNodes } from './promotionRule.ts'
 import { DatabaseError, type Session } from './session.ts'
+import { endClients, readClients, unlessRefused } from './sessions.ts'
 import { type Statements, statementsFor } from './statements.ts'
 
 const checks = 40
@@ -19,17 +21,29 @@ const patienceMs = 1_000
  * it might accept writes again later. Throws a DatabaseError if the server reports an error.
  */
 export async function demote(pair: Pair): Promise<Outcome> {
-  try {
-    return await withOwn(pair, session => demoteWith(pair, session))
-  } catch (error) {
-    if (!(error instanceof DatabaseError)) throw error
-    if (error.kind === 'not-running') return done
-    if (error.kind === 'error') throw error
-    return failed(
-      `${error.message}. The database may accept writes when it answers again, so kill its process on ${pair.node}: systemctl kill -s KILL mariadb (or mysql)`,
-    )
+  const { host, node, resource, settings } = pair
+  let cutOffAtMs: number | undefined
+  for (;;) {
+    try {
+      return await withOwn(pair, session => demoteWith(pair, session))
+    } catch (error) {
+      if (!(error instanceof DatabaseError) || error.kind === 'error') throw error
+      if (error.kind === 'not-running') {
+        if (cutOffAtMs !== undefined) host.note(`${resource}: ${endedText(node)}`)
+        return done
+      }
+      if (error.isCutOff) cutOffAtMs ??= host.clock.nowMs()
+      if (cutOffAtMs === undefined || host.clock.nowMs() - cutOffAtMs >= settings.answerWithinMs)
+        return failed(
+          `${error.message}. The database may accept writes when it answers again, so kill its process on ${node}: systemctl kill -s KILL mariadb (or mysql)`,
+        )
+      await pause(host.clock, checkAgainMs)
+    }
   }
 }
+
+const endedText = (node: string): string =>
+  `the database server of ${node} has ended during its demotion. MySQL does that if a commit is ended that waits for room in the binary log (binlog_error_action); no client was told of such a commit`
 
 async function demoteWith(pair: Pair, session: Session): Promise<Outcome> {
   const before = await readState(session)
@@ -38,6 +52,10 @@ async function demoteWith(pair: Pair, session: Session): Promise<Outcome> {
   if (before.readOnly && before.replica !== undefined) return done
   await setReadOnly(pair, statementsFor(before.version))
   await killClients(pair, session)
+  const schedule = await readSchedule(session)
+  await recordOwn(pair, before, schedule)
+  // If that fails, the checks below still find an event that writes.
+  await unlessRefused(stopEvents(pair, before, schedule), undefined)
   let last: string | undefined
   for (let check = 0; check < checks; check += 1) {
     const state = await readState(session)
@@ -80,24 +98,11 @@ async function setReadOnly(pair: Pair, statements: Statements): Promise<void> {
   await setting
 }
 
-/** Selects the sessions of clients: all except threads of the server, replicas and Tandem. */
-const clients = `SELECT ID AS id, USER AS user, HOST AS host FROM information_schema.PROCESSLIST
-  WHERE ID <> CONNECTION_ID() AND USER NOT IN ('system user', 'event_scheduler', ?) AND COMMAND NOT LIKE 'Binlog Dump%'
-  AND COMMAND <> 'Daemon'`
-
 /** Ends the sessions of all clients: privileged accounts can write to a read-only database, and commit open transactions. */
-async function killClients({ settings }: Pair, session: Session): Promise<void> {
-  for (const row of await session.query(clients, [settings.user])) {
-    try {
-      await session.query(`KILL ${Number(row['id'])}`)
-    } catch (error) {
-      if (!(error instanceof DatabaseError) || error.kind !== 'error') throw error // KILL fails if the session has just ended
-    }
-  }
-}
+const killClients = async ({ settings }: Pair, session: Session): Promise<void> =>
+  endClients(session, await readClients(session, settings))
 
 async function nameClients({ settings }: Pair, session: Session): Promise<string> {
-  const rows = await session.query(clients, [settings.user])
-  const names = [...new Set(rows.map(row => `${row['user']}@${String(row['host']).replace(/:\d+$/, '')}`))]
-  return names.slice(0, 3).join(', ') || 'none is connected now'
+  const names = new Set((await readClients(session, settings)).map(({ account }) => account))
+  return [...names].slice(0, 3).join(', ') || 'none is connected now'
 }

@@ -31,6 +31,8 @@ export interface Sighting {
   /** True if the replica on this node was connected to the primary at `atMs`. */
   readonly receiving: boolean
   readonly lagMs: number
+  /** The replica was behind only because it was held up. It had received everything, so `lagMs` does not count that time. */
+  readonly wasHeldUp?: true
   /** The transactions that the primary had at `atMs`, as GTIDs. */
   readonly has: string
   /**
@@ -111,19 +113,29 @@ export function memoryFiles(
   const file = `mysqlrole-${name}.json`
   const acceptance = `mysqlrole-${name}.accepted.json`
   const answers = `mysqlrole-${name}.answers.json`
+  const outdated = `mysqlrole-${name}.outdated`
   // Without a state folder both records are the same file, so each may be found in place of the other. That is no damage.
   const isRecord = (found: Fields): found is Fields => isMemory(found) || isSighting(found)
   const memory = (): Memory => {
     const found = read(lasting, file, isRecord)
-    return found === 'damaged' ? { role: 'unknown', damaged: lasting.path(file) } : { ...nothing, ...found }
+    if (found === 'damaged') return { role: 'unknown', damaged: lasting.path(file) }
+    return {
+      ...nothing,
+      ...found,
+      ...(sinceBoot.read(outdated) !== undefined && found?.['role'] === 'primary' && nothing),
+    }
   }
   const write = async (next: object): Promise<void> => {
     const text = jsonText(next)
-    if (text === lasting.read(file)) return
     try {
-      await lasting.write(file, text)
+      if (text !== lasting.read(file)) await lasting.write(file, text)
+      if (sinceBoot.read(outdated) !== undefined) sinceBoot.remove(outdated)
     } catch (error) {
-      lasting.remove(file) // an outdated record could allow a promotion that the new one forbids
+      try {
+        lasting.remove(file) // an outdated record could allow a promotion that the new one forbids
+      } catch {
+        await sinceBoot.write(outdated, '\n') // the folder is read-only
+      }
       throw error
     }
   }

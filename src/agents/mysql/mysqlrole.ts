@@ -1,12 +1,14 @@
 /** The agent mysqlrole. A database server runs on every node; the agent makes one the primary, and the others replicate from it. */
+import type { Outcome } from '../../common/types.ts'
 import { findProgram } from '../../system/program.ts'
 import { type Agent, type BindContext, type Bound, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { cannot, failed, type Hindrance, isProblem, might, type Seen } from '../base/results.ts'
+import { cannot, failed, failedWith, type Hindrance, isProblem, might, type Seen } from '../base/results.ts'
 import { clientMissing } from './clientPrograms.ts'
 import { optionFileDoubts } from './credentials.ts'
 import { adviceFor, readState } from './databaseState.ts'
 import { demote } from './demote.ts'
+import { newWatch } from './holdUps.ts'
 import { memoryFiles } from './memory.ts'
 import { type Pair, readOthers, situationOf, withOwn } from './pair.ts'
 import { promote } from './promote.ts'
@@ -16,6 +18,7 @@ import { DatabaseError } from './session.ts'
 import { keys, type MysqlSettings, readAddresses, readMysqlSettings, usage } from './settings.ts'
 import { statementsFor, unsupported } from './statements.ts'
 import { findSuccessors } from './status.ts'
+import { cureOfError, lastRole } from './turnedAway.ts'
 import { tend } from './upkeep.ts'
 
 /**
@@ -67,6 +70,7 @@ export const mysqlrole: Agent = {
 
 function bound(settings: MysqlSettings | undefined, context: BindContext): Bound {
   const { resource, node } = context
+  const watch = newWatch()
   const pairOn = (host: Host): Pair => {
     if (settings === undefined) throw new Error(`${resource} cannot run without its settings from agents.ini`)
     return { host, resource, node, settings, memory: memoryFiles(host, settings.name) }
@@ -75,34 +79,42 @@ function bound(settings: MysqlSettings | undefined, context: BindContext): Bound
     resource,
     kind: 'database',
     timeouts: timeoutsFor(timeouts, context),
-    start: host => promote(pairOn(host)).catch(error => failed(messageOf(error))),
-    stop: host => demote(pairOn(host)).catch(error => failed(messageOf(error))),
-    monitor: host => monitor(pairOn(host)),
+    start: host => promote(pairOn(host)).catch(error => failureOf(pairOn(host), error)),
+    stop: host => {
+      watch.stuck = undefined
+      return demote(pairOn(host)).catch(error => failureOf(pairOn(host), error))
+    },
+    monitor: (host, purpose) => monitor(pairOn(host), purpose === 'probe' ? undefined : watch.stuck),
     ...(settings === undefined
       ? {}
       : {
           ready: host => readiness(pairOn(host)),
-          tending: { everyMs: settings.lookEveryMs, tend: (host, stand) => tend(pairOn(host), stand) },
+          tending: { everyMs: settings.lookEveryMs, tend: (host, stand) => tend(pairOn(host), stand, watch) },
         }),
   }
 }
 
-async function monitor(pair: Pair): Promise<Seen> {
+/** @param stuck why the primary cannot commit, if a replica could take over. */
+async function monitor(pair: Pair, stuck: string | undefined): Promise<Seen> {
   try {
     const { readOnly, replica } = await withOwn(pair, readState)
     if (readOnly) return { status: 'stopped' }
-    if (replica === undefined) return { status: 'running' }
-    return { status: 'unknown', why: `the database of ${pair.node} accepts writes although it is a replica` }
+    if (replica !== undefined)
+      return { status: 'unknown', why: `the database of ${pair.node} accepts writes although it is a replica` }
+    if (stuck === undefined || !pair.settings.movesIfStuck) return { status: 'running' }
+    return { status: 'unknown', why: stuck, isBroken: true, isFinal: true }
   } catch (error) {
-    const isStopped = error instanceof DatabaseError && error.kind === 'not-running'
-    return { status: isStopped ? 'stopped' : 'unknown', why: messageOf(error) }
+    if (!(error instanceof DatabaseError)) throw error
+    if (error.kind === 'error') return { status: lastRole(pair), why: error.message, blind: true }
+    return { status: error.kind === 'not-running' ? 'stopped' : 'unknown', why: error.message }
   }
 }
 
-/** Returns the message of a database error. Any other error is a bug in Tandem, and is thrown again. */
-function messageOf(error: unknown): string {
-  if (error instanceof DatabaseError) return error.message
-  throw error
+/** Any other error than one of the database is a bug in Tandem, and is thrown again. */
+function failureOf({ settings, node }: Pair, error: unknown): Outcome {
+  if (!(error instanceof DatabaseError)) throw error
+  const isLogin = accessDenied.includes(error.errno)
+  return isLogin ? failedWith(error.message, cureOfError(error.message, settings, node)) : failed(error.message)
 }
 
 /** Checks whether the database of this node could become the primary if the present one died now. */

@@ -46,13 +46,16 @@ async function withSession<T>(
 }
 
 /** Reads the state of all other databases at the same time, so that this takes only as long as the slowest answer. */
-export async function readOthers(pair: Pair): Promise<OthersSeen> {
+export async function readOthers(
+  pair: Pair,
+  read: (session: Session, node: string) => Promise<DatabaseState> = session => readState(session),
+): Promise<OthersSeen> {
   const nodes = [...pair.settings.addresses.keys()].filter(node => node !== pair.node)
   const notRunning = new Set<string>()
   const errors = new Map<string, string>()
   const states = nodes.map(async (node): Promise<readonly [string, DatabaseState | undefined]> => {
     try {
-      return [node, await withDatabaseOf(pair, node, readState)]
+      return [node, await withDatabaseOf(pair, node, session => read(session, node))]
     } catch (error) {
       if (!(error instanceof DatabaseError)) throw error
       if (error.kind === 'not-running') notRunning.add(node)

@@ -1,4 +1,5 @@
 /** Makes the database of this node the primary, or returns why not. */
+import { advise, toType } from '../../common/advice.ts'
 import { exactSeconds } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
@@ -7,7 +8,8 @@ import { explain } from '../../system/ran.ts'
 import { done, failed } from '../base/results.ts'
 import { accountOptions, passwordEnvironment } from './clientPrograms.ts'
 import { type DatabaseState, hasApplierFailed, type Replica, readState, replicationFailure } from './databaseState.ts'
-import { hasReached, isSamePosition } from './gtids.ts'
+import { untilWritesPass, whileFreeing } from './freeing.ts'
+import { hasReached, includesAll, isSamePosition } from './gtids.ts'
 import {
   execute,
   executeSlowly,
@@ -22,6 +24,7 @@ import {
 import {
   canBeOverridden,
   decidePromotion,
+  hasAllCommits,
   hasAppliedAll,
   needsRelayFiles,
   type Promotion,
@@ -38,7 +41,8 @@ export function promote(pair: Pair): Promise<Outcome> {
     const own = await readState(session)
     const old = unsupported(own.version)
     if (old !== undefined) return failed(old)
-    return perform(pair, session, own, await decide(pair, own))
+    const decision = await decide(pair, own)
+    return whileFreeing(pair, () => perform(pair, session, own, decision))
   })
 }
 
@@ -49,7 +53,13 @@ export function promote(pair: Pair): Promise<Outcome> {
 async function decide(pair: Pair, own: DatabaseState): Promise<Promotion> {
   const untilMs = pair.host.clock.nowMs() + pair.settings.drainTimeoutMs
   for (;;) {
-    const decision = decidePromotion(situationOf(pair, own, await readOthers(pair)))
+    const seen = await readOthers(pair)
+    const decision = decidePromotion(situationOf(pair, own, seen))
+    if ('applyFirst' in decision && typeof decision.applyFirst === 'object')
+      return {
+        ...decision,
+        applyFirst: { ...decision.applyFirst, state: seen.others.get(decision.applyFirst.source)! },
+      }
     const why = 'refused' in decision ? decision.refused : undefined
     const waits = why === 'two-primaries' || (why === 'silent' && pair.memory.accepted() === undefined)
     if (!waits || pair.host.clock.nowMs() >= untilMs) return decision
@@ -104,6 +114,7 @@ async function compareWithSource(pair: Pair, session: Session, source: string): 
   if (!old.readOnly)
     return `the database of ${source} accepts writes again: make it read-only (SET GLOBAL read_only = ON), or stop it`
   if (isSamePosition(own.flavour, own.position, old.position)) return undefined
+  if (includesAll(old.gtids, own.gtids) && hasAllCommits(own, old)) return undefined
   return `replication has caught up, but ${source} is at ${old.position} and ${pair.node} at ${own.position}: a client writes although both databases are read-only; find it with SHOW PROCESSLIST on both nodes`
 }
 
@@ -117,10 +128,11 @@ async function promoteIfAccepted(
 ): Promise<Outcome> {
   const { memory, resource, host, node } = pair
   const accepted = memory.accepted()
-  if (accepted === undefined)
-    return failed(
-      `the database of ${node} is not promoted: ${refusal}. To promote it although data may be lost, type on ${node}: tandem mysql promote ${shellWord(resource)} --accept-data-loss --reason WHY`,
-    )
+  if (accepted === undefined) {
+    const command = `tandem mysql promote ${shellWord(resource)} --accept-data-loss --reason WHY`
+    const { fix, commands } = advise(toType('To promote it although data may be lost', command, node))
+    return { ok: false, why: `the database of ${node} is not promoted: ${refusal}. ${fix}`, commands }
+  }
   host.note(`${resource}: promoted although ${refusal}; an operator accepted this: ${accepted.reason}`)
   if (!hasTriedToApply) await applyWhatIsPossible(pair, session, own)
   const outcome = await takeRole(pair, session, { mayMissData: true })
@@ -180,6 +192,7 @@ async function takeRole(
     return failed(
       `the database is still ${after.readOnly ? 'read-only' : 'a replica'} after the promotion: read the log of the server`,
     )
+  if (before.replica !== undefined) await untilWritesPass(pair, session, before.flavour)
   await recorded(pair, memory.begin('primary'))
   memory.forgetSighting()
   return done
@@ -233,32 +246,44 @@ export function semiSyncOfPrimary({ settings }: Pair, semiSync: SemiSyncNames, o
 }
 
 /** How far to apply the relay log: to a position of the source or, if the source does not answer, to the end (`received`). */
-export type Target = { readonly to: string } | 'received'
+export type Target = { readonly to: string; readonly state?: DatabaseState } | 'received'
 
 /**
  * The next step in applying the relay log, which holds the transactions that a replica has received. They must all be applied
  * before the promotion, which deletes that log. `apply-files` applies the log files with mariadb-binlog.
  */
-export type Step = 'done' | 'wait' | 'start-applier' | 'start-replica' | 'apply-files' | { readonly failed: string }
+export type Step =
+  | 'done'
+  | 'wait'
+  | 'start-applier'
+  | 'start-replica'
+  | 'apply-files'
+  | 'remove-delay'
+  | 'stop-replica'
+  | { readonly failed: string }
 
-/** Decides on the next step in applying the relay log. No step stops a running replication thread. */
+/** Decides on the next step in applying the relay log. Only a delay is a reason to stop a running replication thread. */
 export function nextStep(state: DatabaseState, replica: Replica, target: Target): Step {
   const failure = replicationFailure(replica)
   if (failure !== undefined) return { failed: failure }
   if (target !== 'received') {
     if (hasReached(state.flavour, state.position, target.to)) return 'done'
+    if (target.state !== undefined && hasAllCommits(state, target.state)) return 'done'
+    if (replica.delayS > 0) return 'remove-delay'
     if (replica.receiver === 'stopped') return 'start-replica'
     return replica.applier === 'stopped' ? 'start-applier' : 'wait'
   }
   if (needsRelayFiles(state, replica)) return 'apply-files'
   // A stopped MySQL knows what its relay log holds. Started again, it might wait for the rest of an incomplete transaction.
   if (hasAppliedAll(state, replica) && (replica.applier === 'running' || state.flavour === 'MySQL')) return 'done'
+  // MariaDB cannot remove the delay and keep its relay log. Once it has stopped, the log is applied from its files.
+  if (replica.delayS > 0 && replica.usesGtid) return state.flavour === 'MySQL' ? 'remove-delay' : 'stop-replica'
   return replica.applier === 'stopped' ? 'start-applier' : 'wait'
 }
 
 const checkAgainMs = 50
 
-/** Makes the replica apply its relay log up to `target`. Returns why that failed, or undefined. Never stops replication. */
+/** Makes the replica apply its relay log up to `target`. Returns why that failed, or undefined. */
 export async function applyRelayLog(pair: Pair, session: Session, target: Target): Promise<string | undefined> {
   const untilMs = pair.host.clock.nowMs() + pair.settings.drainTimeoutMs
   for (;;) {
@@ -271,6 +296,16 @@ export async function applyRelayLog(pair: Pair, session: Session, target: Target
     if (step === 'apply-files') return applyFiles(pair, session, state)
     if (step === 'start-applier') await execute(session, statements.startApplier)
     if (step === 'start-replica') await execute(session, statements.startReplica)
+    if (step === 'remove-delay' || step === 'stop-replica') {
+      pair.host.note(
+        `${pair.resource}: the replica has a delay of ${state.replica.delayS} s; it applies the rest at once`,
+      )
+      await executeSlowly(
+        pair,
+        session,
+        ...(step === 'stop-replica' ? [statements.stopReplica] : statements.removeDelay),
+      )
+    }
     if (pair.host.clock.nowMs() >= untilMs) return explainTimeout(pair, state, target)
     await pause(pair.host.clock, checkAgainMs)
   }
@@ -278,7 +313,7 @@ export async function applyRelayLog(pair: Pair, session: Session, target: Target
 
 function explainTimeout({ settings }: Pair, { applied, replica }: DatabaseState, target: Target): string {
   const goal = target === 'received' ? replica!.received : target.to
-  return `the replica needs longer than drain_timeout (${exactSeconds(settings.drainTimeoutMs)}) to apply what it has received (it is at ${applied || 'the beginning'} and must reach ${goal})`
+  return `the replica needs longer than drain_timeout (${exactSeconds(settings.drainTimeoutMs)}) to apply what it has received (it is at ${applied || 'the beginning'} and must reach ${goal}); no transaction is lost, and it goes on until the next attempt`
 }
 
 /**

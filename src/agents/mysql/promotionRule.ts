@@ -6,6 +6,7 @@ import { exactSeconds, wholeSeconds } from '../../common/duration.ts'
 import type { Login } from './cures.ts'
 import { type DatabaseState, type Replica, replicationFailure } from './databaseState.ts'
 import { formatGtids, type Gtids, hasReached, isWrittenBy, parseGtids, subtract, union } from './gtids.ts'
+import type { HoldUp } from './holdUps.ts'
 import type { Memory, Sighting } from './memory.ts'
 import type { HostPort, MysqlSettings } from './settings.ts'
 
@@ -37,6 +38,9 @@ export interface Situation extends OthersSeen {
   /** The path of the file of the sighting, if that file is damaged. */
   readonly damagedSighting?: string | undefined
   readonly nowMs?: number
+  /** What holds up each database, and the replicas that are behind only for that reason. */
+  readonly holdUps?: readonly HoldUp[]
+  readonly excused?: ReadonlySet<string>
   readonly settings: Pick<MysqlSettings, 'addresses' | 'maxLagMs' | 'semiSync' | 'semiSyncTimeoutMs'> & Login
 }
 
@@ -64,7 +68,10 @@ export type Promotion =
        * Which transactions the replica must apply before its promotion: none, all that it has received, or all up to the position
        * `to` of the old primary `source`. The last form is used if the old primary still answers.
        */
-      readonly applyFirst: 'nothing' | 'received' | { readonly to: string; readonly source: string }
+      readonly applyFirst:
+        | 'nothing'
+        | 'received'
+        | { readonly to: string; readonly source: string; readonly state?: DatabaseState }
     }
   | { readonly refused: Refusal; readonly why: string }
 
@@ -160,7 +167,7 @@ function refuseIfBehind(own: DatabaseState, others: Others): Promotion | undefin
  * has failed there. The replica can then fetch all transactions, so none is lost.
  */
 function decideWithSource(
-  { own, settings }: Situation,
+  { own, settings, sighting }: Situation,
   replica: Replica,
   source: string,
   sourceState: DatabaseState,
@@ -172,7 +179,7 @@ function decideWithSource(
       `the replica has transactions that ${source} does not have: ${formatGtids(own.flavour, errant)}`,
     )
   const lagMs = (replica.behindS ?? 0) * 1_000
-  if (lagMs > settings.maxLagMs) return refuseLag(lagMs, settings.maxLagMs)
+  if (lagMs > settings.maxLagMs && !sighting?.wasHeldUp) return refuseLag(lagMs, settings.maxLagMs)
   return { do: 'promote', applyFirst: { to: sourceState.position, source } }
 }
 
@@ -301,6 +308,21 @@ function unseenWritableMs(
     closedAtMs === undefined ? Math.max(lostAtMs, nodeUntilMs) : lostAtMs + Math.max(0, nodeUntilMs - closedAtMs)
   return untilMs - atMs
 }
+
+/**
+ * Whether a replica of MariaDB has received every commit that a client of its source has seen. The position of the source can be
+ * further: it counts a transaction before it is in the binary log, and keeps counting one that did not fit on the disk.
+ */
+export function hasReceivedCommits({ readTo, usesGtid }: Replica, { committedTo }: DatabaseState): boolean {
+  if (committedTo === undefined || !usesGtid) return false
+  const numberOf = (file: string): number => Number(/\d+$/.exec(file)?.[0] ?? 0)
+  return (numberOf(readTo.file) - numberOf(committedTo.file) || readTo.offset - committedTo.offset) >= 0
+}
+
+/** Whether this database has applied every commit of `source`, as that was read before. */
+export const hasAllCommits = (own: DatabaseState, source: DatabaseState): boolean =>
+  hasReached(own.flavour, own.position, source.position) ||
+  (own.replica?.receiver === 'running' && hasReceivedCommits(own.replica, source) && hasAppliedAll(own, own.replica))
 
 /**
  * Whether the replica has applied all transactions that it has received. For MariaDB with GTIDs, reaching the received position is

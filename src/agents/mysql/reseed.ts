@@ -18,7 +18,7 @@ import {
 import { findPrimary } from './promotionRule.ts'
 import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from './replicationAccount.ts'
 import { DatabaseError, type Session } from './session.ts'
-import { statementsFor, unsupported } from './statements.ts'
+import { quotedName, statementsFor, unsupported } from './statements.ts'
 
 export interface Progress {
   readonly doing: string
@@ -210,8 +210,7 @@ async function measure(session: Session, version: string): Promise<{ about: numb
 /** Deletes all databases except the system schemas. Loading the dump alone would keep databases that the primary does not have. */
 async function dropAll(session: Session): Promise<void> {
   await session.query('SET SESSION sql_log_bin=0, foreign_key_checks=0') // a table may refer to one in another database
-  for (const name of await listDatabases(session))
-    await session.query(`DROP DATABASE \`${name.replaceAll('`', '``')}\``, [], 600_000)
+  for (const name of await listDatabases(session)) await session.query(`DROP DATABASE ${quotedName(name)}`, [], 600_000)
 }
 
 /**

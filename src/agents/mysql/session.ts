@@ -47,10 +47,13 @@ export class DatabaseError extends Error {
    * with an error, so it is alive.
    */
   readonly kind: 'not-running' | 'silent' | 'error'
-  constructor(kind: DatabaseError['kind'], message: string, errno = 0) {
+  /** The server has closed the connection, as one does that is ending. */
+  readonly isCutOff: boolean
+  constructor(kind: DatabaseError['kind'], message: string, errno = 0, isCutOff = false) {
     super(message)
     this.kind = kind
     this.errno = errno
+    this.isCutOff = isCutOff
   }
 }
 
@@ -196,7 +199,9 @@ function toDatabaseError(
   // These arise after the greeting of the server.
   if (/^HANDSHAKE_|AUTH/.test(code))
     return new DatabaseError('error', `the database at ${place} answers, but the login fails: ${message}`)
-  return new DatabaseError('silent', `no connection to the database at ${place}: ${message}`, errno)
+  const isCutOff = ['PROTOCOL_CONNECTION_LOST', 'ECONNRESET', 'EPIPE'].includes(code) || /closed state/.test(message)
+  const why = `no connection to the database at ${place}: ${message.replace(/\.$/, '')}`
+  return new DatabaseError('silent', why, errno, isCutOff)
 }
 
 /** For `Host.use`. */

@@ -83,6 +83,25 @@ export const keys: readonly AgentKey[] = [
     summary:
       'how long a commit waits for a replica; if no replica answers in this time, the primary confirms commits at once until a replica has caught up',
   },
+  {
+    name: 'wait_limit',
+    kind: 'time',
+    default: '5s',
+    summary: 'commits or replication that have waited this long, for a lock or a disk, are shown as a problem',
+  },
+  {
+    name: 'move_if_stuck',
+    kind: 'switch',
+    default: 'off',
+    summary:
+      'on: a primary on which all commits wait, for its disk or a global lock, gives the group to a replica that has all commits; off: it keeps the group',
+  },
+  {
+    name: 'pause_limit',
+    kind: 'time',
+    default: '4h',
+    summary: 'how long the applier of a replica may stay stopped, as for a backup, before Tandem starts it again',
+  },
 ]
 
 export interface HostPort {
@@ -105,6 +124,9 @@ export interface MysqlSettings extends Credentials {
   readonly lookEveryMs: number
   readonly semiSync: boolean
   readonly semiSyncTimeoutMs: number
+  readonly waitLimitMs: number
+  readonly movesIfStuck: boolean
+  readonly pauseLimitMs: number
 }
 
 /** Checks and returns the settings of a mysqlrole resource. @param node this node; the key `databases` must name it. */
@@ -142,6 +164,9 @@ export function readMysqlSettings(
     lookEveryMs: ms('look_every'),
     semiSync: operations.own.get('semi_sync') !== false,
     semiSyncTimeoutMs: ms('semi_sync_timeout'),
+    waitLimitMs: ms('wait_limit'),
+    movesIfStuck: operations.own.get('move_if_stuck') === true,
+    pauseLimitMs: ms('pause_limit'),
   }
 }
 

@@ -20,7 +20,13 @@ export interface SourceTls extends TlsFiles {
   readonly byPassword?: boolean
 }
 
+export const quotedName = (name: unknown): string => `\`${String(name).replaceAll('`', '``')}\``
+
+/** Only for words that the server has given, such as the name of a collation. */
+export const quotedText = (text: string): string => `'${text.replace(/\W/g, '')}'`
+
 export interface Statements {
+  readonly flavour: Flavour
   /**
    * Returns one row with what SHOW cannot supply: complete GTID sets, which it cuts off after about 1024 characters, and the time at
    * which the server started.
@@ -34,6 +40,8 @@ export interface Statements {
   /** Stops only the thread that fetches from the source. */
   readonly stopReceiver: Statement
   readonly stopReplica: Statement
+  /** Makes a replica apply at once. MariaDB deletes its relay log with that, and MySQL does if it is not receiving. */
+  readonly removeDelay: readonly Statement[]
   /** Removes the replication settings: the database is no longer a replica. Its data stay. */
   readonly removeSource: Statement
   /**
@@ -134,6 +142,7 @@ function changeSource(start: string, word: string, source: SourceAddress, more: 
 }
 
 const mariadb: Statements = {
+  flavour: 'MariaDB',
   longValues: [
     `SELECT @@GLOBAL.gtid_binlog_pos AS gtid_binlog_pos, @@GLOBAL.gtid_binlog_state AS gtid_binlog_state, @@GLOBAL.gtid_slave_pos AS gtid_slave_pos, ${startedAt('information_schema.GLOBAL_STATUS')}`,
   ],
@@ -142,6 +151,7 @@ const mariadb: Statements = {
   startApplier: ['START SLAVE SQL_THREAD'],
   stopReceiver: ['STOP SLAVE IO_THREAD'],
   stopReplica: ['STOP SLAVE'],
+  removeDelay: [['STOP SLAVE'], ['CHANGE MASTER TO MASTER_DELAY=0'], ['START SLAVE']],
   removeSource: ['RESET SLAVE ALL'],
   replicateFrom: (source, wasPrimary) => [
     changeSource('CHANGE MASTER', 'MASTER', source, [
@@ -175,12 +185,19 @@ const resetMysql = (resetLogs: string): readonly Statement[] => [
 
 /** The statements of MySQL 8.2 and later. They avoid the words MASTER and SLAVE, which MySQL 8.4 no longer accepts. */
 const mysql: Statements = {
+  flavour: 'MySQL',
   longValues: [`SELECT @@GLOBAL.gtid_executed AS gtid_executed, ${startedAt('performance_schema.global_status')}`],
   replicaStatus: ['SHOW REPLICA STATUS'],
   startReplica: ['START REPLICA'],
   startApplier: ['START REPLICA SQL_THREAD'],
   stopReceiver: ['STOP REPLICA IO_THREAD'],
   stopReplica: ['STOP REPLICA'],
+  removeDelay: [
+    ['START REPLICA IO_THREAD'],
+    ['STOP REPLICA SQL_THREAD'],
+    ['CHANGE REPLICATION SOURCE TO SOURCE_DELAY=0'],
+    ['START REPLICA SQL_THREAD'],
+  ],
   removeSource: ['RESET REPLICA ALL'],
   // One attempt a second for a year. By default, MySQL 8.4 gives up after ten attempts.
   replicateFrom: source => [

@@ -1,6 +1,11 @@
 /** What `tandem status` says about the databases of a resource: their roles, their problems, and which one could take over. */
-import type { DataReport, GroupPresence } from '../base/agent.ts'
-import { adviceFor, type DatabaseState, hasApplierFailed, short } from './databaseState.ts'
+import { type Advised, advise, toType } from '../../common/advice.ts'
+import { exactSeconds } from '../../common/duration.ts'
+import type { DataProblem, DataReport, GroupPresence } from '../base/agent.ts'
+import { mysqlCommand, toReseed, toRun } from './cures.ts'
+import { adviceFor, type DatabaseState, replicationFailure, short } from './databaseState.ts'
+import { formatGtids } from './gtids.ts'
+import { causeText, isPaused, preventsPromotion } from './holdUps.ts'
 import {
   decidePromotion,
   errantIn,
@@ -10,9 +15,25 @@ import {
   type Situation,
   sourceNode,
 } from './promotionRule.ts'
+import { accessDenied } from './replicationAccount.ts'
+import type { DatabaseError } from './session.ts'
+import { statementsFor } from './statements.ts'
+import { cureOfError } from './turnedAway.ts'
 
-export function statusWithoutAnswer(node: string, why: string): DataReport {
-  return { lines: [`${node}: ${why}`], problems: [`${node}: ${why}`] }
+/** @param fullFolder a folder of the server whose disk is full. */
+export function statusWithoutAnswer(
+  { node, settings }: Pick<Situation, 'node' | 'settings'>,
+  { message, kind }: DatabaseError,
+  fullFolder?: string,
+): DataReport {
+  const text = `${node}: ${message}${fullFolder === undefined ? '' : `; the disk of ${fullFolder} is full`}`
+  const start = `${fullFolder === undefined ? '' : 'make room there, then '}start the database server of ${node}`
+  const advice =
+    kind === 'error'
+      ? cureOfError(message, settings, node)
+      : kind === 'not-running' && advise(`${start} (systemctl start mariadb, or mysql); its log says why it has ended`)
+  const state = kind === 'error' ? 'answers with an error' : 'does not answer'
+  return { lines: [text], problems: [{ text, ...advice }], lacking: `the database of ${node} ${state}` }
 }
 
 export function statusOf(situation: Situation, stand: GroupPresence): DataReport {
@@ -23,7 +44,10 @@ export function statusOf(situation: Situation, stand: GroupPresence): DataReport
   return {
     lines: [...all].map(([name, state]) => `${name}: ${state ? describe(situation, state) : withoutState(name)}`),
     problems: [
-      ...[...(errors?.keys() ?? [])].map(name => `${name}: ${withoutState(name)}`),
+      ...[...(errors ?? [])].map(([name, error]) => ({
+        text: `${name}: ${withoutState(name)}`,
+        ...cureOfError(error, settings, node),
+      })),
       ...[...all].flatMap(([name, state]) =>
         (state ? adviceFor(state, settings.semiSync) : []).map(text => `${name}: ${text}`),
       ),
@@ -31,49 +55,94 @@ export function statusOf(situation: Situation, stand: GroupPresence): DataReport
         ? [`${node}: the group runs on this node, but its database is read-only`]
         : []),
       ...rememberedProblems(situation),
-      ...[...all].flatMap(([name, state]) => replicationProblem(situation, name, state) ?? []),
+      ...[...all].flatMap(([name, state]) => (state && replicaProblem(situation, name, state)) ?? []),
     ],
     ...prospect(situation),
   }
 }
 
-function rememberedProblems({ node, memory: { errant, lacks, forced, damaged } }: Situation): string[] {
-  return [
-    ...(damaged === undefined ? [] : [`${node}: ${explainDamage(node, damaged)}`]),
-    ...(errant === undefined
-      ? []
-      : [
-          `${node} has transactions that the primary does not have (${errant.gtids}), so it is not a replica. ${'file' in errant ? `They are saved in ${errant.file}` : `They are NOT saved, and Tandem tries again (${errant.unsaved})`}. To replace its data by a copy of the primary, type on ${node}: tandem mysql reseed`,
-        ]),
-    ...(lacks === undefined
-      ? []
-      : [
-          `${node} is not a replica yet: it lacks databases of ${lacks.source} that replication cannot copy (${lacks.databases}). To replace its data by a copy, type on ${node}: tandem mysql reseed`,
-        ]),
-    ...(forced === undefined
-      ? []
-      : [
-          `${node} was promoted at ${forced.at} although ${forced.refusal} (accepted by an operator: ${forced.reason})`,
-        ]),
+const curesOfErrant = ({ settings }: Situation, node: string): Advised =>
+  advise(
+    toType('to see them, and how to keep this copy if they are harmless', mysqlCommand('forget', settings), node),
+    toReseed(settings, node),
+  )
+
+const thenSay = (text: string, { fix, commands }: Advised): DataProblem => ({
+  text: `${text}. ${fix[0]!.toUpperCase()}${fix.slice(1)}`,
+  commands,
+})
+
+function rememberedProblems(situation: Situation): DataProblem[] {
+  const { node, settings, memory } = situation
+  const { errant, lacks, forced, damaged, role } = memory
+  const reseed = advise(toReseed(settings, node))
+  const saved =
+    errant &&
+    ('file' in errant
+      ? `They are saved in ${errant.file}`
+      : `They are NOT saved, and Tandem tries again (${errant.unsaved})`)
+  const found = [
+    damaged && { text: `${node}: ${explainDamage(node, damaged)}`, commands: reseed.commands },
+    role === 'rebuilding' && {
+      text: `${node}: a new copy of its data is not finished`,
+      ...advise('wait if one is being made', ...reseed.commands),
+    },
+    errant &&
+      thenSay(
+        `${node} has transactions that the primary does not have (${errant.gtids}), so it is not a replica. ${saved}`,
+        curesOfErrant(situation, node),
+      ),
+    lacks &&
+      thenSay(
+        `${node} is not a replica yet: it lacks databases of ${lacks.source} that replication cannot copy (${lacks.databases})`,
+        reseed,
+      ),
+    forced &&
+      `${node} was promoted at ${forced.at} although ${forced.refusal} (accepted by an operator: ${forced.reason})`,
   ]
+  return found.flatMap(one => one || [])
 }
 
-function replicationProblem(situation: Situation, name: string, state: DatabaseState | undefined): string | undefined {
-  const replica = state?.replica
-  if (replica === undefined) return undefined
+/** Errors of MariaDB and MySQL for a source that has purged the binary log which its replica needs. */
+const logIsGone = [1236, 13114]
+
+/** The first reason why this database, if it is not the primary, does not follow it. */
+function replicaProblem(situation: Situation, name: string, state: DatabaseState): DataProblem | undefined {
+  const { settings, memory, node, own, others, excused } = situation
+  const [primary, theirs] = findPrimary(new Map([[node, own], ...others])) ?? []
+  const errant = theirs && state.readOnly && errantIn(state, theirs.gtids, theirs.server)
+  if (name === node && (memory.errant !== undefined || memory.role === 'rebuilding')) return undefined
+  if (errant && errant.size > 0)
+    return {
+      text: `${name} has transactions that ${primary} does not have (${formatGtids(state.flavour, errant)})`,
+      ...curesOfErrant(situation, name),
+    }
+  const { replica, flavour, version } = state
+  if (replica === undefined || isPaused(replica)) return undefined
+  const ofLogin = accessDenied.includes(replica.receiverErrno)
+    ? advise(toType(`correct replication_password in ${settings.place ?? 'agents.ini'}; then`, 'tandem reload', name))
+    : undefined
   if (replica.applier !== 'stopped' && replica.receiver !== 'stopped') {
     // If the source is down, that is the problem, and the replica needs no attention.
     const source = sourceNode(situation, replica) ?? ''
-    const isAlive = source === situation.node || livingNodes(situation).includes(source)
-    return replica.receiver === 'connecting' && replica.receiverErrno !== 0 && isAlive
-      ? `${name}: its replication cannot connect to ${source} (${replica.receiverErrno}: ${short(replica.receiverError)})`
-      : undefined
+    const isAlive = source === node || livingNodes(situation).includes(source)
+    if (replica.receiver === 'connecting' && replica.receiverErrno !== 0 && isAlive)
+      return {
+        text: `${name}: its replication cannot connect to ${source} (${replica.receiverErrno}: ${short(replica.receiverError)})`,
+        ...(ofLogin ?? advise(`check the network from ${name} to ${source}; the replica tries again each second`)),
+      }
+    if ((replica.behindS ?? 0) * 1_000 <= settings.maxLagMs || excused?.has(name)) return undefined
+    return {
+      text: `${name}: its replication is further behind than max_lag (${exactSeconds(settings.maxLagMs)})`,
+      ...advise('wait until it has caught up, give it more threads to apply, or write a longer max_lag in agents.ini'),
+    }
   }
   const errno = replica.applierErrno || replica.receiverErrno
   if (errno === 0) return `${name}: its replication has stopped`
-  const error = (replica.applierError || replica.receiverError).replace(/\s+/g, ' ').slice(0, 160)
-  const fix = hasApplierFailed(replica) ? `; to replace its data by a copy, type on ${name}: tandem mysql reseed` : ''
-  return `${name}: its replication has stopped (${errno}: ${error})${fix}`
+  const text = `${name}: its replication has stopped (${errno}: ${short(replica.applierError || replica.receiverError)})`
+  const again = toRun('if you have removed the cause', settings, name, flavour, statementsFor(version).startReplica[0])
+  const needsCopy = logIsGone.includes(errno)
+  return { text, ...(ofLogin ?? advise(...(needsCopy ? [] : [again]), toReseed(settings, name))) }
 }
 
 function describe(situation: Situation, { replica, readOnly, semiSync }: DatabaseState): string {
@@ -135,7 +204,7 @@ export function findSuccessors(situation: Situation, primary: string): (readonly
 
 /** Why the database of node `name` would not be promoted if the primary died now; undefined if it would be. */
 function whyNotPromoted(
-  { memory, settings, node, sighting, errors }: Situation,
+  { memory, settings, node, sighting, errors, holdUps, excused }: Situation,
   all: ReadonlyMap<string, DatabaseState | undefined>,
   primary: string,
   name: string,
@@ -143,6 +212,11 @@ function whyNotPromoted(
 ): string | undefined {
   const { replica } = state
   if (replica === undefined || sourceNode({ settings }, replica) !== primary) return `it is not a replica of ${primary}`
+  const holdUp = holdUps?.find(one => one.node === name && preventsPromotion(one))
+  if (holdUp !== undefined) return `it waits for ${causeText(holdUp)}`
+  // The problem has the words of the server.
+  const failure = replicationFailure(replica)
+  if (failure !== undefined) return failure.replace(/(\(\d+): .*/s, '$1)')
   const { server, semiSync, gtids } = all.get(primary)!
   // The databases answer at different moments, so one can seem ahead of another. To avoid a false alarm, compare only the
   // transactions that did not come from the primary.
@@ -166,7 +240,7 @@ function whyNotPromoted(
       atMs: 0,
       receiving,
       inSync: receiving && semiSync?.sourceOn === true && state.semiSync?.replicaOn === true,
-      lagMs: name === node && sighting ? sighting.lagMs : (replica.behindS ?? 0) * 1_000,
+      lagMs: excused?.has(name) ? 0 : name === node && sighting ? sighting.lagMs : (replica.behindS ?? 0) * 1_000,
       has: '',
       replicaStartedAtS: 0,
     },

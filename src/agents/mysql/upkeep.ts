@@ -2,14 +2,15 @@
  * What each node does regularly with its own database. If the database is not the primary, the node keeps it read-only and
  * replicating, and records the state of the primary.
  */
-import { createHash } from 'node:crypto'
-import { join } from 'node:path'
-import { explain } from '../../system/ran.ts'
-import type { DataReport, GroupPresence } from '../base/agent.ts'
-import { type DatabaseState, hasApplierFailed, type Replica, readState, replicationFailure } from './databaseState.ts'
+import type { DataProblem, DataReport, GroupPresence } from '../base/agent.ts'
+import { type DatabaseState, hasApplierFailed, type Replica, replicationFailure } from './databaseState.ts'
 import { demote } from './demote.ts'
+import { saveErrant } from './errant.ts'
+import { eventProblems, followEvents, runEvents } from './events.ts'
 import { formatGtids, type Gtids, subtract } from './gtids.ts'
-import type { SavedTransactions, Sighting } from './memory.ts'
+import { causeText, findFullFolder, isPaused, stopsAllCommits, type Watch } from './holdUps.ts'
+import { type Look, newLook } from './look.ts'
+import type { Sighting } from './memory.ts'
 import {
   execute,
   executeSlowly,
@@ -23,11 +24,12 @@ import {
   withOwn,
 } from './pair.ts'
 import { semiSyncOfPrimary } from './promote.ts'
-import { findPrimary, livingNodes, type Situation, sourceNode } from './promotionRule.ts'
+import { findPrimary, hasReceivedCommits, livingNodes, type Situation, sourceNode } from './promotionRule.ts'
 import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from './replicationAccount.ts'
 import { DatabaseError, type Session } from './session.ts'
-import { type Flavour, type Statement, statementsFor } from './statements.ts'
+import { type Statement, statementsFor } from './statements.ts'
 import { statusOf, statusWithoutAnswer } from './status.ts'
+import { noteRole } from './turnedAway.ts'
 
 export type Task =
   | { readonly do: 'nothing' }
@@ -51,13 +53,15 @@ export type Task =
 
 const nothing: Task = { do: 'nothing' }
 
-export function nextTask(situation: Situation, stand: GroupPresence): Task {
-  const { own } = situation
+export function nextTask(situation: Situation, stand: GroupPresence, pauseLimitMs = 0): Task {
+  const { own, node, holdUps = [] } = situation
   if (stand === 'leave-alone') return nothing
   if (stand === 'held') return own.readOnly ? nothing : taskOfPrimary(situation)
   if (!own.readOnly) return { do: 'make-read-only' }
   const primary = findPrimary(situation.others)
-  return primary === undefined ? nothing : taskOfReplica(situation, ...primary)
+  const task = primary === undefined ? nothing : taskOfReplica(situation, ...primary)
+  const mayPause = holdUps.some(one => one.node === node && one.cause === 'pause' && one.forMs < pauseLimitMs)
+  return task.do === 'start-replica' && mayPause ? nothing : task
 }
 
 function taskOfPrimary({ own, others, settings, node }: Situation): Task {
@@ -97,13 +101,15 @@ export function sightingOf(situation: Situation, nowMs: number): Sighting | unde
   if (sourceNode(situation, own.replica) !== source)
     return sighting?.source === source ? undefined : sightingOfLost(situation, nowMs)
   const receiving = own.replica.receiver === 'running'
+  const wasHeldUp = receiving && situation.excused?.has(situation.node)
   return {
     source,
     writer: state.server,
     atMs: nowMs,
     receiving,
     inSync: receiving && state.semiSync?.sourceOn === true && own.semiSync?.replicaOn === true,
-    lagMs: lagOf(situation, state, nowMs),
+    lagMs: wasHeldUp ? 0 : lagOf(situation, state, nowMs),
+    ...(wasHeldUp && { wasHeldUp }),
     has: [...state.gtids].flatMap(([name, all]) => all.map(one => formatInterval(state, name, one))).join(','),
     needs: neededOf(own.replica, state),
     replicaStartedAtS: own.startedAtS,
@@ -114,14 +120,9 @@ export function sightingOf(situation: Situation, nowMs: number): Sighting | unde
  * MariaDB: the position that covers all commits which clients of the primary have seen. If the replica has received them, anything
  * beyond its position is still on its way, and a crash at this moment must not prevent the takeover.
  */
-function neededOf(
-  { readTo, received, usesGtid }: Replica,
-  { committedTo, position }: DatabaseState,
-): string | undefined {
-  if (committedTo === undefined) return undefined
-  const numberOf = (file: string): number => Number(/\d+$/.exec(file)?.[0] ?? 0)
-  const ahead = numberOf(readTo.file) - numberOf(committedTo.file) || readTo.offset - committedTo.offset
-  return usesGtid && ahead >= 0 ? received : position
+function neededOf(replica: Replica, primary: DatabaseState): string | undefined {
+  if (primary.committedTo === undefined) return undefined
+  return hasReceivedCommits(replica, primary) ? replica.received : primary.position
 }
 
 const formatInterval = ({ flavour }: DatabaseState, name: string, [first, last]: readonly [number, number]): string =>
@@ -159,26 +160,53 @@ function lagOf({ own, sighting }: Situation, primary: DatabaseState, nowMs: numb
  * @param stand tells whether the group runs on this node. It is a function so that it can be asked after the databases have
  * answered: the group might start or stop while they are being read.
  */
-export async function tend(pair: Pair, stand: () => GroupPresence): Promise<DataReport> {
+export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch): Promise<DataReport> {
+  const look = newLook(pair, watch)
+  watch.stuck = undefined
   try {
     return await withOwn(pair, async session => {
-      const others = await readOthers(pair)
-      const own = await readState(session)
+      const others = await readOthers(pair, look.read)
+      const own = await look.read(session, pair.node)
+      await noteRole(pair, own)
       await replaceDamagedMemory(pair, own, stand())
-      const situation = situationOf(pair, own, others)
+      const situation = { ...situationOf(pair, own, others), holdUps: look.holdUps, excused: watch.excused }
       const sighting = sightingOf(situation, pair.host.clock.nowMs())
       if (sighting !== undefined) await pair.memory.saveSighting(sighting)
       const unrecorded = await whyNotRecorded(recordSuccessors(pair, situation, stand()))
       const now = stand()
       if (needsSuperReadOnly(situation, now)) await execute(session, ...statementsFor(own.version).readOnly(true))
-      const failure = await perform(pair, session, situation, nextTask(situation, now))
+      const failure = await perform(pair, session, situation, nextTask(situation, now, pair.settings.pauseLimitMs))
+      const ofEvents = await tendEvents(pair, session, situation, look, stand())
       const told = statusOf({ ...situation, memory: pair.memory.memory() }, now)
+      const stuck = look.holdUps.find(one => one.node === pair.node && stopsAllCommits(one))
+      if (stuck && told.ifDies !== undefined) watch.stuck = `commits wait for ${causeText(stuck)}`
       const failures = [failure, unrecorded].flatMap(why => (why === undefined ? [] : `${pair.node}: ${why}`))
-      return { ...told, problems: [...failures, ...told.problems] }
+      return look.addTo({ ...told, problems: [...failures, ...told.problems, ...ofEvents] })
     })
   } catch (error) {
     if (!(error instanceof DatabaseError)) throw error
-    return statusWithoutAnswer(pair.node, error.message)
+    return look.addTo(statusWithoutAnswer(pair, error, await findFullFolder(watch, pair.settings.answerWithinMs)))
+  }
+}
+
+async function tendEvents(
+  pair: Pair,
+  session: Session,
+  { own, others }: Situation,
+  { schedules }: Look,
+  stand: GroupPresence,
+): Promise<readonly DataProblem[]> {
+  try {
+    if (stand === 'held' && !own.readOnly)
+      return eventProblems(pair, pair.node, own, await runEvents(pair, session, own, schedules))
+    const primary = findPrimary(others)
+    if (primary === undefined || !own.readOnly) return []
+    const mayChange = stand === 'not-held' && pair.memory.memory().role !== 'rebuilding'
+    await followEvents(pair, mayChange ? own : undefined, primary, schedules)
+    return eventProblems(pair, ...primary, schedules.get(primary[0]))
+  } catch (error) {
+    if (!(error instanceof DatabaseError) || error.kind !== 'error') throw error
+    return [`${pair.node}: its scheduled events cannot be switched: ${error.message}`]
   }
 }
 
@@ -237,6 +265,7 @@ async function perform(
       return outcome.ok ? undefined : outcome.why
     }
     case 'start-replica':
+      if (own.replica!.receiverErrno === 0) host.note(`${resource}: ${startAgainText(pair.node, own.replica!)}`)
       await execute(session, ...semiSyncOfReplica(pair, own), statements.startReplica)
       // The primary has them after all: MySQL lists a transaction only when its commit has stopped waiting for a replica.
       if (memory.errant !== undefined) await recorded(pair, pair.memory.begin('replica'))
@@ -273,6 +302,11 @@ async function perform(
       return replicate(pair, session, own, others.get(task.source)!, task)
   }
 }
+
+const startAgainText = (node: string, replica: Replica): string =>
+  isPaused(replica)
+    ? `the applier of ${node} has been stopped for longer than pause_limit: Tandem starts it`
+    : `replication on ${node} is stopped: Tandem starts it. A backup may stop only the applier (SQL_THREAD), or use "tandem maintenance"`
 
 /** The semi-sync settings of a replica. They are sent at each start of replication, because a server restart resets them. */
 function semiSyncOfReplica({ settings }: Pair, own: DatabaseState): readonly Statement[] {
@@ -315,53 +349,4 @@ async function replicate(
 async function missingDatabases(pair: Pair, session: Session, source: string): Promise<string> {
   const [here, there] = [await listDatabases(session), await withDatabaseOf(pair, source, listDatabases)]
   return there.filter(name => !here.includes(name)).join(', ')
-}
-
-const script = `
-set -e
-binlog=$1 file=$2
-shift 2
-umask 077
-mkdir -p "$(dirname "$file")"
-"$binlog" --no-defaults "$@" >"$file.new" || { code=$?; rm -f "$file.new"; exit $code; }
-mv "$file.new" "$file"
-`
-
-/** Saves the transactions that the primary lacks (`gtids`) as SQL in a file. With MariaDB, the file also has all later ones. */
-async function saveErrant(pair: Pair, session: Session, own: DatabaseState, gtids: Gtids): Promise<SavedTransactions> {
-  const { host, resource, settings } = pair
-  const whole = formatGtids(own.flavour, gtids).replace(/[^A-Za-z0-9-]+/g, '_')
-  // Long sets often begin alike, and must not overwrite each other's file.
-  const name =
-    whole.length <= 80 ? whole : `${whole.slice(0, 70)}-${createHash('sha256').update(whole).digest('hex').slice(0, 9)}`
-  const file = host.lasting.path(`mysqlrole-${settings.name}-errant-${name}.sql`)
-  const { binlogs, programs } = statementsFor(own.version)
-  const [row] = await session.query('SELECT @@log_bin_basename AS base')
-  const logs = await session.query(binlogs[0])
-  const folder = String(row?.['base'] ?? '').replace(/[^/]*$/, '')
-  const files = logs.map(log => join(folder, String(log['Log_name'])))
-  const program = programs.binlog[0]!
-  // --verbose adds the rows as comments, so that an operator can read them.
-  const args = ['--verbose', ...selectionOf(own.flavour, gtids), ...files]
-  const ran = await host.run({
-    resource,
-    action: 'keep-errant',
-    file: '/bin/sh',
-    args: ['-c', script, 'sh', program, file, ...args],
-    timeoutMs: 120_000,
-  })
-  return ran.ok ? { file } : { unsaved: explain({ ...ran, command: program }) }
-}
-
-/**
- * The options of mysqlbinlog that select `gtids`. MySQL selects exactly these; MariaDB can only set a start in each GTID domain.
- */
-function selectionOf(flavour: Flavour, gtids: Gtids): string[] {
-  if (flavour === 'MySQL') return [`--include-gtids=${formatGtids(flavour, gtids)}`]
-  const starts = new Map<string, string>()
-  for (const [name, [[first] = [1]]] of gtids as ReadonlyMap<string, readonly (readonly [number, number])[]>) {
-    const [domain = '', server = ''] = name.split('-')
-    if (first > 1) starts.set(domain, `${domain}-${server}-${first - 1}`)
-  }
-  return starts.size > 0 ? [`--start-position=${[...starts.values()].join(',')}`] : []
 }

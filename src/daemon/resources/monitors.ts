@@ -108,7 +108,7 @@ function watch(options: MonitorOptions, { group, at, everyMs }: Watched, firstMs
     lookNow()
   }
 
-  function judge(before: Run, { status, why, blind, advice, isBroken }: Seen): void {
+  function judge(before: Run, { status, why, blind, advice, isBroken, isFinal }: Seen): void {
     if (ended.aborted || running() !== before) return // discard the result: monitoring has ended, or the group changed during the check
     options.onRefusal?.(name, advice && refusalProblem(`${name} of ${group.name}`, { why: why!, advice }))
     if (blind || advice) {
@@ -125,7 +125,8 @@ function watch(options: MonitorOptions, { group, at, everyMs }: Watched, firstMs
     doubts = isUnclear ? doubts + 1 : 0
     if (isUnclear && doubts < doubtsMax)
       options.say(`${name} of ${group.name} might have failed: ${reason}; Tandem checks it again`)
-    else if (status !== 'running') options.post({ type: 'resource-failed', group: group.name, at, why: reason })
+    else if (status !== 'running')
+      options.post({ type: 'resource-failed', group: group.name, at, why: reason, ...(isFinal && { isFinal }) })
   }
 
   const lookNow = repeat(options.clock, ended, firstMs, look)

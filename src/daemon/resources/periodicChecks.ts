@@ -35,7 +35,7 @@ export interface PeriodicChecksOptions {
 export interface PeriodicChecks
   extends Pick<ReadinessChecks, 'problems' | 'checkNow'>,
     Pick<Checks, 'results'>,
-    Pick<DataReports, 'reports' | 'lacking'> {
+    Pick<DataReports, 'reports' | 'lacking' | 'delaysMove'> {
   end(): void
 }
 
@@ -117,6 +117,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
     checkNow: readiness.checkNow,
     reports: data.reports,
     lacking: data.lacking,
+    delaysMove: data.delaysMove,
     end() {
       for (const end of ends) end()
     },
@@ -165,6 +166,8 @@ export interface DataReports {
   reports(): ReadonlyMap<string, DataReport & { readonly group: GroupName }>
   /** Why no other node could take over this group; undefined: no obstacle is known. */
   lacking(group: GroupName): string | undefined
+  /** Why a planned move of this group would cost an outage now. */
+  delaysMove(group: GroupName): string | undefined
   end(): void
 }
 
@@ -223,12 +226,14 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
     return [[one.resource, { group, problems, lines: ['the last data check is outdated; a new one follows soon'] }]]
   }
 
+  const firstOf = (group: GroupName, field: 'lacking' | 'delaysMove'): string | undefined =>
+    reporting.flatMap(one => current(one)).find(([, told]) => told.group === group && told[field])?.[1][field]
+
   reporting.forEach(watch)
   return {
     reports: () => new Map(reporting.flatMap(one => current(one))),
-    lacking: group =>
-      reporting.flatMap(one => current(one)).find(([, told]) => told.group === group && told.lacking !== undefined)?.[1]
-        .lacking,
+    lacking: group => firstOf(group, 'lacking'),
+    delaysMove: group => firstOf(group, 'delaysMove'),
     end,
   }
 }

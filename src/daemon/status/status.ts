@@ -167,7 +167,8 @@ function withData(status: GroupStatus, { told = new Map() }: Surroundings): Grou
   if (own.length === 0) return status
   const dataTexts = own.flatMap(({ ifDies }) => ifDies ?? [])
   const ifDies = status.on.length > 0 ? [status.ifDies, ...dataTexts].join('; data: ') : status.ifDies
-  return { ...status, ifDies, data: own.flatMap(({ lines }) => lines) }
+  const waits = own.flatMap(one => one.waits ?? [])
+  return { ...status, ifDies, data: own.flatMap(({ lines }) => lines), ...(waits.length > 0 && { waits }) }
 }
 
 const dataProblems = ({ told = new Map() }: Surroundings): StatusProblem[] =>

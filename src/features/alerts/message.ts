@@ -18,11 +18,13 @@ const kinds = [
   'down',
   'failing',
   'silent',
+  'commits',
   'moved',
   'dead',
   'unfit',
   'sick',
   'alone',
+  'replication',
   'fence',
   'link',
   'suspended',
@@ -77,6 +79,7 @@ export function conditionsOf(c: Cluster, status: Status, recorded: readonly Cond
     ...status.groups.filter(runsSick).map(group => failingCondition(c, group)),
     ...c.config.groups.flatMap(group => silentCondition(c, group)),
     ...c.config.nodes.flatMap(node => sickCondition(c, node)),
+    ...status.groups.flatMap(group => waitConditions(c, status, group)),
     ...endingSuspension(c, nowMs),
   ]
   return found.sort((a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind))
@@ -114,6 +117,26 @@ function silentCondition(c: Cluster, group: Group): readonly Condition[] {
   const by = c.groups.get(group.name)!.assignment.owner
   const forMs = c.standing.maintained.has(group.name) ? neverMs : 10_000
   return [{ kind: 'silent', about: group.name, text: 'does not answer', why, ...(fix && { fix }), forMs, by }]
+}
+
+/** The node of the database sends the message, because only it sees its disks. A pause or a delay is what an administrator wants. */
+function waitConditions(
+  c: Cluster,
+  { problems }: Status,
+  { name: about, waits = [] }: GroupStatus,
+): readonly Condition[] {
+  return (['commits', 'replication'] as const).flatMap(kind => {
+    const wait = waits.find(({ who, cause }) => who === kind && cause !== 'pause' && cause !== 'delay')
+    if (wait === undefined) return []
+    const [code, text, forMs] =
+      kind === 'commits'
+        ? ['COMMITS-WAIT', 'cannot commit', 10_000]
+        : ['REPLICA-WAITS', 'has a replica that is held up', minuteMs]
+    const problem = problems.find(one => one.code === code && one.text.includes(`: ${wait.node}: `))
+    const details = problem && { why: problem.text, ...(problem.fix && { fix: problem.fix }) }
+    const isPlanned = c.standing.maintained.has(about as GroupName)
+    return { kind, about, text, ...details, forMs: isPlanned ? neverMs : forMs, by: wait.node as NodeId }
+  })
 }
 
 /** Longer than the restart of a service usually takes. */
@@ -214,6 +237,10 @@ function overText({ kind, about, text }: Condition, { groups, nodes, node: self 
       return on && group?.healthyOn?.includes(on) ? `works again on ${on}` : undefined
     case 'silent':
       return on && group?.answers ? `answers again on ${on}` : undefined
+    case 'commits':
+      return on && `commits again on ${on}`
+    case 'replication':
+      return on && 'has a replica that goes on again'
     case 'moved':
       return on === undefined || group?.by === 'operator' || text.startsWith(`runs on ${on} `)
         ? undefined

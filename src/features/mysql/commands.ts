@@ -1,4 +1,4 @@
-/** The commands for replicated databases, with their options: `switchover`, `mysql promote` and `mysql reseed`. */
+/** The commands for replicated databases, with their options: `switchover`, and `promote`, `reseed` and `forget` of `mysql`. */
 import type { Command } from 'commander'
 import { seconds } from '../../cli/frame/optionValues.ts'
 import { groupText } from '../../cli/orders/orderCommands.ts'
@@ -41,6 +41,18 @@ waits until none runs, and refuses after drain_timeout.
 If this node has transactions that the primary lacks, Tandem tries to save them in a file,
 and "tandem status" names that file. If Tandem cannot save them, the command refuses to
 delete the databases. To delete them anyway, add --accept-data-loss and --reason.`
+
+const aboutForget = `
+Type this command on a node whose database has transactions that the primary lacks. Without
+--gtids it only shows them, and the command that goes on.
+
+With --gtids, the servers agree that the primary does not lack these transactions, and
+replication goes on without a new copy. Nothing is undone: what they have changed on this
+node stays different from the primary. If they may have changed rows, the command therefore
+also requires --accept-data-loss and --reason.
+
+With MySQL, the primary gets an empty transaction for each. With MariaDB, the binary log of
+this node is deleted; the transactions stay in the file that the command names.`
 
 interface Flags {
   readonly configDir: string
@@ -112,6 +124,17 @@ export function addMysql(program: Command, terminal: Terminal, finish: (code: nu
       if (flags.acceptDataLoss) requireReason(flags, command)
       const { reseedCommand } = await import('./repair.ts')
       finish(await reseedCommand(resource, folders(flags), flags, terminal))
+    })
+  add('forget', 'Show the transactions that only the database of this node has, and go on without a new copy', mysql)
+    .argument('[resource]', resourceText)
+    .option('--gtids <set>', 'the transactions that you have seen and want to be forgotten')
+    .option('--accept-data-loss', 'go on even if rows on this node stay different from the primary', false)
+    .option('--reason <text>', 'reason for the order; required with --accept-data-loss')
+    .addHelpText('after', aboutForget)
+    .action(async (resource: string | undefined, flags: AcceptFlags & { gtids?: string }, command: Command) => {
+      if (flags.acceptDataLoss) requireReason(flags, command)
+      const { forgetCommand } = await import('./forget.ts')
+      finish(await forgetCommand(resource, folders(flags), flags, terminal))
     })
 }
 

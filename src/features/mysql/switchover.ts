@@ -3,14 +3,15 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isProblem } from '../../agents/base/results.ts'
 import { type DatabaseState, readState } from '../../agents/mysql/databaseState.ts'
-import { hasReached, subtract } from '../../agents/mysql/gtids.ts'
+import { subtract } from '../../agents/mysql/gtids.ts'
 import { memoryFiles } from '../../agents/mysql/memory.ts'
 import { type Pair, type PairHost, withDatabaseOf } from '../../agents/mysql/pair.ts'
-import { decidePromotion, errantIn } from '../../agents/mysql/promotionRule.ts'
+import { decidePromotion, errantIn, hasAllCommits } from '../../agents/mysql/promotionRule.ts'
 import { DatabaseError } from '../../agents/mysql/session.ts'
 import { readMysqlSettings } from '../../agents/mysql/settings.ts'
 import { orderCommand } from '../../cli/orders/sendOrder.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
+import { withFix } from '../../common/advice.ts'
 import { exit } from '../../common/exitCodes.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Group, NodeId } from '../../common/types.ts'
@@ -62,6 +63,12 @@ export async function switchover(
   const found = resources.map(({ resource }) => findPair(resource.name, here, terminal))
   const wrong = found.find(one => typeof one === 'string')
   if (typeof wrong === 'string') return fail(exit.usage, wrong)
+  const heldUp = read.status.problems.find(
+    ({ code, text }) =>
+      code === 'REPLICA-WAITS' &&
+      resources.some(({ resource }) => text.startsWith(`${resource.name}: ${target.node}: `)),
+  )
+  if (heldUp !== undefined) return fail(exit.refused, `${withFix(heldUp)}; nothing has changed`)
   const pairs = found.flatMap(one => (typeof one === 'string' ? [] : one.pair))
   try {
     for (const pair of pairs) {
@@ -71,8 +78,11 @@ export async function switchover(
     const options = { runDir: folders.runDir, wait: true, timeoutS: flags.timeoutS, quiet: false, dryRun: flags.dryRun }
     const code = await orderCommand({ verb: 'move', group: group.name, to: target.node }, options, terminal)
     if (code !== exit.done || flags.dryRun) return code
+    const couldCommit = !read.status.groups.some(
+      one => one.name === name && one.waits?.some(({ cause }) => cause === 'disk-space'),
+    )
     for (const pair of pairs) {
-      const difference = await compare(pair, from, target.node, terminal)
+      const difference = await compare(pair, from, target.node, couldCommit, terminal)
       if (difference !== undefined) return fail(exit.failed, `${pair.resource}: ${difference}`)
     }
     return exit.done
@@ -121,7 +131,7 @@ async function waitUntilReady(
     const theirs = await withDatabaseOf(pair, from, readState)
     const refusal = refusalOf(pair, own, from, to, theirs)
     if (refusal !== undefined) return refusal
-    if (hasReached(own.flavour, own.position, goal.position)) {
+    if (hasAllCommits(own, goal)) {
       terminal.out(`${to} has all transactions of ${from} up to ${goal.position}\n`)
       return undefined
     }
@@ -160,13 +170,22 @@ function refusalOf(
  * Checks after the move that only the new primary accepts writes, and that it has all transactions of the old one. Returns what is
  * wrong, or undefined.
  */
-async function compare(pair: Pair, from: string, to: string, terminal: Terminal): Promise<string | undefined> {
+async function compare(
+  pair: Pair,
+  from: string,
+  to: string,
+  couldCommit: boolean,
+  terminal: Terminal,
+): Promise<string | undefined> {
   const [old, now] = [await withDatabaseOf(pair, from, readState), await withDatabaseOf(pair, to, readState)]
   if (now.readOnly) return `the database of ${to} is still read-only after the move`
   if (!old.readOnly) return `the database of ${from} still accepts writes after the move`
-  if (subtract(old.gtids, now.gtids).size > 0)
+  // MariaDB keeps counting a transaction that did not fit into its binary log. The promotion has checked that no client saw it.
+  if (subtract(old.gtids, now.gtids).size > 0 && couldCommit)
     return `${from} has transactions that ${to} lacks: ${from} is at ${old.position}, ${to} at ${now.position}`
-  terminal.out(`${to} accepts writes, ${from} is read-only, and ${to} has all transactions up to ${old.position}\n`)
+  terminal.out(
+    `${to} accepts writes, ${from} is read-only, and ${to} has all ${couldCommit ? `transactions up to ${old.position}` : 'commits'}\n`,
+  )
   return undefined
 }
 

@@ -1,4 +1,5 @@
 /** The agent with fake databases. `npm run suite -- mysql` runs it with real ones. */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -19,6 +20,7 @@ import { type Clock, monotonicClock } from '../../../src/system/clock.ts'
 import type { TextFiles } from '../../../src/system/durableFiles.ts'
 import { installed } from '../../madeUpHost/host.ts'
 import { goodVariables, healthyRow, healthySighting, orphanRow } from './fixtures.ts'
+import { said } from './said.ts'
 
 installed({})
 
@@ -192,12 +194,12 @@ describe('a database without transactions, while the other was filled before it 
     beta.variables['read_only'] = 'OFF'
     const host = newHost()
     const status = await bound.tending!.tend(host, () => 'not-held')
-    expect(status.problems.join()).toMatch(
-      /it lacks databases of beta .*\(app, blog\).*type on alpha: tandem mysql reseed$/,
+    expect(said(status).join()).toMatch(
+      /it lacks databases of beta .*\(app, blog\).*type on alpha: tandem mysql reseed mysqlrole::main$/,
     )
     expect(alpha.statements).toEqual([])
     alpha.databases = ['app', 'blog']
-    expect((await bound.tending!.tend(host, () => 'not-held')).problems).toEqual([])
+    expect(said(await bound.tending!.tend(host, () => 'not-held'))).toEqual([])
     expect(alpha.statements.at(-1)).toBe('START SLAVE')
   })
 })
@@ -327,6 +329,7 @@ test('is not promoted if a transaction fails after the last check of the relay l
   }
   expect(await start(host)).toEqual({
     ok: false,
+    commands: [expect.objectContaining({ on: 'alpha', command: expect.stringMatching(/^tandem mysql promote/) })],
     why: expect.stringMatching(
       /not promoted: its replication stopped at a transaction that failed \(1062: Duplicate entry\)/,
     ),
@@ -352,7 +355,7 @@ test('an accepted loss of data counts once, and status shows it', async () => {
   expect(await start(host)).toEqual({ ok: true })
   expect(await bound.monitor(host)).toEqual({ status: 'running' })
   const status = await bound.tending!.tend(host, () => 'held')
-  expect(status.problems.join()).toMatch(
+  expect(said(status).join()).toMatch(
     /although its replication stopped at a transaction that failed.*accepted by an operator: beta burnt down/,
   )
   await bound.stop(host)
@@ -389,7 +392,7 @@ describe('clients that write in spite of read_only', () => {
     const host = { ...newHost(), clock: quickClock() }
     alpha.variables['read_only'] = 'OFF'
     write(1)
-    const { problems } = await bound.tending!.tend(host, () => 'not-held')
+    const problems = said(await bound.tending!.tend(host, () => 'not-held'))
     expect(problems).toEqual([expect.stringContaining('clients still write although the database is read-only')])
   })
 
@@ -410,7 +413,7 @@ test('transactions that only this node has are not given up before they are save
   const host = { ...newHost(), run } as unknown as Host
   const tryReseed = async () =>
     JSON.stringify(await reseed(pairOn(host), { acceptDataLoss: false, dryRun: true, tell: () => undefined }))
-  const problems = async () => (await bound.tending!.tend(host, () => 'not-held')).problems.join()
+  const problems = async () => said(await bound.tending!.tend(host, () => 'not-held')).join()
 
   expect(await problems()).toMatch(/\(0-1-7\), so it is not a replica\. They are NOT saved.*No space left on device/)
   expect(await tryReseed()).toContain('the transactions 0-1-7 exist only on alpha and would be lost')
@@ -512,7 +515,7 @@ describe('a primary after a crash of its host', () => {
       return { ok: true }
     }
     await bound.tending!.tend({ ...host, run } as unknown as Host, () => 'not-held')
-    expect(outcomes).toEqual([{ ok: false, why: expect.stringContaining('may have newer data') }])
+    expect(outcomes).toMatchObject([{ ok: false, why: expect.stringContaining('may have newer data') }])
   })
 })
 
@@ -551,7 +554,7 @@ describe('while the state folder is full', () => {
     expect(await start(host)).toEqual({ ok: true })
     beta.variables['read_only'] = 'OFF'
     fill(host)
-    const { problems } = await bound.tending!.tend(host, () => 'not-held')
+    const problems = said(await bound.tending!.tend(host, () => 'not-held'))
     expect(alpha.variables['read_only']).toBe('ON')
     expect(problems).toContain('alpha: the role of the database cannot be recorded: ENOSPC')
   })
@@ -584,7 +587,7 @@ test('transactions that the primary turns out to have are no longer reported as 
   alpha.variables['gtid_binlog_state'] = '0-2-7'
   alpha.replica = { ...healthyRow, Master_Host: 'b', Slave_IO_Running: 'No' }
   const host = { ...newHost(), run: async () => ({ ok: true }) } as unknown as Host
-  const problems = async () => (await bound.tending!.tend(host, () => 'not-held')).problems.join()
+  const problems = async () => said(await bound.tending!.tend(host, () => 'not-held')).join()
   expect(await problems()).toContain('has transactions that the primary does not have')
   beta.variables['gtid_binlog_state'] = '0-2-7'
   expect(await problems()).not.toContain('has transactions that the primary does not have')

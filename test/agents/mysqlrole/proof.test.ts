@@ -1,10 +1,12 @@
 /** What a replica must show before its promotion, and answers of servers that are easy to misread. */
+
 import { expect, test } from 'vitest'
 import { nextStep } from '../../../src/agents/mysql/promote.ts'
 import { decidePromotion, type Situation } from '../../../src/agents/mysql/promotionRule.ts'
 import { statusOf } from '../../../src/agents/mysql/status.ts'
 import { sightingOf } from '../../../src/agents/mysql/upkeep.ts'
 import { healthyRow, healthySighting, mariadb, mysqlReplica, orphanRow, situation } from './fixtures.ts'
+import { said } from './said.ts'
 
 const uuid = 'a83a584b-0120-11f2-b520-02fc00000001'
 const sighting = { ...healthySighting, writer: uuid, has: `${uuid}:1-60`, replicaStartedAtS: 100 }
@@ -73,10 +75,10 @@ test('the time in which the primary answered with errors counts as unseen', () =
 test('status shows why a replica cannot connect, unless its source is down', () => {
   const own = mariadb({ id: 2, replica: { ...orphanRow, Last_IO_Errno: 2026, Last_IO_Error: 'SSL is required' } })
   const others = new Map([['alpha', mariadb({ readOnly: false })]])
-  expect(statusOf(situation({ own, others }), 'not-held').problems).toEqual([
-    'beta: its replication cannot connect to alpha (2026: SSL is required)',
+  expect(said(statusOf(situation({ own, others }), 'not-held'))).toEqual([
+    'beta: its replication cannot connect to alpha (2026: SSL is required); check the network from beta to alpha; the replica tries again each second',
   ])
-  expect(statusOf(situation({ own }), 'not-held').problems).toEqual([])
+  expect(said(statusOf(situation({ own }), 'not-held'))).toEqual([])
 })
 
 test.each([

@@ -1,4 +1,5 @@
 /** The files of the agent: those that release d90248b0 wrote beside MySQL 8.4, and damaged ones. */
+
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,6 +11,7 @@ import { nextTask } from '../../../src/agents/mysql/upkeep.ts'
 import { monotonicClock } from '../../../src/system/clock.ts'
 import { textFiles } from '../../../src/system/durableFiles.ts'
 import { healthySighting, mariadb, mysqlReplica, situation } from './fixtures.ts'
+import { said } from './said.ts'
 
 const file = 'mysqlrole-main.json'
 const stored = (name: string): string => readFileSync(new URL(`d90248b0/${name}.txt`, import.meta.url), 'utf8')
@@ -91,7 +93,7 @@ describe.each(['', '{"role": "rebui', '[]', '7', '{"role": "king"}', '{"role": "
       const named = expect.stringContaining(`${lasting.path(file)} is damaged`)
       expect(decidePromotion(now(false))).toEqual({ refused: 'unknown', why: named })
       expect(nextTask(now(true), 'not-held')).toEqual({ do: 'nothing' })
-      expect(statusOf(now(true), 'not-held').problems).toEqual([named])
+      expect(said(statusOf(now(true), 'not-held'))).toEqual([named])
       await files.begin('replica')
       expect(files.memory()).toEqual({ role: 'replica' })
     })
@@ -122,4 +124,22 @@ test('a command without a state folder does not take the sighting for a damaged 
   const { files } = open('run')
   await files.saveSighting(healthySighting)
   expect(files.memory().damaged).toBeUndefined()
+})
+
+test('a record on a read-only folder no longer says that this is the only primary', async () => {
+  const pages = new Map([['mysqlrole-main.json', '{"role": "primary", "successors": []}']])
+  const refuse = () => {
+    throw new Error('EROFS')
+  }
+  const lasting = { read: (name: string) => pages.get(name), write: refuse, remove: refuse, path: String }
+  const kept = new Map<string, string>()
+  const sinceBoot = {
+    read: (name: string) => kept.get(name),
+    write: async (name: string, text: string) => void kept.set(name, text),
+    remove: (name: string) => void kept.delete(name),
+    path: String,
+  }
+  const files = memoryFiles({ lasting, sinceBoot, clock: { nowMs: () => 0, after: () => () => undefined } }, 'main')
+  await expect(files.remember({ successors: ['beta'] })).rejects.toThrow('EROFS')
+  expect(files.memory().role).toBe('unknown')
 })

@@ -1,10 +1,12 @@
 /** What a node does with its own database, what it records about the primary, and what status shows. */
+
 import { describe, expect, test } from 'vitest'
 import type { GroupPresence } from '../../../src/agents/base/agent.ts'
 import type { Situation } from '../../../src/agents/mysql/promotionRule.ts'
 import { statusOf } from '../../../src/agents/mysql/status.ts'
 import { nextTask, sightingOf } from '../../../src/agents/mysql/upkeep.ts'
 import { healthyRow, healthySighting, mariadb, orphanRow, situation } from './fixtures.ts'
+import { said } from './said.ts'
 
 const primary = (made: Parameters<typeof mariadb>[0] = {}) =>
   new Map([['alpha', mariadb({ state: '0-1-50', readOnly: false, ...made })]])
@@ -152,7 +154,7 @@ describe('what status shows', () => {
     expect(result.lacking).toMatch(
       /^the database of beta would NOT be promoted: its replication stopped at a transaction that failed/,
     )
-    expect(result.problems).toEqual([expect.stringContaining('beta: its replication has stopped (1032')])
+    expect(said(result)).toEqual([expect.stringContaining('beta: its replication has stopped (1032')])
   })
 
   test('a third database hinders a promotion only by transactions that the primary does not have', () => {
@@ -177,7 +179,7 @@ describe('what status shows', () => {
   test('shows errant transactions and an accepted loss of data', () => {
     const errant = { gtids: '0-2-9', file: '/var/lib/x.sql' }
     const forced = { reason: 'alpha burnt down', at: '2026-01-01T00:00:00Z', refusal: 'it was 90 s behind' }
-    const { problems } = statusOf(situation({ ...well, memory: { role: 'replica', errant, forced } }), 'not-held')
+    const problems = said(statusOf(situation({ ...well, memory: { role: 'replica', errant, forced } }), 'not-held'))
     expect(problems.join(' ')).toMatch(
       /0-2-9.*\/var\/lib\/x\.sql.*tandem mysql reseed.*although it was 90 s behind \(accepted by an operator: alpha burnt down\)/,
     )
@@ -189,7 +191,7 @@ describe('what status shows', () => {
       replica: healthyRow,
       variables: { log_slave_updates: 'OFF', gtid_strict_mode: 'OFF' },
     })
-    expect(statusOf(situation({ ...well, own: wrong }), 'not-held').problems).toEqual([
+    expect(said(statusOf(situation({ ...well, own: wrong }), 'not-held'))).toEqual([
       expect.stringContaining('log_slave_updates = ON'),
       expect.stringContaining('gtid_strict_mode = ON'),
     ])

@@ -1,0 +1,77 @@
+/** One regular check of the databases. Besides their states it reads what holds them up, and their scheduled events. */
+import type { DataReport } from '../base/agent.ts'
+import { type DatabaseState, readState } from './databaseState.ts'
+import { readSchedule, type Schedule } from './events.ts'
+import {
+  type Activity,
+  findFullFolder,
+  type HoldUp,
+  holdUpProblem,
+  holdUpsOf,
+  holdUpText,
+  readActivity,
+  readFolders,
+  type Watch,
+} from './holdUps.ts'
+import type { Pair } from './pair.ts'
+import { DatabaseError, type Session } from './session.ts'
+import { unlessRefused } from './sessions.ts'
+import { flavourOf } from './statements.ts'
+
+export interface Look {
+  read(session: Session, node: string): Promise<DatabaseState>
+  readonly holdUps: readonly HoldUp[]
+  readonly schedules: ReadonlyMap<string, Schedule | undefined>
+  /** Adds the hold-ups that were read to a report. */
+  addTo(report: DataReport): DataReport
+}
+
+const nothing: Activity = { waits: [], holders: undefined }
+
+export function newLook(pair: Pair, watch: Watch): Look {
+  const { settings, host } = pair
+  const holdUps: HoldUp[] = []
+  const schedules = new Map<string, Schedule | undefined>()
+  const versions = new Map<string, string>()
+  let catchingUp: string | undefined
+  if (watch.since.size === 0 && pair.memory.sighting()?.wasHeldUp) watch.excused.add(pair.node)
+
+  async function read(session: Session, node: string): Promise<DatabaseState> {
+    const [about] = await session.query('SELECT @@version AS version')
+    const version = String(about?.['version'] ?? '')
+    versions.set(node, version)
+    if (node === pair.node) watch.folders = await readFolders(session)
+    const activity = {
+      ...(await unlessRefused(readActivity(session, settings), nothing)),
+      fullFolder: node === pair.node ? await findFullFolder(watch, settings.answerWithinMs) : undefined,
+    }
+    const note = (state: DatabaseState | undefined): void =>
+      void holdUps.push(...holdUpsOf(watch, settings, [node, state], activity, host.clock.nowMs()))
+    // MariaDB does not show its replication meanwhile, and each question would keep one of its connections.
+    const isStuck = activity.waits.some(({ who, cause }) => who === 'replication' && cause === 'disk-space')
+    if (isStuck && flavourOf(version) === 'MariaDB') {
+      note(undefined)
+      throw new DatabaseError('silent', 'its server does not tell its state while its replication waits for a disk')
+    }
+    // Before the state: a primary that is still writable then has not begun to stop its events.
+    schedules.set(node, await readSchedule(session))
+    const state = await readState(session)
+    note(state)
+    if (watch.excused.has(node) && (state.replica?.behindS ?? 0) * 1_000 > settings.maxLagMs) catchingUp = node
+    return state
+  }
+
+  function addTo(report: DataReport): DataReport {
+    const ofReplica = holdUps.find(({ who }) => who === 'replication')
+    const why = ofReplica ? holdUpText(ofReplica) : catchingUp && `${catchingUp} is further behind than max_lag`
+    if (holdUps.length === 0 && why === undefined) return report
+    return {
+      ...report,
+      problems: [...holdUps.map(one => holdUpProblem(one, settings, versions.get(one.node)!)), ...report.problems],
+      waits: holdUps.map(({ node, who, cause, forMs }) => ({ node, who, cause, seconds: Math.round(forMs / 1_000) })),
+      ...(why && { delaysMove: `clients would wait until the replica has caught up (${why})` }),
+    }
+  }
+
+  return { read, holdUps, schedules, addTo }
+}
