@@ -6,13 +6,13 @@ import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { claimOf, holders } from '../core/claims.ts'
 import { checksOf, isLessSick } from '../core/health.ts'
-import { candidates, lastResorts, successors, whyUnable } from '../core/hosting.ts'
+import { candidates, lastHeir, lastResorts, successors, whyUnable } from '../core/hosting.ts'
 import { whyStaysSick } from '../core/moves.ts'
 import { countsAsNoData } from '../core/newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stoppedText } from '../core/operatorStops.ts'
 import { nextAttempt, whyNoAttempt } from '../core/retries.ts'
 import { isFree } from '../core/silence.ts'
-import { obstacles, obstacleText, whyNotTaken } from '../core/starting.ts'
+import { obstacles, obstacleText, whyNotTaken, whyOnlyByOrder } from '../core/starting.ts'
 import type { Cluster } from '../core/state.ts'
 import { isLongSilent, type Outlook, takerAmong } from '../core/takeover.ts'
 import type { CheckStatus, GroupStatus, ResourceStatus } from '../protocol/status.ts'
@@ -123,7 +123,8 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
 
 /** The node that takes over the group if the node `active` dies. */
 const nextNode = (c: Cluster, group: Group, active: NodeId): NodeId | undefined =>
-  takerAmong(c, group, active === c.config.self ? successors(c, group) : candidates(c, group, active))
+  takerAmong(c, group, active === c.config.self ? successors(c, group) : candidates(c, group, active)) ??
+  lastHeir(c, group, active)
 
 /** Why `node` could not start the group, for example because its data are outdated; undefined: no obstacle is known. */
 function whyNot(c: Cluster, group: Group, node: NodeId): string | undefined {
@@ -235,7 +236,8 @@ function whyStopped(c: Cluster, group: Group, successor: NodeId | undefined): st
     if (c.standing.isolated) return isolatedText(c.standing.isolated)
     if (isLongSilent(c, owner))
       return `${owner} is silent; this node was cut off or paused, so it listens for another deadtime before it may take over`
-    const doubt = peer?.health === 'dead' ? whyNotTaken(c, group, undefined) : undefined
+    const doubt =
+      peer?.health === 'dead' ? (whyNotTaken(c, group, undefined) ?? whyOnlyByOrder(c, group, owner)) : undefined
     if (doubt !== undefined) return doubt
     const why = whyUnable(c, group, owner)
     if (why === undefined)

@@ -363,7 +363,7 @@ describe('nodes', () => {
     core.hear({}, { unwritable: true })
     expect(statusFrom(core).nodes[1]).toMatchObject({
       state: 'sick',
-      why: 'cannot write its state folder, and takes over no groups',
+      why: 'cannot write its state folder, and takes over no groups from a node that may be alive',
     })
     core.post({ type: 'not-saved', why: 'ENOSPC' })
     const here = statusFrom(core, { diskWhy: 'ENOSPC' }).nodes[0]!

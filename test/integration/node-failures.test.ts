@@ -186,7 +186,9 @@ describe('a state folder that is full', () => {
     expect(peer(sick, 'alpha').why).toMatch(/state folder cannot be written \(ENOSPC.*takes over no groups/)
     expect(sick.headline).toBe('DEGRADED: alpha is sick')
     const onBeta = await untilStatus(beta, 'beta reports alpha as sick', seen => peer(seen, 'alpha').state === 'sick')
-    expect(peer(onBeta, 'alpha').why).toBe('cannot write its state folder, and takes over no groups')
+    expect(peer(onBeta, 'alpha').why).toBe(
+      'cannot write its state folder, and takes over no groups from a node that may be alive',
+    )
     expect(group(onBeta, 'svc::db').ifDies).toContain('would NOT start elsewhere (alpha cannot write its state folder)')
     expect(await type(alpha, 'takeover')).toMatchObject({
       code: 4,

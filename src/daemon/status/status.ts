@@ -228,7 +228,7 @@ const oldFilesText = 'uses an older copy of its configuration files, because the
 function selfStatus(c: Cluster, around: Surroundings): NodeStatus {
   const why = c.disk.writable
     ? c.config.oldFiles && oldFilesText
-    : `the state folder cannot be written (${around.diskWhy ?? 'unknown'}): this node takes over no groups until that is repaired`
+    : `the state folder cannot be written (${around.diskWhy ?? 'unknown'}): until that is repaired, this node takes over no groups from a node that may be alive`
   return {
     name: c.config.self,
     state: why ? 'sick' : 'up',
@@ -283,7 +283,8 @@ function whyOf(c: Cluster, peer: Peer, silentS: number): string | undefined {
   if (peer.health === 'unseen')
     return `no heartbeat since tandemd started on this node; it counts as dead after initdead (${exactSeconds(timing.initdeadMs)})`
   if (peer.sick) return 'its heartbeats arrive, but its tandemd does not respond'
-  if (peer.report?.unwritable === true) return 'cannot write its state folder, and takes over no groups'
+  if (peer.report?.unwritable === true)
+    return 'cannot write its state folder, and takes over no groups from a node that may be alive'
   if (peer.report?.oldFiles === true) return `${oldFilesText}; to see the errors, type there: tandem check`
   return undefined
 }
@@ -336,7 +337,7 @@ function liveProblems(c: Cluster, around: Surroundings): StatusProblem[] {
     found.push({
       level: 'error',
       code: 'DISK',
-      text: `the state folder cannot be written (${around.unwritable}): this node cannot take over groups`,
+      text: `the state folder cannot be written (${around.unwritable}): this node takes over no groups from a node that may be alive`,
       fix: 'make room on that disk, or repair it',
     })
   const late = delayProblem(c, around.beat)
