@@ -33,6 +33,9 @@ export function advise(...steps: readonly (Step | string)[]): Advised {
   return { fix, commands }
 }
 
+/** Advice that is one command, without a reason. */
+export const justType = (command: string): Advised => advise({ text: 'type', command })
+
 export interface Typed {
   readonly command: string
   readonly nodes: readonly string[]

@@ -269,6 +269,7 @@ describe('systemd', () => {
     expect(await systemd('x.service', context).start(host, noLease)).toEqual({
       ok: false,
       why: 'x.service is masked; type: systemctl unmask x.service',
+      commands: [{ text: 'type', command: 'systemctl unmask x.service' }],
     })
     expect(requests).toHaveLength(1)
   })

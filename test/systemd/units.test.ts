@@ -126,7 +126,7 @@ const about = asks<object>('about')
 
 const ok = { ok: true }
 const running = { status: 'running' }
-const refused = (why: RegExp) => ({ ok: false, why: expect.stringMatching(why) })
+const refused = (why: RegExp) => expect.objectContaining({ ok: false, why: expect.stringMatching(why) })
 const stateOf = (unit: string): Promise<string> => sh(`systemctl is-active '${unit}' || :`)
 const until = (condition: string): Promise<string> =>
   sh(`for _ in {1..1200}; do if ${condition}; then exit; fi; sleep 0.1; done; exit 1`)

@@ -1,9 +1,10 @@
+import { adviseIn, justType, typed } from '../../common/advice.ts'
 import { addressesOn, type Interface, scoped } from '../../common/hostNetwork.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { ServiceAddress } from '../base/addresses.ts'
 import { type Agent, defaultTimeouts, neverStops } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { type Advice, cannot, type Hindrance, isProblem, might } from '../base/results.ts'
+import { type Advice, cannot, cannotWith, type Hindrance, isProblem, might, mightWith } from '../base/results.ts'
 import { ignoreCarrierText, ignoresCarrier, isManaged } from './networkManager.ts'
 import { parseServiceAddress } from './serviceAddress.ts'
 
@@ -63,7 +64,7 @@ export async function addressReadiness(
   if ('noAnswer' in link) return [might(`the state of the interfaces is unknown: ${link.noAnswer}`)]
   if (isProblem(link)) return [cannot(link.problem)]
   const { device } = link
-  if (!link.up) return [cannot(`${device} is down; type: ip link set ${shellWord(device)} up`)]
+  if (!link.up) return [cannotWith(`${device} is down`, justType(`ip link set ${shellWord(device)} up`))]
   if (!link.carrier) return [might(`${device} has no carrier; check its cable and the port of the switch`)]
   const handicap = host.addresses.handicap(scoped(wanted))
   return [...(handicap === undefined ? [] : [might(handicap)]), ...(await answersFromLo(host, wanted, link))]
@@ -79,8 +80,9 @@ async function answersFromLo(
   const lo = await host.addresses.destination({ family, address, prefix: 32, device: 'lo' })
   if (!('device' in lo) || addressesOn(lo, address).length === 0) return []
   const settings = ['arp_ignore=1', 'arp_announce=2'].map(one => shellWord(`net/ipv4/conf/${device}/${one}`)).join(' ')
-  const text = `${address} is on lo too, so this node answers ARP for it while another node runs it; remove it from lo, or type: sysctl -w ${settings}, and add that to /etc/sysctl.d`
-  return [{ ...might(text), startsAnyway: true }]
+  const text = `${address} is on lo too, so this node answers ARP for it while another node runs it`
+  const advice = adviseIn`remove it from lo, or type: ${typed(`sysctl -w ${settings}`)}, and add that to /etc/sysctl.d`
+  return [{ ...mightWith(text, advice), startsAnyway: true }]
 }
 
 /** The settings of NetworkManager, read once for all addresses. */

@@ -1,5 +1,5 @@
 /** What agents and the programs that they run return. */
-import { type Advised, advise, toType, withFix } from '../../common/advice.ts'
+import { type Advised, advise, endingWith, type Step, toType, withFix } from '../../common/advice.ts'
 import type { Outcome, Status } from '../../common/types.ts'
 
 export const done: Outcome = { ok: true }
@@ -62,6 +62,8 @@ export interface Hindrance {
   readonly level: 'error' | 'warning'
   /** What is wrong, and what to do about it. */
   readonly text: string
+  /** The steps of the advice in `text`. */
+  readonly commands?: readonly Step[]
   /**
    * Set if the problem is that the host starts the resource at boot, without Tandem. This is reported for running resources too.
    */
@@ -86,4 +88,22 @@ export type Advice = Hindrance | { readonly level: 'note'; readonly text: string
 
 export const cannot = (text: string): Hindrance => ({ level: 'error', text })
 export const might = (text: string): Hindrance => ({ level: 'warning', text })
-export const startsAtBoot = (text: string): Hindrance => ({ level: 'warning', text, atBoot: true })
+export const cannotWith = (text: string, advice: Advised): Hindrance => ({
+  level: 'error',
+  ...endingWith(text, advice),
+})
+export const mightWith = (text: string, advice?: Advised): Hindrance => ({
+  level: 'warning',
+  ...endingWith(text, advice),
+})
+export const startsAtBoot = (text: string, advice?: Advised): Hindrance => ({
+  ...mightWith(text, advice),
+  atBoot: true,
+})
+
+/** The failure of a start that this has prevented. */
+export const failedBy = ({ text, commands }: Pick<Hindrance, 'text' | 'commands'>): Outcome => ({
+  ok: false,
+  why: text,
+  ...(commands && { commands }),
+})

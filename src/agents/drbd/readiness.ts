@@ -2,9 +2,10 @@
  * Finds problems of a DRBD resource on this node: a copy that must not be made primary, or options of DRBD that can lose data,
  * can hang, or compete with Tandem.
  */
+import { type Advised, advise, adviseIn, type Step, typed } from '../../common/advice.ts'
 import { exactSeconds } from '../../common/duration.ts'
 
-import { type Advice, cannot, type Hindrance, might } from '../base/results.ts'
+import { type Advice, cannot, cannotWith, type Hindrance, might, mightWith } from '../base/results.ts'
 import { type DrbdOperation, explainFailure, readState, resourceNames, runCommand } from './commands.ts'
 import { type DrbdHost, isSameHost, type Link, type Options, type ResourceConfig, readResources } from './config.ts'
 import { drbdEvents } from './events.ts'
@@ -28,7 +29,7 @@ type Promotable =
   | { readonly is: 'yes'; readonly note?: string }
   /** The copy cannot be made primary yet, but that may change in a moment. */
   | { readonly is: 'wait'; readonly why: string }
-  | { readonly is: 'no'; readonly why: string }
+  | { readonly is: 'no'; readonly why: string; readonly commands?: readonly Step[] }
 
 /**
  * Whether the copy on this node may be made primary. A start follows this rule. While the group does not run on this node, regular
@@ -39,7 +40,7 @@ type Promotable =
  */
 export function mayPromote(name: string, state: DrbdState, split: boolean, progress = ''): Promotable {
   const disk = diskOf(state)
-  if (split) return { is: 'no', why: `${name} has a split brain: both nodes have changed it. ${splitBrainFix(name)}` }
+  if (split) return refused(`${name} has a split brain: both nodes have changed it. `, splitBrainAdvice(name))
   if (isClient(state))
     return {
       is: 'no',
@@ -62,14 +63,16 @@ export function mayPromote(name: string, state: DrbdState, split: boolean, progr
             is: 'wait',
             why: `${name} is ${disk} on this node, and a resync from its peer is running${progress}: wait until "drbdadm status ${name}" says UpToDate`,
           }
-        : { is: 'no', why: `${name} is ${disk} on this node: ${staleFix(name, disk)}` }
+        : refused(`${name} is ${disk} on this node: `, staleAdvice(name, disk))
     default:
-      return {
-        is: 'no',
-        why: `${name} has no working disk on this node (${disk}): repair it, then type on this node: drbdadm attach ${name}`,
-      }
+      return refused(
+        `${name} has no working disk on this node (${disk}): `,
+        advise({ text: 'repair it, then type on this node', command: `drbdadm attach ${name}` }),
+      )
   }
 }
+
+const refused = (before: string, { fix, commands }: Advised): Promotable => ({ is: 'no', why: before + fix, commands })
 
 function allow(name: string, state: DrbdState): Promotable {
   if (isConnected(state) || !isStandAlone(state)) return { is: 'yes' }
@@ -79,15 +82,23 @@ function allow(name: string, state: DrbdState): Promotable {
   }
 }
 
-function staleFix(name: string, disk: string): string {
-  const connect = `connect the nodes (type on both: drbdadm connect ${name})`
+function staleAdvice(name: string, disk: string): Advised {
+  const connect = adviseIn`connect the nodes (type on both: ${typed(`drbdadm connect ${name}`, 'both nodes')})`
+  const force = `drbdadm primary --force ${name}`
   if (disk === 'Outdated')
-    return `the peer has newer data; ${connect}. Only if the peer is lost for good, and you accept the loss of its newest data, type on this node: drbdadm primary --force ${name}`
-  return `its data are incomplete, or were never in sync with the peer; ${connect}. Only if both disks are new and empty, type on one of the nodes: drbdadm primary --force ${name}`
+    return adviseIn`the peer has newer data; ${connect}. Only if the peer is lost for good, and you accept the loss of its newest data, type on this node: ${typed(force)}`
+  return adviseIn`its data are incomplete, or were never in sync with the peer; ${connect}. Only if both disks are new and empty, type on one of the nodes: ${typed(force, 'one of the nodes')}`
 }
 
-const splitBrainFix = (name: string): string =>
-  `Choose the node that loses its changes and type there: drbdadm secondary ${name}; drbdadm disconnect ${name}; drbdadm connect --discard-my-data ${name}; then on the other node: drbdadm connect ${name}`
+const splitBrainAdvice = (name: string): Advised =>
+  advise(
+    {
+      text: 'Choose the node that loses its changes and type there',
+      command: `drbdadm secondary ${name}; drbdadm disconnect ${name}; drbdadm connect --discard-my-data ${name}`,
+      on: 'the node that loses its changes',
+    },
+    { text: 'then on the other node', command: `drbdadm connect ${name}`, on: 'the node that keeps its changes' },
+  )
 
 /** Finds reasons why the DRBD resources could not start on this node. Takes their state from DRBD's events, if available. */
 export async function drbdReadiness(operation: DrbdOperation, wanted: DrbdNames): Promise<readonly Hindrance[]> {
@@ -116,20 +127,27 @@ async function readinessOf(operation: DrbdOperation, name: string): Promise<read
   if (seen.state !== undefined) return readinessIn(operation, name, seen.state)
   const ran = await runCommand(operation, 'drbdadm', ['sh-dev', name])
   if (!ran.ok) return [cannot(explainFailure(ran, name))]
-  return [might(`${name} is down on this node, which gets no copy of new data; type on this node: drbdadm up ${name}`)]
+  return [
+    mightWith(
+      `${name} is down on this node, which gets no copy of new data`,
+      advise({ text: 'type on this node', command: `drbdadm up ${name}` }),
+    ),
+  ]
 }
 
 function readinessIn({ host }: DrbdOperation, name: string, state: DrbdState): readonly Hindrance[] {
   const progress = sayProgress(progressOf(state, host.read('/proc/drbd')))
   const promotable = mayPromote(name, state, state.splitBrain, progress)
-  if (promotable.is === 'no') return [cannot(promotable.why)]
-  if (lacksQuorum(state)) return [cannot(`${name} has no quorum on this node; ${quorumAdvice(name, state).fix}`)]
+  if (promotable.is === 'no')
+    return [{ ...cannot(promotable.why), ...(promotable.commands && { commands: promotable.commands }) }]
+  if (lacksQuorum(state)) return [cannotWith(`${name} has no quorum on this node`, quorumAdvice(name, state))]
   if (promotable.is === 'wait') return [might(promotable.why)]
   if (isConnected(state)) return []
   const words = copiesOf(state).map(one => one.state)
   return [
-    might(
-      `${name} is not connected (${words.join(', ') || 'StandAlone'}), so this node gets no copy of new data; for details, type on both nodes: drbdadm status ${name}`,
+    mightWith(
+      `${name} is not connected (${words.join(', ') || 'StandAlone'}), so this node gets no copy of new data`,
+      advise({ text: 'for details, type on both nodes', command: `drbdadm status ${name}`, on: 'both nodes' }),
     ),
   ]
 }

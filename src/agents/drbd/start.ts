@@ -1,8 +1,9 @@
 /** Starts a DRBD resource: loads the module, connects the resource, and makes it primary if the state of its disk allows that. */
+import { advise, adviseIn, type Step, toType, typed } from '../../common/advice.ts'
 import { wholeSeconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
 import type { Ran } from '../../system/ran.ts'
-import { done, failed } from '../base/results.ts'
+import { done, failed, failedBy, failedWith } from '../base/results.ts'
 import {
   type DrbdOperation,
   exitCodeOf,
@@ -32,7 +33,7 @@ export async function startOne(operation: DrbdOperation, name: string, waits: St
   if ('failed' in up) return failed(up.failed)
   if (up.state.role === 'Primary') return done
   const ready = await waitUntilPromotable(operation, name, up.state, up.fresh, waits)
-  if ('failed' in ready) return failed(ready.failed)
+  if ('failed' in ready) return failedBy({ ...ready, text: ready.failed })
   if (ready.note) operation.host.note(`${operation.resource}: ${ready.note}`)
   return promote(operation, name, ready.state)
 }
@@ -47,7 +48,10 @@ async function waitUntilPromotable(
   first: DrbdState,
   fresh: boolean,
   { connectWaitMs, syncWaitMs }: StartWaits,
-): Promise<{ readonly state: DrbdState; readonly note?: string | undefined } | { readonly failed: string }> {
+): Promise<
+  | { readonly state: DrbdState; readonly note?: string | undefined }
+  | { readonly failed: string; readonly commands?: readonly Step[] }
+> {
   const { clock } = operation.host
   const beganMs = clock.nowMs()
   for (let state = first; ; ) {
@@ -60,7 +64,7 @@ async function waitUntilPromotable(
     const awaitsPeer = ((fresh && !reachesAllCopies(state)) || lacksQuorum(state)) && !split && waitedMs < connectWaitMs
     const awaitsSync = promotable.is === 'wait' && waitedMs < syncWaitMs
     if ((!awaitsPeer && !awaitsSync) || clock.nowMs() >= operation.untilMs)
-      return promotable.is === 'yes' ? { state, note: promotable.note } : { failed: promotable.why }
+      return promotable.is === 'yes' ? { state, note: promotable.note } : { ...promotable, failed: promotable.why }
     await waitForChange(operation, name, lookAgainMs)
     const seen = await readState(operation, name)
     if ('unknown' in seen) return { failed: seen.unknown }
@@ -99,12 +103,12 @@ async function promote(operation: DrbdOperation, name: string, first: DrbdState)
       // No time limit except that of the whole start: `drbdadm primary` waits for DRBD's fence-peer handler, which can be slow.
       const ran = await setRole(operation, 'primary', name, state, Number.POSITIVE_INFINITY)
       if (ran.ok) return done
-      if (!passing.includes(stateErrorOf(ran))) return failed(await whyRefused(operation, name, ran))
+      if (!passing.includes(stateErrorOf(ran))) return whyRefused(operation, name, ran)
       refusal = ran
     }
     patienceMs ??= await configuredPeerTimeoutMs(operation, name)
     if (clock.nowMs() - beganMs >= patienceMs || clock.nowMs() >= operation.untilMs)
-      return failed(whyGivenUp(name, refusal, clock.nowMs() - beganMs))
+      return whyGivenUp(name, refusal, clock.nowMs() - beganMs)
     await waitForChange(operation, name, lookAgainMs)
     const seen = await readState(operation, name)
     if ('state' in seen && seen.state !== undefined) state = seen.state
@@ -141,31 +145,45 @@ function reasonOf(ran: Ran, name: string): string {
   return `${ran.command}: ${reason.trim()}${details === undefined ? '' : ` (${details.trim()})`}`
 }
 
-function whyGivenUp(name: string, refusal: Ran | undefined, waitedMs: number): string {
+function whyGivenUp(name: string, refusal: Ran | undefined, waitedMs: number): Outcome {
   const after = `after ${wholeSeconds(waitedMs)}`
   if (refusal !== undefined && stateErrorOf(refusal) !== stateErrors.twoPrimaries)
-    return `DRBD still refuses ${after}: ${reasonOf(refusal, name)}; to see why, type on each node: drbdadm status ${name}`
+    return failedWith(
+      `DRBD still refuses ${after}: ${reasonOf(refusal, name)}`,
+      advise(toType('to see why', `drbdadm status ${name}`, 'each node')),
+    )
   const said = refusal === undefined ? '' : ` (${reasonOf(refusal, name)})`
-  return `the peer is still primary of ${name} ${after}${said}; type on the peer: drbdadm secondary ${name}`
+  return failedWith(
+    `the peer is still primary of ${name} ${after}${said}`,
+    advise({ text: 'type on the peer', command: `drbdadm secondary ${name}`, on: 'the peer' }),
+  )
 }
 
 /** Explains why DRBD refused to make the resource primary, and what to do. */
-async function whyRefused(operation: DrbdOperation, name: string, ran: Ran): Promise<string> {
+async function whyRefused(operation: DrbdOperation, name: string, ran: Ran): Promise<Outcome> {
   const why = reasonOf(ran, name)
   const error = stateErrorOf(ran)
-  const force = `type on this node: drbdadm primary --force ${name}`
-  if (error === stateErrors.peerNotOutdated)
-    return `${why}: the fence-peer handler could not rule out that the peer has newer data. Only if the peer is powered off, ${force}`
-  if (error !== stateErrors.noQuorum && exitCodeOf(ran) !== 17) return why
+  const force = adviseIn`type on this node: ${typed(`drbdadm primary --force ${name}`)}`
+  if (error === stateErrors.peerNotOutdated) {
+    const { fix, commands } = adviseIn`Only if the peer is powered off, ${force}`
+    return failedBy({
+      text: `${why}: the fence-peer handler could not rule out that the peer has newer data. ${fix}`,
+      commands,
+    })
+  }
+  if (error !== stateErrors.noQuorum && exitCodeOf(ran) !== 17) return failed(why)
   const seen = await readState(operation, name)
   const state = 'state' in seen ? seen.state : undefined
-  if (state === undefined) return why
-  if (error === stateErrors.noQuorum) return `${why}; to get the quorum, ${quorumAdvice(name, state).fix}`
+  if (state === undefined) return failed(why)
+  if (error === stateErrors.noQuorum) return failedWith(why, adviseIn`to get the quorum, ${quorumAdvice(name, state)}`)
   // Exit code 17 means "Need access to UpToDate data".
   const promotable = mayPromote(name, state, false)
-  if (promotable.is !== 'yes') return promotable.why
-  if (diskOf(state) !== 'Consistent') return why
-  return `${why}: ${name} is Consistent on this node, so a peer may have newer data; start the peer, and type there: drbdadm up ${name}. Only if the peer is lost for good, and you accept the loss of its newest data, ${force}`
+  if (promotable.is !== 'yes') return failedBy({ ...promotable, text: promotable.why })
+  if (diskOf(state) !== 'Consistent') return failed(why)
+  return failedWith(
+    `${why}: ${name} is Consistent on this node, so a peer may have newer data`,
+    adviseIn`start the peer, and type there: ${typed(`drbdadm up ${name}`, 'the peer')}. Only if the peer is lost for good, and you accept the loss of its newest data, ${force}`,
+  )
 }
 
 /** How long DRBD may take to notice a dead peer. In DRBD 9 each connection has its own options: the longest times count. */

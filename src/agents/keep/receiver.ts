@@ -1,5 +1,7 @@
 /** Receives copies from other nodes. rsync writes the files; `judgeCopy` decides whether they replace the folder. */
+
 import { mkdir, writeFile } from 'node:fs/promises'
+import { type Advised, advise, withFix } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { hasDiverged, isNewer, judgeCopy, type Stamp, type Verdict } from '../../resources/keptCopy.ts'
 import { withTimeLimit } from '../../system/clock.ts'
@@ -26,8 +28,12 @@ export interface Receiver {
   abort(): Promise<void>
 }
 
-export const foreignText = ({ path }: Kept, node: string): string =>
-  `${path} on ${node} has files that keep did not put there, and keep never replaces such a folder; type on ${node}: mv ${shellWord(path)} ${shellWord(`${path}.old`)}`
+export const foreignProblem = ({ path }: Kept, node: string): Advised & { readonly text: string } => ({
+  text: `${path} on ${node} has files that keep did not put there, and keep never replaces such a folder`,
+  ...advise({ text: `type on ${node}`, command: `mv ${shellWord(path)} ${shellWord(`${path}.old`)}`, on: node }),
+})
+
+export const foreignText = (...args: Parameters<typeof foreignProblem>): string => withFix(foreignProblem(...args))
 
 /**
  * rsync runs as a daemon for one connection, because only then it locks itself into the folder with chroot(2). So no path,

@@ -1,9 +1,12 @@
 /** What `tandem status` and `tandem check --live` say about a kept folder. */
+
+import { type Advised, endingWith } from '../../common/advice.ts'
+import type { NodeId } from '../../common/types.ts'
 import { type Holding, isNewer, type Stamp } from '../../resources/keptCopy.ts'
 import type { DataReport } from '../base/agent.ts'
-import { cannot, type Hindrance, might } from '../base/results.ts'
+import { cannot, cannotWith, type Hindrance, might, mightWith } from '../base/results.ts'
 import { type Kept, whyUnusable } from './folder.ts'
-import { foreignText } from './receiver.ts'
+import { foreignProblem } from './receiver.ts'
 import { scan } from './scan.ts'
 import { isAlive, type PeerCopy, type Sender } from './sender.ts'
 import { whyNoSsh } from './ssh.ts'
@@ -48,6 +51,11 @@ export function senderReport(kept: Kept, sender: Sender): DataReport {
   }
 }
 
+function foreign(kept: Kept, node: NodeId): [string, Advised] {
+  const { text, ...advice } = foreignProblem(kept, node)
+  return [text, advice]
+}
+
 /** The report of the other nodes. */
 export const receiverReport = (kept: Kept, { stamp, isForeign }: Holding): DataReport => ({
   lines: [
@@ -55,7 +63,8 @@ export const receiverReport = (kept: Kept, { stamp, isForeign }: Holding): DataR
       ? `${kept.path}: ${kept.self} has no copy`
       : `${kept.path}: the copy on ${kept.self} is ${ageText(stamp.madeAtMs)} old (made by ${stamp.writer})`,
   ],
-  problems: isForeign && kept.host.cluster?.ownEpoch(kept.group) === undefined ? [foreignText(kept, kept.self)] : [],
+  problems:
+    isForeign && kept.host.cluster?.ownEpoch(kept.group) === undefined ? [endingWith(...foreign(kept, kept.self))] : [],
 })
 
 /** Checks the folder, the keys and the other nodes. An error makes this node the last choice for the group. */
@@ -68,10 +77,10 @@ export async function findHindrances(kept: Kept): Promise<readonly Hindrance[]> 
   if (noSsh !== undefined) return [might(`${kept.path} cannot be copied to other nodes: ${noSsh}`)]
   const states = await askPeers(kept, 'check')
   const own = await readHolding(kept)
-  if (own.isForeign && states.some(({ holding }) => holding?.stamp)) return [cannot(foreignText(kept, kept.self))]
+  if (own.isForeign && states.some(({ holding }) => holding?.stamp)) return [cannotWith(...foreign(kept, kept.self))]
   return states.flatMap(({ peer, why, holding, undelivered }) => {
     if (holding === undefined) return might(`copies cannot reach ${peer}: ${why}`)
-    if (holding.isForeign && own.stamp !== undefined) return might(foreignText(kept, peer))
+    if (holding.isForeign && own.stamp !== undefined) return mightWith(...foreign(kept, peer))
     return undelivered !== undefined && isNewer(holding.stamp, own.stamp)
       ? cannot(`${peer} has a newer copy of ${kept.path}, and cannot deliver it to ${kept.self}: ${undelivered}`)
       : []

@@ -1,6 +1,7 @@
 /** Resources that a script starts: a script in resource.d, as for Heartbeat, or an init script (LSB). */
 
 import { basename } from 'node:path'
+import { justType } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
 import { clean } from '../../common/untrustedText.ts'
@@ -165,7 +166,8 @@ async function notAtBoot(host: Host, resource: string, name: string): Promise<re
     ? []
     : [
         startsAtBoot(
-          `${link} starts ${name} at boot, but only Tandem may start it; type: update-rc.d ${shellWord(name)} disable`,
+          `${link} starts ${name} at boot, but only Tandem may start it`,
+          justType(`update-rc.d ${shellWord(name)} disable`),
         ),
       ]
 }

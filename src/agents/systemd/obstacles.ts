@@ -1,9 +1,10 @@
 /** Units that cannot work as a resource as they are, each with its cure. */
+import { advise, justType, toType } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { installService } from '../../system/installAdvice.ts'
 import type { BindContext } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { type Advice, cannot, type Hindrance, might } from '../base/results.ts'
+import { type Advice, cannot, cannotWith, type Hindrance, might, mightWith } from '../base/results.ts'
 import { endsAtOnce, type Family, isShell, startsWith } from './family.ts'
 import { isTemplate, namesake, typeOf, unitExists } from './lookup.ts'
 import { type Asker, isUnknown, isUp, listed, show, type Unit, wasUnmet } from './show.ts'
@@ -18,13 +19,16 @@ function dropIn(unit: string, name: string, ...lines: readonly string[]): string
 }
 
 /** Why Tandem does not even try to start the unit. */
-export function refusal(unit: string, { main, needed }: Family, { operations }: BindContext): string | undefined {
-  if (isTemplate(unit)) return `${unit} is a template; write the name of an instance behind the @`
-  if (main.load === 'masked') return `${unit} is masked; type: systemctl unmask ${shellWord(unit)}`
+export function refusal(unit: string, { main, needed }: Family, { operations }: BindContext): Hindrance | undefined {
+  if (isTemplate(unit)) return cannot(`${unit} is a template; write the name of an instance behind the @`)
+  if (main.load === 'masked') return cannotWith(`${unit} is masked`, justType(`systemctl unmask ${shellWord(unit)}`))
   if (!endsAtOnce(main) || operations?.monitorIntervalMs === 'off') return undefined
   const cure = dropIn(main.id, 'remain', '[Service]', 'RemainAfterExit=yes')
   const what = needed.length > 0 ? 'its parts' : 'its command'
-  return `${unit} has Type=oneshot without RemainAfterExit, so it counts as stopped as soon as it has run ${what}; type: ${cure}`
+  return cannotWith(
+    `${unit} has Type=oneshot without RemainAfterExit, so it counts as stopped as soon as it has run ${what}`,
+    justType(cure),
+  )
 }
 
 /** A shell for the instances of a template that starts none of them, as postgresql.service with `manual` in start.conf. */
@@ -37,16 +41,16 @@ export function isEmptyShell({ main, needed, all }: Family, host: Host, { line =
   return isFor && !starts
 }
 
-export function emptyText({ main, needed }: Family): string {
+export function emptyShell({ main, needed }: Family): Hindrance {
   const [part] = needed
   const instance = namesake(main.id).replace('@.service', '@NAME')
   const cure =
     part === undefined
-      ? `write the instance that does the work into haresources: ${instance}`
+      ? advise(`write the instance that does the work into haresources: ${instance}`)
       : part.load === 'masked'
-        ? `type: systemctl unmask ${shellWord(part.id)}`
-        : `${part.id} is ${part.load}`
-  return `${main.id} runs no program itself, and starts none of its parts; ${cure}`
+        ? justType(`systemctl unmask ${shellWord(part.id)}`)
+        : advise(`${part.id} is ${part.load}`)
+  return mightWith(`${main.id} runs no program itself, and starts none of its parts`, cure)
 }
 
 export async function obstacles(
@@ -57,17 +61,19 @@ export async function obstacles(
 ): Promise<readonly Hindrance[]> {
   const { main, needed } = family
   const refused = refusal(unit, family, context)
-  if (refused !== undefined) return [cannot(refused)]
+  if (refused !== undefined) return [refused]
   if (/^(bad-setting|error)$/.test(main.load))
-    return [cannot(`${unit} has errors; to see them, type: systemd-analyze verify ${shellWord(unit)}`)]
+    return [
+      cannotWith(`${unit} has errors`, advise(toType('to see them', `systemd-analyze verify ${shellWord(unit)}`))),
+    ]
   if (main.load !== 'loaded') return [cannot(`${unit} is ${main.load}; ${installService(unit)}`)]
   const found: Hindrance[] = []
   const refusing = ['RefuseManualStart', 'RefuseManualStop'].filter(setting => main.has[setting] === 'yes')
   if (refusing.length > 0) {
     const cure = dropIn(main.id, 'manual', '[Unit]', ...refusing.map(setting => `${setting}=no`))
-    found.push(cannot(`${unit} has ${refusing.join(' and ')}, so Tandem cannot control it; type: ${cure}`))
+    found.push(cannotWith(`${unit} has ${refusing.join(' and ')}, so Tandem cannot control it`, justType(cure)))
   }
-  if (isEmptyShell(family, asker.host, context)) found.push(might(emptyText(family)))
+  if (isEmptyShell(family, asker.host, context)) found.push(emptyShell(family))
   // A false condition is the usual way to leave a part out.
   for (const one of [main, ...needed]) {
     const unmet = await unmetNow(asker, one, one === main ? /^(Condition|Assert)/m : /^Assert/m, context)

@@ -1,10 +1,11 @@
 /** Starts a unit, and succeeds only if it and its parts then run. */
+import { advise, toType } from '../../common/advice.ts'
 import { exactSeconds } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { killedText, type Outcome } from '../../common/types.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
-import { done, failed } from '../base/results.ts'
+import { done, failed, failedWith } from '../base/results.ts'
 import { outcomeOf } from '../scripts/scripts.ts'
 import { endsAtOnce, type Family, judgeUnit, lacking } from './family.ts'
 import { journalLine } from './journal.ts'
@@ -103,5 +104,5 @@ async function failure({ asker, beganMs }: Work, unit: Unit | undefined, otherwi
   const line = await journalLine(asker, unit.id, beganMs)
   if (line === undefined) return failed(otherwise)
   const what = unit.active === 'failed' ? `failed (${unit.result})` : 'did not start'
-  return failed(`${unit.id} ${what}: ${line}; for more, type: journalctl -u ${shellWord(unit.id)}`)
+  return failedWith(`${unit.id} ${what}: ${line}`, advise(toType('for more', `journalctl -u ${shellWord(unit.id)}`)))
 }

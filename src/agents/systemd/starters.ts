@@ -1,8 +1,9 @@
 /** Finds what would start a unit without Tandem: the boot, other units, sockets, timers, paths and D-Bus. */
+import { type Advised, advise, adviseIn, justType } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { ownInstaller } from '../../system/installAdvice.ts'
 import type { Host } from '../base/host.ts'
-import { type Hindrance, might, startsAtBoot } from '../base/results.ts'
+import { type Hindrance, mightWith, startsAtBoot } from '../base/results.ts'
 import { type Family, ownUnit } from './family.ts'
 import { typeOf } from './lookup.ts'
 import { type Asker, isDown, isUnknown, listed, show, type Unit } from './show.ts'
@@ -40,10 +41,13 @@ export async function starters(asker: Asker, written: string, family: Family): P
     if (target !== undefined) {
       const cure = await cureOf(target, units, { asker, written, family, armed })
       const through = started && `, and that starts ${started}`
-      found.push(startsAtBoot(`systemd starts ${first} at boot${through}, ${onlyTandem}; ${cure}`))
+      found.push(startsAtBoot(`systemd starts ${first} at boot${through}, ${onlyTandem}`, cure))
     } else if (armed.includes(first) && !isAtBoot(first))
       found.push(
-        might(`${first} is active and starts ${started}, ${onlyTandem}; type: systemctl stop ${shellWord(first)}`),
+        mightWith(
+          `${first} is active and starts ${started}, ${onlyTandem}`,
+          justType(`systemctl stop ${shellWord(first)}`),
+        ),
       )
   }
   found.push(...family.all.flatMap(unit => byBus(unit, asker.host)))
@@ -102,17 +106,19 @@ interface Around {
 const lasting = '/etc/systemd/system'
 
 /** Cuts the link of the chain that is nearest to the resource, so that as little else as possible changes. */
-async function cureOf(target: string, units: readonly Unit[], around: Around): Promise<string> {
+async function cureOf(target: string, units: readonly Unit[], around: Around): Promise<Advised> {
   const { armed } = around
   const { host } = around.asker
   const stops = armed.map(id => `systemctl stop ${shellWord(id)}`)
-  const type = (...commands: readonly string[]): string => `type: ${[...commands, ...stops].join(' && ')}`
+  const type = (...commands: readonly string[]): Advised => justType([...commands, ...stops].join(' && '))
   const reload = 'systemctl daemon-reload'
   const links = units.map((unit, at) => ({ unit, parent: units[at - 1]?.id ?? target })).reverse()
   const linkIn = (folder: string, { unit, parent }: (typeof links)[number]): string | undefined =>
     linksTo(unit, parent, folder).find(path => isLink(path, host))
-  const disable = ({ id }: Unit): string =>
-    armed.join() === id ? `type: systemctl disable --now ${shellWord(id)}` : type(`systemctl disable ${shellWord(id)}`)
+  const disable = ({ id }: Unit): Advised =>
+    armed.join() === id
+      ? justType(`systemctl disable --now ${shellWord(id)}`)
+      : type(`systemctl disable ${shellWord(id)}`)
   const top = units[0]!
   const { UnitFileState: state, SourcePath: source = '' } = top.has
   if (target === '') return disable(top)
@@ -125,13 +131,16 @@ async function cureOf(target: string, units: readonly Unit[], around: Around): P
   if (top.id !== ownUnit && (state === 'enabled' || source.startsWith('/etc/init.d/'))) return disable(top)
   if (source === '/etc/fstab') {
     const option = typeOf(top.id) === 'automount' ? 'remove x-systemd.automount from' : 'add noauto to'
-    return `${option} its options in /etc/fstab, then ${type(reload)}`
+    return adviseIn`${option} its options in /etc/fstab, then ${type(reload)}`
   }
   // A package or a generator has made the link. One of the same name in /etc that leads to /dev/null overrides it.
   const made = links.flatMap(link => madeFolders.flatMap(folder => linkIn(folder, link)?.slice(folder.length) ?? []))[0]
   if (made === undefined) {
     const { unit, parent } = links.find(({ unit }) => !listed(unit, 'TriggeredBy').length) ?? links.at(-1)!
-    return `remove ${unit.id} from the dependencies of ${parent}, which this shows: systemctl cat ${shellWord(parent)}`
+    return advise({
+      text: `remove ${unit.id} from the dependencies of ${parent}, which this shows`,
+      command: `systemctl cat ${shellWord(parent)}`,
+    })
   }
   const path = `${lasting}${made}`
   const folder = path.slice(0, path.lastIndexOf('/'))
@@ -181,6 +190,6 @@ function byBus(unit: Unit, host: Host): readonly Hindrance[] {
         ? `mv ${shellWord(path)} ${shellWord(`${path}.off`)}`
         : `dpkg-divert --local --rename ${shellWord(path)}`
     const cure = `${move} && systemctl reload dbus`
-    return startsAtBoot(`D-Bus starts ${unit.id} at the first message for ${name}, ${onlyTandem}; type: ${cure}`)
+    return startsAtBoot(`D-Bus starts ${unit.id} at the first message for ${name}, ${onlyTandem}`, justType(cure))
   })
 }

@@ -6,12 +6,12 @@ import type { StatusProblem } from '../../protocol/status.ts'
 import { pause } from '../../system/clock.ts'
 import { type BindContext, type Bound, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { cannot, done, failed, might, type Seen, turnedAway } from '../base/results.ts'
+import { cannot, done, failedBy, might, type Seen, turnedAway } from '../base/results.ts'
 import { watchDeaths } from './deaths.ts'
 import { broken, companions, type Family, findFamily, judgeFamily, notGone } from './family.ts'
 import { ownLimitMs, unitTimeouts } from './limits.ts'
 import { runsSystemd } from './lookup.ts'
-import { adviceOn, emptyText, isEmptyShell, obstacleProperties, obstacles, refusal } from './obstacles.ts'
+import { adviceOn, emptyShell, isEmptyShell, obstacleProperties, obstacles, refusal } from './obstacles.ts'
 import { type Asker, isChanging, isUnknown, listed, systemctl, type Unknown } from './show.ts'
 import { startUnit } from './start.ts'
 import { starterProperties, starters } from './starters.ts'
@@ -66,13 +66,13 @@ export function systemd(unit: string, context: BindContext): Bound {
       before = await known(host)
     }
     const refused = before && refusal(unit, before, context)
-    if (refused !== undefined) return failed(refused)
+    if (refused !== undefined) return failedBy(refused)
     if (before !== undefined && deaths.hollow(before) !== undefined) await stop(host)
     const outcome = await startUnit(workOf(host, 'start'), before)
     deaths.forget()
     if (!outcome.ok || last === undefined) return outcome
     await deaths.since(asking(host), last)
-    return isEmptyShell(last, host, context) ? failed(emptyText(last)) : done
+    return isEmptyShell(last, host, context) ? failedBy(emptyShell(last)) : done
   }
 
   async function stop(host: Host): Promise<Outcome> {
