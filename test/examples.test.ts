@@ -71,6 +71,16 @@ describe('etc-examples', () => {
     }
   })
 
+  test.each(['mysql-pair', 'four-nodes/database'])(
+    'in %s a primary is off before it confirms a commit alone',
+    recipe => {
+      const text = ['ha.cf', 'agents.ini'].map(name => readFileSync(join(examples, recipe, name), 'utf8')).join('')
+      const seconds = (key: string): number => Number(new RegExp(`^${key}[ =]+(\\d+)s?$`, 'm').exec(text)?.[1])
+      expect(text.match(/^(fence \w+|unfenced_takeover)/gm)).toEqual(['fence db1', 'fence db2'])
+      expect(seconds('semi_sync_timeout')).toBeGreaterThan(seconds('deadtime') + 2 * seconds('fence_turn'))
+    },
+  )
+
   test('the values in agents.ini take effect', () => {
     expect(read(agentsIni).settings?.operations.get('web')).toMatchObject({
       startTimeoutMs: 120_000,

@@ -1,4 +1,4 @@
-/** A host with a database server and Tandem, with the files of a recipe in etc-examples. Only addresses, passwords and the socket differ. */
+/** A host with a database server and Tandem, with the files of a recipe in etc-examples. Only addresses, passwords, paths and one time differ. */
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { GroupStatus, Status } from '../../src/protocol/status.ts'
@@ -14,6 +14,7 @@ import {
   untilStatus,
 } from '../integration/nodeLab.ts'
 import { accounts } from './pair.ts'
+import { connectBoard, withBoards } from './powerSwitch.ts'
 import { product } from './products.ts'
 import { newServer, type Server } from './server.ts'
 
@@ -50,8 +51,10 @@ export async function newMember(
   return { node, server }
 }
 
-/** Writes the names of all nodes to the hosts file, and installs the client programs. Necessary after each boot. */
-export async function writeHosts(lab: NodeLab, { host }: TestNode): Promise<void> {
+/** Writes the names of all nodes to the hosts file, connects the management board, and installs the client programs. Necessary after each boot. */
+export async function writeHosts(lab: NodeLab, node: TestNode): Promise<void> {
+  const { host } = node
+  connectBoard(lab, node)
   const path = join(lab.dir, 'hosts')
   const lines = [...lab.nodes.values()].map(({ name: one, host: { address } }) => `${address} ${one}\n`)
   writeFileSync(path, `127.0.0.1 localhost\n${lines.join('')}`)
@@ -76,8 +79,9 @@ export function startTandem(lab: NodeLab, { node, server }: Member, folder: stri
   const agentsIni = recipe(`${folder}/agents.ini`)
     .replace(`[${name}]\n`, `[${name}]\nsocket = ${join(server.dir, 's.sock')}\n${keys}\n`)
     .replace('/etc/mysql/tandem.cnf', options)
+    .replace('semi_sync_timeout = 30s', 'semi_sync_timeout = 10s') // several tests wait for its end
   if (agentsIni.includes(options)) writeFileSync(options, recipe(`${folder}/tandem.cnf`), { mode: 0o600 })
-  configure(node, { haCf, haresources, agentsIni })
+  configure(node, { haCf: withBoards(lab, node, haCf), haresources, agentsIni })
   startDaemon(lab, node)
 }
 
