@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { chosen, needs, program } from '../needs.ts'
+import { history, latestRelease } from '../released/releases.ts'
 import { options } from '../suite.ts'
 import { scenes } from './administration.ts'
 import { cases } from './cases.ts'
@@ -11,17 +12,19 @@ import { demotes } from './demotes.ts'
 import { duties } from './duties.ts'
 import { fourNodes } from './fourNodes.ts'
 import { hang } from './hang.ts'
+import { moveTimes } from './moveTimes.ts'
 import { nodes } from './nodes.ts'
 import { agentsVersion, hasAgents } from './ocfAgents.ts'
 import { getProduct, productNames, useProduct } from './products.ts'
 import { refusals, returns } from './refusals.ts'
 import { reseeds } from './reseeds.ts'
+import { playRounds } from './rounds.ts'
 import { standstill } from './standstill.ts'
 import { switchovers } from './switchovers.ts'
 import { setups } from './variations.ts'
 import { lostRows, openWholePair, untilWell } from './wholePair.ts'
 
-const { times = 100, servers = ['mariadb'], case: words = [''] } = options
+const { times = 100, first = 1, servers = ['mariadb'], case: words = [''] } = options
 const print = (line: string): void => console.log(`  ${line}`)
 
 /** Prints what was measured, and returns it. */
@@ -103,6 +106,18 @@ const parts: typeof usualParts = {
         }
       })
   },
+  rounds: () =>
+    test(`${times} rounds of an administrator's work and a crash or a move keep all laws`, needs('root'), async () => {
+      expect(await playRounds(first, times, print)).toEqual([])
+    }),
+  'move-times': () =>
+    test(
+      'planned moves in turns with the last release lose no row',
+      needs('root', history(latestRelease)),
+      async () => {
+        expect(shown(await moveTimes(times)).lost).toBe(0)
+      },
+    ),
   standstill: () =>
     // A check starts every 2 s and takes at most 5 s.
     test(

@@ -19,6 +19,7 @@ import {
   status,
   untilStatus,
 } from '../integration/nodeLab.ts'
+import { type Release, withRelease } from '../released/releases.ts'
 import { until } from './course.ts'
 import { type Member, name, newMember, startServer, startTandem, untilReplicated, writeHosts } from './member.ts'
 
@@ -31,8 +32,9 @@ export interface Typed {
 
 export type WholePair = Awaited<ReturnType<typeof openWholePair>>
 
-export async function openWholePair(keys = '') {
-  const lab = await openNodes(['db1', 'db2'])
+export async function openWholePair(keys = '', release?: Release) {
+  const nodes = await openNodes(['db1', 'db2'])
+  const lab = release === undefined ? nodes : withRelease(nodes, release)
   const mounts: string[] = []
   const confirmed: { readonly id: number; readonly atMs: number }[] = []
   let client: ReturnType<typeof spawn> | undefined
@@ -101,6 +103,12 @@ export const makeRoom = ({ lab }: WholePair, { node }: Member): void =>
 export async function untilServed({ confirmed }: Pick<WholePair, 'confirmed'>, rows = 5, ms = 120_000): Promise<void> {
   const sinceMs = Date.now()
   await until('confirmed rows', async () => (confirmed.at(-rows)?.atMs ?? 0) > sinceMs, ms)
+}
+
+/** The longest time without a confirmed row. */
+export function longestGapMs({ confirmed }: WholePair, sinceMs: number): number {
+  const times = [sinceMs, ...confirmed.map(({ atMs }) => atMs).filter(atMs => atMs > sinceMs), Date.now()]
+  return times.reduce((longest, atMs, at) => Math.max(longest, atMs - (times[at - 1] ?? atMs)), 0)
 }
 
 /** The confirmed rows that the primary lacks. */

@@ -1,5 +1,6 @@
 /** Which messages people get: alpha watches web, which runs here, and db, which runs on beta. */
 import { describe, expect, test } from 'vitest'
+import type { DataReport } from '../../../src/agents/base/agent.ts'
 import type { AlertWay } from '../../../src/config/settings.ts'
 import { statusOf } from '../../../src/daemon/status/status.ts'
 import { calmMs, newWatch } from '../../../src/features/alerts/incidents.ts'
@@ -21,6 +22,8 @@ interface Watched {
   links: readonly LinkStatus[]
   /** What the last test of the power switch of beta has found. */
   fence: readonly StatusProblem[]
+  /** What the database of web reports. */
+  data?: Partial<DataReport> | undefined
   /** Subjects of the messages since the last call, with the node that has to send each. */
   told(): readonly string[]
   readonly bodies: string[]
@@ -63,6 +66,7 @@ function watch(): Watched {
         formerOwner: () => undefined,
         standing: [],
         diskWhy: undefined,
+        told: new Map(watched.data && [['mysqlrole', { group: web, lines: [], problems: [], ...watched.data }]]),
       })
       const nodes = status.nodes.map(node =>
         node.here ? node : { ...node, fence: { switches: [], problems: watched.fence } },
@@ -205,6 +209,20 @@ test('beta is silent while fail-over is suspended: there is a message only if it
   expect(watched.told().filter(text => text.includes('beta died'))).toEqual([])
   watched.core.silence(20 * 60_000)
   expect(watched.told().join()).toMatch(/beta (died|is unreachable)/)
+})
+
+test('commits that wait are told with their cause, and the pause of a backup is not', () => {
+  const watched = watch()
+  watched.data = { waits: [{ node: 'beta', who: 'replication', cause: 'pause', seconds: 9 }] }
+  expect(pass(watched, 5 * 60_000)).toEqual([])
+  watched.data = {
+    waits: [{ node: 'alpha', who: 'commits', cause: 'disk-space', seconds: 9 }],
+    problems: [{ code: 'COMMITS-WAIT', text: 'alpha: commits wait for room on a disk', fix: 'make room there' }],
+  }
+  expect(pass(watched, 30_000)).toEqual(['alpha: web cannot commit'])
+  expect(watched.bodies[0]).toMatch(/commits wait for room on a disk[\s\S]*make room there/)
+  watched.data = undefined
+  expect(pass(watched, calmMs + 5_000)).toEqual(['alpha: web commits again on alpha'])
 })
 
 test('a group that no node can start is down', () => {
