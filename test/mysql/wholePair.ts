@@ -10,6 +10,7 @@ import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
 import {
   ended,
+  group,
   type NodeLab,
   openNodes,
   powerLoss,
@@ -195,5 +196,7 @@ export async function rejoin(pair: WholePair): Promise<void> {
   const problem = problemIn((await status(replica.node))!, needsCopy)
   if (problem !== undefined)
     await follow(pair, replica, stepOf(await untilProblem(replica, /They are saved|\((1236|13114): /), /reseed/))
+  if (group((await status(replica.node))!, name).failedOn.length > 0)
+    await typeOk(pair, replica.node.name, `tandem clear ${name}`)
   await untilWell(pair)
 }

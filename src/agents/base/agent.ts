@@ -154,6 +154,8 @@ export type GroupPresence = 'held' | 'not-held' | 'leave-alone'
 
 export interface Tending {
   readonly everyMs: number
+  /** Set if a start may be refused, so that no take-over is promised without a current report. */
+  readonly mayRefuse?: true
   /** Checks the resource, repairs what this node may repair, and returns a report. Each step has a time limit. */
   tend(host: Host, stand: () => GroupPresence): Promise<DataReport>
 }

@@ -179,7 +179,7 @@ function cure(one: HoldUp, settings: MysqlSettings, version: string): readonly (
   if (!isLock(cause))
     return [
       toType(
-        cause === 'disk' ? 'to see whether a disk is full' : 'to see which',
+        cause === 'disk' ? 'to see whether a disk is full' : 'to see the disks',
         `df -h ${shellWord(folder ?? '')}`.replace(" ''", ''),
         node,
       ),

@@ -89,7 +89,11 @@ function bound(settings: MysqlSettings | undefined, context: BindContext): Bound
       ? {}
       : {
           ready: host => readiness(pairOn(host)),
-          tending: { everyMs: settings.lookEveryMs, tend: (host, stand) => tend(pairOn(host), stand, watch) },
+          tending: {
+            everyMs: settings.lookEveryMs,
+            mayRefuse: true,
+            tend: (host, stand) => tend(pairOn(host), stand, watch),
+          },
         }),
   }
 }

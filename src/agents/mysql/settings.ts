@@ -114,6 +114,8 @@ export interface MysqlSettings extends Credentials {
   readonly name: string
   /** As written in haresources. */
   readonly resource: string
+  /** This node. */
+  readonly node: string
   /** The address of the database of each node. */
   readonly addresses: ReadonlyMap<string, HostPort>
   readonly socket: string
@@ -156,6 +158,7 @@ export function readMysqlSettings(
     replicationPassword: credentials.replicationPassword ?? '',
     name,
     resource,
+    node,
     addresses: addresses.found,
     socket: text('socket'),
     maxLagMs: ms('max_lag'),

@@ -57,7 +57,7 @@ export function statusOf(situation: Situation, stand: GroupPresence): DataReport
       ...rememberedProblems(situation),
       ...[...all].flatMap(([name, state]) => (state && replicaProblem(situation, name, state)) ?? []),
     ],
-    ...prospect(situation),
+    ...prospect(situation, stand),
   }
 }
 
@@ -165,14 +165,19 @@ function describeSemiSync(semiSync: DatabaseState['semiSync']): string {
   return `semi-sync is on (${semiSync.clients} ${semiSync.clients === 1 ? 'replica' : 'replicas'})`
 }
 
-function prospect(situation: Situation): Pick<DataReport, 'ifDies' | 'lacking'> {
+function prospect(situation: Situation, stand: GroupPresence): Pick<DataReport, 'ifDies' | 'lacking'> {
   const { node, own, others, settings } = situation
   const primary = own.readOnly ? findPrimary(others)?.[0] : own.replica === undefined ? node : undefined
   if (primary === undefined) {
     // A replica that cannot check its source cannot show later that it has every commit.
     const source = own.replica && sourceNode(situation, own.replica)
-    return source !== undefined && situation.errors?.has(source)
-      ? { lacking: `the database of ${node} would NOT be promoted: the database of ${source} answers with an error` }
+    if (source !== undefined && situation.errors?.has(source))
+      return {
+        lacking: `the database of ${node} would NOT be promoted: the database of ${source} answers with an error`,
+      }
+    const decision = stand === 'not-held' ? decidePromotion(situation) : undefined
+    return decision && 'refused' in decision
+      ? { lacking: `the database of ${node} would NOT be promoted: ${decision.why}` }
       : {}
   }
   const successors = findSuccessors(situation, primary)

@@ -8,7 +8,7 @@ import { type Pair, whyNotRecorded } from './pair.ts'
 const inDatabase = (what: string): string => `as an administrator of the database, ${what}`
 
 /** By the words of the server. The last row is for all other errors of a login. */
-const cures: readonly (readonly [RegExp, (login: Required<Login>) => string])[] = [
+const cures: readonly (readonly [RegExp, (login: { readonly user: string }) => string])[] = [
   [/too many conn|max_\w*connections|exceeded the/i, () => inDatabase('end idle sessions, or raise that limit')],
   [
     /expired|must (reset|SET PASSWORD)/i,
@@ -27,9 +27,9 @@ const cures: readonly (readonly [RegExp, (login: Required<Login>) => string])[] 
 
 /** What to do about an error with which a server answers Tandem. @param node the node whose files have the account. */
 export function cureOfError(error: string, login: Login, node: string): Advised {
-  const { user = 'tandem', place = 'agents.ini', socket = '', resource = '' } = login
+  const { user = 'tandem', place = 'agents.ini' } = login
   const cure = cures.find(([words]) => words.test(error))?.[1]
-  if (cure !== undefined) return advise(cure({ user, place, socket, resource }))
+  if (cure !== undefined) return advise(cure({ user }))
   const what = /certificate|TLS|SSL/.test(error) ? 'the files for TLS' : `the password of ${user}`
   return advise(toType(`correct ${what} in ${place} on each node; then`, 'tandem reload', node))
 }

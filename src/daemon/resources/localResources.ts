@@ -78,6 +78,7 @@ export interface LocalResources {
 }
 
 export interface ReportingResource {
+  readonly mayRefuse?: true | undefined
   /** The name of a resource that reports the state of its data on every node, such as a replicated database. */
   readonly resource: string
   readonly group: GroupName
@@ -237,6 +238,7 @@ export function openLocalResources(
                 group,
                 at,
                 everyMs: tending.everyMs,
+                mayRefuse: tending.mayRefuse,
                 tend: (stand: () => GroupPresence) =>
                   safely<DataReport>(
                     () => tending.tend(host, stand),

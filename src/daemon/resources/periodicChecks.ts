@@ -232,7 +232,12 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
   reporting.forEach(watch)
   return {
     reports: () => new Map(reporting.flatMap(one => current(one))),
-    lacking: group => firstOf(group, 'lacking'),
+    lacking(group) {
+      const isUnchecked = (one: ReportingResource): boolean =>
+        looks.get(one.resource)?.stand !== presenceOf(state(), one)
+      const unchecked = reporting.find(one => one.group === group && one.mayRefuse && isUnchecked(one))
+      return unchecked ? `${unchecked.resource} has not been checked yet` : firstOf(group, 'lacking')
+    },
     delaysMove: group => firstOf(group, 'delaysMove'),
     end,
   }

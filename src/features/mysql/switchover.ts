@@ -177,8 +177,19 @@ async function compare(
   couldCommit: boolean,
   terminal: Terminal,
 ): Promise<string | undefined> {
-  const [old, now] = [await withDatabaseOf(pair, from, readState), await withDatabaseOf(pair, to, readState)]
+  const old = await withDatabaseOf(pair, from, readState).catch((error: unknown) => {
+    if (error instanceof DatabaseError && error.kind === 'not-running') return undefined
+    throw error
+  })
+  const now = await withDatabaseOf(pair, to, readState)
   if (now.readOnly) return `the database of ${to} is still read-only after the move`
+  if (old === undefined) {
+    const why = couldCommit
+      ? 'its log says why'
+      : 'MySQL does that if the disk of its binary log is full: make room, and start it'
+    terminal.out(`${to} accepts writes; the database server of ${from} has ended during the move (${why})\n`)
+    return undefined
+  }
   if (!old.readOnly) return `the database of ${from} still accepts writes after the move`
   // MariaDB keeps counting a transaction that did not fit into its binary log. The promotion has checked that no client saw it.
   if (subtract(old.gtids, now.gtids).size > 0 && couldCommit)

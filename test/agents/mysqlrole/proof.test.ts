@@ -88,3 +88,9 @@ test.each([
   ['NO_LOCK', true],
   ['NO_LOCK_NO_ADMIN', true],
 ])('read_only = %s', (read_only, readOnly) => expect(mariadb({ variables: { read_only } }).readOnly).toBe(readOnly))
+
+test('a replica that no longer reaches the database of a living primary promises nothing', () => {
+  const own = mariadb({ id: 2, replica: orphanRow })
+  const unseen = situation({ own, aliveUntilMs: new Map([['alpha', 10_000_000]]) })
+  expect(statusOf(unseen, 'not-held').lacking).toMatch(/beta would NOT be promoted: alpha was alive for up to/)
+})
