@@ -97,12 +97,13 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
       if (!isWanted(name)) continue
       const hindrances = await ready(group, at)
       problems.push(
-        ...hindrances.map(({ level, text, startsAnyway }) => ({
+        ...hindrances.map(({ level, text, commands, startsAnyway }) => ({
           level,
           code: 'READY',
           text: startsAnyway
             ? `${group.name} could start here, but ${text}`
             : `${group.name} might fail to start here: ${name}: ${text}`,
+          ...(commands && { commands }),
           resource: name,
         })),
       )
