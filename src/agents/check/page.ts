@@ -32,7 +32,9 @@ export async function askPage(
   isWhole = false,
 ): Promise<PageFault | undefined> {
   const textAfter = (status: number): string | undefined => (isAccepted(status, expected) ? expected.text : undefined)
-  return faultOf(await host.use(webClient)(isWhole ? request : { ...request, textAfter }), expected)
+  const answer = await host.use(webClient)(isWhole ? request : { ...request, textAfter })
+  // Without a login, Tandem gets what each client gets, such as 403 for a missing document root.
+  return faultOf(answer, request.url.username === '' ? { ...expected, refusals: [] } : expected)
 }
 
 function faultOf(answer: WebAnswer, expected: Expected): PageFault | undefined {

@@ -13,14 +13,14 @@ const settings = (check: string, more = {}) =>
 
 describe('a start', () => {
   /** The server answers with these statuses, and then stays with the last. */
-  function start(statuses: number[], { rise = 1, status = 'running' } = {}) {
+  function start(statuses: number[], { rise = 1, status = 'running', url = 'http://web/' } = {}) {
     const clock = fakeClock(0)
     const unwanted = new AbortController()
     const asked: number[] = []
     const answer = async () => ({ status: statuses[asked.push(clock.nowMs()) - 1] ?? statuses.at(-1), text: '' })
     const host = { clock, use: () => answer } as never
     const bound = { resource: 'web', timeouts: { startMs: 10_000 }, monitor: async () => ({ status }) } as never
-    const outcome = untilWorks(bound, settings('http://web/', { rise, monitor_interval: 2_000 }), host, {
+    const outcome = untilWorks(bound, settings(url, { rise, monitor_interval: 2_000 }), host, {
       beganMs: 0,
       unwanted: unwanted.signal,
     })
@@ -39,9 +39,10 @@ describe('a start', () => {
     expect(await start([503]).end()).toEqual({ ok: false, why, atMs: 10_000 })
   })
 
-  test.each([401, 403])('does not wait for a server that answers %i', async status =>
-    expect(await start([503, status]).end()).toEqual({ ok: true, atMs: 100 }),
-  )
+  test.each([401, 403])('does not wait for a server that answers its login with %i', async status => {
+    expect(await start([503, status], { url: 'http://me:old@web/' }).end()).toEqual({ ok: true, atMs: 100 })
+    expect(await start([503, status]).end()).toMatchObject({ ok: false })
+  })
 
   test('fails early if the agent says stopped', async () => {
     const outcome = await start([503], { status: 'stopped' }).end()

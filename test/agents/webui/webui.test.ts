@@ -116,6 +116,7 @@ describe('an answer', () => {
 
   test.each([
     [{ status: 503, text: '' }, expecting(), `${url}: answers 503`],
+    [{ status: 401, text: '' }, expecting('200'), `${url}: answers 401, not 200`],
     [{ status: 404, text: '' }, expecting('200'), `${url}: answers 404, not 200`],
     [{ status: 200, text: 'It works!' }, expecting(undefined, 'Nagios'), `${url}: the page does not contain "Nagios"`],
     [{ failure: 'no program listens there' }, expecting(), `${url}: no program listens there`],
