@@ -81,7 +81,7 @@ export function startTandem(lab: NodeLab, { node, server }: Member, folder: stri
     .replace('/etc/mysql/tandem.cnf', options)
     .replace('semi_sync_timeout = 30s', 'semi_sync_timeout = 10s') // several tests wait for its end
   if (agentsIni.includes(options)) writeFileSync(options, recipe(`${folder}/tandem.cnf`), { mode: 0o600 })
-  configure(node, { haCf: withBoards(lab, node, haCf), haresources, agentsIni })
+  configure(node, { haCf: withBoards(lab, haCf), haresources, agentsIni })
   startDaemon(lab, node)
 }
 

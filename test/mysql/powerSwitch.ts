@@ -29,8 +29,8 @@ export function connectBoard(lab: NodeLab, node: TestNode): void {
 }
 
 /** Returns ha.cf with these boards in its fence lines. */
-export function withBoards(lab: NodeLab, node: TestNode, haCf: string): string {
-  const [program, key] = [join(lab.dir, 'fence_redfish'), join(node.configDir, 'fence.key')]
+export function withBoards(lab: NodeLab, haCf: string): string {
+  const [program, key] = [join(lab.dir, 'fence_redfish'), join(lab.dir, 'fence.key')]
   if (!existsSync(program)) writeFileSync(program, script(lab.dir), { mode: 0o755 })
   writeFileSync(key, 'board-secret\n', { mode: 0o600 })
   return haCf.replaceAll(' fence_redfish ', ` ${program} `).replaceAll('/etc/ha.d/fence.key', key)
