@@ -65,11 +65,17 @@ export function newLook(pair: Pair, watch: Watch): Look {
     const ofReplica = holdUps.find(({ who }) => who === 'replication')
     const why = ofReplica ? holdUpText(ofReplica) : catchingUp && `${catchingUp} is further behind than max_lag`
     if (holdUps.length === 0 && why === undefined) return report
+    const isUnprovable = ({ node, who, cause }: HoldUp): boolean =>
+      who === 'commits' && cause === 'disk-space' && !settings.semiSync && flavourOf(versions.get(node)!) === 'MariaDB'
+    const unproven = holdUps.some(isUnprovable)
+      ? 'with a full disk and without semi-sync, MariaDB cannot show that the replica has all commits'
+      : undefined
+    const delaysMove = why ? `clients would wait until the replica has caught up (${why})` : unproven
     return {
       ...report,
       problems: [...holdUps.map(one => holdUpProblem(one, settings, versions.get(one.node)!)), ...report.problems],
       waits: holdUps.map(({ node, who, cause, forMs }) => ({ node, who, cause, seconds: Math.round(forMs / 1_000) })),
-      ...(why && { delaysMove: `clients would wait until the replica has caught up (${why})` }),
+      ...(delaysMove && { delaysMove }),
     }
   }
 

@@ -24,7 +24,7 @@ import {
 import {
   canBeOverridden,
   decidePromotion,
-  hasAllCommits,
+  hasAllConfirmed,
   hasAppliedAll,
   needsRelayFiles,
   type Promotion,
@@ -84,7 +84,7 @@ async function perform(pair: Pair, session: Session, own: DatabaseState, decisio
   const failure = await applyRelayLog(pair, session, applyFirst)
   if (failure !== undefined) return promoteIfAccepted(pair, session, own, failure, true)
   if (applyFirst === 'received') return takeRole(pair, session)
-  const difference = await compareWithSource(pair, session, applyFirst.source)
+  const difference = await compareWithSource(pair, session, applyFirst)
   return difference === undefined ? takeRole(pair, session, { replicaComes: true }) : failed(difference)
 }
 
@@ -108,13 +108,22 @@ async function findFilledDatabase(pair: Pair, session: Session): Promise<string 
 }
 
 /** Checks that the old primary is still read-only and at the same position as this database. If not, returns what is wrong. */
-async function compareWithSource(pair: Pair, session: Session, source: string): Promise<string | undefined> {
+async function compareWithSource(
+  pair: Pair,
+  session: Session,
+  { source, to }: { readonly source: string; readonly to: string },
+): Promise<string | undefined> {
   const own = await readState(session)
   const old = await withDatabaseOf(pair, source, readState)
   if (!old.readOnly)
     return `the database of ${source} accepts writes again: make it read-only (SET GLOBAL read_only = ON), or stop it`
   if (isSamePosition(own.flavour, own.position, old.position)) return undefined
-  if (includesAll(old.gtids, own.gtids) && hasAllCommits(own, old)) return undefined
+  if (old.position === to && includesAll(old.gtids, own.gtids) && hasAllConfirmed(own, old)) {
+    pair.host.note(
+      `${pair.resource}: ${source} is at ${to}, but sends nothing after ${own.position}; no client was told of the rest`,
+    )
+    return undefined
+  }
   return `replication has caught up, but ${source} is at ${old.position} and ${pair.node} at ${own.position}: a client writes although both databases are read-only; find it with SHOW PROCESSLIST on both nodes`
 }
 
@@ -268,7 +277,6 @@ export function nextStep(state: DatabaseState, replica: Replica, target: Target)
   if (failure !== undefined) return { failed: failure }
   if (target !== 'received') {
     if (hasReached(state.flavour, state.position, target.to)) return 'done'
-    if (target.state !== undefined && hasAllCommits(state, target.state)) return 'done'
     if (replica.delayS > 0) return 'remove-delay'
     if (replica.receiver === 'stopped') return 'start-replica'
     return replica.applier === 'stopped' ? 'start-applier' : 'wait'
@@ -282,15 +290,22 @@ export function nextStep(state: DatabaseState, replica: Replica, target: Target)
 }
 
 const checkAgainMs = 50
+/** A source that sends nothing for so long has no more. */
+const drainedMs = 2_000
 
 /** Makes the replica apply its relay log up to `target`. Returns why that failed, or undefined. */
 export async function applyRelayLog(pair: Pair, session: Session, target: Target): Promise<string | undefined> {
   const untilMs = pair.host.clock.nowMs() + pair.settings.drainTimeoutMs
+  let last = { offset: -1, atMs: 0 }
   for (;;) {
     const state = await readState(session)
     if (state.replica === undefined) return 'another program has removed the replication settings of the database'
     const step = nextStep(state, state.replica, target)
     if (step === 'done') return undefined
+    const [{ offset }, nowMs] = [state.replica.readTo, pair.host.clock.nowMs()]
+    if (offset !== last.offset) last = { offset, atMs: nowMs }
+    const source = target === 'received' ? undefined : target.state
+    if (source && nowMs - last.atMs >= drainedMs && hasAllConfirmed(state, source)) return undefined
     if (typeof step === 'object') return step.failed
     const statements = statementsFor(state.version)
     if (step === 'apply-files') return applyFiles(pair, session, state)

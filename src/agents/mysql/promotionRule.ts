@@ -325,6 +325,19 @@ export const hasAllCommits = (own: DatabaseState, source: DatabaseState): boolea
   (own.replica?.receiver === 'running' && hasReceivedCommits(own.replica, source) && hasAppliedAll(own, own.replica))
 
 /**
+ * Whether semi-sync shows that this replica has applied each commit that its read-only source has confirmed. After a commit of MariaDB
+ * has failed on a full disk, nothing else does: all positions count that commit, and the replica can never get it.
+ */
+export const hasAllConfirmed = (own: DatabaseState, { flavour, readOnly, semiSync }: DatabaseState): boolean =>
+  flavour === 'MariaDB' &&
+  readOnly &&
+  semiSync?.sourceOn === true &&
+  semiSync.clients === 1 &&
+  own.semiSync?.replicaOn === true &&
+  own.replica?.receiver === 'running' &&
+  hasAppliedAll(own, own.replica)
+
+/**
  * Whether the replica has applied all transactions that it has received. For MariaDB with GTIDs, reaching the received position is
  * not enough: the server must also report that it has read all of its relay log.
  */
