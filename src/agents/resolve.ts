@@ -1,4 +1,5 @@
 /** Finds the agent for a resource in haresources: a built-in agent, a script, an OCF agent or a systemd unit. */
+import { usualTurnMs } from '../common/fenceTurn.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { type Group, type GroupName, isHealthCheck, type NodeId, type Resource } from '../common/types.ts'
 import type { ScriptFault } from '../config/inputs.ts'
@@ -194,6 +195,10 @@ export const bindContext = (
   operations: operations.get(name),
   isUnfenced: isUnfenced({ nodes, ...rest }),
   hasMajority: nodes.length > 2,
+  servesUnheardMs:
+    nodes.length === 2 && rest.fences.size > 0
+      ? rest.timing.deadtimeMs + 2 * (rest.fenceTurnMs ?? usualTurnMs)
+      : undefined,
   ...factsOf(group),
 })
 

@@ -161,7 +161,7 @@ export const stepOf = ({ commands = [], text }: StatusProblem, words: RegExp): S
 export async function untilWell(pair: WholePair): Promise<void> {
   await untilReplicated(pair.primary, pair.replica)
   const isWell = (seen: Status): boolean =>
-    seen.state === 'ok' && !seen.problems.some(({ text }) => text.startsWith(name))
+    seen.state === 'ok' && !seen.problems.some(({ code }) => /^(DATA|COMMITS-WAIT|REPLICA-WAITS|EVENTS)$/.test(code))
   for (const { node } of pair.members) await untilStatus(node, 'all well', isWell, 90_000)
   await untilServed(pair)
 }

@@ -1,7 +1,16 @@
 /** The agent mysqlrole. A database server runs on every node; the agent makes one the primary, and the others replicate from it. */
+import { advise } from '../../common/advice.ts'
+import { exactSeconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
 import { findProgram } from '../../system/program.ts'
-import { type Agent, type BindContext, type Bound, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import {
+  type Agent,
+  type BindContext,
+  type Bound,
+  type DataProblem,
+  type Timeouts,
+  timeoutsFor,
+} from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { cannot, failed, failedWith, type Hindrance, isProblem, might, type Seen } from '../base/results.ts'
 import { clientMissing } from './clientPrograms.ts'
@@ -92,10 +101,24 @@ function bound(settings: MysqlSettings | undefined, context: BindContext): Bound
           tending: {
             everyMs: settings.lookEveryMs,
             mayRefuse: true,
-            tend: (host, stand) => tend(pairOn(host), stand, watch),
+            async tend(host, stand) {
+              const report = await tend(pairOn(host), stand, watch)
+              return { ...report, problems: [...report.problems, ...shortTimeout(settings, context)] }
+            },
           },
         }),
   }
+}
+
+/** The replica takes the last heartbeat for the death of the primary. Anything else would refuse each take-over from a host that hangs. */
+function shortTimeout(
+  { semiSync, semiSyncTimeoutMs }: MysqlSettings,
+  { servesUnheardMs = 0 }: BindContext,
+): DataProblem[] {
+  if (!semiSync || semiSyncTimeoutMs > servesUnheardMs) return []
+  const text = `a primary that is cut off from its peer may serve for ${exactSeconds(servesUnheardMs)} before it is switched off, and a take-over loses what it confirms after semi_sync_timeout (${exactSeconds(semiSyncTimeoutMs)})`
+  const fix = `write semi_sync_timeout = ${Math.floor(servesUnheardMs / 1_000) + 1}s in agents.ini, or a shorter fence_turn in ha.cf`
+  return [{ level: 'warning', code: 'SEMI-SYNC', text, ...advise(fix) }]
 }
 
 /** @param stuck why the primary cannot commit, if a replica could take over. */

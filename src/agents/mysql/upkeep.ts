@@ -24,7 +24,7 @@ import {
   withOwn,
 } from './pair.ts'
 import { semiSyncOfPrimary } from './promote.ts'
-import { findPrimary, hasReceivedCommits, livingNodes, type Situation, sourceNode } from './promotionRule.ts'
+import { errantIn, findPrimary, hasReceivedCommits, livingNodes, type Situation, sourceNode } from './promotionRule.ts'
 import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from './replicationAccount.ts'
 import { DatabaseError, type Session } from './session.ts'
 import { type Statement, statementsFor } from './statements.ts'
@@ -48,6 +48,8 @@ export type Task =
     }
   /** The database has transactions that the primary does not have: it must not become a replica. */
   | { readonly do: 'save-errant'; readonly source: string; readonly gtids: Gtids }
+  /** The primary has those transactions after all. */
+  | { readonly do: 'forget-errant' }
   /** A replica has connected: from now on commits wait for it. */
   | { readonly do: 'enable-semi-sync' }
 
@@ -76,9 +78,10 @@ function taskOfReplica(situation: Situation, source: string, primary: DatabaseSt
   const hasSource = own.replica !== undefined && sourceNode(situation, own.replica) === source
   if (memory.role === 'rebuilding' || memory.damaged !== undefined) return nothing
   const isRefused = hasSource && isLoginRefused(own.replica!)
+  // The primary was read first, so its replica can seem to be ahead of it.
+  const errant = hasSource ? errantIn(own, primary.gtids, primary.server) : subtract(own.gtids, primary.gtids)
   if (hasSource && !isRefused && own.replica!.receiver !== 'stopped' && own.replica!.applier === 'running')
-    return nothing
-  const errant = subtract(own.gtids, primary.gtids)
+    return memory.errant !== undefined && errant.size === 0 ? { do: 'forget-errant' } : nothing
   if (errant.size > 0) return { do: 'save-errant', source, gtids: errant }
   if (isRefused) return { do: 'log-in-again', source }
   if (!hasSource)
@@ -269,6 +272,9 @@ async function perform(
       await execute(session, ...semiSyncOfReplica(pair, own), statements.startReplica)
       // The primary has them after all: MySQL lists a transaction only when its commit has stopped waiting for a replica.
       if (memory.errant !== undefined) await recorded(pair, pair.memory.begin('replica'))
+      return
+    case 'forget-errant':
+      await recorded(pair, pair.memory.begin('replica'))
       return
     case 'enable-semi-sync':
       await execute(session, ...semiSyncOfPrimary(pair, own.semiSync!.names, true))

@@ -602,3 +602,19 @@ test('a node without the group makes its own database read-only, and no other', 
   expect(alpha.statements).toEqual(['SET GLOBAL read_only=ON'])
   expect(beta.statements).toEqual([])
 })
+
+test('a paused replica that is read after a newer commit of its primary has no extra transaction', async () => {
+  Object.assign(beta.variables, { read_only: 'OFF', gtid_binlog_state: '0-2-7' })
+  alpha.variables['gtid_slave_pos'] = '0-2-8'
+  alpha.replica = { ...healthyRow, Master_Host: 'b', Slave_SQL_Running: 'No' }
+  const host = { ...newHost(), run: async () => ({ ok: true }) } as unknown as Host
+  expect(said(await bound.tending!.tend(host, () => 'not-held'))).toEqual([
+    expect.stringContaining('waits for the start of its applier'),
+  ])
+})
+
+test('a semi_sync_timeout that ends before the switch-off gets a warning', async () => {
+  const context = { resource: 'mysqlrole::main', node: 'alpha', operations, servesUnheardMs: 26_000 } as never
+  const fenced = mysqlrole.bind(['main'], context) as Bound
+  expect(said(await fenced.tending!.tend(newHost(), () => 'leave-alone')).join()).toContain('semi_sync_timeout = 27s')
+})
