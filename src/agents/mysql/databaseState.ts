@@ -1,5 +1,6 @@
 /** The state that one database reports: version, read-only or not, transactions, replication and semi-sync. */
 import { type Gtids, parseGtids, union } from './gtids.ts'
+import { riskyNames } from './riskySettings.ts'
 import type { Row, Session } from './session.ts'
 import { type Flavour, flavourOf, type SemiSyncNames, semiSyncNames, statementsFor } from './statements.ts'
 
@@ -39,6 +40,19 @@ export interface DatabaseState {
   readonly cannotReplicate: string | undefined
   /** What to write in my.cnf to get semi-synchronous replication; undefined if the server has it. */
   readonly semiSyncAdvice: string | undefined
+  /** The variables that were read, and the settings of its replication, by name in lower case. */
+  readonly values: ReadonlyMap<string, string>
+  /** Only from `readInDepth`: who reads the binary log of a primary with semi-sync. */
+  readonly readers?: Readers | undefined
+  /** Only from `readInDepth`: why the filters of the binary log are unknown. */
+  readonly unread?: string | undefined
+}
+
+export interface Readers {
+  /** The host of each connection that reads the binary log. */
+  readonly hosts: readonly string[]
+  /** Those that have registered as replicas, with `server` as in `DatabaseState`. Undefined: the server does not tell. */
+  readonly registered: readonly { readonly id: string; readonly server: string }[] | undefined
 }
 
 export interface LogPosition {
@@ -92,6 +106,7 @@ const variableNames = [
   ...['gtid_binlog_pos', 'gtid_binlog_state', 'gtid_slave_pos', 'gtid_executed'],
   ...['rpl_semi_sync_master_enabled', 'rpl_semi_sync_slave_enabled'],
   ...['rpl_semi_sync_source_enabled', 'rpl_semi_sync_replica_enabled'],
+  ...['hostname', 'socket', ...riskyNames],
 ]
 
 /** Asks a database for its state. Throws a DatabaseError if that fails. */
@@ -149,9 +164,16 @@ export function stateOf(
     semiSync: semiSyncOf(names, variables, status),
     semiSyncAdvice: adviseSemiSync(names, variables),
     wrongSettings,
+    values: new Map([...variables, ...channelSettings(row)]),
     cannotReplicate: wrongSettings.find(advice => /^(log_bin|gtid_mode) /.test(advice)),
   }
 }
+
+/** These take the place of variables with the same names, because a channel can have filters of its own. */
+const channelSettings = (row: Row = {}): [string, string][] =>
+  Object.entries(row)
+    .filter(([name]) => /^(Replicate_|Skip_Counter$|Auto_Position$)/.test(name))
+    .map(([name, value]) => [name.toLowerCase(), String(value ?? '')])
 
 function semiSyncOf(
   names: SemiSyncNames,

@@ -121,7 +121,8 @@ export function isSamePosition(flavour: Flavour, one: string, other: string): bo
   return includesAll(a, b) && includesAll(b, a)
 }
 
-function numbersByDomain(text: string): Map<string, number> {
+/** MariaDB: the highest number in each GTID domain. */
+export function numbersByDomain(text: string): Map<string, number> {
   const highest = new Map<string, number>()
   for (const word of text.split(',')) {
     const [, domain = '', number] = /^(\d+)-\d+-(\d+)$/.exec(word.trim()) ?? []

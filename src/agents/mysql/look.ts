@@ -1,6 +1,6 @@
 /** One regular check of the databases. Besides their states it reads what holds them up, and their scheduled events. */
 import type { DataReport } from '../base/agent.ts'
-import { type DatabaseState, readState } from './databaseState.ts'
+import type { DatabaseState } from './databaseState.ts'
 import { readSchedule, type Schedule } from './events.ts'
 import {
   type Activity,
@@ -13,7 +13,7 @@ import {
   readFolders,
   type Watch,
 } from './holdUps.ts'
-import type { Pair } from './pair.ts'
+import { type Pair, readFully } from './pair.ts'
 import { DatabaseError, type Session } from './session.ts'
 import { unlessRefused } from './sessions.ts'
 import { flavourOf } from './statements.ts'
@@ -55,7 +55,7 @@ export function newLook(pair: Pair, watch: Watch): Look {
     }
     // Before the state: a primary that is still writable then has not begun to stop its events.
     schedules.set(node, await readSchedule(session))
-    const state = await readState(session)
+    const state = await readFully(pair, session, node)
     note(state)
     if (watch.excused.has(node) && (state.replica?.behindS ?? 0) * 1_000 > settings.maxLagMs) catchingUp = node
     return state

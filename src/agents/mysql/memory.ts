@@ -5,6 +5,7 @@
 import { jsonText } from '../../common/jsonText.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import type { Host } from '../base/host.ts'
+import { areRisks, type Risk, type RiskFiles, riskFiles } from './riskRecords.ts'
 
 /**
  * When the replica on this node last saw the primary, and in which state. A reboot deletes this record, because this node did not
@@ -44,6 +45,8 @@ export interface Sighting {
   readonly replicaStartedAtS?: number | undefined
   /** `has` may lack transactions. In files without a version number, it ends after about 1024 characters. */
   readonly mayBeCutOff?: true
+  /** What could keep rows from this replica at `atMs`. Files of releases that did not look for that lack it. */
+  readonly risks?: readonly Risk[]
 }
 
 /** An operator's consent to a promotion that might lose data: `tandem mysql promote --accept-data-loss`. */
@@ -100,6 +103,7 @@ export interface MemoryFiles {
   /** For each other node: when its database last answered while this node ran the primary (monotonic clock). */
   answers(): Readonly<Record<string, number>>
   saveAnswers(answers: Readonly<Record<string, number>>): Promise<void>
+  readonly risks: RiskFiles
 }
 
 /** How long an operator's consent to a loss of data is valid. Short, because the operator has judged only the present situation. */
@@ -125,8 +129,13 @@ export function memoryFiles(
       ...(sinceBoot.read(outdated) !== undefined && found?.['role'] === 'primary' && nothing),
     }
   }
+  const risks = riskFiles({ lasting, sinceBoot }, name, () => {
+    const sighting = read(sinceBoot, file, isSighting)
+    return typeof sighting === 'object' ? sighting.risks === undefined : lasting.read(file) !== undefined
+  })
   const write = async (next: object): Promise<void> => {
     const text = jsonText(next)
+    await risks.open()
     try {
       if (text !== lasting.read(file)) await lasting.write(file, text)
       if (sinceBoot.read(outdated) !== undefined) sinceBoot.remove(outdated)
@@ -141,6 +150,7 @@ export function memoryFiles(
   }
   return {
     memory,
+    risks,
     remember: change => write({ ...memory(), ...change }),
     begin: role => write({ role, successors: memory().successors }),
     accept: ({ reason, at }) => sinceBoot.write(acceptance, `${JSON.stringify({ reason, at, atMs: clock.nowMs() })}\n`),
@@ -189,7 +199,8 @@ const isSighting = (found: Fields): found is Fields & Sighting & { readonly vers
   hasAll(found, 'number', 'atMs', 'lagMs') &&
   hasAll(found, 'boolean', 'inSync', 'receiving') &&
   hasAll({ lostAtMs: 0, closedAtMs: 0, ...found }, 'number', 'lostAtMs', 'closedAtMs') &&
-  hasAll({ needs: '', ...found }, 'string', 'needs')
+  hasAll({ needs: '', ...found }, 'string', 'needs') &&
+  areRisks(found['risks'] ?? [])
 
 const isAcceptance = (found: Fields): found is Fields & Acceptance & { readonly atMs: number } =>
   hasAll(found, 'string', 'reason', 'at') && hasAll(found, 'number', 'atMs')

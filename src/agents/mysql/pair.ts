@@ -1,8 +1,9 @@
 /** Access to the databases of one mysqlrole resource: this node's own one and those of the other nodes. */
 import type { Host } from '../base/host.ts'
-import { type DatabaseState, readState } from './databaseState.ts'
+import type { DatabaseState } from './databaseState.ts'
 import type { MemoryFiles } from './memory.ts'
 import type { OthersSeen, Situation } from './promotionRule.ts'
+import { readInDepth } from './readInDepth.ts'
 import { type DatabaseAddress, DatabaseError, databaseClient, type OpenDatabase, type Session } from './session.ts'
 import type { MysqlSettings } from './settings.ts'
 import type { Statement } from './statements.ts'
@@ -45,10 +46,14 @@ async function withSession<T>(
   }
 }
 
+/** As `readState`, and with all that tells whether rows are at risk. @param session one with the database of `node`. */
+export const readFully = (pair: Pair, session: Session, node: string): Promise<DatabaseState> =>
+  readInDepth(session, work => (node === pair.node ? withOwn(pair, work) : withDatabaseOf(pair, node, work)))
+
 /** Reads the state of all other databases at the same time, so that this takes only as long as the slowest answer. */
 export async function readOthers(
   pair: Pair,
-  read: (session: Session, node: string) => Promise<DatabaseState> = session => readState(session),
+  read: (session: Session, node: string) => Promise<DatabaseState> = (session, node) => readFully(pair, session, node),
 ): Promise<OthersSeen> {
   const nodes = [...pair.settings.addresses.keys()].filter(node => node !== pair.node)
   const notRunning = new Set<string>()
@@ -84,6 +89,7 @@ export const situationOf = (
   memory: memory.memory(),
   sighting: memory.sighting(),
   damagedSighting: memory.damagedSighting(),
+  records: memory.risks.records([...settings.addresses.keys()]),
   nowMs: host.clock.nowMs(),
 })
 

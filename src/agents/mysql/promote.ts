@@ -8,6 +8,7 @@ import { explain } from '../../system/ran.ts'
 import { done, failed } from '../base/results.ts'
 import { accountOptions, passwordEnvironment } from './clientPrograms.ts'
 import { type DatabaseState, hasApplierFailed, type Replica, readState, replicationFailure } from './databaseState.ts'
+import { logFilteredTail } from './filteredTail.ts'
 import { untilWritesPass, whileFreeing } from './freeing.ts'
 import { hasReached, includesAll, isSamePosition } from './gtids.ts'
 import {
@@ -192,6 +193,7 @@ async function takeRole(
       `${resource}: the database is no longer a replica of ${sourceHost}:${sourcePort}; it had received ${received} and applied ${before.applied}`,
     )
     await executeSlowly(pair, session, statements.removeSource)
+    if (before.flavour === 'MariaDB') await logFilteredTail(pair, await readState(session))
   }
   if (before.semiSync !== undefined)
     await execute(session, ...semiSyncOfPrimary(pair, before.semiSync.names, replicaComes))

@@ -8,6 +8,8 @@ import { type DatabaseState, type Replica, replicationFailure } from './database
 import { formatGtids, type Gtids, hasReached, isWrittenBy, parseGtids, subtract, union } from './gtids.ts'
 import type { HoldUp } from './holdUps.ts'
 import type { Memory, Sighting } from './memory.ts'
+import type { RiskRecords } from './riskRecords.ts'
+import { whyAtRisk } from './risks.ts'
 import type { HostPort, MysqlSettings } from './settings.ts'
 
 /** The state of the database of each other node; undefined if that database does not answer. */
@@ -41,7 +43,12 @@ export interface Situation extends OthersSeen {
   /** What holds up each database, and the replicas that are behind only for that reason. */
   readonly holdUps?: readonly HoldUp[]
   readonly excused?: ReadonlySet<string>
-  readonly settings: Pick<MysqlSettings, 'addresses' | 'maxLagMs' | 'semiSync' | 'semiSyncTimeoutMs'> & Login
+  readonly records?: RiskRecords | undefined
+  readonly settings: Pick<
+    MysqlSettings,
+    'addresses' | 'maxLagMs' | 'semiSync' | 'semiSyncTimeoutMs' | 'acceptedFilters'
+  > &
+    Login
 }
 
 export type Refusal =
@@ -58,6 +65,8 @@ export type Refusal =
   | 'behind'
   /** A database that may have more transactions does not answer. */
   | 'silent'
+  /** A setting, or a replica that Tandem does not know, may have kept rows from the database. */
+  | 'at-risk'
   | 'unknown'
 
 export type Promotion =
@@ -105,6 +114,8 @@ export function decidePromotion(situation: Situation): Promotion {
       'unknown',
       `the rebuild of its data has not finished: if no rebuild is running, type on ${situation.node}: tandem mysql reseed`,
     )
+  const risk = whyAtRisk(situation)
+  if (risk !== undefined) return refuse('at-risk', risk)
   if (own.replica === undefined) return decideForFormerPrimary(situation)
   if (own.sources > 1)
     return refuse('unknown', `the replica has ${own.sources} sources, and Tandem supports only one: remove the others`)

@@ -17,6 +17,7 @@ import {
 } from './pair.ts'
 import { findPrimary } from './promotionRule.ts'
 import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from './replicationAccount.ts'
+import { forgetGaps } from './riskUpkeep.ts'
 import { DatabaseError, type Session } from './session.ts'
 import { quotedName, statementsFor, unsupported } from './statements.ts'
 
@@ -140,6 +141,7 @@ async function rebuild(
       return copyAll(copy, done => tell({ doing: `copying from ${from}`, bytes: { done, about } }))
     })
     if ('why' in copied) return { ...copied, isBegun: true }
+    await forgetGaps(pair)
     tell({ doing: 'starting replication' })
     const after = await readState(session)
     await execute(session, ...statements.setHistory(binlogState(state, after.applied)))

@@ -2,6 +2,7 @@
 import type { AgentKey, Operations } from '../../config/operations.ts'
 import { isProblem, type ResourceProblem } from '../base/results.ts'
 import { type Credentials, credentialsKey, readCredentials } from './credentials.ts'
+import { readFilters } from './riskySettings.ts'
 
 export const usage = 'mysqlrole[::NAME]'
 
@@ -102,6 +103,20 @@ export const keys: readonly AgentKey[] = [
     default: '4h',
     summary: 'how long the applier of a replica may stay stopped, as for a backup, before Tandem starts it again',
   },
+  {
+    name: 'accept_filters',
+    kind: 'text',
+    default: undefined,
+    summary:
+      'the settings of the servers that may keep rows from a replica, as tandem status names them, such as replicate_ignore_db=scratch; with any other, the replica does not become the primary',
+    read(text) {
+      const found = readFilters(text)
+      if (!('wrong' in found)) return { value: text }
+      const why = 'each filter is written as NAME=VALUE'
+      const fix = 'write it as tandem status names it, such as replicate_ignore_db=scratch'
+      return { bad: { text: `"${found.wrong}" is not a filter that can be accepted`, why, fix } }
+    },
+  },
 ]
 
 export interface HostPort {
@@ -129,6 +144,8 @@ export interface MysqlSettings extends Credentials {
   readonly waitLimitMs: number
   readonly movesIfStuck: boolean
   readonly pauseLimitMs: number
+  /** The key `accept_filters`, each as NAME=VALUE. */
+  readonly acceptedFilters?: readonly string[]
 }
 
 /** Checks and returns the settings of a mysqlrole resource. @param node this node; the key `databases` must name it. */
@@ -153,6 +170,7 @@ export function readMysqlSettings(
   }
   const credentials = readCredentials(resource, operations)
   if (isProblem(credentials)) return credentials
+  const filters = readFilters(text('accept_filters'))
   return {
     ...credentials,
     replicationPassword: credentials.replicationPassword ?? '',
@@ -170,6 +188,7 @@ export function readMysqlSettings(
     waitLimitMs: ms('wait_limit'),
     movesIfStuck: operations.own.get('move_if_stuck') === true,
     pauseLimitMs: ms('pause_limit'),
+    acceptedFilters: 'wrong' in filters ? [] : filters,
   }
 }
 

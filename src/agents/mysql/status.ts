@@ -16,6 +16,7 @@ import {
   sourceNode,
 } from './promotionRule.ts'
 import { accessDenied } from './replicationAccount.ts'
+import { riskProblems, risksFor, rowsGivenUp } from './risks.ts'
 import type { DatabaseError } from './session.ts'
 import { statementsFor } from './statements.ts'
 import { cureOfError } from './turnedAway.ts'
@@ -55,6 +56,7 @@ export function statusOf(situation: Situation, stand: GroupPresence): DataReport
         ? [`${node}: the group runs on this node, but its database is read-only`]
         : []),
       ...rememberedProblems(situation),
+      ...riskProblems(situation),
       ...[...all].flatMap(([name, state]) => (state && replicaProblem(situation, name, state)) ?? []),
     ],
     ...prospect(situation, stand),
@@ -185,6 +187,9 @@ function prospect(situation: Situation, stand: GroupPresence): Pick<DataReport, 
     .map(([name, why]) => {
       if (why === noAnswer) return `the database of ${name} does NOT answer`
       if (why !== undefined) return `the database of ${name} would NOT be promoted: ${why}`
+      const rows = rowsGivenUp(situation, name)
+      if (rows !== undefined)
+        return `${name} can be primary, but may lack ${rows}${settings.semiSync ? '' : ', and the last commits (semi_sync is off)'}`
       return settings.semiSync
         ? `${name} has every transaction that was acknowledged`
         : `${name} can be primary, but the last commits may be lost (semi_sync is off)`
@@ -209,12 +214,13 @@ export function findSuccessors(situation: Situation, primary: string): (readonly
 
 /** Why the database of node `name` would not be promoted if the primary died now; undefined if it would be. */
 function whyNotPromoted(
-  { memory, settings, node, sighting, errors, holdUps, excused }: Situation,
+  situation: Situation,
   all: ReadonlyMap<string, DatabaseState | undefined>,
   primary: string,
   name: string,
   state: DatabaseState,
 ): string | undefined {
+  const { memory, settings, node, sighting, errors, holdUps, excused, records } = situation
   const { replica } = state
   if (replica === undefined || sourceNode({ settings }, replica) !== primary) return `it is not a replica of ${primary}`
   const holdUp = holdUps?.find(one => one.node === name && preventsPromotion(one))
@@ -248,7 +254,9 @@ function whyNotPromoted(
       lagMs: excused?.has(name) ? 0 : name === node && sighting ? sighting.lagMs : (replica.behindS ?? 0) * 1_000,
       has: '',
       replicaStartedAtS: 0,
+      risks: risksFor(situation, name),
     },
+    records,
     settings,
   })
   return 'refused' in decision ? decision.why : undefined

@@ -26,6 +26,8 @@ import {
 import { semiSyncOfPrimary } from './promote.ts'
 import { errantIn, findPrimary, hasReceivedCommits, livingNodes, type Situation, sourceNode } from './promotionRule.ts'
 import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from './replicationAccount.ts'
+import { plainRisk, risksFor } from './risks.ts'
+import { recordRisks, setBack } from './riskUpkeep.ts'
 import { DatabaseError, type Session } from './session.ts'
 import { type Statement, statementsFor } from './statements.ts'
 import { statusOf, statusWithoutAnswer } from './status.ts'
@@ -116,6 +118,7 @@ export function sightingOf(situation: Situation, nowMs: number): Sighting | unde
     has: [...state.gtids].flatMap(([name, all]) => all.map(one => formatInterval(state, name, one))).join(','),
     needs: neededOf(own.replica, state),
     replicaStartedAtS: own.startedAtS,
+    risks: risksFor(situation, situation.node).map(plainRisk),
   }
 }
 
@@ -169,10 +172,11 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
   try {
     return await withOwn(pair, async session => {
       const others = await readOthers(pair, look.read)
-      const own = await look.read(session, pair.node)
+      const own = await setBack(pair, session, await look.read(session, pair.node), others.others, stand())
       await noteRole(pair, own)
       await replaceDamagedMemory(pair, own, stand())
-      const situation = { ...situationOf(pair, own, others), holdUps: look.holdUps, excused: watch.excused }
+      const seen = await recordRisks(pair, situationOf(pair, own, others))
+      const situation = { ...seen, holdUps: look.holdUps, excused: watch.excused }
       const sighting = sightingOf(situation, pair.host.clock.nowMs())
       if (sighting !== undefined) await pair.memory.saveSighting(sighting)
       const unrecorded = await whyNotRecorded(recordSuccessors(pair, situation, stand()))

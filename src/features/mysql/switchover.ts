@@ -5,7 +5,7 @@ import { isProblem } from '../../agents/base/results.ts'
 import { type DatabaseState, readState } from '../../agents/mysql/databaseState.ts'
 import { subtract } from '../../agents/mysql/gtids.ts'
 import { memoryFiles } from '../../agents/mysql/memory.ts'
-import { type Pair, type PairHost, withDatabaseOf } from '../../agents/mysql/pair.ts'
+import { type Pair, type PairHost, readFully, withDatabaseOf } from '../../agents/mysql/pair.ts'
 import { decidePromotion, errantIn, hasAllCommits } from '../../agents/mysql/promotionRule.ts'
 import { DatabaseError } from '../../agents/mysql/session.ts'
 import { readMysqlSettings } from '../../agents/mysql/settings.ts'
@@ -128,7 +128,7 @@ async function waitUntilReady(
     // Read the replica first. If we read the primary first, the replica could receive new transactions between the two reads, and
     // would seem to have transactions that the primary lacks.
     const own = await withDatabaseOf(pair, to, readState)
-    const theirs = await withDatabaseOf(pair, from, readState)
+    const theirs = await withDatabaseOf(pair, from, session => readFully(pair, session, from))
     const refusal = refusalOf(pair, own, from, to, theirs)
     if (refusal !== undefined) return refusal
     if (hasAllCommits(own, goal)) {
@@ -143,7 +143,7 @@ async function waitUntilReady(
 }
 
 function refusalOf(
-  { settings }: Pair,
+  { settings, memory }: Pair,
   own: DatabaseState,
   from: string,
   to: string,
@@ -161,6 +161,7 @@ function refusalOf(
     own: replica,
     memory: { role: 'replica' },
     sighting: undefined,
+    records: memory.risks.records([...settings.addresses.keys()]),
     settings,
   })
   return 'refused' in decision ? `the database of ${to} cannot become the primary: ${decision.why}` : undefined

@@ -1,0 +1,78 @@
+/** Reads the state of a database together with what takes queries of its own: filters that are no variables, and its readers. */
+import { type DatabaseState, type Readers, readState } from './databaseState.ts'
+import { DatabaseError, type Row, type Session } from './session.ts'
+import { unlessRefused } from './sessions.ts'
+import { isAtLeast } from './statements.ts'
+
+type Values = readonly (readonly [string, string])[]
+
+/** Runs `work` in another session with the same server. */
+export type Aside = <T>(work: (session: Session) => Promise<T>) => Promise<T>
+
+/** Throws a DatabaseError if the server fails. */
+export async function readInDepth(session: Session, aside: Aside): Promise<DatabaseState> {
+  const state = await readState(session)
+  const ofLog = state.values.has('binlog_do_db') ? [] : await logFilters(session, state, aside)
+  const waiting = state.flavour === 'MySQL' && state.replica === undefined ? await globalFilters(session) : []
+  return {
+    ...state,
+    values: new Map([...state.values, ...waiting, ...(typeof ofLog === 'string' ? [] : ofLog)]),
+    unread: typeof ofLog === 'string' ? ofLog : undefined,
+    readers: !state.readOnly && (state.semiSync?.clients ?? 0) > 0 ? await readersOf(session, state) : undefined,
+  }
+}
+
+/** Returns undefined if the server refuses the query. */
+export const ifAllowed = (session: Session, query: string): Promise<readonly Row[] | undefined> =>
+  unlessRefused<readonly Row[] | undefined>(session.query(query), undefined)
+
+export const logStatus = ({ flavour, version }: DatabaseState): string =>
+  flavour === 'MySQL' && isAtLeast(version, [8, 2]) ? 'SHOW BINARY LOG STATUS' : 'SHOW MASTER STATUS'
+
+/** The filters of the binary log by server, for one run of it. They change only with a restart. */
+const knownFilters = new Map<string, { readonly startedAtS: number; readonly values: Values }>()
+
+/**
+ * Returns the filters of the binary log, or why they cannot be read. The statement hangs while the disk of that log is full. So it
+ * is sent once, in a session of its own, and not again while an earlier one waits.
+ */
+async function logFilters(session: Session, state: DatabaseState, aside: Aside): Promise<Values | string> {
+  const { startedAtS, values } = state
+  const key = ['hostname', 'socket'].map(name => values.get(name)).join(' ')
+  const known = knownFilters.get(key)
+  if (known !== undefined && known.startedAtS === startedAtS) return known.values
+  const statement = logStatus(state)
+  const waiting = `SELECT ID FROM information_schema.PROCESSLIST WHERE INFO = '${statement}' AND TIME > 1`
+  if ((await ifAllowed(session, waiting))?.length) return `${statement} hangs`
+  try {
+    const [row = {}] = await aside(other => other.query(statement, [], 2_000))
+    const found = ['Binlog_Do_DB', 'Binlog_Ignore_DB'].map(
+      name => [name.toLowerCase(), String(row[name] ?? '')] as const,
+    )
+    if (startedAtS !== undefined) knownFilters.set(key, { startedAtS, values: found })
+    return found
+  } catch (error) {
+    if (error instanceof DatabaseError) return error.kind === 'error' ? error.message : `${statement} hangs`
+    throw error
+  }
+}
+
+/** MySQL: the filters that a server will have when it becomes a replica. This table is filled even with performance_schema off. */
+async function globalFilters(session: Session): Promise<Values> {
+  const query = 'SELECT FILTER_NAME, FILTER_RULE FROM performance_schema.replication_applier_global_filters'
+  const rows = (await ifAllowed(session, query)) ?? []
+  return rows.map(row => [String(row['FILTER_NAME']).toLowerCase(), String(row['FILTER_RULE'])])
+}
+
+async function readersOf(session: Session, { flavour }: DatabaseState): Promise<Readers> {
+  const dumps = "SELECT HOST AS host FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'"
+  const rows = (await ifAllowed(session, dumps)) ?? []
+  const replicas = await ifAllowed(session, flavour === 'MariaDB' ? 'SHOW SLAVE HOSTS' : 'SHOW REPLICAS')
+  return {
+    hosts: rows.map(row => String(row['host']).replace(/:\d+$/, '')),
+    registered: replicas?.map(row => {
+      const id = String(row['Server_id'] ?? row['Server_Id'])
+      return { id, server: String(row['Replica_UUID'] ?? id).toLowerCase() }
+    }),
+  }
+}
