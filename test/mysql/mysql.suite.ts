@@ -19,6 +19,7 @@ import { getProduct, productNames, useProduct } from './products.ts'
 import { refusals, returns } from './refusals.ts'
 import { reseeds } from './reseeds.ts'
 import { playRounds } from './rounds.ts'
+import { settingTests } from './settings.ts'
 import { standstill } from './standstill.ts'
 import { switchovers } from './switchovers.ts'
 import { setups } from './variations.ts'
@@ -80,6 +81,7 @@ const usualParts: Readonly<Record<string, (server: string) => void>> = {
       expect(timerDelayMs).toBeLessThan(500)
       expect(stop).toContain('does not answer within 1 s')
     }),
+  settings: server => settingTests(server, words),
   cases(server) {
     for (const { name, only, run } of [...cases, ...duties])
       if (only?.test(server) !== false && words.some((word: string) => name.includes(word))) test(name, () => run())
