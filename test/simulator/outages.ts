@@ -187,6 +187,15 @@ const allowed: readonly Outage[] = [
   },
   {
     endedBy: 'fault',
+    reason:
+      'This node starts nothing, because it misses a node that a third one hears. The other nodes of the group cannot write their state.',
+    when: ({ host, others, group }) =>
+      others.some(one => !hears(host, one) && others.some(third => works(third) && hears(third, one))) &&
+      group.homes.length > 1 &&
+      others.every(({ node, disk }) => !group.homes.includes(node) || !disk.writable),
+  },
+  {
+    endedBy: 'fault',
     reason: 'The other node is off, but ha.cf says to wait, or a foreign host answers for the address.',
     when: inPair((x, other) => !other.powered && waits(x, other)),
   },
