@@ -11,7 +11,7 @@ import { installFiles, installSecondGroup, missingPrograms, mountPoint } from '.
 import { hangScenarios } from './hangs.ts'
 import { guests, openLaboratory, other } from './laboratory.ts'
 import { networkScenarios } from './network.ts'
-import { type Pair, untilWell } from './pair.ts'
+import { type Pair, until, untilWell } from './pair.ts'
 import { powerScenarios } from './powerSwitches.ts'
 import { installed, protect } from './protection.ts'
 import { recipeScenarios } from './recipe.ts'
@@ -107,7 +107,7 @@ async function installAll(pair: Pair): Promise<void> {
   await Promise.all(
     guests.map(guest => lab.sh(guest, 'modprobe drbd && drbdadm create-md --force r0 && drbdadm up r0 && sync')),
   )
-  await lab.sh('n1', 'drbdsetup wait-connect-resource r0 || sleep 3')
+  await until('the connection of DRBD', 120_000, async () => (await lab.sh('n1', 'drbdadm cstate r0')) === 'Connected')
   // Both disks are new and contain only zeros, so no initial copy is needed.
   await lab.sh('n1', 'drbdadm -- --clear-bitmap new-current-uuid r0 && drbdadm primary r0')
   await lab.sh('n1', 'mkfs.ext4 -q /dev/drbd0 && drbdadm secondary r0')
