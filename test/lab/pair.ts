@@ -1,4 +1,5 @@
 /** The cluster on the two guests: status, commands, log and the records on its disk. */
+import type { Step } from '../../src/common/advice.ts'
 import { group, journal } from './files.ts'
 import { type GuestName, guests, type Laboratory } from './laboratory.ts'
 
@@ -14,6 +15,7 @@ export interface PairStatus {
     readonly on: readonly string[]
     readonly why?: string
     readonly failedOn: readonly string[]
+    readonly commands?: readonly Step[]
     readonly ifDies: string
   }[]
   readonly drbd?: readonly {

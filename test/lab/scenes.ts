@@ -142,6 +142,33 @@ export const diskScenarios: readonly Scenario[] = [
       )
     },
   },
+  {
+    name: 'fsck leaves errors: the start fails on both nodes, and the displayed commands repair the file system',
+    programs: ['debugfs'],
+    async run(pair) {
+      const { lab, root } = pair
+      const guest = await untilWell(pair)
+      await lab.sh(guest, `mkdir ${mountPoint}/damaged && date >${mountPoint}/kept`)
+      await tandem(pair, guest, `stop ${group}`)
+      const damage = ['unlink /damaged', 'ssv state 2'].map(words => `debugfs -w -R '${words}' /dev/drbd0`)
+      await lab.sh(guest, ['drbdadm primary r0', ...damage, 'drbdadm secondary r0'].join(' && '))
+      await tandem(pair, guest, `start ${group} --no-wait`)
+      const { why, commands = [] } = await until('the failed start on both nodes', 120_000, async () => {
+        const now = groupIn(await statusOf(pair, guest))
+        return now?.state === 'failed' && now.failedOn.length === 2 && now
+      })
+      console.log(`  ${why}`)
+      // The operator answers each question of fsck with yes.
+      const operator = `export PATH=${root}/bin:$PATH E2FSCK_FORCE_INTERACTIVE=y; yes |`
+      for (const { command, on = guest } of commands) {
+        if (command === undefined) continue
+        const isFsck = command.startsWith('fsck')
+        const ran = await lab.exec(on as GuestName, ['sh', '-c', `${operator} ${command}`], { timeout: 120_000 })
+        ensure(ran.code === (isFsck ? 1 : 0), `${command} on ${on}: ${ran.code}, ${ran.stdout}${ran.stderr}`)
+      }
+      await lab.sh(await untilWell(pair), `test -s ${mountPoint}/kept`)
+    },
+  },
 ]
 
 /** Creates a split brain: both nodes are primary and write while they are disconnected. Returns when the group runs on one of them again. */

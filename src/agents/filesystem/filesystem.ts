@@ -108,7 +108,8 @@ export function bindFilesystem(
     lastStop: () => ({ by: 'umount', directory: spec.directory, limitMs: limits.stopMs }),
     start(host) {
       const untilMs = host.clock.nowMs() + limits.startMs
-      return startFilesystem({ host, resource, spec, untilMs, hung }, mount => check(host, 'start', mount))
+      const place = before && { group: context.group, before }
+      return startFilesystem({ host, resource, spec, place, untilMs, hung }, mount => check(host, 'start', mount))
     },
     async stop(host) {
       const untilMs = host.clock.nowMs() + limits.stopMs

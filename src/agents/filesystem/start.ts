@@ -9,11 +9,12 @@ import { toInstall } from '../../system/installAdvice.ts'
 import { explain, lastLine, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { type PerlRequest, runPerl } from '../base/perl.ts'
-import { done, failed, type Seen } from '../base/results.ts'
+import { done, failed, failedWith, type Seen } from '../base/results.ts'
 import { mountStatus } from './health.ts'
 import { describeMount, isBelow, type Mount, pointsOf, umountCommand } from './mountinfo.ts'
 import { hasBlockDevice, type MountSpec, nameOf } from './mountSpec.ts'
 import { type MountState, readMountState } from './mountState.ts'
+import { type Place, repairAdvice } from './repair.ts'
 
 export type StartPlan =
   | { readonly type: 'running' }
@@ -44,8 +45,8 @@ export async function startFilesystem(
   if (plan.note) host.note(`${resource}: ${plan.note}`)
   const obstacle =
     hasBlockDevice(spec) && state.siblings.length === 0 ? await prepareDevice(operation, plan.source) : undefined
-  if (obstacle) return failed(obstacle)
-  return outcomeOf(operation, await mount(operation, plan))
+  if (obstacle) return typeof obstacle === 'string' ? failed(obstacle) : obstacle
+  return outcomeOf(operation, plan.source, await mount(operation, plan))
 }
 
 export function planStart(spec: MountSpec, state: MountState): StartPlan {
@@ -107,13 +108,23 @@ async function mount(operation: FilesystemOperation, plan: Extract<StartPlan, { 
 }
 
 /** Whether the start has succeeded. The list of mounts decides that, not the exit code of mount. */
-async function outcomeOf({ host, resource, spec }: FilesystemOperation, ran: Ran): Promise<Outcome> {
+async function outcomeOf(operation: FilesystemOperation, device: string, ran: Ran): Promise<Outcome> {
+  const { host, resource, spec, place } = operation
   const after = await readMountState(host, { resource, action: 'start' }, spec)
   const seen = 'unknown' in after ? undefined : mountStatus(spec, after)
   if (seen?.status === 'running') return done
+  const repairer = ran.ok ? undefined : repairerFor(ran.output, spec.fstype)
+  if (repairer) return failedWith(explain(ran), repairAdvice(`${repairer} ${shellWord(device)}`, spec, place))
   if (!ran.ok) return failed(`${explain(ran)}${mountHint(ran.output, spec.fstype)}`)
   if ('unknown' in after) return failed(after.unknown)
   return failed(seen?.why ?? `mount reported no error, but nothing is mounted on ${spec.directory}`)
+}
+
+/** The command that repairs what mount(8) has refused as damaged. Without a type it is XFS: ext2 to ext4 have passed fsck. */
+export function repairerFor(output: string, fstype = 'xfs'): string | undefined {
+  if (!/Structure needs cleaning/.test(output)) return undefined
+  const checker = checkerFor(fstype, [])
+  return fstype === 'xfs' ? 'xfs_repair' : checker && `${checker} -f`
 }
 
 /** What to do about an error message of mount(8). */
@@ -126,8 +137,8 @@ export function mountHint(output: string, fstype: string | undefined): string {
   if (/helper program/.test(output) && /^(cifs|smb)/.test(helper))
     return `; to install the helper program, type: ${toInstall('cifs-utils')}`
   if (/[Ww]rong medium type/.test(output)) return '; DRBD is Secondary on this node'
-  if (/Structure needs cleaning/.test(output)) return '; run xfs_repair on the device by hand, on one node only'
-  if (/bad superblock|bad option/.test(output)) return '; for details from the kernel, type: dmesg'
+  if (/bad superblock|bad option|Structure needs cleaning/.test(output))
+    return '; for details from the kernel, type: dmesg'
   return ''
 }
 
@@ -137,6 +148,7 @@ export interface FilesystemOperation {
   /** The resource as written in haresources. */
   readonly resource: string
   readonly spec: MountSpec
+  readonly place?: Place | undefined
   /** The deadline of the whole operation, by the monotonic clock. */
   readonly untilMs: number
   /** Called when a program such as fsck, mount or umount times out. That program might still use the device. */
@@ -196,8 +208,8 @@ export function readAccess(ran: Ran): DeviceAccess {
 }
 
 /** Checks the device and its file system before the mount. @returns why the device cannot be mounted; undefined: it can. */
-async function prepareDevice(operation: FilesystemOperation, device: string): Promise<string | undefined> {
-  const { host, resource, spec } = operation
+async function prepareDevice(operation: FilesystemOperation, device: string): Promise<string | Outcome | undefined> {
+  const { host, resource, spec, place } = operation
   const access = await openExclusively(host, { resource, action: 'start' }, device)
   if (access.is === 'busy')
     return `${device} is in use on this host, but the list of mounts does not show why. Possible causes: LVM, md or DRBD on top of it, a mount in another namespace, or a lazy umount that has not ended; to see what is built on the device, type: lsblk ${device}`
@@ -216,7 +228,8 @@ async function prepareDevice(operation: FilesystemOperation, device: string): Pr
   if (program === undefined) return undefined
   const checked = readCheck(await runForStart(operation, program, ['-p', device]), program, device)
   if (checked.note) host.note(`${resource}: ${checked.note}`)
-  return checked.failed
+  if (checked.failed === undefined || !checked.needsRepair) return checked.failed
+  return failedWith(checked.failed, repairAdvice(`${program} -f ${shellWord(device)}`, spec, place))
 }
 
 /** Asks blkid what is on the device. If blkid recognizes nothing, `type` and `usage` are empty, and the mount is tried anyway. */
@@ -256,7 +269,7 @@ export function readCheck(
   ran: Ran,
   program: string,
   device: string,
-): { readonly failed?: string; readonly note?: string } {
+): { readonly failed?: string; readonly needsRepair?: true; readonly note?: string } {
   const { end, output } = ran
   if (end.by !== 'exit') return { failed: explain(ran) }
   if (end.code === 0) return {}
@@ -264,6 +277,6 @@ export function readCheck(
   if (end.code === 1) return { note: `${program} has corrected ${device}: ${said}` }
   const result =
     end.code & 4 ? 'some errors were not corrected' : end.code & 2 ? 'a reboot is needed' : 'the check could not run'
-  const fix = end.code & 4 ? `; to repair the file system, type on one node only: ${program} -f ${device}` : ''
-  return { failed: `${program} ${device}: ${result} (exit code ${end.code}), it said: ${said}${fix}` }
+  const why = `${program} ${device}: ${result} (exit code ${end.code}), it said: ${said}`
+  return end.code & 4 ? { failed: why, needsRepair: true } : { failed: why }
 }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { mountHint, readAccess, readCheck } from '../../../src/agents/filesystem/start.ts'
+import { mountHint, readAccess, readCheck, repairerFor } from '../../../src/agents/filesystem/start.ts'
 import type { End, Ran } from '../../../src/system/ran.ts'
 
 const exited = (code: number, output = ''): Partial<Ran> => ({ end: { by: 'exit', code }, output })
@@ -15,20 +15,20 @@ describe('the output of programs', () => {
     [1, { note: 'fsck.ext4 has corrected /dev/x: last' }],
     [2, { failed: expect.stringContaining('a reboot is needed (exit code 2)') }],
     [3, { failed: expect.stringContaining('a reboot is needed (exit code 3)') }],
-    [
-      4,
-      {
-        failed: expect.stringContaining(
-          'some errors were not corrected (exit code 4), it said: last; to repair the file system, type on one node only: fsck.ext4 -f /dev/x',
-        ),
-      },
-    ],
-    [12, { failed: expect.stringContaining('some errors were not corrected') }],
+    [4, { failed: 'fsck.ext4 /dev/x: some errors were not corrected (exit code 4), it said: last', needsRepair: true }],
+    [12, { failed: expect.stringContaining('some errors were not corrected'), needsRepair: true }],
     [8, { failed: 'fsck.ext4 /dev/x: the check could not run (exit code 8), it said: last' }],
     [32, { failed: expect.stringContaining('the check could not run') }],
   ])('fsck %i', (code, checked) => {
     expect(readCheck(ran(exited(code, 'first\nlast\n')), 'fsck.ext4', '/dev/x')).toEqual(checked)
   })
+  test('a mount that finds damage names the program for its repair', () =>
+    expect(['xfs', undefined, 'ext4', 'btrfs'].map(type => repairerFor('Structure needs cleaning.', type))).toEqual([
+      'xfs_repair',
+      'xfs_repair',
+      'fsck.ext4 -f',
+      undefined,
+    ]))
   test('a killed fsck is a failure', () => {
     expect(readCheck(ran({ end: { by: 'signal', signal: 'SIGKILL' } }), 'fsck.ext4', '/dev/x')).toEqual({
       failed: 'x: killed by SIGKILL',
@@ -57,7 +57,7 @@ describe('the output of programs', () => {
       '; for details from the kernel, type: dmesg',
     ],
     ['mount: /dev/drbd0: Wrong medium type', 'ext4', '; DRBD is Secondary on this node'],
-    ['mount: /data: mount(2) system call failed: Structure needs cleaning.', 'xfs', '; run xfs_repair on the device'],
+    ['mount: /data: mount(2) system call failed: Structure needs cleaning.', 'btrfs', '; for details from the kernel'],
     ['mount: permission denied', 'ext4', ''],
   ])('%s', (output, fstype, hint) => {
     expect(mountHint(output, fstype)).toEqual(hint === '' ? '' : expect.stringContaining(hint))
