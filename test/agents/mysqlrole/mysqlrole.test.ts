@@ -584,12 +584,12 @@ test('after a restart of the server of a replica, commits wait for this replica 
 
 test('transactions that the primary turns out to have are no longer reported as extra', async () => {
   beta.variables['read_only'] = 'OFF'
-  alpha.variables['gtid_binlog_state'] = '0-2-7'
+  alpha.variables['gtid_binlog_state'] = '0-3-7'
   alpha.replica = { ...healthyRow, Master_Host: 'b', Slave_IO_Running: 'No' }
   const host = { ...newHost(), run: async () => ({ ok: true }) } as unknown as Host
   const problems = async () => said(await bound.tending!.tend(host, () => 'not-held')).join()
   expect(await problems()).toContain('has transactions that the primary does not have')
-  beta.variables['gtid_binlog_state'] = '0-2-7'
+  beta.variables['gtid_binlog_state'] = '0-3-7'
   expect(await problems()).not.toContain('has transactions that the primary does not have')
 })
 
