@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { metricsText } from '../../src/views/metrics.ts'
 import { inNetwork } from '../hosts/place.ts'
-import { group, logMark, outlast, powerLoss, restartManager, status, untilStatus } from '../integration/nodeLab.ts'
+import { group, log, logMark, outlast, powerLoss, restartManager, status, untilStatus } from '../integration/nodeLab.ts'
 import { until } from './course.ts'
 import { type Member, name, startServer } from './member.ts'
 import { isMysql } from './products.ts'
@@ -68,6 +68,7 @@ async function writeOnReplica({ replica }: WholePair, statement: string): Promis
 async function afterFullDisk(pair: WholePair): Promise<void> {
   const { replica: old } = pair
   assert.deepEqual(await lostRows(pair), [])
+  assert.doesNotMatch(log(pair.primary.node), /commits wait for the replica/)
   if (isMysql()) {
     const { fix } = await untilProblem(old, /no database listens.*the disk of .*-logs is full/)
     assert.match(fix!, /make room there, then start the database server/)
@@ -98,11 +99,11 @@ export const scenes: readonly Scene[] = [
         await follow(pair, one, stepOf(await untilProblem(one, /Access denied/), /reload/))
       }
       await untilWell(pair)
-      assert.doesNotMatch(logs.map(log => log()).join(), /Running .* stop/)
+      assert.doesNotMatch(logs.map(since => since()).join(), /Running .* stop/)
       const later = pair.members.map(({ node }) => logMark(node))
       await changePassword(pair, 'second', 'third')
       await outlast(nodes, 5_000)
-      assert.doesNotMatch(later.map(log => log()).join(), /Access denied/)
+      assert.doesNotMatch(later.map(since => since()).join(), /Access denied/)
     },
   },
   {
@@ -149,13 +150,13 @@ export const scenes: readonly Scene[] = [
   {
     name: 'a full disk of the primary is named, and a planned move gets out of it',
     async run(pair) {
-      const log = logMark(pair.primary.node)
+      const since = logMark(pair.primary.node)
       fillDisk(pair, pair.primary)
       await untilProblem(pair.primary, /db1: commits wait for room on the disk of .*db1-logs/)
       await untilProblem(pair.replica, /db1: commits wait for/)
       const out = await typeOk(pair, 'db1', `tandem switchover ${name}`)
-      assert.doesNotMatch(out + log(), /systemctl kill/)
-      if (isMysql()) assert.match(log(), /has ended during its demotion/)
+      assert.doesNotMatch(out + since(), /systemctl kill/)
+      if (isMysql()) assert.match(since(), /has ended during its demotion/)
       await untilSwapped(pair)
       await afterFullDisk(pair)
     },

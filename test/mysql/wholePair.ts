@@ -178,7 +178,10 @@ export async function crash(pair: WholePair): Promise<void> {
   await untilSwapped(pair)
 }
 
-export async function reboot({ lab }: WholePair, member: Member): Promise<void> {
+export async function reboot({ lab, members }: WholePair, member: Member): Promise<void> {
+  // A host that boots during the attempt of its peer is switched off again.
+  const isFenced = ({ nodes }: Status): boolean => nodes.some(({ death }) => death === 'fenced')
+  await untilStatus(members.find(one => one !== member)!.node, 'the confirmed "off"', isFenced, 90_000)
   await powerOn(member.node)
   await writeHosts(lab, member.node)
   await lab.heal(member.node.name)

@@ -86,7 +86,7 @@ async function perform(pair: Pair, session: Session, own: DatabaseState, decisio
   if (failure !== undefined) return promoteIfAccepted(pair, session, own, failure, true)
   if (applyFirst === 'received') return takeRole(pair, session)
   const difference = await compareWithSource(pair, session, applyFirst)
-  return difference === undefined ? takeRole(pair, session, { replicaComes: true }) : failed(difference)
+  return typeof difference === 'string' ? failed(difference) : takeRole(pair, session, difference)
 }
 
 /**
@@ -113,17 +113,17 @@ async function compareWithSource(
   pair: Pair,
   session: Session,
   { source, to }: { readonly source: string; readonly to: string },
-): Promise<string | undefined> {
+): Promise<string | TakeOptions> {
   const own = await readState(session)
   const old = await withDatabaseOf(pair, source, readState)
   if (!old.readOnly)
     return `the database of ${source} accepts writes again: make it read-only (SET GLOBAL read_only = ON), or stop it`
-  if (isSamePosition(own.flavour, own.position, old.position)) return undefined
+  if (isSamePosition(own.flavour, own.position, old.position)) return { replicaComes: true }
   if (old.position === to && includesAll(old.gtids, own.gtids) && hasAllConfirmed(own, old)) {
     pair.host.note(
       `${pair.resource}: ${source} is at ${to}, but sends nothing after ${own.position}; no client was told of the rest`,
     )
-    return undefined
+    return { replicaComes: false }
   }
   return `replication has caught up, but ${source} is at ${old.position} and ${pair.node} at ${own.position}: a client writes although both databases are read-only; find it with SHOW PROCESSLIST on both nodes`
 }
