@@ -86,7 +86,7 @@ const reasons: Readonly<Record<string, string>> = {
     binlog_expire_logs_auto_purge binlog_space_limit expire_logs_days max_binlog_total_size
     replica_connections_needed_for_purge`,
   'acts when that server itself starts again; Tandem then compares its transactions anew': `
-    binlog_gtid_simple_recovery gtid_binlog_state init_rpl_role skip_replica_start`,
+    binlog_gtid_simple_recovery init_rpl_role skip_replica_start`,
   'matters only if statements are logged instead of rows, which is played as binlog_format': `
     binlog_direct_non_transactional_updates log_bin_trust_function_creators secure_timestamp sysdate_is_now`,
   'the server refuses it together with GTIDs, or with the value that the other settings need': `

@@ -172,7 +172,7 @@ export const plays: readonly Play[] = [
   },
   {
     name: 'filters on the server on which they do not act yet',
-    primary: { options: { replicate_ignore_db: 'app' } },
+    primary: { options: { replicate_ignore_db: 'app', performance_schema: 'ON' } },
     replica: { options: { binlog_ignore_db: 'other' } },
     warns: /replicate_ignore_db=app.*binlog_ignore_db=other|binlog_ignore_db=other.*replicate_ignore_db=app/s,
   },
@@ -240,7 +240,7 @@ export const plays: readonly Play[] = [
         slave_parallel_threads: '3',
         slave_domain_parallel_threads: '2',
         slave_parallel_mode: 'aggressive',
-        slave_parallel_type: 'DATABASE',
+        slave_parallel_type: "'DATABASE'",
         slave_preserve_commit_order: 'OFF',
       },
     },

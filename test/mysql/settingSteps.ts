@@ -22,6 +22,7 @@ export const newTables: readonly string[] = [
   'CREATE TABLE app.t (id INT PRIMARY KEY, text VARCHAR(60))',
   'CREATE TABLE other.t LIKE app.t',
   "INSERT INTO app.t VALUES (0, 'first')",
+  "INSERT INTO other.t VALUES (0, 'first')",
 ]
 
 /** The other cure for missing rows, which is much faster here: makes the data equal, and types the commands that say so. */

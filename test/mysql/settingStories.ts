@@ -4,12 +4,14 @@ import { readFileSync, rmSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { readState } from '../../src/agents/mysql/databaseState.ts'
 import { formatGtids, subtract } from '../../src/agents/mysql/gtids.ts'
+import { statementsFor } from '../../src/agents/mysql/statements.ts'
 import { ensureOk, swapRoles, type TestPair, until, untilEqual, untilInSync } from './course.ts'
 import { accounts, type LabNode } from './pair.ts'
 import { isMysql } from './products.ts'
 import { newServer, type Server } from './server.ts'
 import {
   crash,
+  newTables,
   problemsIn,
   rebuild,
   reports,
@@ -168,6 +170,30 @@ const skips: readonly Story[] = [
 
 export const stories: readonly Story[] = [
   ...skips,
+  {
+    name: 'reset: a primary that gives its GTIDs anew has no successor',
+    tries: ['gtid_binlog_state'],
+    async run(pair) {
+      const { primary, replica } = pair
+      await write(primary.server)
+      await untilEqual(pair)
+      await reports(pair)
+      await primary.server.run(
+        statementsFor((await stateOf(primary)).version).resetAll.findLast(([text]) => text.startsWith('RESET'))![0],
+      )
+      await assertBoth(pair, /NOT/, /had its GTIDs reset.*tandem mysql reseed/)
+      await crash(primary)
+      assert.match(await refusalOf(replica), /had its GTIDs reset/)
+      await primary.server.start()
+      await primary.accept('its data are the right ones')
+      ensureOk(await primary.start(), 'the start of the former primary')
+      await primary.server.run('SET GLOBAL rpl_semi_sync_master_enabled=OFF', ...newTables)
+      await rebuild(pair)
+      await untilInSync(pair)
+      await move(pair)
+      await tidy(pair)
+    },
+  },
   {
     name: 'third replica: it confirms commits that the replica never gets',
     run: pair =>

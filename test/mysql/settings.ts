@@ -84,7 +84,7 @@ const namesIn = ({ primary, replica, tries = [] }: Play): string[] =>
 async function apply(pair: TestPair, node: LabNode, change: Change, known: readonly string[]): Promise<string[]> {
   const { server } = node
   const knownOf = <T>(all: Readonly<Record<string, T>> = {}, name = usualName): [string, T][] =>
-    Object.entries(all).filter(([one]) => known.includes(name(one.replace(/^skip_log_bin/, 'log_bin'))))
+    Object.entries(all).filter(([one]) => [...known, 'skip_log_bin', 'performance_schema'].includes(name(one)))
   const options = knownOf(change.options).map(([name, value]) => `--${name}${value && `=${value}`}`)
   if (options.length > 0) await restart(pair, node, options)
   const { server: uuid, position } = await stateOf(pair.primary)

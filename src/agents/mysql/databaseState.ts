@@ -106,7 +106,7 @@ const variableNames = [
   ...['gtid_binlog_pos', 'gtid_binlog_state', 'gtid_slave_pos', 'gtid_executed'],
   ...['rpl_semi_sync_master_enabled', 'rpl_semi_sync_slave_enabled'],
   ...['rpl_semi_sync_source_enabled', 'rpl_semi_sync_replica_enabled'],
-  ...['hostname', 'socket', ...riskyNames],
+  ...['hostname', 'socket', 'performance_schema', ...riskyNames],
 ]
 
 /** Asks a database for its state. Throws a DatabaseError if that fails. */

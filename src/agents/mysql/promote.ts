@@ -335,7 +335,7 @@ function explainTimeout({ settings }: Pair, { applied, replica }: DatabaseState,
 
 /**
  * Saves a copy of the relay log, and applies all its files in order with the client program. The server skips transactions that
- * it already has.
+ * it already has. mariadb-binlog ends with an error if a GTID domain has no transaction in the log, but its output is whole.
  */
 const script = `
 set -e
@@ -348,9 +348,10 @@ mkdir -p "$keep"
 chmod 700 "$keep"
 cp -p "$base".[0-9]* "$keep/"
 sql=$(mktemp "$keep/salvage.XXXXXX")
-"$binlog" --no-defaults \${from:+--start-position="$from"} "$base".[0-9]* >"$sql"
+"$binlog" --no-defaults \${from:+--start-position="$from"} "$base".[0-9]* >"$sql" 2>"$sql.errors" ||
+  if grep -v "never reached expected GTID" "$sql.errors" >&2 || [ ! -s "$sql.errors" ]; then exit 1; fi
 "$client" "$@" --binary-mode <"$sql"
-rm -f "$sql"
+rm -f "$sql" "$sql.errors"
 `
 
 async function applyFiles(pair: Pair, session: Session, state: DatabaseState): Promise<string | undefined> {

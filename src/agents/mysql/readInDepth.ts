@@ -57,7 +57,7 @@ async function logFilters(session: Session, state: DatabaseState, aside: Aside):
   }
 }
 
-/** MySQL: the filters that a server will have when it becomes a replica. This table is filled even with performance_schema off. */
+/** MySQL: the filters that a server will have when it becomes a replica. With performance_schema off, they show only then. */
 async function globalFilters(session: Session): Promise<Values> {
   const query = 'SELECT FILTER_NAME, FILTER_RULE FROM performance_schema.replication_applier_global_filters'
   const rows = (await ifAllowed(session, query)) ?? []

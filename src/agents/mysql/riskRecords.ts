@@ -31,7 +31,7 @@ const gaps = v.array(
 )
 
 const inherited = v.object({
-  filters: v.array(v.string()),
+  filters: v.array(v.object({ node: v.string(), setting: v.string() })),
   /** Only after an upgrade: the nodes whose server has been seen since. The others may have more such filters. */
   seen: v.optional(v.array(v.string())),
 })
@@ -68,10 +68,12 @@ export interface RiskFiles {
 }
 
 /** The filters that keep their fail-over without the key. @param found the risks that are seen now. */
-export function inheritedOf(records: RiskRecords | undefined, found: readonly Risk[]): string[] {
+export function inheritedOf(records: RiskRecords | undefined, found: readonly Risk[]): Inherited['filters'] {
   const { filters = [], seen } = records?.inherited ?? {}
   const first = found.filter(({ node, kind }) => kind === 'filter' && seen?.includes(node) === false)
-  return [...new Set([...filters, ...first.map(({ setting }) => usualForm(setting))])]
+  return [...filters, ...first.map(({ node, setting }) => ({ node, setting: usualForm(setting) }))].filter(
+    (one, at, all) => all.findIndex(({ node, setting }) => node === one.node && setting === one.setting) === at,
+  )
 }
 
 /** @param hasOlderRecords whether an older release has left files of this resource. */

@@ -1,6 +1,7 @@
 /** What each check does about risky settings: it sets back those that are Tandem's own, and records the rows that others put at risk. */
 import type { GroupPresence } from '../base/agent.ts'
 import type { DatabaseState } from './databaseState.ts'
+import { hasReached } from './gtids.ts'
 import { execute, executeSlowly, type Pair, readFully, withDatabaseOf, withOwn } from './pair.ts'
 import { findPrimary, type Others, type Situation } from './promotionRule.ts'
 import { type Gap, type Halt, inheritedOf, type Marks, type RiskRecords } from './riskRecords.ts'
@@ -65,6 +66,8 @@ export async function recordRisks(pair: Pair, situation: Situation): Promise<Sit
     begun.push(...now.map(risk => ({ ...plainRisk(risk), lacks: node, since: sinceOf(risk, node, before), atS })))
     if (skipped !== undefined)
       begun.push({ node, lacks: node, kind: 'skip', setting: `skipped transactions (${skipped})`, rows: 'rows', atS })
+    if (primary !== undefined && wasReset(primary, before[node]))
+      begun.push({ node: leader!, lacks: node, kind: 'skip', setting: 'its GTIDs reset', rows: 'rows', atS })
     const gone = known.filter(gap => gap.lacks === node && !now.some(risk => isSame(gap, risk)))
     const copiedAtS = gone.length > 0 && node !== pair.node && state?.replica ? await copyTime(pair, node) : 0
     const isUntouched = ({ since }: Gap): boolean => since !== undefined && since === positions
@@ -80,6 +83,10 @@ export async function recordRisks(pair: Pair, situation: Situation): Promise<Sit
   await files.saveMarks(marks)
   return { ...situation, records: files.records(nodes) }
 }
+
+/** Whether a primary has forgotten transactions that its replica has. The replica will skip those that get the same GTIDs. */
+const wasReset = ({ flavour, position, readOnly }: DatabaseState, { positions }: Marks[string] = {}): boolean =>
+  !readOnly && positions?.split(' ').every(before => !hasReached(flavour, position, before)) === true
 
 /** What a primary keeps out of its binary log moves no position. What a replica counts as done, it will skip later. */
 const sinceOf = (risk: FoundRisk, lacks: string, before: Marks): string | undefined =>
@@ -130,15 +137,18 @@ function copyTime(pair: Pair, node: string): Promise<number> {
 
 /** An inherited filter is forgotten when no server has it and no replica lacks its rows. If it comes back, it is a new one. */
 function recordInherited(
-  { memory, settings }: Pair,
+  { memory }: Pair,
   records: RiskRecords,
   states: ReadonlyMap<string, DatabaseState>,
   all: readonly FoundRisk[],
 ): Promise<void> {
   const read = [...states].flatMap(([node, { unread }]) => (unread === undefined ? node : []))
   const present = [...all, ...records.gaps].map(({ setting }) => usualForm(setting))
-  const isWhole = read.length === settings.addresses.size
-  const filters = inheritedOf(records, all).filter(filter => !isWhole || present.includes(filter))
+  const mayHide = (node: string): boolean => {
+    const { flavour, replica, values } = states.get(node) ?? {}
+    return !read.includes(node) || (flavour === 'MySQL' && !replica && values?.get('performance_schema') === 'OFF')
+  }
+  const filters = inheritedOf(records, all).filter(({ node, setting }) => mayHide(node) || present.includes(setting))
   const { seen } = records.inherited
   return memory.risks.saveInherited({ filters, ...(seen && { seen: [...new Set([...seen, ...read])] }) })
 }

@@ -140,7 +140,7 @@ type Standing = 'accepted' | 'inherited' | 'refused'
 function standingOf(seen: Seen, { kind, setting }: Risk, all: readonly Risk[]): Standing {
   if (kind !== 'filter') return 'refused'
   if (seen.settings.acceptedFilters?.includes(usualForm(setting))) return 'accepted'
-  return inheritedOf(seen.records, all).includes(usualForm(setting)) ? 'inherited' : 'refused'
+  return inheritedOf(seen.records, all).some(one => one.setting === usualForm(setting)) ? 'inherited' : 'refused'
 }
 
 const gapsOf = ({ records }: Seen, node: string): readonly Risk[] =>
@@ -212,4 +212,7 @@ export function riskProblems(seen: Seen): DataProblem[] {
   ]
 }
 
-export const isSame = (one: Risk, other: Risk): boolean => one.node === other.node && one.setting === other.setting
+/** The value of a skip changes while transactions are skipped, so only its name counts. */
+const keyOf = ({ node, kind, setting }: Risk): string => `${node} ${kind === 'skip' ? setting.split('=')[0] : setting}`
+
+export const isSame = (one: Risk, other: Risk): boolean => keyOf(one) === keyOf(other)

@@ -190,7 +190,6 @@ export const riskySettings: readonly RiskySetting[] = [
     kind: 'skip',
     names: ['sql_replica_skip_counter', 'sql_slave_skip_counter'],
     on: 'replica',
-    // The variable of MariaDB keeps its value when the events have been skipped.
     risky: (value, { own }) => Number(own.values.get('skip_counter') ?? value) > 0 && value,
     rows: 'the rows of skipped transactions',
     undo: setStopped('0', ''),
