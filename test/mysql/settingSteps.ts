@@ -12,6 +12,15 @@ import type { Server } from './server.ts'
 
 export const stateOf = ({ server }: LabNode): Promise<DatabaseState> => server.root(readState)
 
+/** The statements that make a replica ignore these databases. */
+export const ignoring = (databases: string): string[] => [
+  'STOP SLAVE SQL_THREAD',
+  isMysql()
+    ? `CHANGE REPLICATION FILTER REPLICATE_IGNORE_DB = (${databases})`
+    : `SET GLOBAL replicate_ignore_db = '${databases}'`,
+  'START SLAVE SQL_THREAD',
+]
+
 export async function crash(node: LabNode): Promise<void> {
   await node.server.kill()
   node.stand = 'not-held'

@@ -11,6 +11,7 @@ import { isMysql } from './products.ts'
 import { newServer, type Server } from './server.ts'
 import {
   crash,
+  ignoring,
   newTables,
   problemsIn,
   rebuild,
@@ -33,12 +34,7 @@ interface Story {
   run(pair: TestPair): Promise<void>
 }
 
-async function ignore(pair: TestPair, databases: string): Promise<void> {
-  const filter = isMysql()
-    ? `CHANGE REPLICATION FILTER REPLICATE_IGNORE_DB = (${databases})`
-    : `SET GLOBAL replicate_ignore_db = '${databases}'`
-  await pair.replica.server.run('STOP SLAVE SQL_THREAD', filter, 'START SLAVE SQL_THREAD')
-}
+const ignore = ({ replica }: TestPair, databases: string): Promise<void> => replica.server.run(...ignoring(databases))
 
 async function refusalOf(node: LabNode): Promise<string> {
   const outcome = await node.start()
@@ -220,7 +216,7 @@ export const stories: readonly Story[] = [
       }),
   },
   {
-    name: 'third replica: it is welcome without semi-sync, and never prevents a planned move',
+    name: 'third replica: it is welcome without semi-sync, and does not prevent a promotion beside its source',
     async run(pair) {
       await withThird(pair, async third => {
         await typeCures(pair, [third])

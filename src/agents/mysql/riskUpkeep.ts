@@ -53,13 +53,14 @@ export async function recordRisks(pair: Pair, situation: Situation): Promise<Sit
   const marks: Marks = {}
   const begun: Gap[] = []
   // What a primary lacks, an operator has given up.
-  const ended = known.filter(({ lacks }) => lacks === leader && !primary?.readOnly)
+  const writable = [...states].flatMap(([node, { readOnly }]) => (readOnly ? [] : node))
+  const ended = known.filter(({ lacks }) => lacks === leader && writable.join() === leader)
   for (const node of nodes.filter(node => node !== leader)) {
     const state = states.get(node)
     const positions = primary && state?.replica && `${primary.position} ${state.applied}`
     const now = risksFor(situation, node, all).filter(({ leavesGap }) => leavesGap)
     // MariaDB does not log what it filters either.
-    const isFiltered = now.some(risk => risk.node === node && risk.kind === 'filter') && state?.flavour === 'MariaDB'
+    const isFiltered = all.some(risk => risk.node === node && risk.kind === 'filter') && state?.flavour === 'MariaDB'
     const { halt, skipped } = isFiltered ? {} : await followHalt(pair, node, state, before[node]?.halt)
     marks[node] = { positions, halt }
     const atS = timeOf(state ?? primary ?? situation.own)

@@ -173,14 +173,21 @@ export function rowsGivenUp(seen: Seen, node: string): string | undefined {
   return rows.size === 0 ? undefined : [...rows].join(', and ')
 }
 
+const problemText = (risk: FoundRisk): string =>
+  risk.kind === 'crash'
+    ? `with ${risk.setting}, a crash of this server can lose ${risk.rows}`
+    : `${risk.acts ? '' : 'after a move, '}${riskText(risk)}`
+
 /** What `status` says about the risks, and about the rows that former ones may have dropped. */
 export function riskProblems(seen: Seen): DataProblem[] {
   const all = findRisks(seen)
   const gaps = (seen.records?.gaps ?? []).filter(gap => !all.some(risk => risk.acts && isSame(risk, gap)))
   // The key is one line, so the advice has all that the line needs.
-  const wanted = [...all, ...gaps].filter(({ kind }) => kind === 'filter').map(({ setting }) => setting)
-  const accepted = (seen.settings.acceptedFilters ?? []).filter(one => !wanted.map(usualForm).includes(one))
-  const key = `if that is wanted, write in agents.ini on all nodes: accept_filters = ${[...new Set([...accepted, ...wanted])].join(' ')}`
+  const kept = [...(seen.settings.acceptedFilters ?? []), ...inheritedOf(seen.records, all).map(one => one.setting)]
+  const toAccept = ({ setting }: Risk): string => {
+    const line = [...new Set(kept.filter(one => one !== usualForm(setting))), setting].join(' ')
+    return `if that is wanted, write in agents.ini on all nodes: accept_filters = ${line}`
+  }
   const problem = (risk: Risk, text: string, acts: boolean, cure: readonly Step[]): DataProblem[] => {
     const standing = standingOf(seen, risk, all)
     if (standing === 'accepted') return []
@@ -189,7 +196,7 @@ export function riskProblems(seen: Seen): DataProblem[] {
       {
         level: acts && !isInherited ? 'error' : 'warning',
         text: isInherited ? `${text}; Tandem still takes over, because that was so before its upgrade` : text,
-        ...advise(...cure, ...(risk.kind === 'filter' ? [key] : [])),
+        ...advise(...cure, ...(risk.kind === 'filter' ? [toAccept(risk)] : [])),
       },
     ]
   }
@@ -197,14 +204,7 @@ export function riskProblems(seen: Seen): DataProblem[] {
   const toForget = onEach(forget, `rm -f ${shellWord(seen.records?.path ?? '')}`, [...seen.settings.addresses.keys()])
   return [
     ...all.flatMap(risk =>
-      risk.kind === 'crash'
-        ? problem(
-            risk,
-            `${risk.node}: with ${risk.setting}, a crash of this server can lose ${risk.rows}`,
-            false,
-            risk.cure,
-          )
-        : problem(risk, `${risk.node}: ${risk.acts ? '' : 'after a move, '}${riskText(risk)}`, risk.acts, risk.cure),
+      problem(risk, `${risk.node}: ${problemText(risk)}`, risk.acts && risk.kind !== 'crash', risk.cure),
     ),
     ...gaps.flatMap(gap =>
       problem(gap, `${gap.lacks} ${gapText(gap)}`, true, [toReseed(seen.settings, gap.lacks), ...toForget]),

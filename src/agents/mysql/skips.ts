@@ -3,7 +3,7 @@
  * are used up at once, so no check sees them. But its own binary log shows what it has really applied.
  */
 import { type DatabaseState, readState } from './databaseState.ts'
-import { formatGtids, type Gtids, isWrittenBy, numbersByDomain, parseGtids, subtract } from './gtids.ts'
+import { formatGtids, type Gtids, includesAll, isWrittenBy, numbersByDomain, parseGtids, subtract } from './gtids.ts'
 import { ifAllowed, logStatus } from './readInDepth.ts'
 import type { Halt } from './riskRecords.ts'
 import type { Row, Session } from './session.ts'
@@ -34,6 +34,8 @@ const mostEvents = 500
 
 /** The GTIDs of transactions that the replica has passed over since `halt`; undefined if it has applied them. */
 export async function findSkipped(session: Session, state: DatabaseState, halt: Halt): Promise<string | undefined> {
+  // `tandem mysql forget` has taken transactions out of its history, and the binary log with them.
+  if (!includesAll(state.gtids, parseGtids(state.flavour, halt.gtids))) return undefined
   const events = await eventsSince(session, halt)
   const skipped =
     state.flavour === 'MySQL'
