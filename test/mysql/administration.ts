@@ -198,10 +198,10 @@ export const scenes: readonly Scene[] = [
       await untilProblem(replica, /\((1236|13114): /)
       await follow(pair, primary, stepOf(await untilProblem(primary, /\((1236|13114): /), /reseed/))
       await untilWell(pair)
-      await replica.server.force('SET sql_log_bin = 0', 'CREATE TABLE app.twice (id INT)')
-      await primary.server.run('CREATE TABLE app.twice (id INT)')
-      const problem = await untilProblem(primary, /its replication has stopped \(1050/)
-      await replica.server.force('SET sql_log_bin = 0', 'DROP TABLE app.twice')
+      await replica.server.force('SET sql_log_bin = 0', 'CREATE INDEX twice ON app.t (text)')
+      await primary.server.run('CREATE INDEX twice ON app.t (text)')
+      const problem = await untilProblem(primary, /its replication has stopped \(1061/)
+      await replica.server.force('SET sql_log_bin = 0', 'DROP INDEX twice ON app.t')
       await follow(pair, primary, stepOf(problem, /START/))
     },
   },

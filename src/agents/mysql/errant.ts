@@ -22,7 +22,7 @@ mkdir -p "$(dirname "$file")"
 mv "$file.new" "$file"
 `
 
-/** Saves the transactions that the primary lacks (`gtids`) as SQL in a file. With MariaDB, the file also has all later ones. */
+/** Saves the transactions that the primary lacks (`gtids`) as SQL in a file. */
 export async function saveErrant(
   pair: Pair,
   session: Session,
@@ -54,7 +54,7 @@ export async function saveErrant(
 }
 
 /**
- * The options of mysqlbinlog that select `gtids`. MySQL selects exactly these; MariaDB can only set a start in each GTID domain.
+ * The options of mysqlbinlog that select `gtids`. MySQL selects exactly these; MariaDB selects their servers, and a start in each GTID domain.
  */
 function selectionOf(flavour: Flavour, gtids: Gtids): string[] {
   if (flavour === 'MySQL') return [`--include-gtids=${formatGtids(flavour, gtids)}`]
@@ -63,7 +63,9 @@ function selectionOf(flavour: Flavour, gtids: Gtids): string[] {
     const [domain = '', server = ''] = name.split('-')
     if (first > 1) starts.set(domain, `${domain}-${server}-${first - 1}`)
   }
-  return starts.size > 0 ? [`--start-position=${[...starts.values()].join(',')}`] : []
+  const servers = new Set([...gtids.keys()].map(name => name.split('-')[1]))
+  const from = starts.size > 0 ? [`--start-position=${[...starts.values()].join(',')}`] : []
+  return [...from, `--do-server-ids=${[...servers].join(',')}`]
 }
 
 export interface Transaction {
@@ -72,7 +74,8 @@ export interface Transaction {
 }
 
 /** Lines with which mysqlbinlog only prepares a session. */
-const isFraming = /^(#|\/\*!|SET (@@|TIMESTAMP|INSERT_ID)|use |DELIMITER|BEGIN|START TRANSACTION|COMMIT|ROLLBACK|$)/i
+const isFraming =
+  /^(#|\/\*!\*\/;|\/\*!\\C |\/\*M?!\d+ SET @|SET (@@|TIMESTAMP|INSERT_ID)|use |DELIMITER|(BEGIN|START TRANSACTION|COMMIT|ROLLBACK)\s*(\/\*.*)?$|$)/i
 
 /** The statements and rows of these transactions in the output of `mysqlbinlog --verbose`, without passwords. */
 export function transactionsIn(flavour: Flavour, text: string, gtids: Gtids): readonly Transaction[] {

@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest'
+import { changesNoRow, transactionsIn } from '../../../src/agents/mysql/errant.ts'
+import { parseGtids } from '../../../src/agents/mysql/gtids.ts'
+
+const logOf = (gtid: string, statement: string): string =>
+  [
+    `#261228  4:36:44 server id 2  end_log_pos 8152 CRC32 0xe7d699b9 \tGTID ${gtid} ddl`,
+    '/*M!100001 SET @@session.server_id=2*//*!*/;',
+    'SET TIMESTAMP=1798432604/*!*/;',
+    statement,
+    '/*!*/;',
+  ].join('\n')
+
+const read = (statement: string) =>
+  transactionsIn(
+    'MariaDB',
+    `${logOf('0-1-9', 'DROP DATABASE a')}\n${logOf('0-2-10', statement)}`,
+    parseGtids('MariaDB', '0-2-10'),
+  )
+
+test.each([
+  ['FLUSH PRIVILEGES', true],
+  ['CREATE DATABASE scratch', true],
+  ['CREATE OR REPLACE TABLE t (id INT)', false],
+  ['/*!40000 DROP TABLE t */', false],
+  ['TRUNCATE t', false],
+  ['### DELETE FROM `app`.`t`', false],
+])('%s changes no row: %s', (statement, isHarmless) => expect(read(statement).map(changesNoRow)).toEqual([isHarmless]))
+
+test('a password is not shown', () =>
+  expect(read("CREATE USER me IDENTIFIED BY 'secret'")).toEqual([
+    { gtid: '0-2-10', lines: ['CREATE USER me IDENTIFIED ...'] },
+  ]))
