@@ -172,10 +172,11 @@ function watch(pair: WholePair, say: (text: string) => void): () => Promise<unkn
         say('two servers are writable')
   }
   async function calm({ node }: Member): Promise<void> {
-    for (; !isOver; await sleep(700)) {
+    for (let wellSinceMs = Date.now(); !isOver; await sleep(700)) {
       const askedAtMs = Date.now()
       const isWell = (await status(node))?.state === 'ok'
-      if (isWell && askedAtMs - pair.confirmed.at(-1)!.atMs > statedMs)
+      if (!isWell) wellSinceMs = Date.now()
+      else if (askedAtMs - Math.max(wellSinceMs, pair.confirmed.at(-1)!.atMs) > statedMs)
         say(`${node.name} says "all well", but no write has succeeded for ${statedMs / 1_000} s`)
     }
   }

@@ -180,7 +180,7 @@ export interface DataReport {
   readonly ifDies?: string
   /** Why no other node could take over the database now. A report has either this field or `ifDies`, never both. */
   readonly lacking?: string
-  /** Why a planned move would cost clients an outage now, although a take-over would work. */
+  /** Why a planned move would cost clients an outage now. */
   readonly delaysMove?: string
   readonly waits?: GroupStatus['waits']
 }

@@ -33,7 +33,6 @@ export function newLook(pair: Pair, watch: Watch): Look {
   const holdUps: HoldUp[] = []
   const schedules = new Map<string, Schedule | undefined>()
   const versions = new Map<string, string>()
-  let catchingUp: string | undefined
   if (watch.since.size === 0 && pair.memory.sighting()?.wasHeldUp) watch.excused.add(pair.node)
 
   async function read(session: Session, node: string): Promise<DatabaseState> {
@@ -57,14 +56,13 @@ export function newLook(pair: Pair, watch: Watch): Look {
     schedules.set(node, await readSchedule(session))
     const state = await readFully(pair, session, node)
     note(state)
-    if (watch.excused.has(node) && (state.replica?.behindS ?? 0) * 1_000 > settings.maxLagMs) catchingUp = node
     return state
   }
 
   function addTo(report: DataReport): DataReport {
     const ofReplica = holdUps.find(({ who }) => who === 'replication')
-    const why = ofReplica ? holdUpText(ofReplica) : catchingUp && `${catchingUp} is further behind than max_lag`
-    if (holdUps.length === 0 && why === undefined) return report
+    const why = ofReplica && holdUpText(ofReplica)
+    if (holdUps.length === 0) return report
     const isUnprovable = ({ node, who, cause }: HoldUp): boolean =>
       who === 'commits' && cause === 'disk-space' && !settings.semiSync && flavourOf(versions.get(node)!) === 'MariaDB'
     const unproven = holdUps.some(isUnprovable)

@@ -128,6 +128,27 @@ export function decidePromotion(situation: Situation): Promotion {
     : decideWithoutSource(situation, own.replica)
 }
 
+/** Why the database of node `to` would not be promoted in a planned move that began now; undefined: it would be. */
+export function whyNoMove(
+  { settings, records }: Pick<Situation, 'settings' | 'records'>,
+  [from, theirs]: readonly [string, DatabaseState],
+  [to, own]: readonly [string, DatabaseState],
+): string | undefined {
+  const decision = decidePromotion({
+    node: to,
+    // MySQL sends a transaction before it lists it, so the replica can seem to be ahead.
+    own: { ...own, gtids: own.replica ? errantIn(own, theirs.gtids, theirs.server) : own.gtids },
+    others: new Map([[from, { ...theirs, readOnly: true }]]),
+    notRunning: new Set(),
+    aliveUntilMs: new Map(),
+    memory: { role: 'replica' },
+    sighting: undefined,
+    records,
+    settings,
+  })
+  return 'refused' in decision ? `the database of ${to} cannot become the primary: ${decision.why}` : undefined
+}
+
 export const explainDamage = (node: string, path: string): string =>
   `${path} is damaged, so Tandem cannot tell whether a rebuild of the database of ${node} was interrupted: if none was, delete that file; otherwise type on ${node}: tandem mysql reseed`
 

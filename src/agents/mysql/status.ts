@@ -14,6 +14,7 @@ import {
   livingNodes,
   type Situation,
   sourceNode,
+  whyNoMove,
 } from './promotionRule.ts'
 import { accessDenied } from './replicationAccount.ts'
 import { riskProblems, risksFor, rowsGivenUp } from './risks.ts'
@@ -34,7 +35,8 @@ export function statusWithoutAnswer(
       ? cureOfError(message, settings, node)
       : kind === 'not-running' && advise(`${start} (systemctl start mariadb, or mysql); its log says why it has ended`)
   const state = kind === 'error' ? 'answers with an error' : 'does not answer'
-  return { lines: [text], problems: [{ text, ...advice }], lacking: `the database of ${node} ${state}` }
+  const lacking = `the database of ${node} ${state}`
+  return { lines: [text], problems: [{ text, ...advice }], lacking, ...(kind === 'error' && { delaysMove: lacking }) }
 }
 
 export function statusOf(situation: Situation, stand: GroupPresence): DataReport {
@@ -60,6 +62,7 @@ export function statusOf(situation: Situation, stand: GroupPresence): DataReport
       ...[...all].flatMap(([name, state]) => (state && replicaProblem(situation, name, state)) ?? []),
     ],
     ...prospect(situation, stand),
+    ...hindranceOfMove(situation),
   }
 }
 
@@ -196,6 +199,22 @@ function prospect(situation: Situation, stand: GroupPresence): Pick<DataReport, 
     })
     .join('; ')
   return successors.some(([, why]) => why === undefined) ? { ifDies: text } : { lacking: text }
+}
+
+/** The node that would get the group checks that too, but a busy one may not answer before the move begins. */
+function hindranceOfMove(situation: Situation): Pick<DataReport, 'delaysMove'> {
+  const { node, own, others, errors } = situation
+  const [refusing] = errors?.keys() ?? []
+  if (refusing !== undefined) return { delaysMove: `the database of ${refusing} answers with an error` }
+  const all = new Map([[node, own], ...others])
+  const primary = findPrimary(all)
+  if (primary === undefined) return {}
+  const reasons = [...all].flatMap(([name, state]) =>
+    name === primary[0]
+      ? []
+      : [state ? whyNoMove(situation, primary, [name, state]) : `the database of ${name} does not answer`],
+  )
+  return reasons.includes(undefined) ? {} : { delaysMove: reasons.join('; ') }
 }
 
 const noAnswer = 'it does not answer'

@@ -6,7 +6,7 @@ import { type DatabaseState, readState } from '../../agents/mysql/databaseState.
 import { subtract } from '../../agents/mysql/gtids.ts'
 import { memoryFiles } from '../../agents/mysql/memory.ts'
 import { type Pair, type PairHost, readFully, withDatabaseOf } from '../../agents/mysql/pair.ts'
-import { decidePromotion, errantIn, hasAllCommits } from '../../agents/mysql/promotionRule.ts'
+import { hasAllCommits, whyNoMove } from '../../agents/mysql/promotionRule.ts'
 import { DatabaseError } from '../../agents/mysql/session.ts'
 import { readMysqlSettings } from '../../agents/mysql/settings.ts'
 import { orderCommand } from '../../cli/orders/sendOrder.ts'
@@ -150,21 +150,8 @@ function refusalOf(
   theirs: DatabaseState,
 ): string | undefined {
   if (theirs.readOnly) return `the database of ${from} is read-only, so it is not the primary`
-  // The move makes the old primary read-only before it promotes the replica. So check the promotion as if that had happened.
-  const others = new Map([[from, { ...theirs, readOnly: true }]])
-  // MySQL sends a transaction before it lists it, so the replica can seem to be ahead.
-  const replica = { ...own, gtids: errantIn(own, theirs.gtids, theirs.server) }
-  const looked = { others, notRunning: new Set<string>(), aliveUntilMs: new Map<string, number>() }
-  const decision = decidePromotion({
-    ...looked,
-    node: to,
-    own: replica,
-    memory: { role: 'replica' },
-    sighting: undefined,
-    records: memory.risks.records([...settings.addresses.keys()]),
-    settings,
-  })
-  return 'refused' in decision ? `the database of ${to} cannot become the primary: ${decision.why}` : undefined
+  const records = memory.risks.records([...settings.addresses.keys()])
+  return whyNoMove({ settings, records }, [from, theirs], [to, own])
 }
 
 /**

@@ -618,3 +618,10 @@ test('a semi_sync_timeout that ends before the switch-off gets a warning', async
   const fenced = mysqlrole.bind(['main'], context) as Bound
   expect(said(await fenced.tending!.tend(newHost(), () => 'leave-alone')).join()).toContain('semi_sync_timeout = 27s')
 })
+
+test.each(['alpha', 'beta'])('the primary itself refuses a planned move while %s turns Tandem away', async node => {
+  alpha.variables['read_only'] = 'OFF'
+  ;(node === 'alpha' ? alpha : beta).refuses = 'tandem'
+  const { delaysMove } = await bound.tending!.tend(newHost(), () => 'held')
+  expect(delaysMove).toBe(`the database of ${node} answers with an error`)
+})
