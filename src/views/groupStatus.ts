@@ -274,18 +274,17 @@ const blockedNode = (c: Cluster, group: Group, on: readonly NodeId[]): NodeId | 
 
 /** Advice for a group that is failed, blocked, stopped by an operator or in maintenance: what to type, and on which node. */
 function adviceOf(c: Cluster, group: Group, on: readonly NodeId[], failedOn: readonly NodeId[]): Advised | undefined {
-  const name = shellWord(group.name)
   if (c.standing.maintained.has(group.name))
-    return advise(toType('to end the maintenance', `tandem maintenance off ${name}`))
+    return advise(toType('to end the maintenance', `tandem maintenance off ${shellWord(group.name)}`))
   const blockedOn = blockedNode(c, group, on)
-  const command = `tandem clear ${name}`
+  const command = `tandem clear ${shellWord(group.name)}`
   if (blockedOn !== undefined)
     return advise({
       text: `make sure that ${group.name} is stopped on ${blockedOn}, then type there`,
       command,
       on: blockedOn,
     })
-  if (isStoppedByOperator(c, group.name)) return advise(toType('to start it', `tandem start ${name}`))
+  if (isStoppedByOperator(c, group.name)) return advise(toType('to start it', `tandem start ${shellWord(group.name)}`))
   if (failedOn.length === 0) return undefined
   return advise(...onEach(`repair the cause, then type on ${failedOn.join(' and on ')}`, command, failedOn))
 }

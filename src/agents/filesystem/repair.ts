@@ -19,14 +19,13 @@ export interface Place {
  */
 export function repairAdvice(command: string, spec: MountSpec, place: Place | undefined): Advised {
   if (place === undefined) return advise(toType('to repair the file system on one node only', command))
-  const group = shellWord(place.group)
   const providers = providersOf(spec, place.before).filter(isStorage)
   return advise(
-    toType('to repair the file system on one node only', `tandem maintenance on ${group} --for 24h`),
+    toType('to repair the file system on one node only', `tandem maintenance on ${shellWord(place.group)} --for 24h`),
     ...providers.map(one => byHand(one, 'start')),
     then(command),
     ...providers.toReversed().map(one => byHand(one, 'stop')),
-    then(`tandem maintenance off ${group}`),
+    then(`tandem maintenance off ${shellWord(place.group)}`),
   )
 }
 
