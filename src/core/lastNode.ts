@@ -21,7 +21,9 @@ export function updateMarks(c: Cluster): Cluster {
     return marks.marked.has(group.name) && !there(group)?.recalls && !hasStarted(c, group) // rule: mark-outlives-repair
   }
   const groups = withData(c)
-  const seen = groups.filter(group => marks.seen.has(group.name) || hasStarted(c, group)) // rule: only-seen-groups-are-recalled
+  // A new manager that finds a group running, and hears no peer, cannot tell whether it has run alone.
+  const isSure = ({ name }: Group): boolean => isInContact(peer) || c.newest.has(name)
+  const seen = groups.filter(group => marks.seen.has(group.name) || (hasStarted(c, group) && isSure(group))) // rule: only-seen-groups-are-recalled
   const recalled = seen.filter(group => !disk.writable || there(group)?.marked) // rule: node-tells-what-it-recalls
   const set = (was: ReadonlySet<GroupName>, now: readonly Group[]): ReadonlySet<GroupName> => {
     const names = now.map(({ name }) => name)

@@ -28,10 +28,12 @@ export function isMarkSaved({ marks, disk }: Cluster, name: GroupName): boolean 
 }
 
 /** Might the peer have run the group, and forgotten that? */
-export function mayHaveForgotten(c: Cluster, { name }: Group, { node, report }: Peer): boolean {
+export function mayHaveForgotten(c: Cluster, { name }: Group, { node, report, left }: Peer): boolean {
   if (!c.marks.marked.has(name) || node === c.config.witness) return false
   if (c.newest.has(name) || c.disk.saved.newestData.includes(name)) return false // rule: own-record-outweighs-mark
-  return c.groups.get(name)!.run.up === 0 && !report?.claims.get(name)?.recalls
+  // What the peer recalls ends with its shutdown. That is enough only for a node that was there while the group ran.
+  const recalls = report?.claims.get(name)?.recalls === true && (!left || c.marks.seen.has(name))
+  return c.groups.get(name)!.run.up === 0 && !recalls
 }
 
 /** Both nodes claim the newest data, but the peer knows that this node could not take an old claim off its disk. */
