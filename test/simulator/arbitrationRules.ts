@@ -308,6 +308,7 @@ export class ArbitrationRules extends HeartbeatRules {
     // An administrator may have removed the ping nodes from the files of this host, but not yet from those of the peer. Then this
     // host must behave as if no ping node answered.
     const unpinged = pings.length === 0 ? host.manager!.cluster.known.pings : longAgo(mine.pingedMs)
-    return unpinged && others.every(node => longAgo(mine.provenAliveMs.get(node)))
+    const lacksCarrier = host.manager!.cluster.connectivity.noCarrier.size > 0
+    return (unpinged || lacksCarrier) && others.every(node => longAgo(mine.provenAliveMs.get(node)))
   }
 }
