@@ -162,6 +162,51 @@ export const duties: readonly Case[] = [
     }, quick),
   },
   {
+    name: 'a former primary that boots writable does not serve its older data',
+    run: onPair(async pair => {
+      const { primary, replica } = pair
+      await primary.tend()
+      await takesOver(pair, 0)
+      ensureOk(await replica.stop(), 'the demotion')
+      primary.host.sinceBoot.remove('mysqlrole-main.answers.json')
+      primary.server.configure(text => text.replace(/^(super_)?read_only.*\n/m, ''))
+      await primary.server.start()
+      assert.equal((await primary.bound.monitor(primary.host, 'probe')).status, 'unknown')
+      assert.match(JSON.stringify(await primary.start()), /beta has additional transactions/)
+    }),
+  },
+  {
+    name: 'after a restart in place commits wait for the replica at once, and a promotion opens a closed server',
+    run: onPair(async ({ primary, replica }) => {
+      ensureOk(await primary.stop(), 'the demotion')
+      ensureOk(await primary.start(), 'the promotion')
+      assert.equal(await primary.server.value('SELECT @@rpl_semi_sync_master_enabled'), '1')
+      const name = isMysql() ? 'offline_mode' : 'tx_read_only'
+      await replica.server.run(`SET GLOBAL ${name} = ON`)
+      ensureOk(await primary.stop(), 'the demotion')
+      ensureOk(await replica.start(), 'the promotion')
+      assert.equal(await replica.server.value(`SELECT @@GLOBAL.${name}`), '0')
+      await replica.server.run(`SET GLOBAL ${name} = ON`)
+      await untilSaid(replica, /is on, so clients cannot write/)
+    }),
+  },
+  {
+    name: 'a replica with a named connection gets no promise, and sync_binlog = 0 a warning',
+    only: /mariadb/,
+    run: onPair(async ({ primary, replica }) => {
+      const { host, port } = primary.server
+      await replica.server.run(
+        'STOP SLAVE',
+        'RESET SLAVE ALL',
+        `CHANGE MASTER 'main' TO MASTER_HOST='${host}', MASTER_PORT=${port}, MASTER_USER='repl', MASTER_PASSWORD='repl-secret', MASTER_USE_GTID=slave_pos`,
+        "START SLAVE 'main'",
+      )
+      assert.match((await primary.tend()).lacking ?? '', /named connection "main"/)
+      await primary.server.run('SET GLOBAL sync_binlog = 0')
+      await untilSaid(primary, /with sync_binlog=0, a crash/)
+    }),
+  },
+  {
     name: 'scheduled events run on the primary and only there, after moves and after a crash',
     run: onPair(async pair => {
       await createEvents(pair)

@@ -177,16 +177,18 @@ export const stories: readonly Story[] = [
       await primary.server.run(
         statementsFor((await stateOf(primary)).version).resetAll.findLast(([text]) => text.startsWith('RESET'))![0],
       )
-      await assertBoth(pair, /NOT/, /had its GTIDs reset.*tandem mysql reseed/)
+      await assertBoth(pair, /NOT/, /(had its GTIDs reset|gtid_purged=).*tandem mysql reseed/)
       await crash(primary)
-      assert.match(await refusalOf(replica), /had its GTIDs reset/)
+      assert.match(await refusalOf(replica), /had its GTIDs reset|gtid_purged=/)
       await primary.server.start()
       await primary.accept('its data are the right ones')
       ensureOk(await primary.start(), 'the start of the former primary')
       await primary.server.run('SET GLOBAL rpl_semi_sync_master_enabled=OFF', ...newTables)
       await rebuild(pair)
       await untilInSync(pair)
+      // The move ends the note of the forced start. MariaDB keeps GTIDs from before the reset, which only a new copy removes.
       await move(pair)
+      await rebuild(pair)
       await tidy(pair)
     },
   },

@@ -98,7 +98,17 @@ export interface Replica {
   readonly behindS: number | undefined
   /** It applies each transaction only this long after its commit. */
   readonly delayS: number
+  /** MariaDB: the name of the connection. The statements of Tandem reach only the one without a name. */
+  readonly connection: string
 }
+
+/** Variables that keep clients from writing although read_only is off. `tx_read_only` is the older name. */
+const closingNames = ['offline_mode', 'transaction_read_only', 'tx_read_only']
+
+export const closedBy = (values: ReadonlyMap<string, string>): readonly string[] =>
+  closingNames.filter(
+    name => isOn(values.get(name)) && !(name === 'tx_read_only' && values.has('transaction_read_only')),
+  )
 
 const variableNames = [
   ...['version', 'server_id', 'server_uuid', 'read_only', 'super_read_only', 'relay_log_recovery', 'ssl_cert'],
@@ -106,7 +116,7 @@ const variableNames = [
   ...['gtid_binlog_pos', 'gtid_binlog_state', 'gtid_slave_pos', 'gtid_executed'],
   ...['rpl_semi_sync_master_enabled', 'rpl_semi_sync_slave_enabled'],
   ...['rpl_semi_sync_source_enabled', 'rpl_semi_sync_replica_enabled'],
-  ...['hostname', 'socket', 'performance_schema', ...riskyNames],
+  ...['hostname', 'socket', 'performance_schema', ...riskyNames, ...closingNames],
 ]
 
 /** Asks a database for its state. Throws a DatabaseError if that fails. */
@@ -216,6 +226,9 @@ function findWrongSettings(flavour: Flavour, variables: ReadonlyMap<string, stri
       ? []
       : [`binlog_format is ${format}; ${write('binlog_format = ROW')}`]),
     ...(isOn(variables.get(gtid)) ? [] : [`${gtid} is off; ${write(`${gtid} = ON`, ...withGtid)}`]),
+    ...(meansReadOnly(variables.get('read_only') ?? 'OFF') ? [] : closedBy(variables)).map(
+      name => `${name} is on, so clients cannot write; type in that database: SET GLOBAL ${name} = OFF`,
+    ),
     ...(isOn(variables.get('relay_log_recovery'))
       ? [
           `relay_log_recovery is on, so this server cannot take over if it restarts after the primary has died; ${write('relay_log_recovery = OFF')}`,
@@ -268,6 +281,7 @@ function replicaOf(flavour: Flavour, row: Row): Replica {
       number('Read_Master_Log_Pos', 'Read_Source_Log_Pos') === number('Exec_Master_Log_Pos', 'Exec_Source_Log_Pos'),
     behindS: behind === null || behind === undefined ? undefined : Number(behind),
     delayS: number('SQL_Delay'),
+    connection: text('Connection_name'),
   }
 }
 

@@ -227,3 +227,10 @@ function read<T extends Fields>(
     return 'damaged'
   }
 }
+
+/**
+ * This database has been a primary that another could replace, but not since this node has booted. If it is writable now, its
+ * my.cnf lacks read_only, and its data may be old.
+ */
+export const isAfterBoot = (files: MemoryFiles): boolean =>
+  (files.memory().successors?.length ?? 0) > 0 && Object.keys(files.answers()).length === 0

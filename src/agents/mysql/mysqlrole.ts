@@ -18,7 +18,7 @@ import { optionFileDoubts } from './credentials.ts'
 import { adviceFor, readState } from './databaseState.ts'
 import { demote } from './demote.ts'
 import { newWatch } from './holdUps.ts'
-import { memoryFiles } from './memory.ts'
+import { isAfterBoot, memoryFiles } from './memory.ts'
 import { type Pair, readOthers, situationOf, withOwn } from './pair.ts'
 import { promote } from './promote.ts'
 import { explainDamage, findPrimary, type Situation } from './promotionRule.ts'
@@ -93,7 +93,7 @@ function bound(settings: MysqlSettings | undefined, context: BindContext): Bound
       watch.stuck = undefined
       return demote(pairOn(host)).catch(error => failureOf(pairOn(host), error))
     },
-    monitor: (host, purpose) => monitor(pairOn(host), purpose === 'probe' ? undefined : watch.stuck),
+    monitor: (host, purpose) => monitor(pairOn(host), purpose === 'probe', watch.stuck),
     ...(settings === undefined
       ? {}
       : {
@@ -122,13 +122,18 @@ function shortTimeout(
 }
 
 /** @param stuck why the primary cannot commit, if a replica could take over. */
-async function monitor(pair: Pair, stuck: string | undefined): Promise<Seen> {
+async function monitor(pair: Pair, isProbe: boolean, stuck: string | undefined): Promise<Seen> {
   try {
     const { readOnly, replica } = await withOwn(pair, readState)
     if (readOnly) return { status: 'stopped' }
     if (replica !== undefined)
       return { status: 'unknown', why: `the database of ${pair.node} accepts writes although it is a replica` }
-    if (stuck === undefined || !pair.settings.movesIfStuck) return { status: 'running' }
+    if (isProbe && isAfterBoot(pair.memory))
+      return {
+        status: 'unknown',
+        why: `the database of ${pair.node} has started writable; write read_only = ON in my.cnf`,
+      }
+    if (isProbe || stuck === undefined || !pair.settings.movesIfStuck) return { status: 'running' }
     return { status: 'unknown', why: stuck, isBroken: true, isFinal: true }
   } catch (error) {
     if (!(error instanceof DatabaseError)) throw error

@@ -1,7 +1,7 @@
 /** Access to the databases of one mysqlrole resource: this node's own one and those of the other nodes. */
 import type { Host } from '../base/host.ts'
 import type { DatabaseState } from './databaseState.ts'
-import type { MemoryFiles } from './memory.ts'
+import { isAfterBoot, type MemoryFiles } from './memory.ts'
 import type { OthersSeen, Situation } from './promotionRule.ts'
 import { readInDepth } from './readInDepth.ts'
 import { type DatabaseAddress, DatabaseError, databaseClient, type OpenDatabase, type Session } from './session.ts'
@@ -91,6 +91,7 @@ export const situationOf = (
   damagedSighting: memory.damagedSighting(),
   records: memory.risks.records([...settings.addresses.keys()]),
   nowMs: host.clock.nowMs(),
+  isAfterBoot: isAfterBoot(memory),
 })
 
 const systemSchemas = ['mysql', 'sys', 'information_schema', 'performance_schema']

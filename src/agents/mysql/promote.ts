@@ -7,7 +7,14 @@ import { pause } from '../../system/clock.ts'
 import { explain } from '../../system/ran.ts'
 import { done, failed } from '../base/results.ts'
 import { accountOptions, passwordEnvironment } from './clientPrograms.ts'
-import { type DatabaseState, hasApplierFailed, type Replica, readState, replicationFailure } from './databaseState.ts'
+import {
+  closedBy,
+  type DatabaseState,
+  hasApplierFailed,
+  type Replica,
+  readState,
+  replicationFailure,
+} from './databaseState.ts'
 import { logFilteredTail } from './filteredTail.ts'
 import { untilWritesPass, whileFreeing } from './freeing.ts'
 import { hasReached, includesAll, isSamePosition } from './gtids.ts'
@@ -80,7 +87,8 @@ async function perform(pair: Pair, session: Session, own: DatabaseState, decisio
   const { applyFirst } = decision
   if (applyFirst === 'nothing') {
     const missing = own.gtids.size === 0 ? await findFilledDatabase(pair, session) : undefined
-    return missing === undefined ? takeRole(pair, session) : promoteIfAccepted(pair, session, own, missing)
+    if (missing !== undefined) return promoteIfAccepted(pair, session, own, missing)
+    return takeRole(pair, session, { replicaComes: await hasReplica(pair) })
   }
   const failure = await applyRelayLog(pair, session, applyFirst)
   if (failure !== undefined) return promoteIfAccepted(pair, session, own, failure, true)
@@ -126,6 +134,16 @@ async function compareWithSource(
     return { replicaComes: false }
   }
   return `replication has caught up, but ${source} is at ${old.position} and ${pair.node} at ${own.position}: a client writes although both databases are read-only; find it with SHOW PROCESSLIST on both nodes`
+}
+
+/** After a restart in place, the replica still takes each commit for one that has waited for it. */
+async function hasReplica(pair: Pair): Promise<boolean> {
+  const follows = ({ replica, semiSync }: DatabaseState): boolean =>
+    replica !== undefined &&
+    sourceNode(pair, replica) === pair.node &&
+    replicationFailure(replica) === undefined &&
+    semiSync?.replicaEnabled === true
+  return [...(await readOthers(pair)).others.values()].some(other => other && follows(other))
 }
 
 /** Promotes in spite of the refusal if an operator has accepted a loss of data. */
@@ -197,6 +215,7 @@ async function takeRole(
   }
   if (before.semiSync !== undefined)
     await execute(session, ...semiSyncOfPrimary(pair, before.semiSync.names, replicaComes))
+  await execute(session, ...closedBy(before.values).map((name): Statement => [`SET GLOBAL ${name}=OFF`]))
   await execute(session, ...statements.readOnly(false))
   const after = await readState(session)
   if (after.readOnly || after.replica !== undefined)

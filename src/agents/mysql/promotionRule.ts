@@ -40,6 +40,8 @@ export interface Situation extends OthersSeen {
   /** The path of the file of the sighting, if that file is damaged. */
   readonly damagedSighting?: string | undefined
   readonly nowMs?: number
+  /** See `isAfterBoot` in memory.ts. */
+  readonly isAfterBoot?: boolean
   /** What holds up each database, and the replicas that are behind only for that reason. */
   readonly holdUps?: readonly HoldUp[]
   readonly excused?: ReadonlySet<string>
@@ -100,7 +102,10 @@ export function decidePromotion(situation: Situation): Promotion {
       'two-primaries',
       `the database of ${writable} accepts writes: make it read-only (SET GLOBAL read_only = ON), or stop it`,
     )
-  if (!own.readOnly && own.replica === undefined) return { do: 'nothing' }
+  if (!own.readOnly && own.replica === undefined) {
+    const decision = situation.isAfterBoot ? decideForFormerPrimary(situation) : undefined
+    return decision && 'refused' in decision ? decision : { do: 'nothing' }
+  }
   const [refusing] = situation.errors ?? []
   if (refusing !== undefined)
     return refuse(
@@ -119,6 +124,11 @@ export function decidePromotion(situation: Situation): Promotion {
   if (own.replica === undefined) return decideForFormerPrimary(situation)
   if (own.sources > 1)
     return refuse('unknown', `the replica has ${own.sources} sources, and Tandem supports only one: remove the others`)
+  if (own.replica.connection !== '')
+    return refuse(
+      'unknown',
+      `it replicates by the named connection "${own.replica.connection}", which Tandem cannot end: remove that with STOP SLAVE and RESET SLAVE ALL, each with its name, and Tandem sets up its own`,
+    )
   const failure = replicationFailure(own.replica)
   if (failure !== undefined) return refuse('broken', failure)
   const source = sourceNode(situation, own.replica)

@@ -260,6 +260,14 @@ export const riskySettings: readonly RiskySetting[] = [
     rows: 'rows that its GTIDs count as present',
     undo: setTo('1'),
   },
+  {
+    kind: 'crash',
+    names: ['sync_binlog'],
+    on: 'primary',
+    risky: value => value !== '1' && value,
+    rows: 'the end of its binary log, so that it applies rows twice as a replica',
+    undo: setTo('1'),
+  },
 ]
 
 /** The variables that `readState` asks for. */
