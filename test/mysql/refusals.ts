@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { said } from '../agents/mysqlrole/said.ts'
 import { ensureOk, openPair, type TestPair, until, untilEqual, untilInSync } from './course.ts'
 import type { LabNode } from './pair.ts'
-import { inDialect, isMysql } from './products.ts'
+import { inDialect } from './products.ts'
 
 export interface Refusal {
   readonly kind: string
@@ -31,6 +31,7 @@ interface Kind {
 }
 
 const insert = (id: number): string => `INSERT INTO app.t VALUES (${id}, 'x')`
+const sleeper = "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep'"
 const kinds: readonly Kind[] = [
   {
     kind: 'broken: a received transaction cannot be applied',
@@ -44,26 +45,23 @@ const kinds: readonly Kind[] = [
       await primary.server.run(`DELETE FROM app.t WHERE id=${nth}`)
       await until('the damage', async () => said(await replica.tend()).some(text => text.includes('1032')))
     },
-    async repair({ replica }) {
-      if (isMysql()) await replica.reseed()
-      else await replica.server.run('STOP SLAVE', 'SET GLOBAL sql_slave_skip_counter=1', 'START SLAVE')
-    },
+    repair: ({ replica }) => replica.reseed().then(() => undefined),
   },
   {
     kind: 'lagging: more than max_lag behind',
     expected: /the replica was \d+ s behind, more than max_lag|the replica needs longer than drain_timeout/,
     values: { max_lag: 1_000, drain_timeout: 300 },
     async damage({ primary, replica }, nth) {
-      await replica.server.run('STOP SLAVE', 'CHANGE MASTER TO MASTER_DELAY=3600', 'START SLAVE')
-      await until('the damage', async () => (await replica.server.value('SELECT @@gtid_slave_pos')) !== '')
-      await sleep(300)
-      await primary.server.run(insert(nth))
+      const slowOnReplica = `INSERT INTO app.t VALUES (${nth}, SLEEP(IF(@@GLOBAL.server_id = 2, 600, 0)))`
+      await primary.server.run('SET binlog_format = STATEMENT', slowOnReplica)
+      await until('the damage', async () => (await replica.server.value(sleeper)) !== 'undefined')
       // Every second time, the lag is known before the crash. Otherwise the received rows cannot be applied within drain_timeout.
       if (nth % 2 === 0) await sleep(2_100)
       await replica.tend()
     },
     async repair({ replica }) {
-      await replica.server.run('STOP SLAVE', 'CHANGE MASTER TO MASTER_DELAY=0', 'START SLAVE')
+      await replica.server.run(`KILL ${await replica.server.value(sleeper)}`)
+      await replica.reseed()
     },
   },
   {
@@ -80,6 +78,7 @@ const kinds: readonly Kind[] = [
     kind: 'not in sync: commits did not wait for this replica',
     expected: /did not wait for the replica on beta/,
     async damage({ primary, replica }, nth) {
+      replica.stand = 'leave-alone' // otherwise Tandem switches it on again
       await replica.server.run(
         'SET GLOBAL rpl_semi_sync_slave_enabled=OFF',
         'STOP SLAVE IO_THREAD',
@@ -87,8 +86,10 @@ const kinds: readonly Kind[] = [
       )
       await primary.server.run(insert(nth))
       await until('the damage', async () => {
-        await replica.tend()
+        // The primary counts the former connection for a moment, and Tandem takes that for a replica that it does not know.
+        const { problems } = await replica.tend()
         return (
+          !said({ problems }).join().includes('Tandem does not know') &&
           (await replica.server.value('SHOW SLAVE STATUS')) !== '' &&
           (await replica.tend()).lines.some(text => text.includes('0 s behind'))
         )
