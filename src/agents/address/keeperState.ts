@@ -202,6 +202,8 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
       onHandicap(key)
     },
     allowUntil(holdUntilMs, longer) {
+      // Another node may have taken an address whose lease has ended. Only a renewal says whether it may return.
+      if (latestHoldMs !== undefined && latestHoldMs <= clock.nowMs()) state.mayRestore = () => false
       latestHoldMs = holdUntilMs
       latestLonger = longer
       gate?.allow(holdUntilMs, longer)

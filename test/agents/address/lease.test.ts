@@ -135,6 +135,16 @@ describe('the lease', () => {
     expect(fake.kernel.has('10.9.0.9')).toBe(true)
   })
 
+  test('the start of another address does not bring back one whose lease has ended; only a renewal does', async () => {
+    await fake.soon(fake.keeper.add([nine], fake.inMs(3_000)), 3_500)
+    await fake.soon(fake.keeper.add([ten], fake.inMs(5_000)), 0)
+    fake.keeper.monitorLine('Deleted 2: eth0    inet 10.9.0.9/24 scope global eth0')
+    await fake.soon(Promise.resolve(), 2_000)
+    expect([fake.kernel.has('10.9.0.9'), fake.kernel.has('10.9.0.10')]).toEqual([false, true])
+    await fake.soon(fake.keeper.renew(fake.inMs(5_000)), 0)
+    expect(fake.kernel.has('10.9.0.9')).toBe(true)
+  })
+
   test('the latest time limit counts, even if it is earlier than the previous one', async () => {
     await fake.soon(fake.keeper.add([nine], fake.inMs(60_000)), 0)
     await fake.soon(fake.keeper.renew(fake.inMs(1_500)), 0)
