@@ -1,10 +1,13 @@
 /** The Filesystem agent with real mounts, in a mount namespace that ends with its last process. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import {
+  closeSync,
+  constants,
   copyFileSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
+  openSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -96,8 +99,18 @@ afterEach(async () => {
   ns.kill('SIGKILL')
   await gone
   // The mount may be released a moment later.
-  await expect.poll(() => removed(point) && removed(other), { timeout: patienceMs }).toBe(true)
+  await expect.poll(() => removed(point) && removed(other) && isDiskFree(), { timeout: patienceMs }).toBe(true)
 })
+
+/** A file system that was unmounted lazily holds its disk until its last user has ended. */
+function isDiskFree(): boolean {
+  try {
+    if (disk) closeSync(openSync(disk, constants.O_RDONLY | constants.O_EXCL))
+    return true
+  } catch {
+    return false
+  }
+}
 
 function namespaceOf(pid: number): string {
   try {
