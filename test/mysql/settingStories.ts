@@ -69,10 +69,10 @@ async function withThird(pair: TestPair, work: (third: Server) => Promise<void>)
     const { position } = await pair.primary.server.root(readState)
     const more = isMysql()
       ? "MASTER_AUTO_POSITION=1, GET_MASTER_PUBLIC_KEY=1, MASTER_BIND='127.0.77.3'"
-      : 'MASTER_USE_GTID=slave_pos, MASTER_SSL=0'
+      : 'MASTER_USE_GTID=slave_pos'
     await third.run(
       `SET GLOBAL ${isMysql() ? 'gtid_purged' : 'gtid_slave_pos'}='${position}'`,
-      `CHANGE MASTER TO MASTER_HOST='${host}', MASTER_PORT=${port}, MASTER_USER='repl', MASTER_PASSWORD='repl-secret', MASTER_CONNECT_RETRY=1, ${more}`,
+      `CHANGE MASTER TO MASTER_HOST='${host}', MASTER_PORT=${port}, MASTER_USER='repl', MASTER_PASSWORD='repl-secret', MASTER_CONNECT_RETRY=1, MASTER_SSL=0, ${more}`,
       'START SLAVE',
     )
     await untilClients(pair, 2)
