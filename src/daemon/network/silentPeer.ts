@@ -2,7 +2,7 @@
  * Checks whether a silent node is alive, or whether another host has the addresses of its groups. The core asks
  * for these checks and gets their results.
  */
-import { isIP } from 'node:net'
+import { isIP, isIPv4 } from 'node:net'
 import { canonicalIpv6 } from '../../common/addresses.ts'
 import { type HostNetwork, interfaceOf, isLinkLocal, isMine } from '../../common/hostNetwork.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
@@ -126,7 +126,10 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
   const resolved = (name: string): readonly string[] =>
     isIP(name) === 0 ? names.of(name) : [canonicalIpv6(name) ?? name]
 
-  /** The addresses of the name of the node, and those in the `ucast` lines. If there are none, the sources of its heartbeats. */
+  /**
+   * The addresses of the name of the node, and those in the `ucast` lines. The sources of its heartbeats are added if there are
+   * none, or none that ARP can ask.
+   */
   function addressesOf(node: NodeId, { notPeer, sources } = knowledge()): readonly string[] {
     const { interfaces } = network()
     const written = ucasts.flatMap(({ peer, device }) =>
@@ -137,7 +140,8 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
     const mayBePeer = (address: string): boolean =>
       !isLoopback(address) && !isService(address) && !isMine(address, interfaces) && !notPeer.includes(address)
     const named = [...new Set([...names.of(node), ...written])].filter(mayBePeer)
-    return named.length > 0 || peers.length > 1 ? named : sources.filter(mayBePeer)
+    if (peers.length > 1 || named.some(isIPv4)) return named
+    return [...named, ...sources.filter(address => mayBePeer(address) && (named.length === 0 || isIPv4(address)))]
   }
 
   function surroundings(): ReturnType<PeerCheck['surroundings']> {

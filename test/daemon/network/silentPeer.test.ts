@@ -463,6 +463,12 @@ test('there is one check per node at a time', async () => {
 })
 
 describe('addresses of the node', () => {
+  test('include the IPv4 sources of its heartbeats if the files name none, because only those answer ARP', async () => {
+    const heard = { ...nothingKnown, sources: ['fd00::2', 'fe80::2%eth1', '10.1.0.2'] }
+    expect((await open({ links: [ucast('fd00::2')] }, false)).addressesOf(beta, heard)).toEqual(['fd00::2', '10.1.0.2'])
+    expect((await open({ links: [ucast('10.0.0.2')] }, false)).addressesOf(beta, heard)).toEqual(['10.0.0.2'])
+  })
+
   test('come from its name and, with only one peer, from ucast lines', async () => {
     const asking = await open({ links: [ucast('10.1.0.2'), ucast('10.1.0.1')] })
     asking.ask(beta, [web])
