@@ -26,6 +26,8 @@ export interface Play {
   readonly replica?: Change
   /** What the client says before it writes. */
   readonly session?: readonly string[]
+  /** What root says to the primary when the client has written. */
+  readonly afterwards?: readonly string[]
   /** Both nodes must say this, and promise nothing. Undefined: the replica must take over with all rows. */
   readonly refused?: RegExp
   /** Both nodes must warn of this. */
@@ -57,6 +59,9 @@ const lost = (name: string, more: Omit<Play, 'name'>, word = name): Play => ({
 
 /** A row that only the replica has, with the key of one that the client will write. */
 const conflict = ['SET sql_log_bin=0', "INSERT INTO app.t VALUES (1, 'of the replica')"]
+
+/** With both, MySQL 8.0 logs an UPDATE in a form that its replica cannot read. */
+const unreadable = { log_bin_use_v1_row_events: 'ON', binlog_row_value_options: 'PARTIAL_JSON' }
 
 export const plays: readonly Play[] = [
   ...Object.entries(filters).flatMap(([name, [ofMaria, ofMysql]], at) => [
@@ -197,7 +202,6 @@ export const plays: readonly Play[] = [
         binlog_legacy_event_pos: 'ON',
         binlog_large_commit_threshold: '10485760',
         log_bin_compress: 'ON',
-        log_bin_use_v1_row_events: 'ON',
         master_verify_checksum: 'ON',
         gtid_domain_id: '5',
         xa_detach_on_prepare: 'OFF',
@@ -216,6 +220,21 @@ export const plays: readonly Play[] = [
       },
       source: { GTID_ONLY: ['0', '0'], REQUIRE_ROW_FORMAT: ['1', '0'] },
     },
+  },
+  { name: 'old row events', only: /8\.0/, primary: { set: { log_bin_use_v1_row_events: 'ON' } } },
+  {
+    name: 'old row events with partial JSON',
+    only: /8\.0/,
+    primary: { set: unreadable },
+    refused: /replication stopped at a transaction that failed \(13121\)/,
+  },
+  {
+    name: 'old row events with partial JSON, compressed: the applier ends without an error number',
+    only: /8\.0/,
+    primary: { set: { ...unreadable, binlog_transaction_compression: 'ON' } },
+    // Otherwise the primary would not start after its crash: it cannot read that binary log either.
+    afterwards: ['FLUSH BINARY LOGS'],
+    refused: /replication stopped by itself/,
   },
   {
     name: 'small logs, commits in groups, and parallel appliers',

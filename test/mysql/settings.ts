@@ -130,6 +130,7 @@ async function perform(pair: TestPair, play: Play, known: readonly string[]): Pr
   if (play.primary) await apply(pair, primary, play.primary, known)
   await untilSettled(pair)
   await write(primary.server, play.session)
+  if (play.afterwards) await primary.server.run(...play.afterwards)
   const confirmed = await rowsOn(primary)
   if (play.refused) await untilDrained(pair)
   const told = await reports(pair)

@@ -24,6 +24,8 @@ export interface DatabaseState {
   readonly committedTo: LogPosition | undefined
   /** The state of replication; undefined: the database is not a replica. */
   readonly replica: Replica | undefined
+  /** How many statements have started and stopped replication threads since the start of the server. */
+  readonly orders: { readonly starts: number; readonly stops: number } | undefined
   /** The number of servers from which the database replicates. This agent supports one. */
   readonly sources: number
   /** All committed transactions. */
@@ -84,6 +86,8 @@ export interface Replica {
   readonly receiverError: string
   readonly applierErrno: number
   readonly applierError: string
+  /** Only from `readWithAbort`: the applier has ended by itself this long ago, without an error number. */
+  readonly abortedForMs?: number | undefined
   readonly usesGtid: boolean
   /** How far the replica has read the binary log of its source. */
   readonly readTo: LogPosition
@@ -131,8 +135,20 @@ export async function readState(session: Session): Promise<DatabaseState> {
   return stateOf(variables, rows, status, session.isEncrypted)
 }
 
-const statusQuery =
-  "SHOW GLOBAL STATUS WHERE Variable_name LIKE 'Rpl_semi_sync%' OR Variable_name LIKE 'Binlog_snapshot%' OR Variable_name = 'Uptime'"
+const counters = {
+  starts: ['Com_replica_start', 'Com_start_slave', 'Com_start_all_slaves'],
+  stops: ['Com_replica_stop', 'Com_stop_slave', 'Com_stop_all_slaves'],
+}
+
+const statusQuery = `SHOW GLOBAL STATUS WHERE Variable_name LIKE 'Rpl_semi_sync%' OR Variable_name LIKE 'Binlog_snapshot%'
+  OR Variable_name IN ('${['Uptime', ...counters.starts, ...counters.stops].join("', '")}')`
+
+function ordersOf(status: ReadonlyMap<string, string>): DatabaseState['orders'] {
+  const sum = (names: readonly string[]): number =>
+    names.reduce((total, name) => total + Number(status.get(name.toLowerCase()) ?? 0), 0)
+  const isCounted = counters.stops.some(name => status.has(name.toLowerCase()))
+  return isCounted ? { starts: sum(counters.starts), stops: sum(counters.stops) } : undefined
+}
 
 /**
  * Builds the state of a database from the results of its queries.
@@ -167,6 +183,7 @@ export function stateOf(
     tls: offersTls ? certificate : 'none',
     committedTo: file ? { file, offset: Number(status.get('binlog_snapshot_position')) } : undefined,
     replica: row === undefined ? undefined : replicaOf(flavour, row),
+    orders: ordersOf(status),
     sources: rows.length,
     gtids: union(...own.map(one => parseGtids(flavour, one))),
     position: flavour === 'MariaDB' ? text('gtid_binlog_pos') : text('gtid_executed'),
@@ -182,7 +199,7 @@ export function stateOf(
 /** These take the place of variables with the same names, because a channel can have filters of its own. */
 const channelSettings = (row: Row = {}): [string, string][] =>
   Object.entries(row)
-    .filter(([name]) => /^(Replicate_|Skip_Counter$|Auto_Position$)/.test(name))
+    .filter(([name]) => /^(Replicate_|Skip_Counter$|Auto_Position$|Until_Condition$)/.test(name))
     .map(([name, value]) => [name.toLowerCase(), String(value ?? '')])
 
 function semiSyncOf(
@@ -312,8 +329,14 @@ const stoppedInsideTransaction = 1756
 export const hasApplierFailed = ({ applierErrno }: Replica): boolean =>
   applierErrno !== 0 && applierErrno !== stoppedInsideTransaction
 
+export const abortText = 'its replication stopped by itself, without an error number'
+
 /** Why replication cannot continue by itself; undefined if it can. A source that does not answer is not counted as a failure. */
-export function replicationFailure(replica: Replica): string | undefined {
+export const replicationFailure = (replica: Replica): string | undefined =>
+  reportedFailure(replica) ?? (replica.abortedForMs === undefined ? undefined : abortText)
+
+/** As `replicationFailure`, but only what the server tells. */
+export function reportedFailure(replica: Replica): string | undefined {
   if (hasApplierFailed(replica))
     return `its replication stopped at a transaction that failed (${replica.applierErrno}: ${short(replica.applierError)})`
   if (replica.receiver === 'stopped' && !temporaryErrors.has(replica.receiverErrno))

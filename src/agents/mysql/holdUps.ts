@@ -84,8 +84,8 @@ export async function findFullFolder(watch: Watch, withinMs: number): Promise<st
 }
 
 /** Only the applier was stopped, as backup programs do. The replica still receives every commit. */
-export const isPaused = ({ receiver, applier, applierErrno }: Replica): boolean =>
-  receiver !== 'stopped' && applier === 'stopped' && applierErrno === 0
+export const isPaused = ({ receiver, applier, applierErrno, abortedForMs }: Replica): boolean =>
+  receiver !== 'stopped' && applier === 'stopped' && applierErrno === 0 && abortedForMs === undefined
 
 /**
  * The hold-ups of one database, given what was seen of it before. A wait counts once it has lasted for `wait_limit`.

@@ -1,5 +1,6 @@
 /** One regular check of the databases. Besides their states it reads what holds them up, and their scheduled events. */
 import type { DataReport } from '../base/agent.ts'
+import { readWithAbort } from './aborts.ts'
 import type { DatabaseState } from './databaseState.ts'
 import { readSchedule, type Schedule } from './events.ts'
 import {
@@ -13,7 +14,7 @@ import {
   readFolders,
   type Watch,
 } from './holdUps.ts'
-import { type Pair, readFully } from './pair.ts'
+import type { Pair } from './pair.ts'
 import { DatabaseError, type Session } from './session.ts'
 import { unlessRefused } from './sessions.ts'
 import { flavourOf } from './statements.ts'
@@ -54,7 +55,7 @@ export function newLook(pair: Pair, watch: Watch): Look {
     }
     // Before the state: a primary that is still writable then has not begun to stop its events.
     schedules.set(node, await readSchedule(session))
-    const state = await readFully(pair, session, node)
+    const state = await readWithAbort(pair, session, node)
     note(state)
     return state
   }

@@ -6,8 +6,10 @@ import type { Outcome } from '../../common/types.ts'
 import { pause } from '../../system/clock.ts'
 import { explain } from '../../system/ran.ts'
 import { done, failed } from '../base/results.ts'
+import { hasAbortedSince } from './aborts.ts'
 import { accountOptions, passwordEnvironment } from './clientPrograms.ts'
 import {
+  abortText,
   closedBy,
   type DatabaseState,
   hasApplierFailed,
@@ -318,6 +320,7 @@ const drainedMs = 2_000
 export async function applyRelayLog(pair: Pair, session: Session, target: Target): Promise<string | undefined> {
   const untilMs = pair.host.clock.nowMs() + pair.settings.drainTimeoutMs
   let last = { offset: -1, atMs: 0 }
+  let beforeStart: DatabaseState | undefined
   for (;;) {
     const state = await readState(session)
     if (state.replica === undefined) return 'another program has removed the replication settings of the database'
@@ -330,7 +333,11 @@ export async function applyRelayLog(pair: Pair, session: Session, target: Target
     if (typeof step === 'object') return step.failed
     const statements = statementsFor(state.version)
     if (step === 'apply-files') return applyFiles(pair, session, state)
-    if (step === 'start-applier') await execute(session, statements.startApplier)
+    if (step === 'start-applier') {
+      if (beforeStart && hasAbortedSince(beforeStart, state)) return `${abortText}: read the error log of the server`
+      beforeStart = state
+      await execute(session, statements.startApplier)
+    }
     if (step === 'start-replica') await execute(session, statements.startReplica)
     if (step === 'remove-delay' || step === 'stop-replica') {
       pair.host.note(

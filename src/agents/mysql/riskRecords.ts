@@ -140,7 +140,7 @@ function sturdyFile(lasting: TextFiles, sinceBoot: TextFiles, name: string) {
   }
 }
 
-function parse<T>(schema: v.GenericSchema<T>, text: string | undefined): T | undefined {
+export function parse<T>(schema: v.GenericSchema<T>, text: string | undefined): T | undefined {
   try {
     return v.parse(schema, JSON.parse(text ?? ''))
   } catch {

@@ -3,7 +3,7 @@ import { type Advised, advise, toType } from '../../common/advice.ts'
 import { exactSeconds } from '../../common/duration.ts'
 import type { DataProblem, DataReport, GroupPresence } from '../base/agent.ts'
 import { mysqlCommand, toReseed, toRun } from './cures.ts'
-import { adviceFor, type DatabaseState, replicationFailure, short } from './databaseState.ts'
+import { abortText, adviceFor, type DatabaseState, replicationFailure, short } from './databaseState.ts'
 import { formatGtids } from './gtids.ts'
 import { causeText, isPaused, preventsPromotion } from './holdUps.ts'
 import {
@@ -143,9 +143,14 @@ function replicaProblem(situation: Situation, name: string, state: DatabaseState
     }
   }
   const errno = replica.applierErrno || replica.receiverErrno
+  const again = toRun('if you have removed the cause', settings, name, flavour, statementsFor(version).startReplica[0])
+  if (replica.abortedForMs !== undefined && replica.receiver !== 'stopped')
+    return {
+      text: `${name}: ${abortText}`,
+      ...advise(`read the error log of the server on ${name}`, again, toReseed(settings, name)),
+    }
   if (errno === 0) return `${name}: its replication has stopped`
   const text = `${name}: its replication has stopped (${errno}: ${short(replica.applierError || replica.receiverError)})`
-  const again = toRun('if you have removed the cause', settings, name, flavour, statementsFor(version).startReplica[0])
   const needsCopy = logIsGone.includes(errno)
   return { text, ...(ofLogin ?? advise(...(needsCopy ? [] : [again]), toReseed(settings, name))) }
 }

@@ -3,12 +3,12 @@
  * replicating, and records the state of the primary.
  */
 import type { DataProblem, DataReport, GroupPresence } from '../base/agent.ts'
-import { type DatabaseState, hasApplierFailed, type Replica, replicationFailure } from './databaseState.ts'
+import { type DatabaseState, hasApplierFailed, type Replica, reportedFailure } from './databaseState.ts'
 import { demote } from './demote.ts'
 import { saveErrant } from './errant.ts'
 import { eventProblems, followEvents, runEvents } from './events.ts'
 import { formatGtids, type Gtids, subtract } from './gtids.ts'
-import { causeText, findFullFolder, isPaused, stopsAllCommits, type Watch } from './holdUps.ts'
+import { causeText, findFullFolder, stopsAllCommits, type Watch } from './holdUps.ts'
 import { type Look, newLook } from './look.ts'
 import type { Sighting } from './memory.ts'
 import {
@@ -65,7 +65,10 @@ export function nextTask(situation: Situation, stand: GroupPresence, pauseLimitM
   const primary = findPrimary(situation.others)
   const task = primary === undefined ? nothing : taskOfReplica(situation, ...primary)
   const mayPause = holdUps.some(one => one.node === node && one.cause === 'pause' && one.forMs < pauseLimitMs)
-  return task.do === 'start-replica' && mayPause ? nothing : task
+  // An applier that has ended by itself would do so again at each check.
+  const { receiver, abortedForMs = pauseLimitMs } = own.replica ?? {}
+  const hasJustAborted = receiver !== 'stopped' && abortedForMs < pauseLimitMs
+  return task.do === 'start-replica' && (mayPause || hasJustAborted) ? nothing : task
 }
 
 function taskOfPrimary({ own, others, settings, node }: Situation): Task {
@@ -88,7 +91,7 @@ function taskOfReplica(situation: Situation, source: string, primary: DatabaseSt
   if (isRefused) return { do: 'log-in-again', source }
   if (!hasSource)
     return { do: 'replicate', source, wasPrimary: own.replica === undefined, isEmpty: own.gtids.size === 0 }
-  return replicationFailure(own.replica!) === undefined ? { do: 'start-replica' } : nothing
+  return reportedFailure(own.replica!) === undefined ? { do: 'start-replica' } : nothing
 }
 
 /** Errors of a login: a wrong password, a blocked host or account, and TLS that one side demands and the other does not use. */
@@ -314,7 +317,7 @@ async function perform(
 }
 
 const startAgainText = (node: string, replica: Replica): string =>
-  isPaused(replica)
+  replica.receiver !== 'stopped'
     ? `the applier of ${node} has been stopped for longer than pause_limit: Tandem starts it`
     : `replication on ${node} is stopped: Tandem starts it. A backup may stop only the applier (SQL_THREAD), or use "tandem maintenance"`
 

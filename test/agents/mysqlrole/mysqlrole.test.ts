@@ -33,6 +33,8 @@ interface FakeDatabase {
   /** The account that may not log in. */
   refuses: string | undefined
   status: Record<string, string>
+  /** A STOP SLAVE has not returned yet. */
+  isStopping?: boolean
   statements: string[]
   /** Called for each statement that changes something. */
   onStatement: (text: string) => void
@@ -78,6 +80,7 @@ const openDatabase: OpenDatabase = async ({ socket, user }) => {
         return database.replica ? [database.replica as Record<string, unknown>] : []
       if (text.startsWith('SHOW GLOBAL STATUS'))
         return Object.entries(database.status).map(([Variable_name, Value]) => ({ Variable_name, Value }))
+      if (text.includes('PROCESSLIST') && text.includes('STOP')) return database.isStopping ? [{ ID: 7 }] : []
       if (text === 'SHOW DATABASES') return database.databases.map(Database => ({ Database }))
       const [, readOnly] = /^SET GLOBAL read_only=(ON|OFF)$/.exec(text) ?? []
       if (readOnly !== undefined) database.variables['read_only'] = readOnly
@@ -611,6 +614,89 @@ test('a paused replica that is read after a newer commit of its primary has no e
   expect(said(await bound.tending!.tend(host, () => 'not-held'))).toEqual([
     expect.stringContaining('waits for the start of its applier'),
   ])
+})
+
+describe('an applier that is stopped without an error number', () => {
+  const paused = { promises: true, problems: expect.stringMatching(/^[^\n]*waits for the start of its applier[^\n]*$/) }
+  const aborted = { promises: false, problems: expect.stringMatching(/^[^\n]*by itself.*log of.*START SLAVE[^\n]*$/) }
+  let host: Host & { clock: ReturnType<typeof quickClock> }
+
+  /** Makes `replica` follow the other database. Returns a check by alpha, after so many START and STOP statements in all. */
+  function following(replica: FakeDatabase) {
+    const [primary, id, Master_Host] = replica === alpha ? [beta, 2, 'b'] : [alpha, 1, 'a']
+    host = { ...newHost(), clock: quickClock() }
+    Object.assign(primary.variables, { read_only: 'OFF', gtid_binlog_state: `0-${id}-7` })
+    primary.variables['rpl_semi_sync_master_enabled'] = 'ON'
+    primary.status = { Rpl_semi_sync_master_status: 'ON', Rpl_semi_sync_master_clients: '1' }
+    return async (Slave_SQL_Running: string, starts: number, stops: number, row = {}, applied = 5) => {
+      replica.variables['gtid_slave_pos'] = `0-${id}-${applied}`
+      const Slave_SQL_Running_State = ''
+      const Gtid_IO_Pos = `0-${id}-7`
+      replica.replica = { ...healthyRow, Master_Host, Gtid_IO_Pos, Slave_SQL_Running, Slave_SQL_Running_State, ...row }
+      replica.status = { Rpl_semi_sync_slave_status: 'ON', Com_start_slave: `${starts}`, Com_stop_slave: `${stops}` }
+      const report = await bound.tending!.tend(host, () => (replica === alpha ? 'not-held' : 'held'))
+      return { promises: report.ifDies !== undefined, problems: said(report).join('\n') }
+    }
+  }
+
+  describe.each(['this', 'the other'])('on %s node', node => {
+    const follow = () => following(node === 'this' ? alpha : beta)
+
+    test.each([
+      ['nobody has stopped it', 'Yes', 1, 0, aborted],
+      ['it was stopped and started since the last check', 'Yes', 2, 1, aborted],
+      ['it was started after a pause', 'No', 2, 0, aborted],
+      ['it was stopped', 'Yes', 1, 1, paused],
+      ['one pause has followed another', 'No', 2, 1, paused],
+    ])('%s', async (_, before, starts, stops, told) => {
+      const check = follow()
+      expect(await check(before, 1, 0)).toMatchObject({ promises: true })
+      expect(await check('No', starts, stops)).toEqual(told)
+      expect(await check('No', starts, stops)).toEqual(told)
+    })
+
+    test('is no pause until it has got further', async () => {
+      const check = follow()
+      await check('Yes', 1, 0)
+      await check('No', 1, 0)
+      expect(await check('No', 1, 1)).toEqual(aborted)
+      await check('Yes', 2, 1)
+      expect(await check('No', 2, 2)).toEqual(aborted)
+      expect(await check('Yes', 3, 2, {}, 6)).toEqual({ promises: true, problems: '' })
+      expect(await check('No', 3, 3, {}, 6)).toEqual(paused)
+    })
+  })
+
+  test('is paused after a STOP that took longer than a check, and after START UNTIL', async () => {
+    const check = following(alpha)
+    await check('Yes', 1, 0)
+    alpha.isStopping = true
+    await check('Yes', 1, 1)
+    alpha.isStopping = false
+    expect(await check('No', 1, 1)).toEqual(paused)
+    expect(await check('No', 2, 1, { Until_Condition: 'Master' })).toEqual(paused)
+  })
+
+  test('is started once in each pause_limit, and is no pause after the first time', async () => {
+    const check = following(alpha)
+    const starts = (): number => alpha.statements.filter(text => text === 'START SLAVE').length
+    await check('No', 1, 1)
+    for (const count of [1, 2]) {
+      host.clock.pass(4 * 3_600_000)
+      await check('No', count, 1)
+      expect(await check('No', count + 1, 1)).toEqual(aborted)
+      expect(starts()).toBe(count)
+    }
+  })
+
+  test('ends a promotion at once, with the reason', async () => {
+    const check = following(alpha)
+    await check('No', 1, 1)
+    beta.fails = 'not-running'
+    alpha.onStatement = () => Object.assign(alpha.status, { Com_start_slave: '2' })
+    expect(await start(host)).toMatchObject({ ok: false, why: expect.stringContaining('stopped by itself') })
+    expect(alpha.statements).toEqual(['START SLAVE SQL_THREAD'])
+  })
 })
 
 test('a semi_sync_timeout that ends before the switch-off gets a warning', async () => {
