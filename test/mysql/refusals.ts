@@ -86,10 +86,8 @@ const kinds: readonly Kind[] = [
       )
       await primary.server.run(insert(nth))
       await until('the damage', async () => {
-        // The primary counts the former connection for a moment, and Tandem takes that for a replica that it does not know.
-        const { problems } = await replica.tend()
+        await replica.tend()
         return (
-          !said({ problems }).join().includes('Tandem does not know') &&
           (await replica.server.value('SHOW SLAVE STATUS')) !== '' &&
           (await replica.tend()).lines.some(text => text.includes('0 s behind'))
         )

@@ -53,6 +53,8 @@ export interface DatabaseState {
 export interface Readers {
   /** The host of each connection that reads the binary log. */
   readonly hosts: readonly string[]
+  /** How many of them use semi-sync. */
+  readonly clients: number
   /** Those that have registered as replicas, with `server` as in `DatabaseState`. Undefined: the server does not tell. */
   readonly registered: readonly { readonly id: string; readonly server: string }[] | undefined
 }

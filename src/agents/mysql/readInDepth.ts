@@ -1,4 +1,5 @@
 /** Reads the state of a database together with what takes queries of its own: filters that are no variables, and its readers. */
+import { isDeepStrictEqual } from 'node:util'
 import { type DatabaseState, type Readers, readState } from './databaseState.ts'
 import { DatabaseError, type Row, type Session } from './session.ts'
 import { unlessRefused } from './sessions.ts'
@@ -64,15 +65,49 @@ async function globalFilters(session: Session): Promise<Values> {
   return rows.map(row => [String(row['FILTER_NAME']).toLowerCase(), String(row['FILTER_RULE'])])
 }
 
-async function readersOf(session: Session, { flavour }: DatabaseState): Promise<Readers> {
-  const dumps = "SELECT HOST AS host FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'"
+/** The lists come from several queries, between which a reader can come or go. So more than a lone replica must be seen twice. */
+async function readersOf(session: Session, state: DatabaseState): Promise<Readers> {
+  let readers = await listReaders(session, state, state.semiSync!.clients)
+  for (let left = 3; left > 0 && (readers.hosts.length > 1 || readers.registered?.length !== 1); left--) {
+    const status = await session.query("SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync%'")
+    const row = status.find(one => String(one['Variable_name']).toLowerCase() === state.semiSync!.names.clients)
+    const before = readers
+    readers = await listReaders(session, state, Number(row?.['Value'] ?? before.clients))
+    if (isDeepStrictEqual(readers, before)) break
+  }
+  return readers
+}
+
+async function listReaders(session: Session, { flavour }: DatabaseState, clients: number): Promise<Readers> {
+  const dumps =
+    "SELECT ID AS id, HOST AS host, STATE AS state FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' ORDER BY ID"
   const rows = (await ifAllowed(session, dumps)) ?? []
   const replicas = await ifAllowed(session, flavour === 'MariaDB' ? 'SHOW SLAVE HOSTS' : 'SHOW REPLICAS')
+  const replaced = flavour === 'MySQL' && rows.length > 1 ? await replacedThreads(session, rows) : []
+  // After a replica has connected again, MySQL counts its former connection for a second or two, while that ends.
+  const living = rows.filter(
+    ({ id, state }) => !replaced.includes(Number(id)) && state !== 'Waiting to finalize termination',
+  )
   return {
-    hosts: rows.map(row => String(row['host']).replace(/:\d+$/, '')),
+    hosts: living.map(row => String(row['host']).replace(/:\d+$/, '')),
+    clients: clients - (rows.length - living.length),
     registered: replicas?.map(row => {
       const id = String(row['Server_id'] ?? row['Server_Id'])
       return { id, server: String(row['Replica_UUID'] ?? id).toLowerCase() }
     }),
   }
+}
+
+/**
+ * MySQL: the threads whose replica has a newer one. If a replica connects twice in a second, the server can fail to end one, which
+ * then stays until it has something to send. With performance_schema off, none is found.
+ */
+async function replacedThreads(session: Session, dumps: readonly Row[]): Promise<number[]> {
+  const query = `SELECT PROCESSLIST_ID AS id, CAST(VARIABLE_VALUE AS CHAR) AS uuid
+    FROM performance_schema.user_variables_by_thread JOIN performance_schema.threads USING (THREAD_ID)
+    WHERE VARIABLE_NAME IN ('replica_uuid', 'slave_uuid')`
+  const all = ((await ifAllowed(session, query)) ?? [])
+    .map(row => ({ id: Number(row['id']), uuid: row['uuid'] }))
+    .filter(({ id, uuid }) => uuid && dumps.some(dump => Number(dump['id']) === id))
+  return all.filter(one => all.some(({ id, uuid }) => uuid === one.uuid && id > one.id)).map(({ id }) => id)
 }

@@ -13,13 +13,13 @@ export function strangersOf(
 ): { readonly hosts: readonly string[]; readonly text: string } | undefined {
   const { readers, semiSync, values } = primary
   if (readers === undefined || semiSync === undefined) return undefined
-  const { hosts, registered } = readers
+  const { hosts, clients, registered } = readers
   const known = [...states.values()].filter(state => state !== primary)
   const connected = known.filter(({ server }) => registered?.some(one => one.server === server) !== false)
   // A node that does not answer may be one of the readers. Nothing is promised while it is silent.
   const silent = addresses.size - states.size
   const confirming = connected.filter(one => one.replica?.receiver !== 'running' || one.semiSync?.replicaOn === true)
-  const count = Math.min(semiSync.clients - confirming.length, hosts.length - connected.length) - silent
+  const count = Math.min(clients - confirming.length, hosts.length - connected.length) - silent
   const awaited =
     values.get('rpl_semi_sync_source_wait_for_replica_count') ?? values.get('rpl_semi_sync_master_wait_for_slave_count')
   if (count < Number(awaited ?? 1)) return undefined

@@ -79,7 +79,7 @@ test.each([{ rpl_semi_sync_master_timeout: '500' }, { rpl_semi_sync_master_wait_
 
 describe('readers of the binary log', () => {
   const status = (clients: number, hosts: string[], ids: string[] | undefined, variables = {}) => {
-    const readers = { hosts, registered: ids?.map(id => ({ id, server: id })) }
+    const readers = { hosts, clients, registered: ids?.map(id => ({ id, server: id })) }
     return statusOf(beside({ ...primary(variables, clients), readers }), 'not-held')
   }
 
@@ -100,6 +100,50 @@ describe('readers of the binary log', () => {
     const both = { rpl_semi_sync_master_wait_for_slave_count: '2' }
     for (const told of [status(1, ['10.0.0.2', 'x'], ['2', '9']), status(2, ['10.0.0.2', 'x'], ['2', '9'], both)])
       expect(told).toMatchObject({ problems: [], ifDies: 'beta has every transaction that was acknowledged' })
+  })
+
+  /** What a primary of MySQL lists at one moment. */
+  type Moment = readonly [clients: number, threads: readonly Row[], registered: readonly string[]]
+  const reading = (id: number, uuid?: string): Row => ({ id, host: '10.0.0.2:50', state: 'Sending to client', uuid })
+  const ending = (id: number): Row => ({ ...reading(id), state: 'Waiting to finalize termination' })
+  const third = { ...reading(9, '9'), host: '10.0.0.9:50' }
+
+  /** The first moment lasts until the threads have been listed. */
+  async function problemsAt(first: Moment, later = first): Promise<readonly unknown[]> {
+    let [clients, threads, registered] = first
+    const named = (all: object): Row[] =>
+      Object.entries(all).map(([Variable_name, Value]) => ({ Variable_name, Value }))
+    const session: Session = {
+      close: () => undefined,
+      async query(text) {
+        if (text.startsWith('SHOW GLOBAL VARIABLES')) return named({ ...goodVariables, version: '8.4.2' })
+        if (text.startsWith('SHOW GLOBAL STATUS')) return named({ Rpl_semi_sync_master_clients: clients })
+        if (text === 'SHOW REPLICAS') return registered.map(id => ({ Server_Id: id, Replica_UUID: id }))
+        if (text.includes('user_variables_by_thread')) return threads.filter(({ uuid }) => uuid)
+        if (!text.includes('Binlog Dump')) return []
+        const listed = threads
+        ;[clients, threads, registered] = later
+        return listed
+      },
+    }
+    const { readers } = await readInDepth(session, work => work(session))
+    return statusOf(beside({ ...primary({}, first[0]), readers }), 'not-held').problems
+  }
+
+  test.each<[string, Moment, Moment?]>([
+    ['is ending', [2, [ending(1), reading(2)], ['2']]],
+    ['is ending beside a replica without semi-sync', [2, [ending(1), reading(2), third], ['2', '9']]],
+    ['the server has overlooked', [2, [reading(1, '2'), reading(2, '2')], ['2']]],
+    ['ends between two queries', [1, [reading(1)], ['2']], [0, [], []]],
+  ])('a former connection of the replica that %s is no other replica', async (_, first, later) => {
+    expect(await problemsAt(first, later)).toEqual([])
+  })
+
+  test.each<[string, Moment]>([
+    ['beside a connection that is ending', [3, [ending(1), reading(2, '2'), third], ['2', '9']]],
+    ['on the host of the replica, without registering', [2, [reading(1), reading(2, '2')], ['2']]],
+  ])('one that confirms %s is found', async (_, moment) => {
+    expect(await problemsAt(moment)).toMatchObject([{ text: expect.stringContaining('does not know') }])
   })
 })
 
