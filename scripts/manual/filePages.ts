@@ -90,7 +90,7 @@ export function haResourcesPage(version: string, sample: string): string {
   4. systemd units: nginx means nginx.service
   5. init scripts in /etc/init.d`),
       paragraph(
-        'Exception: a script in resource.d with the name Filesystem, healthy, keep, nagios, naemon, icinga or webui is used instead of the built-in agent. To choose a systemd unit or an OCF agent yourself, write systemd::UNIT or ocf::PROVIDER:TYPE::NAME=VALUE.',
+        'Exception: a script in resource.d with the name Filesystem, healthy, keep, nagios, naemon, icinga, notify or webui is used instead of the built-in agent. To choose a systemd unit or an OCF agent yourself, write systemd::UNIT or ocf::PROVIDER:TYPE::NAME=VALUE.',
       ),
       paragraph(
         'Write an address with its mask and interface, as in 10.0.0.100/24/eth0 or [2001:db8::10]/64/eth0. It moves between the nodes, so it must not be the permanent address of a node. Arguments cannot contain blanks, quotes or variables.',

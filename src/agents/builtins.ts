@@ -10,9 +10,21 @@ import { keep } from './keep/keep.ts'
 import { mysqlrole } from './mysql/mysqlrole.ts'
 import { mysqlwait } from './mysql/mysqlwait.ts'
 import { nagios } from './nagios/nagios.ts'
+import { notify } from './notify/notify.ts'
 import { webui } from './webui/webui.ts'
 
-export const builtins: readonly Agent[] = [ipaddr, drbd, filesystem, keep, nagios, webui, mysqlrole, mysqlwait, healthy]
+export const builtins: readonly Agent[] = [
+  ipaddr,
+  drbd,
+  filesystem,
+  keep,
+  nagios,
+  webui,
+  mysqlrole,
+  mysqlwait,
+  healthy,
+  notify,
+]
 
 /** Finds a built-in agent by its name or an alias. */
 export function builtin(name: string): Agent | undefined {

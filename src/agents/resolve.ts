@@ -1,7 +1,7 @@
 /** Finds the agent for a resource in haresources: a built-in agent, a script, an OCF agent or a systemd unit. */
 import { usualTurnMs } from '../common/fenceTurn.ts'
 import { shellWord } from '../common/shellWord.ts'
-import { type Group, type GroupName, isHealthCheck, type NodeId, type Resource } from '../common/types.ts'
+import { type Group, type GroupName, holdsNothing, type NodeId, type Resource } from '../common/types.ts'
 import type { ScriptFault } from '../config/inputs.ts'
 import { isUnfenced, type Settings } from '../config/settings.ts'
 import { installOcf, installService, knowsService } from '../system/installAdvice.ts'
@@ -36,13 +36,13 @@ export function resolve(resource: Resource, context: BindContext, files: Files):
 export const builtinFor = ({ agent, facts }: Resource): Agent | undefined =>
   facts?.isReplaced ? undefined : builtin(agent)
 
-/** Whether a script that appears later replaces the built-in agent. The core must know what is a health check, so that waits for a reload. */
+/** Whether a script that appears later replaces the built-in agent. The core must know what holds nothing, so that waits for a reload. */
 export const mayYield = (resource: Resource, { meta }: Agent): boolean =>
-  meta.yieldsToScript === true && !isHealthCheck(resource)
+  meta.yieldsToScript === true && !holdsNothing(resource)
 
-/** Whether a resource named `healthy` means a script or unit of this host, and not the built-in agent. */
+/** Whether a resource named `healthy` or `notify` means a script or unit of this host, and not the built-in agent. */
 export function isReplaced(resource: Resource, configDir: string, files: Files): boolean {
-  if (!isHealthCheck(resource)) return false
+  if (!holdsNothing(resource)) return false
   const { agent, args } = resource
   // Also a script that has lost its permission to run: it may have started something.
   if ([...scriptPlaces(agent, { configDir }), `/etc/init.d/${agent}`].some(path => files.exists(path))) return true

@@ -10,7 +10,7 @@
  */
 import { advise, adviseIn, typed } from '../common/advice.ts'
 import { shellWord } from '../common/shellWord.ts'
-import { isHealthCheck, type Outcome, type Resource } from '../common/types.ts'
+import { holdsNothing, type Outcome, type Resource } from '../common/types.ts'
 import { fileName, logName } from '../system/logs.ts'
 import { type BindContext, type Bound, defaultTimeouts, type NoAgent, neverStops } from './base/agent.ts'
 import type { Host } from './base/host.ts'
@@ -26,7 +26,7 @@ import { systemd } from './systemd/systemd.ts'
  */
 export function bindHere(resource: Resource, context: BindContext, host: Host, isHome = true): Bound {
   const first = resolve(resource, context, host)
-  if (!isProblem(first) && (first.kind === 'address' || isHealthCheck(resource))) return first
+  if (!isProblem(first) && (first.kind === 'address' || holdsNothing(resource))) return first
   const ours = builtinFor(resource)
   const always = !isProblem(first) && ours !== undefined && !mayYield(resource, ours) ? first : undefined
   const record = recordOf(resource.name, host)

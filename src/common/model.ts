@@ -108,7 +108,7 @@ export function resourceIn(one: ModelResource): Resource {
   const resource = { name, agent, args: ocfType === undefined ? [] : [ocfType], address: network !== undefined }
   // The format tandem/model/v1 has no mark for the data of this agent.
   const isData = holdsData || typeOf(resource) === 'mysqlrole'
-  const isReplaced = agent === 'healthy' && !isCheck(one)
+  const isReplaced = agent === 'notify' || (agent === 'healthy' && !isCheck(one)) // a model has no hooks
   const facts: ResourceFacts | false = isData ? { holdsData: true } : isReplaced && { isReplaced }
   return { ...resource, ...(failureLimits && { failureLimits }), ...(facts && { facts }) }
 }

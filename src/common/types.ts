@@ -90,7 +90,7 @@ export interface ResourceFacts {
   readonly replicates?: true
   /** The name of something under the resource that may itself keep two nodes from writing. */
   readonly guard?: string
-  /** A script or unit of the user has the name of the built-in agent `healthy`, and is used in its place. */
+  /** A script or unit of the user has the name of the built-in agent `healthy` or `notify`, and is used in its place. */
   readonly isReplaced?: true
 }
 
@@ -101,6 +101,14 @@ export const typeOf = ({ agent, args }: Pick<Resource, 'agent' | 'args'>): strin
 /** `healthy::NAME`: a check that runs on every node all the time. It starts and stops nothing. */
 export const isHealthCheck = ({ agent, facts }: Pick<Resource, 'agent' | 'facts'>): boolean =>
   agent === 'healthy' && !facts?.isReplaced
+
+/** `notify::NAME`: commands that a node calls when its state for the group changes. It starts and stops nothing. */
+export const isHook = ({ agent, facts }: Pick<Resource, 'agent' | 'facts'>): boolean =>
+  agent === 'notify' && !facts?.isReplaced
+
+/** Such a resource is the same on all nodes, so a group needs no more care for having it. */
+export const holdsNothing = (resource: Pick<Resource, 'agent' | 'facts'>): boolean =>
+  isHealthCheck(resource) || isHook(resource)
 
 /** Resources that run together on one node; started from left to right, stopped from right to left. */
 export interface Group {

@@ -16,12 +16,14 @@ import {
   reportPrograms,
   reportUnfitKeys,
 } from './checkUse.ts'
+import { reportHookKeys } from './hookUse.ts'
 import type { HostFacts, SourceFile } from './inputs.ts'
 import type { Word } from './lines.ts'
 import {
   type AgentKey,
   checkKeys,
   healthIntervalMs,
+  isKey,
   type KeyValue,
   nameKey,
   type Operations,
@@ -103,6 +105,7 @@ export function readAgentsIni(
   const here = covered.filter(({ resource }) => programs?.mayRun(resource))
   reportPrograms(here, programs ?? {}, diagnostics)
   if (context.cluster) reportAims(here, context.cluster, diagnostics)
+  if (context.cluster) reportHookKeys(here, { ...programs, ...context.cluster }, diagnostics)
   const optionFiles = new Set<KeyValue | undefined>()
   for (const [resource, path] of paths) {
     const operations = settled.get(resource.name)!
@@ -208,12 +211,17 @@ function readValues(keys: readonly IniKey[], pieces: Pieces, context: AgentsIniC
   const values = new Map<string, KeyValue>()
   for (const line of keys) {
     const { key, value, written } = line
-    const rule = known.find(({ name }) => name === key.text)
+    const rule = known.find(one => isKey(one, key.text))
     const isPassword = rule?.kind === 'secret'
     const isCheck = rule?.name === 'check'
     if (rule || key.text === nameKey.name) {
       const holder = isPassword ? 'the password' : `the value of ${key.text}`
-      const doubt = doubtAbout(written, holder, isPassword, isPassword || rule?.kind === 'text')
+      const doubt = doubtAbout(
+        written,
+        holder,
+        isPassword,
+        isPassword || rule?.kind === 'text' || rule?.kind === 'command',
+      )
       const odd = doubt ? undefined : oddCharacterOf(written.text, holder, isPassword, written.quote !== '')
       // A message that points to a value shows it.
       if (doubt && value.text !== '') diagnostics.doubt(doubt.code, isPassword ? key : value, doubt)
@@ -243,10 +251,11 @@ function readValues(keys: readonly IniKey[], pieces: Pieces, context: AgentsIniC
       continue
     }
     const read = readKeyValue(rule, value.text)
-    if (isCheck) reportMisreading(line, diagnostics)
+    if (isCheck || rule.kind === 'command') reportMisreading(line, diagnostics)
     if (isCheck && pieces.length === 0) diagnostics.error('HA419', key, checkForAll)
-    else if ('value' in read) values.set(rule.name, read.value)
+    else if ('value' in read) values.set(key.text, read.value)
     else if (isCheck) diagnostics.error('HA419', value, read.bad)
+    else if (rule.kind === 'command') diagnostics.error('HA423', value, read.bad)
     else diagnostics.error('HA409', value, { ...read.bad, ...gluedComment(value.text) })
   }
   return values
@@ -271,6 +280,7 @@ const examples: Readonly<Record<AgentKey['kind'], string>> = {
   switch: 'on',
   text: 'TEXT',
   secret: 'TEXT',
+  command: 'command PROGRAM ARGUMENTS',
 }
 
 function reportUnknownKey(key: Word, pieces: Pieces, context: AgentsIniContext, diagnostics: Diagnostics): void {

@@ -10,6 +10,7 @@
  */
 import { readCheckValue, readValue, splitComment, type WrittenValue } from './agentsIniValues.ts'
 import { oddCharacterIn, sayOdd } from './characters.ts'
+import { takesCommand } from './hooks.ts'
 import { type Word, wordAt } from './lines.ts'
 import { checkKeys, operationKeys } from './operations.ts'
 import { closestWord, type Diagnostics } from './problem.ts'
@@ -105,7 +106,7 @@ function readKey(text: string, line: number, column: number, diagnostics: Diagno
   const value = after.trimStart()
   const at = column + equals + 1 + (after.length - value.length)
   const key = wordAt(name.toLowerCase(), line, column)
-  const written = key.text === 'check' ? readCheckValue(value) : readValue(value)
+  const written = takesCommand(key.text) ? readCheckValue(value) : readValue(value)
   return { key, value: wordAt(written.text, line, at + written.quote.length), written }
 }
 

@@ -10,6 +10,8 @@ export type CheckTarget = { readonly shown: string } & (
   | { readonly by: 'command'; readonly program: string; readonly args: readonly string[] }
 )
 
+export type CheckCommand = Extract<CheckTarget, { by: 'command' }>
+
 export interface Check {
   readonly target: CheckTarget
   /** After this many passes in a row, the resource works. */

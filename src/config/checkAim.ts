@@ -3,7 +3,7 @@
  * It passes in good times, and makes all nodes sick when that server fails.
  */
 import { canonicalIpv6, ipv4Text, ipv6Words } from '../common/addresses.ts'
-import { type Group, isHealthCheck, type NodeId, type Resource } from '../common/types.ts'
+import { type Group, holdsNothing, type NodeId, type Resource } from '../common/types.ts'
 import type { CheckTarget } from './check.ts'
 
 export interface AskedHost {
@@ -88,7 +88,7 @@ function addressOf({ address, agent, args, name }: Resource): string | undefined
 /** Another group that runs a service of its own, such as a database. All nodes may need it, so a check may mean to ask it. */
 export const isBackend = ({ resources }: Group, check: string): boolean =>
   resources.every(({ name }) => name !== check) &&
-  resources.some(resource => addressOf(resource) === undefined && !isHealthCheck(resource))
+  resources.some(resource => addressOf(resource) === undefined && !holdsNothing(resource))
 
 /** The node that has this name, with or without a domain. */
 export const nodeNamed = (host: string, nodes: readonly NodeId[]): NodeId | undefined =>

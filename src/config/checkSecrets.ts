@@ -1,6 +1,9 @@
 /** Hides what may be secret in a check: the login and the query of a URL, and the arguments of a command. */
 import { isPasswordName } from '../common/untrustedText.ts'
 
+/** The keys of agents.ini whose value is a check or a command, as a pattern. */
+export const commandKey = String.raw`check|on_(?:active|waiting|sick|exit)(?:\.[^\s=:]*)?`
+
 const covered = (text: string): string => text.replace(/\S/g, '*')
 
 /**
@@ -21,7 +24,7 @@ export function coveredCheck(text: string): string {
 
 /** For a line of agents.ini that is shown whole, also one that is commented out. The length of a password is hidden too. */
 export function withoutCheckSecrets(line: string): string {
-  const [key] = /^[\s#;]*check\s*[=:\s]\s*/i.exec(line) ?? []
+  const [key] = new RegExp(`^[\\s#;]*(?:${commandKey})\\s*[=:\\s]\\s*`, 'i').exec(line) ?? []
   return key === undefined ? line : key + coveredCheck(line.slice(key.length)).replace(/\*[*\s]*/g, '***')
 }
 

@@ -1,10 +1,11 @@
 /** Finds checks of agents.ini that cannot take effect, may be misread or measure another node, and `healthy::` resources without one. */
 import { comparable } from '../common/addresses.ts'
 import { shellWord } from '../common/shellWord.ts'
-import { type Group, isHealthCheck, type NodeId, type Resource } from '../common/types.ts'
+import { type Group, isHealthCheck, isHook, type NodeId, type Resource } from '../common/types.ts'
 import type { IniKey } from './agentsIniSections.ts'
-import { type CheckTarget, checkForms, readCheck } from './check.ts'
+import { type CheckCommand, checkForms, readCheck } from './check.ts'
 import { aimAtOwnNode, hostsAsked, isBackend, isLoopback, nodeNamed, plainHost, servicePlaces } from './checkAim.ts'
+import { forKey, hasCommands } from './hooks.ts'
 import type { HostFacts } from './inputs.ts'
 import { wordsByLine } from './lines.ts'
 import { checkKeys, type Operations } from './operations.ts'
@@ -49,8 +50,8 @@ export function reportUnfitKeys(all: readonly Covered[], diagnostics: Diagnostic
   }
 }
 
-/** Reports a line `check` that may not mean what it seems to. */
-export function reportMisreading({ value, written }: IniKey, diagnostics: Diagnostics): void {
+/** Reports a check or hook that may not mean what it seems to. */
+export function reportMisreading({ key, value, written }: IniKey, diagnostics: Diagnostics): void {
   const read = readCheck(value.text)
   const isCut = !/^command/i.test(value.text) && /^[#;](\S.*)?@/.test(written.comment) && /:(?!\/)/.test(value.text)
   // As a doubt, it replaces a message that would take a part of the password for the host.
@@ -61,7 +62,7 @@ export function reportMisreading({ value, written }: IniKey, diagnostics: Diagno
       fix: 'write a blank as %20, and # as %23; or write a blank after the sign that begins a comment',
     })
   else if ('value' in read && read.misread)
-    diagnostics[read.misread.isSure ? 'doubt' : 'warning']('HA422', value, read.misread)
+    diagnostics[read.misread.isSure ? 'doubt' : 'warning']('HA422', value, forKey(key.text, read.misread))
 }
 
 /** What shows whose address a host is. */
@@ -152,8 +153,6 @@ export function reportIntervals(all: readonly Covered[], diagnostics: Diagnostic
     })
 }
 
-type CheckCommand = Extract<CheckTarget, { by: 'command' }>
-
 export type ProgramFacts = Pick<HostFacts, 'programAt' | 'programFault' | 'hasUser'>
 
 /**
@@ -190,7 +189,10 @@ export function reportPrograms(all: readonly Covered[], host: ProgramFacts, diag
   }
 }
 
-function programProblem({ program, shown }: CheckCommand, host: ProgramFacts): Omit<ProblemText, 'why'> | undefined {
+export function programProblem(
+  { program, shown }: CheckCommand,
+  host: ProgramFacts,
+): Omit<ProblemText, 'why'> | undefined {
   const owned = host.programAt?.(program)
   if (owned === undefined) return undefined
   const fault = program.startsWith('/') ? host.programFault?.(program) : undefined
@@ -213,7 +215,7 @@ export function reportHealthChecks(
 ): void {
   const wrong = new Map<string, ProblemText>()
   for (const { name, args } of groups.flatMap(({ resources }) => resources.filter(isHealthCheck))) {
-    if (args.length !== 1 || !healthName.test(args[0]!))
+    if (!isPlainName(args))
       wrong.set(name, {
         text: `"${name}" is not of the form healthy::NAME`,
         why: 'NAME is one word of letters, digits, dots, dashes and underscores',
@@ -234,14 +236,15 @@ export function reportHealthChecks(
   }
 }
 
-/** Without a check, `healthy` is no health check: it means a script, as it does for the release d90248b0. */
+/** `healthy` without a check and `notify` without a command mean a script, as they do for earlier releases. */
 export const withoutIdleChecks = (group: Group, operations: ReadonlyMap<string, Operations>): Group => ({
   ...group,
   resources: group.resources.map(resource =>
-    isHealthCheck(resource) && operations.get(resource.name)?.check === undefined
+    (isHealthCheck(resource) && operations.get(resource.name)?.check === undefined) ||
+    (isHook(resource) && !hasCommands(operations.get(resource.name)))
       ? { ...resource, facts: { isReplaced: true } }
       : resource,
   ),
 })
 
-const healthName = /^\w[\w.@-]*$/
+export const isPlainName = (args: readonly string[]): boolean => args.length === 1 && /^\w[\w.@-]*$/.test(args[0]!)

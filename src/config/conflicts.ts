@@ -2,7 +2,7 @@
 import { comparable } from '../common/addresses.ts'
 import { fnv1a } from '../common/digest.ts'
 import { isLinkLocal, unscoped } from '../common/hostNetwork.ts'
-import { isHealthCheck, mostGroups, type NodeId, type Resource } from '../common/types.ts'
+import { holdsNothing, mostGroups, type NodeId, type Resource } from '../common/types.ts'
 import type { Word } from './lines.ts'
 import { type Diagnostics, type TextRange, wholeFile } from './problem.ts'
 import type { ResourceWord } from './resourceWord.ts'
@@ -138,8 +138,8 @@ function checkSharedResources(rows: readonly GroupLine[], diagnostics: Diagnosti
   for (const row of rows) {
     for (const { word, address, resource } of row.placed) {
       const first = seen.get(word.text)
-      if (isHealthCheck(resource) && first?.row !== row) {
-        seen.set(word.text, { row, line: word.line }) // several groups may follow one check
+      if (holdsNothing(resource) && first?.row !== row) {
+        seen.set(word.text, { row, line: word.line }) // several groups may share one check or hook
         continue
       }
       if (first && address === undefined && word !== row.name) {

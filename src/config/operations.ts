@@ -4,8 +4,8 @@ import { type Check, type CheckTarget, readCheck, readHostName, readStatuses, re
 import type { ProblemText } from './problem.ts'
 import { parseDuration, truth, wholeNumber } from './values.ts'
 
-/** The type of a value in agents.ini. A `secret` is a text that no output shows. A `switch` is on or off. */
-export type KeyKind = 'time' | 'time or off' | 'count' | 'switch' | 'text' | 'secret'
+/** The type of a value in agents.ini. A `secret` is a text that no output shows. Of a `command`, only the program is shown. */
+export type KeyKind = 'time' | 'time or off' | 'count' | 'switch' | 'text' | 'secret' | 'command'
 
 /** A parsed value of agents.ini. A time is a number of milliseconds, or `off`. */
 export type KeyValue = number | boolean | string
@@ -17,6 +17,8 @@ export interface AgentKey {
   readonly default: string | undefined
   /** A short description for agents.ini(5) and `tandem agent describe`. */
   readonly summary: string
+  /** `NAME.NODE` is a key too, for that node alone. */
+  readonly isPerNode?: true
   /** Used in place of the usual reader of `kind`. */
   readonly read?: (text: string) => ReadValue
 }
@@ -183,7 +185,12 @@ const readers: Readonly<Record<KeyKind, (text: string) => ReadValue>> = {
   switch: truth,
   text: text => ({ value: text }),
   secret: text => ({ value: text }),
+  command: text => ({ value: text }),
 }
+
+/** Whether a key as written in agents.ini is this one. */
+export const isKey = ({ name, isPerNode }: AgentKey, written: string): boolean =>
+  written === name || (isPerNode === true && written.startsWith(`${name}.`))
 
 export const readKeyValue = ({ kind, read = readers[kind] }: AgentKey, text: string): ReadValue => read(text)
 
@@ -232,6 +239,7 @@ export function operationsWith(values: ReadonlyMap<string, KeyValue>, declared: 
   const own = new Map<string, KeyValue>()
   const secrets = new Map<string, string>()
   for (const key of declared) {
+    for (const [name, value] of values) if (key.isPerNode && isKey(key, name)) own.set(name, value)
     const value = valueFor(key)
     if (value === undefined) continue
     if (key.kind === 'secret') secrets.set(key.name, String(value))
@@ -291,10 +299,9 @@ export function sayOperations(operations: Operations, declared: readonly AgentKe
     if (value === undefined || value === usualOperations[fields[name]]) return []
     return `${name} ${sayValue(kind, value)}`
   })
-  const own = declared.flatMap(({ name, kind }) => {
-    const value = operations.own.get(name)
-    return value === undefined ? [] : `${name} ${sayValue(kind, value)}`
-  })
+  const own = declared.flatMap(key =>
+    [...operations.own].flatMap(([name, value]) => (isKey(key, name) ? `${name} ${sayValue(key.kind, value)}` : [])),
+  )
   const named = operations.shortName === undefined ? [] : [`name ${operations.shortName}`]
   const secrets = [...operations.secrets.keys()].map(name => `${name} is set`)
   return [...named, ...(operations.check ? sayCheck(operations.check) : []), ...common, ...own, ...secrets]
@@ -311,6 +318,8 @@ const sayCheck = ({ target, rise, fall, timeoutMs, certificate, ...more }: Check
 
 function sayValue(kind: KeyKind, value: KeyValue): string {
   if (typeof value === 'boolean') return value ? 'on' : 'off'
+  const read = kind === 'command' ? readCheck(`${value}`) : undefined
+  if (read && 'value' in read) return `command ${read.value.shown}`
   return typeof value === 'number' && kind !== 'count' ? sayDuration(value) : `${value}`
 }
 

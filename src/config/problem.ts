@@ -287,6 +287,7 @@ export const codes = {
   HA229: 'wrong name of a group',
   HA230: 'wrong use of data=none',
   HA231: 'healthy:: without a name or a check',
+  HA232: 'notify:: without a name or a command',
   HA301: 'invalid line',
   HA302: 'no auth line',
   HA303: 'undefined key',
@@ -326,6 +327,7 @@ export const codes = {
   HA420: 'program of a check that cannot be started',
   HA421: 'healthy:: check that measures another node',
   HA422: 'check that may be misread',
+  HA423: 'hook that cannot be called',
 } as const
 
 export type Code = keyof typeof codes

@@ -12,6 +12,7 @@ import type { TakenAddresses } from './conflicts.ts'
 import { sayFence } from './fence.ts'
 import { type HaCf, readHaCf } from './haCf.ts'
 import { type HaResourcesContext, readHaResources } from './haResources.ts'
+import { reportHooks } from './hookUse.ts'
 import type { ConfigFiles, HostFacts, SourceFile } from './inputs.ts'
 import { peersOf } from './links.ts'
 import { doubtsAboutReturns, hasLoneReturns, mustKeep, withReturnsAsBlanks } from './loneReturns.ts'
@@ -117,6 +118,7 @@ function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
   if (operations && diagnostics.agentsIni.problems.every(isWarning)) {
     const here = groups.filter(({ homes }) => haCf === undefined || homes.includes(haCf.self))
     check('haResources', of => reportHealthChecks(files.haResources.text ?? '', here, operations, of))
+    check('haResources', of => reportHooks(files.haResources.text ?? '', here, operations, of))
   }
   const reported = new Set<string>()
   check('haCf', of => checkWriters(files.haCf.owned, reported, of))

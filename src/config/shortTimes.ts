@@ -1,6 +1,6 @@
 /** Warns about groups that may have data, beside times that suit only groups without. */
 import { sayDuration as say } from '../common/duration.ts'
-import { type Group, isHealthCheck, type Timing } from '../common/types.ts'
+import { type Group, holdsNothing, type Timing } from '../common/types.ts'
 import { listed } from '../common/words.ts'
 import { isFreeOfData, isStorage } from '../resources/safetyClass.ts'
 import { noDataWord } from './noData.ts'
@@ -15,7 +15,7 @@ const holdsData = ({ resources }: Group): boolean => resources.some(one => isSto
  * have the exact lease, or the files have such a group.
  */
 function groupsWithData(groups: readonly Group[], { exactLease }: Timing): readonly Group[] {
-  const isMeantForNoData = exactLease || groups.some(({ noData, resources }) => noData || resources.some(isHealthCheck))
+  const isMeantForNoData = exactLease || groups.some(({ noData, resources }) => noData || resources.some(holdsNothing))
   return groups.filter(
     group => group.homes.length > 1 && (holdsData(group) || (isMeantForNoData && !isFreeOfData(group))),
   )

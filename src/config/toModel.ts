@@ -7,7 +7,7 @@ import {
   type ModelResource,
   resourceIn,
 } from '../common/model.ts'
-import { isHealthCheck, type Resource } from '../common/types.ts'
+import { isHealthCheck, isHook, type Resource } from '../common/types.ts'
 import { withoutPasswords } from '../common/untrustedText.ts'
 import { isStorage } from '../resources/safetyClass.ts'
 import { isForBoard } from './fencePrograms.ts'
@@ -40,9 +40,12 @@ export function toModel(settings: Settings, measured: Measurements = {}): Model 
   const groups = settings.groups.map(({ name, homes, resources, noData, sharesDevice }) => ({
     name: names.get(name)!,
     homes,
-    resources: resources.map(one =>
-      resourceOf(settings, one, isHealthCheck(one) ? withoutPasswords(one.name) : resourceName(one.name), measured),
-    ),
+    // No move waits for a hook.
+    resources: resources
+      .filter(one => !isHook(one))
+      .map(one =>
+        resourceOf(settings, one, isHealthCheck(one) ? withoutPasswords(one.name) : resourceName(one.name), measured),
+      ),
     ...(noData && { noData }),
     ...(sharesDevice && { sharesDevice: sharesDevice.map(one => names.get(one)!) }),
   }))

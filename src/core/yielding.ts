@@ -5,7 +5,7 @@
  * longer than the other one needs to take the group. A node that cannot serve a group stops it for that time, because it has no
  * other way to say so. If nobody has taken the group by then, the usual rules apply again.
  */
-import { type Group, type GroupName, isHealthCheck } from '../common/types.ts'
+import { type Group, type GroupName, holdsNothing } from '../common/types.ts'
 import { deadtimeOf, type Peer } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
 import { hasData } from '../resources/safetyClass.ts'
@@ -31,7 +31,7 @@ const peerNeedsMs = (c: Cluster, peer: Peer): number =>
 
 /** Addresses wait for a port that renegotiates. A service must have stopped by deadtime, so it waits only for the silence of the peer. */
 function releaseAtMs({ config: { timing } }: Cluster, { resources }: Group, { sinceMs }: Yield): number {
-  if (resources.some(one => !one.address && !isHealthCheck(one))) return sinceMs // rule: service-is-released-in-time
+  if (resources.some(one => !one.address && !holdsNothing(one))) return sinceMs // rule: service-is-released-in-time
   return sinceMs + Math.min(carrierWaitMs(timing), timing.deadtimeMs)
 }
 

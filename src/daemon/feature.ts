@@ -40,6 +40,8 @@ export interface Feature {
   milestone?(code: 'manager-started' | 'old-files' | 'reloaded', text: string): void
   /** Listed in the status, after the problems of the cluster and its resources. */
   problems?(): readonly StatusProblem[]
+  /** Called at a shutdown, when the other nodes may take over. tandemd waits for the result, which must have a time limit. */
+  left?(): Promise<void>
   /** tandemd waits at most a second for the result, and then exits. */
   close?(): Promise<void> | void
 }

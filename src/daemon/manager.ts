@@ -106,7 +106,7 @@ export async function openManager(
       },
       onHeldGroups: heldFile.tell,
       onSystemdUnits,
-      onExit: exit,
+      onExit: () => exit(Promise.all(features.map(feature => feature.left?.()))),
     })
     for (const feature of features) feature.started?.()
     watchService(settings)
@@ -158,14 +158,18 @@ export async function openManager(
     copy.save(files, present.settings).catch((error: Error) => journal.say('WARN', notCopiedText(copy.folder, error)))
   }
 
-  function exit(): void {
+  function exit(lastWork?: Promise<unknown>): void {
     present.isEnding = true
     respawned.stop()
     const closed = Promise.all(features.map(feature => feature.close?.()))
     heldFile.close()
     sockets.close()
-    journal.close()
-    void Promise.race([closed, sleep(1_000)]).then(() => process.exit())
+    void Promise.resolve(lastWork)
+      .then(() => {
+        journal.close()
+        return Promise.race([closed, sleep(1_000)])
+      })
+      .then(() => process.exit())
   }
 
   return {

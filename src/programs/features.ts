@@ -3,6 +3,7 @@ import type { Daemon, Feature } from '../daemon/feature.ts'
 import { alertsFeature } from '../features/alerts/daemon.ts'
 import { drillFeature } from '../features/drill/daemon.ts'
 import { historyFeature } from '../features/history/daemon.ts'
+import { hooksFeature } from '../features/hooks/daemon.ts'
 import { metricsFeature } from '../features/metrics/daemon.ts'
 import { pageFeature } from '../features/page/daemon.ts'
 import { simulateFeature } from '../features/simulate/daemon.ts'
@@ -15,6 +16,7 @@ export async function openFeatures(daemon: Daemon): Promise<readonly Feature[]> 
     timing,
     metricsFeature(daemon),
     alertsFeature(daemon, history),
+    hooksFeature(daemon),
     drillFeature(daemon),
     history,
     pageFeature(daemon, history, timing),

@@ -9,7 +9,7 @@ import {
   type ClaimState,
   type FailureLimits,
   type Group,
-  isHealthCheck,
+  holdsNothing,
   type Job,
   type Outcome,
   type Resource,
@@ -209,13 +209,13 @@ function seen(group: Group, outcome: Outcome): Pick<Run, 'up' | 'live' | 'had'> 
   const size = group.resources.length
   const statuses = outcome.ok ? outcome.statuses : undefined
   if (statuses === undefined) return { up: 0, live: size, had: 0 } // rule: failed-probe-counts-as-running
-  // A `healthy::` check is the same on all nodes, so it says nothing about where the group runs. It counts like the resource before it.
-  const isCheck = (at: number): boolean => isHealthCheck(group.resources[at]!)
+  // A check or hook is the same on all nodes, so it says nothing about where the group runs. It counts like the resource before it.
+  const isEmpty = (at: number): boolean => holdsNothing(group.resources[at]!)
   let up = 0
-  while (up < size && (isCheck(up) || statuses[up] === 'running')) up++
-  if (group.resources.slice(0, up).every(isHealthCheck)) up = 0 // rule: check-shows-no-running-group
+  while (up < size && (isEmpty(up) || statuses[up] === 'running')) up++
+  if (group.resources.slice(0, up).every(holdsNothing)) up = 0 // rule: check-shows-no-running-group
   let live = size
-  while (live > up && (isCheck(live - 1) || statuses[live - 1] === 'stopped')) live-- // rule: unknown-resource-counts-as-running
+  while (live > up && (isEmpty(live - 1) || statuses[live - 1] === 'stopped')) live-- // rule: unknown-resource-counts-as-running
   return { up, live, had: up }
 }
 

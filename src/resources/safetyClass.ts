@@ -2,7 +2,7 @@
  * Classifies groups by what is worse for them: to run on two nodes, or on none. That decides what a node may start after a network
  * split.
  */
-import { type Group, isHealthCheck, type Resource, typeOf } from '../common/types.ts'
+import { type Group, holdsNothing, type Resource, typeOf } from '../common/types.ts'
 
 /**
  * at-least-one: running on two nodes destroys nothing, as with an address. at-most-one: running on two nodes can destroy data, as
@@ -41,7 +41,7 @@ export function safetyClass(group: Group): SafetyClass {
 
 function isHarmless(resource: Resource): boolean {
   const { address, agent, args } = resource
-  if (address || isHealthCheck(resource)) return true
+  if (address || holdsNothing(resource)) return true
   const [provider, type] = agent === 'ocf' ? (args[0]?.split(':') ?? []) : ['heartbeat', agent]
   return provider === 'heartbeat' && type !== undefined && harmless.includes(type)
 }

@@ -12,7 +12,7 @@ import type { ServiceAddress } from './addresses.ts'
 import type { Copies } from './copies.ts'
 import type { Host } from './host.ts'
 import type { PacemakerContext, PacemakerForm } from './pacemaker.ts'
-import type { Advice, Hindrance, NeededProgram, ResourceProblem, Seen } from './results.ts'
+import { type Advice, done, type Hindrance, type NeededProgram, type ResourceProblem, type Seen } from './results.ts'
 
 /** Time limits of the operations. A program that runs longer is killed, together with its child processes. */
 export interface Timeouts {
@@ -122,6 +122,16 @@ export interface Bound {
   /** Regular checks and repairs that run on every node, even where the group does not run. Used for databases. */
   readonly tending?: Tending
 }
+
+/** For an agent that starts and stops nothing. Nothing runs that could keep the group from starting on another node. */
+export const nothingToRun = (resource: string, kind: Kind): Bound => ({
+  resource,
+  kind,
+  timeouts: defaultTimeouts,
+  start: async () => done,
+  stop: async () => done,
+  monitor: async () => ({ status: 'stopped' }),
+})
 
 export type LastStop =
   | {

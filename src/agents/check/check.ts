@@ -2,11 +2,11 @@
 import { exactSeconds, seconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
 import { clean, withoutKeys } from '../../common/untrustedText.ts'
-import type { Check } from '../../config/check.ts'
+import type { Check, CheckCommand } from '../../config/check.ts'
 import { secretsIn } from '../../config/checkSecrets.ts'
 import type { Operations } from '../../config/operations.ts'
 import type { Clock } from '../../system/clock.ts'
-import { explain } from '../../system/ran.ts'
+import { explain, type Ran } from '../../system/ran.ts'
 import type { Bound } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed, type Refusal } from '../base/results.ts'
@@ -61,12 +61,16 @@ async function ask(check: Check, resource: string, host: Host, cancel?: AbortSig
       leavesNothing: true,
       user,
     })
-    if (ran.ok) return {}
-    const output = secretsIn(target.args).reduce((said, secret) => said.replaceAll(secret, '***'), ran.output)
-    const why = explain({ ...ran, command: '', output }).slice(': '.length)
-    return { failure: why.replaceAll(target.program, () => target.shown) }
+    return ran.ok ? {} : { failure: whyFailed(target, ran) }
   }
   return inTime(run, timeoutMs, `no end within ${exactSeconds(timeoutMs)}`, cancel)
+}
+
+/** What a command of agents.ini has done, without its arguments and the passwords among them. */
+export function whyFailed({ program, args, shown }: CheckCommand, ran: Ran): string {
+  const output = secretsIn(args).reduce((said, secret) => said.replaceAll(secret, '***'), ran.output)
+  const why = explain({ ...ran, command: '', output }).slice(': '.length)
+  return why.replaceAll(program, () => shown)
 }
 
 /** While a start waits for its check, the agent is asked this often whether the resource has stopped. */

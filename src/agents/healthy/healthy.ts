@@ -1,6 +1,5 @@
 /** The agent of `healthy::NAME`, which starts and stops nothing. The manager runs its check on each node that may run the group. */
-import { type Agent, defaultTimeouts } from '../base/agent.ts'
-import { done } from '../base/results.ts'
+import { type Agent, defaultTimeouts, nothingToRun } from '../base/agent.ts'
 
 export const healthy: Agent = {
   meta: {
@@ -16,13 +15,5 @@ export const healthy: Agent = {
     problem:
       'its check is not carried over, so the group does not follow the health of the nodes; in Pacemaker, run the service as a clone, and colocate the group with it',
   }),
-  bind: (_, { resource }) => ({
-    resource,
-    kind: 'healthy',
-    timeouts: defaultTimeouts,
-    start: async () => done,
-    stop: async () => done,
-    // Nothing runs that could keep the group from starting on another node.
-    monitor: async () => ({ status: 'stopped' }),
-  }),
+  bind: (_, { resource }) => nothingToRun(resource, 'healthy'),
 }

@@ -12,7 +12,7 @@ import { unitTimeouts } from '../../agents/systemd/limits.ts'
 import { unitFolders } from '../../agents/systemd/lookup.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { jsonText } from '../../common/jsonText.ts'
-import { type GroupName, isHealthCheck, type Resource } from '../../common/types.ts'
+import { type GroupName, isHealthCheck, isHook, type Resource } from '../../common/types.ts'
 import type { Parameter } from '../../config/inputs.ts'
 import { type AgentKey, checkKeys, healthIntervalMs, operationKeys } from '../../config/operations.ts'
 import { closestWord } from '../../config/problem.ts'
@@ -137,6 +137,7 @@ async function describeAgent(name: string, source: AgentSource): Promise<Descrip
 
 /** Those of the keys for all resources that have an effect on this one. */
 function commonKeys(resource: Resource): readonly AgentKey[] {
+  if (isHook(resource)) return []
   if (!isHealthCheck(resource))
     return [...operationKeys.filter(({ name }) => !resource.address || !limits[name]), ...checkKeys]
   const [interval] = operationKeys
@@ -237,7 +238,7 @@ function renderDescription(agent: Description, { width, color }: Layout): string
     '',
     ...dimly(`keys for agents.ini, section [${agent.section}], with their defaults`, width, c),
     ...keyLines(agent.keys.filter(isListed), width),
-    ...(isOnlyCheck
+    ...(isOnlyCheck || agent.keys.every(isListed)
       ? []
       : dimly(`for a check by TCP, HTTP or a command, see man agents.ini: ${checkNames.join(', ')}`, width, c)),
   ]

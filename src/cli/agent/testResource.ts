@@ -13,7 +13,7 @@ import { createHost } from '../../agents/host.ts'
 import { fineSpan, span } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { jsonText } from '../../common/jsonText.ts'
-import { isHealthCheck } from '../../common/types.ts'
+import { isHealthCheck, isHook } from '../../common/types.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { checkForms } from '../../config/check.ts'
 import { logName } from '../../system/logs.ts'
@@ -45,6 +45,10 @@ export async function agentTest(text: string, options: AgentTestOptions, termina
   const typed = readTyped(text, options.configDir)
   const fail = failOn(terminal)
   if ('problem' in typed) return fail(exit.usage, typed.problem)
+  if (isHook(typed.resource)) {
+    const fix = 'run its commands by hand, or type: tandem drill'
+    return fail(exit.refused, `${typed.resource.name} starts and stops nothing, so there is no agent to test; ${fix}`)
+  }
   const isOnlyCheck = isHealthCheck(typed.resource)
   if (isOnlyCheck && typed.operations.check === undefined) {
     const fix = `write one in agents.ini under [${typed.resource.name}]: ${checkForms}`

@@ -5,7 +5,7 @@
 
 import type { Refusal, Seen } from '../../agents/base/results.ts'
 import { advise, toType, withFix } from '../../common/advice.ts'
-import { type Group, isHealthCheck } from '../../common/types.ts'
+import { type Group, holdsNothing } from '../../common/types.ts'
 import { agentIntervalMs, type Operations, usualOperations } from '../../config/operations.ts'
 import type { Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
@@ -49,7 +49,7 @@ export function startMonitors(options: MonitorOptions): () => void {
   const watched = options.groups.flatMap(group =>
     group.resources.flatMap((resource, at) => {
       const everyMs = agentIntervalMs(options.operations.get(resource.name) ?? usualOperations)
-      return resource.address || isHealthCheck(resource) || everyMs === 'off' ? [] : [{ group, at, everyMs }]
+      return resource.address || holdsNothing(resource) || everyMs === 'off' ? [] : [{ group, at, everyMs }]
     }),
   )
   const { ended, end } = ending()

@@ -48,7 +48,7 @@ export interface Services {
 }
 
 /** Whether a word of haresources is more than an address or a check. */
-export const isService = (word: string): boolean => !/^(healthy|IPaddr2?|IPv6addr)::/.test(word)
+export const isService = (word: string): boolean => !/^(healthy|notify|IPaddr2?|IPv6addr)::/.test(word)
 
 /** The unit that a word of haresources starts; undefined for other resources, which `tandem check` judges. */
 function unitOf(word: string, { units, scripts }: Installed, { installer }: Machine): string | undefined {
