@@ -26,6 +26,9 @@ const kinds = Object.keys(usages) as Kind[]
 const address = /^(\w[\w-]*|[\w.!#$%&*+/=?^~{}][\w.!#$%&*+/=?^~{}-]*@[\w[][\w.:[\]-]*)$/
 const relay = /^(\[[0-9a-fA-F:]+\]|[A-Za-z0-9][A-Za-z0-9.-]*)(:[1-9]\d{0,4})?$/
 
+export const isMailAddress = (text: string): boolean => address.test(text)
+export const isRelay = (text: string): boolean => relay.test(text)
+
 export function readAlerts(entries: readonly Entry[], host: HostFacts, diagnostics: Diagnostics): AlertWay[] {
   return entries
     .filter(entry => entry.directive === 'alert' && entry.isValid)

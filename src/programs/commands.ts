@@ -19,6 +19,7 @@ import { addTiming } from '../features/timing/command.ts'
 import type { Terminal } from '../system/terminal.ts'
 import { addChanges } from '../tools/change/commands.ts'
 import { addExport } from '../tools/export/command.ts'
+import { addImport } from '../tools/import/command.ts'
 import { addMigrate } from '../tools/migrate/commands.ts'
 import { addSetup } from '../tools/setup/command.ts'
 
@@ -35,6 +36,7 @@ const list: CommandList = {
     addAlerts,
     addFence,
     addAgents,
+    addImport,
     addMigrate,
     addExport,
   ],

@@ -29,10 +29,18 @@ export interface Texts {
 export function textsFor(wishes: Wishes): Texts {
   const { nodes, group, resources, check, pace } = wishes
   const words = [nodes[0], `name=${group}`, ...(pace === 'withoutData' ? ['data=none'] : []), ...resources]
-  return { haCf: haCf(wishes), haResources: `${words.join(' ')}\n`, agentsIni: check && agentsIni(check) }
+  return { haCf: haCfFor(wishes), haResources: `${words.join(' ')}\n`, agentsIni: check && agentsIni(check) }
 }
 
-function haCf({ nodes, links, ping, fences = [], pace }: Wishes): string {
+interface ClusterWishes extends Pick<Wishes, 'nodes' | 'links' | 'ping' | 'fences' | 'pace'> {
+  /** Interfaces for heartbeats, where the addresses of the nodes are not known. */
+  readonly broadcasts?: readonly string[]
+  readonly autoFailback?: boolean
+  readonly failbackDelayMs?: number | undefined
+}
+
+export function haCfFor(wishes: ClusterWishes): string {
+  const { nodes, links, broadcasts = [], ping, fences = [], pace, autoFailback, failbackDelayMs } = wishes
   const { keepaliveMs, warntimeMs, deadtimeMs } = timesOf[pace]
   // A node ignores the line with its own address. So each line names the interface of the node that sends to that address.
   const ucast = (network: Wishes['links'][number]): string[][] =>
@@ -47,8 +55,14 @@ function haCf({ nodes, links, ping, fences = [], pace }: Wishes): string {
     [`warntime ${write(warntimeMs)}`, `silent for ${say(warntimeMs)}: a warning`],
     [`deadtime ${write(deadtimeMs)}`, `silent for ${say(deadtimeMs)}: the other node takes over`],
     ['initdead 60', 'the same after a boot'],
-    ['auto_failback off', 'after a repair the services stay where they are'],
+    autoFailback
+      ? ['auto_failback on', 'after a repair the services return to their home']
+      : ['auto_failback off', 'after a repair the services stay where they are'],
+    ...(failbackDelayMs === undefined
+      ? []
+      : [[`failback_delay ${write(failbackDelayMs)}`, 'but not sooner than this']]),
     ...links.flatMap(ucast),
+    ...broadcasts.map(device => [`bcast ${device}`, 'heartbeats to all hosts on this network']),
     ...(ping === undefined ? [] : [[`ping ${ping}`, 'shows a node whether it is cut off']]),
     ...(isUnguarded ? [['split_policy take', 'if the network fails, BOTH nodes run the services']] : []),
     ...fences.map((device, at) => [`fence ${nodes[at]} ${device}`]),

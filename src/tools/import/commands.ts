@@ -1,0 +1,59 @@
+/** Reads the command of a line `script` or `notify`, and who runs it. */
+import { isPrintable } from '../../common/untrustedText.ts'
+import { readUser } from '../../config/check.ts'
+import type { Entry } from './blocks.ts'
+import { type Findings, shown } from './findings.ts'
+import type { Notify, Place } from './model.ts'
+import type { Scope } from './scope.ts'
+import { quotedWords } from './words.ts'
+
+/** keepalived divides the line into words, and then its second word once more. Undefined after a refusal. */
+export function commandIn(
+  { at, text }: Entry,
+  findings: Findings,
+): { readonly words: readonly string[]; readonly rest: readonly string[] } | undefined {
+  const [, command = '', ...rest] = quotedWords(text) ?? []
+  const words = quotedWords(command) ?? []
+  if (!words[0] || !words.every(isPrintable)) {
+    const why = words[0] ? 'the command has a control character' : 'the command is empty, or a quote is not closed'
+    findings.refusal('command', at, why, `write ${at.keyword} "PROGRAM ARGUMENTS"`)
+    return undefined
+  }
+  const today = quotedWords(quotedWords(text, 'keep')?.[1] ?? '')
+  if (today?.join('\n') !== words.join('\n')) {
+    const says = 'releases of keepalived read its backslashes differently. The import reads them as 2.2.7 does'
+    findings.task('backslash', at, says, 'compare the command in agents.ini with what you mean')
+  }
+  return { words, rest }
+}
+
+/** Undefined for root. */
+export function userIn([user = 'root', group]: readonly string[], at: Place, findings: Findings): string | undefined {
+  if ('bad' in readUser(user)) findings.refusal('user', at, `"${shown(user)}" is not the name of a user`, 'correct it')
+  else if (group !== undefined && group !== user)
+    findings.difference(
+      'user',
+      at,
+      `Tandem runs a command with the groups of ${user}, not with the group ${shown(group)}`,
+    )
+  return user === 'root' ? undefined : user
+}
+
+/** Debian has a user `backup`, but after a notify script that word is nearly always meant as an argument. */
+const state = /^(master|backup|slave|fault|stop|start|up|down|primary|active|standby)$/i
+
+export function notifyIn(entry: Entry, scope: Scope): Notify | undefined {
+  const { findings } = scope
+  const { at } = entry
+  const command = commandIn(entry, findings)
+  if (command === undefined) return undefined
+  const { words, rest } = command
+  if (rest.length > 2 || rest.some(word => state.test(word) || !/^[a-z_][\w.-]*$/i.test(word))) {
+    const text =
+      'keepalived takes the word after the script for a user. It is no argument, and without that user the script never runs'
+    findings.refusal('notify-user', at, text, `write ${at.keyword} "SCRIPT ARGUMENTS", with the quotes`)
+    return undefined
+  }
+  const on = (at.keyword.split('_')[1] ?? 'any') as Notify['on']
+  return { at, on, words, user: rest.length > 0 ? userIn(rest, at, findings) : scope.user }
+}

@@ -1,0 +1,212 @@
+/** Reads the files of one node into its model. */
+import { block, type Entry, flag, list, namedBlock, nest, type Rules, readBlock, truthIn, value } from './blocks.ts'
+import { userIn } from './commands.ts'
+import { type Findings, shown } from './findings.ts'
+import { completeInstance, type Draft, noteLvs, owner, readInstance } from './instance.ts'
+import { otherKeywords } from './keywords.ts'
+import type { Instance, NodeInput, NodeModel, Place, Setting, SyncGroup, Tracked } from './model.ts'
+import type { Scope } from './scope.ts'
+import { readStatements } from './statements.ts'
+import { readProcess, readScript, type Tracking, trackingRules } from './trackers.ts'
+
+export interface NodeReading {
+  readonly model: NodeModel
+  /** By the name of the instance. They are only compared. */
+  readonly passwords: ReadonlyMap<string, string | undefined>
+}
+
+interface GroupDraft extends Tracking {
+  readonly at: Place
+  readonly name: string
+  readonly members: Required<Setting<string>>[]
+  keepsWeights?: boolean
+}
+
+interface Globals {
+  readonly to: string[]
+  readonly mailLines: Place[]
+  relay?: string
+  alert?: Setting<boolean>
+  vrrpAlert?: Setting<boolean>
+  strict?: Setting<boolean>
+}
+
+const defaultUser = 'keepalived_script'
+/** A VRRP router has a number from 1 to 255. */
+const mostInstances = 255
+
+export async function readNode(input: NodeInput, findings: Findings): Promise<NodeReading> {
+  const { statements, files } = await readStatements(input, findings)
+  const { reader, path } = input
+  const user = reader.isOnNode && (await reader.hasUser?.(defaultUser)) ? defaultUser : undefined
+  const scope: Scope = { findings, defined: new Map(), named: new Set(), lvsObstacles: [], user }
+  const globals: Globals = { to: [], mailLines: [] }
+  const [drafts, groups, virtualServers] = [[] as Draft[], [] as GroupDraft[], [] as Place[]]
+  const once =
+    <T extends { readonly name: string }>(all: T[], read: (entry: Entry, scope: Scope) => T) =>
+    (entry: Entry): void => {
+      const name = entry.words[1]!
+      if (all.length >= mostInstances)
+        findings.refusal('limit', entry.at, `there are more than ${mostInstances} of these`)
+      else if (!all.some(one => one.name === name)) all.push(read(entry, scope))
+      else
+        findings.fault(
+          'twice',
+          entry.at,
+          `${shown(name)} is defined twice, and keepalived takes the first`,
+          'rename or remove one',
+        )
+    }
+  const rules: Rules = {
+    ...otherKeywords('top', findings),
+    global_defs: block(entry => readBlock(entry.block!, globalRules(globals, scope), 'in global_defs', findings)),
+    vrrp_script: namedBlock(entry => readScript(entry, scope)),
+    vrrp_track_process: namedBlock(entry => readProcess(entry, scope)),
+    vrrp_instance: namedBlock(once(drafts, readInstance)),
+    vrrp_sync_group: namedBlock(once(groups, readGroup)),
+    virtual_server: { hasBlock: true, read: ({ at }) => virtualServers.push(at) },
+  }
+  readBlock(nest(statements, findings), rules, 'outside a block', findings)
+
+  if (drafts.length === 0 && !findings.isRefused())
+    findings.refusal(
+      'no-instance',
+      { file: path, line: 1, keyword: '' },
+      'the file has no vrrp_instance, so no address moves',
+      'name the keepalived.conf of this node',
+    )
+  if (virtualServers.length > 0) {
+    const fix = 'let keepalived go on with only this, by its option --check, as tandem migrate does'
+    findings.task('virtual-server', virtualServers, 'Tandem is no load balancer, so it is not carried over', fix)
+  }
+  for (const [key, { check }] of scope.defined)
+    if (![...drafts, ...groups].some(({ tracked }) => tracked.some(one => one.check === check))) {
+      const fix = scope.named.has(key)
+        ? 'correct the entry that names it'
+        : `if it should count, name it in track_${check.source} of the instance`
+      findings.fault(
+        'untracked',
+        check.at,
+        `nothing tracks ${shown(check.name)}, so it moves nothing, and is not carried over`,
+        fix,
+      )
+    }
+
+  const mailsOf = ({ alert = globals.vrrpAlert ?? globals.alert }: Tracking): Place | undefined =>
+    alert?.value ? alert.at : undefined
+  const groupOf = membership(groups, drafts, findings)
+  const instances = drafts.map((draft): Instance => {
+    const instance = completeInstance(draft, globals.strict, findings)
+    const group = groupOf.get(draft.name)
+    const why =
+      group && !group.keepsWeights
+        ? 'in a sync group'
+        : instance.priority.value === owner
+          ? `at priority ${owner}`
+          : undefined
+    return { ...instance, tracked: instance.tracked.map(one => withoutWeight(one, why)), mails: mailsOf(draft) }
+  })
+  const syncGroups = groups.flatMap((group): SyncGroup[] => {
+    const { at, name, notifies } = group
+    const members = instances.filter(one => groupOf.get(one.name) === group)
+    if (members.length === 0) {
+      findings.fault(
+        'members',
+        at,
+        `${shown(name)} has no instance, so keepalived ignores it`,
+        'name its instances in "group"',
+      )
+      return []
+    }
+    const hasOwner = members.some(({ priority }) => priority.value === owner)
+    const tracked = group.tracked.map(one => (hasOwner ? { ...one, weight: { value: 0 } } : one))
+    return [{ at, name, notifies, tracked, members: members.map(one => one.name), mails: mailsOf(group) }]
+  })
+  if (globals.mailLines.length > 0 && ![...instances, ...syncGroups].some(({ mails }) => mails))
+    findings.idle('no-mail', globals.mailLines, 'Without smtp_alert, keepalived sends no mail about addresses')
+  const checks = [...scope.defined.values()].map(({ check }) => check)
+  const mail = { to: globals.to, relay: globals.relay }
+  const { lvsObstacles } = scope
+  return {
+    model: { name: input.name, files, instances, syncGroups, checks, virtualServers, lvsObstacles, mail },
+    passwords: new Map(drafts.map(({ name, authType, password }) => [name, authType && password])),
+  }
+}
+
+/** @param why where keepalived allows no weight. In a sync group an interface then counts without it, and a process always counts. */
+function withoutWeight(tracked: Tracked, why: string | undefined): Tracked {
+  const { check, weight } = tracked
+  if (why === undefined || weight.value === 0 || check.source === 'process') return tracked
+  return check.source === 'interface' && why === 'in a sync group'
+    ? { ...tracked, weight: { value: 0 } }
+    : { ...tracked, ignored: why }
+}
+
+function globalRules(globals: Globals, scope: Scope): Rules {
+  const { findings } = scope
+  const truth = (key: 'alert' | 'vrrpAlert' | 'strict'): Rules[string] => ({
+    takes: [0, 1],
+    read(entry) {
+      const isOn = truthIn(entry, findings)
+      if (isOn !== undefined) globals[key] = { value: isOn, at: entry.at }
+    },
+  })
+  const lvs = { read: (entry: Entry) => noteLvs(entry, scope) }
+  return {
+    ...otherKeywords('global', findings),
+    script_user: value((_, { at, words }) => (scope.user = userIn(words.slice(1), at, findings)), 2),
+    notification_email: {
+      hasBlock: true,
+      read({ at, block: entries = [] }) {
+        globals.mailLines.push(at)
+        for (const { words } of entries) globals.to.push(...words)
+      },
+    },
+    smtp_server: {
+      read({ at, words: [, host, port] }) {
+        globals.mailLines.push(at)
+        if (host) globals.relay = `${host.includes(':') ? `[${host}]` : host}${port === undefined ? '' : `:${port}`}`
+      },
+    },
+    smtp_alert: truth('alert'),
+    smtp_alert_vrrp: truth('vrrpAlert'),
+    vrrp_strict: truth('strict'),
+    lvs_flush: lvs,
+    lvs_sync_daemon: lvs,
+  }
+}
+
+function readGroup({ at, words: [, name = ''], block: entries = [] }: Entry, scope: Scope): GroupDraft {
+  const { findings } = scope
+  const group: GroupDraft = { at, name, members: [], tracked: [], notifies: [] }
+  const keepWeights = flag(() => (group.keepsWeights = true))
+  const rules: Rules = {
+    ...otherKeywords('group', findings),
+    ...trackingRules(group, scope),
+    group: list(findings, item => group.members.push(...item.words.map(value => ({ value, at: item.at })))),
+    sync_group_tracking_weight: keepWeights,
+    global_tracking: keepWeights,
+  }
+  readBlock(entries, rules, 'in vrrp_sync_group', findings)
+  return group
+}
+
+function membership(
+  groups: readonly GroupDraft[],
+  drafts: readonly Draft[],
+  findings: Findings,
+): ReadonlyMap<string, GroupDraft> {
+  const groupOf = new Map<string, GroupDraft>()
+  for (const group of groups)
+    for (const { value: name, at } of group.members) {
+      const why = groupOf.has(name)
+        ? 'is in a sync group already'
+        : drafts.some(one => one.name === name)
+          ? undefined
+          : 'is no instance'
+      if (why === undefined) groupOf.set(name, group)
+      else
+        findings.fault('members', at, `${shown(name)} ${why}, so keepalived ignores the entry`, 'correct or remove it')
+    }
+  return groupOf
+}

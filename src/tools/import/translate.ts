@@ -1,0 +1,96 @@
+/** Translates the files of a keepalived pair into those of Tandem. Begin here to read this folder. All I/O goes through the readers. */
+import { agentFacts } from '../../agents/builtins.ts'
+import { secretsIn } from '../../config/checkSecrets.ts'
+import { checkSettings } from '../../config/readSettings.ts'
+import { type Options, writeHaCf } from './cluster.ts'
+import { type Findings, newFindings } from './findings.ts'
+import { type Piece, type Written, writeGroups } from './groups.ts'
+import type { Check, Imported, ImportedTexts, NodeInput, NodeModel, Pair, Place } from './model.ts'
+import { readNode } from './node.ts'
+import { orderOf } from './order.ts'
+import { scriptReader } from './scripts.ts'
+import { both, unitsOf } from './units.ts'
+
+export async function importKeepalived(inputs: Pair<NodeInput>, options: Options = {}): Promise<Imported> {
+  const findings = newFindings()
+  const readings = [await readNode(inputs[0], findings), await readNode(inputs[1], findings)] as const
+  const nodes = both(readings, ({ model }) => model)
+  // After a line that could not be read, a comparison of the files would only report its consequences.
+  if (findings.isRefused())
+    return { nodes, findings: findings.list(), groups: [], autoFailback: false, texts: undefined }
+  reportSharedFiles(inputs, nodes, findings)
+  const all = unitsOf(readings, findings).map(unit => ({ unit, order: orderOf(unit, findings) }))
+  const written = writeGroups(all, findings)
+  const { haCf, autoFailback } = writeHaCf(nodes, all, options, findings)
+  const carried = written.groups.flatMap(({ checks }) => checks.map(({ check }) => check))
+  for (const nth of [0, 1] as const) await lookAtScripts(inputs[nth], nodes[nth], carried, findings)
+  const commands = [...carried.map(({ command }) => command), ...nodes.flatMap(notifiesOf)]
+  const texts: ImportedTexts = {
+    haCf,
+    haResources: written.haResources.map(words => `${joined(words, ' ')}\n`).join(''),
+    agentsIni: written.agentsIni.map(lines => `${joined(lines, '\n')}\n`).join('\n'),
+    hasSecrets: commands.some(({ words }) => secretsIn(words.slice(1)).length > 0),
+  }
+  if (!findings.isRefused()) verify(texts, written, nodes, findings)
+  const { groups } = written
+  return { nodes, findings: findings.list(), groups, autoFailback, texts: findings.isRefused() ? undefined : texts }
+}
+
+const joined = (pieces: readonly Piece[], between: string): string => pieces.map(({ text }) => text).join(between)
+
+const notifiesOf = ({ instances, syncGroups }: NodeModel) =>
+  [...instances, ...syncGroups].flatMap(({ notifies }) => notifies)
+
+/** On one machine, an absolute `include` gives both nodes the same file, although each has its own. */
+function reportSharedFiles(inputs: Pair<NodeInput>, [first, second]: Pair<NodeModel>, findings: Findings): void {
+  if (inputs[0].reader.isOnNode || inputs[0].path === inputs[1].path) return
+  for (const file of first.files.filter(one => second.files.includes(one))) {
+    const fix = 'if the nodes have different ones, give each node a folder with its files, and write a relative include'
+    findings.task('shared-file', { file, line: 1, keyword: '' }, 'this included file was read for both nodes', fix)
+  }
+}
+
+async function lookAtScripts(
+  input: NodeInput,
+  node: NodeModel,
+  carried: readonly Check[],
+  findings: Findings,
+): Promise<void> {
+  const look = scriptReader(input, findings)
+  const tracked = [...node.instances, ...node.syncGroups].flatMap(one => one.tracked)
+  const carriedWords = new Set(carried.map(({ command }) => command.words.join('\n')))
+  for (const { command, tcp } of new Set(tracked.map(({ check }) => check)))
+    if (tcp === undefined) await look(command, carriedWords.has(command.words.join('\n')) ? 'check' : 'dropped')
+  for (const notify of notifiesOf(node)) await look(notify, 'notify')
+}
+
+/** Reads the texts as `tandem check` does on each node, and refuses the line of keepalived behind each error. */
+function verify(texts: ImportedTexts, written: Written, nodes: Pair<NodeModel>, findings: Findings): void {
+  const files = {
+    haCf: { name: 'ha.cf', text: texts.haCf },
+    haResources: { name: 'haresources', text: texts.haResources },
+    agentsIni: { name: 'agents.ini', text: texts.agentsIni },
+    authKeys: { name: 'authkeys', text: `auth 1\n1 sha256 ${'0123456789abcdef'.repeat(4)}\n` },
+  }
+  const iniLines = written.agentsIni.flatMap(lines => [...lines, undefined])
+  function originOf(file: string, line: number, column: number): Place | undefined {
+    if (file === files.agentsIni.name) return iniLines[line - 1]?.at
+    if (file !== files.haResources.name) return undefined
+    const words = written.haResources[line - 1] ?? []
+    return words[joined(words, ' ').slice(0, column).split(' ').length - 1]?.at
+  }
+  for (const { name, instances } of nodes) {
+    const { problems } = checkSettings(files, { nodeName: name, hasScript: () => true, ...agentFacts })
+    for (const { file, line, column, level, code, text, why, fix } of problems) {
+      const at = originOf(file, line, column)
+      if (level === 'error')
+        findings.refusal(
+          'invalid',
+          at ?? instances[0]!.at,
+          `tandem check would refuse it in ${file} (${code}): ${text}; ${why}`,
+          fix,
+        )
+      else if (at) findings.task('warning', at, `tandem check will warn in ${file} (${code}): ${text}; ${why}`, fix)
+    }
+  }
+}
