@@ -52,9 +52,10 @@ export function readAddress(entry: Entry, findings: Findings): WrittenAddress | 
     else if (option === 'label') findings.fault('label', at, 'an IPv6 address can have no label', 'remove it')
     else if (option === 'scope' && word === 'global') continue
     else if (withValue.test(option) || flags.test(option))
-      findings.difference('address-option', at, `Tandem adds ${address} without the option ${option}`)
+      findings.difference('address-option', at, `Tandem adds the address without the option ${option}`)
     else {
-      const text = `keepalived ignores "${shown(option)}" after ${address}, as the import does`
+      const text =
+        'keepalived knows only options such as dev and label after an address. It ignores other words, as the import does'
       findings.fault('extra-words', at, text, 'write each address on its own line, and dev before an interface')
     }
   }

@@ -75,13 +75,17 @@ function isPlain({ at, text, isSecret }: Statement, findings: Findings): boolean
   return odd === undefined
 }
 
+export const outside = 'outside a block'
+
 /** @param where completes "keepalived does not know this keyword". */
 export function readBlock(entries: readonly Entry[], rules: Rules, where: string, findings: Findings): void {
-  for (const entry of entries) {
+  for (const written of entries) {
     if (findings.isFull()) return
-    const { at, words, block } = entry
-    const keyword = words[0] ?? ''
+    const keyword = written.words[0] ?? ''
     const rule = Object.hasOwn(rules, keyword) ? rules[keyword] : undefined
+    // A keyword of this block is no secret, even on the line of a password.
+    const entry = rule ? { ...written, at: { ...written.at, keyword } } : written
+    const { at, block } = entry
     if (rule === undefined) {
       if (isPlain(entry, findings)) reportUnknown(entry, rules, where, findings)
     } else if (rule.hasBlock && block === undefined)
@@ -93,10 +97,11 @@ export function readBlock(entries: readonly Entry[], rules: Rules, where: string
   }
 }
 
-function hasItsWords({ at, words }: Entry, { takes, hasBlock }: Rule, findings: Findings): boolean {
+function hasItsWords({ at, words, text: line }: Entry, { takes, hasBlock }: Rule, findings: Findings): boolean {
   const [least, most] = takes!
   if (words.length - 1 < least) {
-    findings.refusal('syntax', at, `its ${hasBlock ? 'name' : 'value'} is missing`, 'write it on the same line')
+    const lack = line.includes('"') ? 'its closing quote' : `its ${hasBlock ? 'name' : 'value'}`
+    findings.refusal('syntax', at, `${lack} is missing`, 'write it on the same line')
     return false
   }
   if (words.length - 1 <= most) return true
@@ -113,9 +118,12 @@ function reportUnknown({ at, words, block, isSecret }: Entry, rules: Rules, wher
   const meant = isSecret ? undefined : closestWord(words[0] ?? '', Object.keys(rules))
   const fix = meant === undefined ? 'move it to its block, or remove it' : `if you mean ${meant}, write that`
   const text = `keepalived does not know this keyword ${where}`
-  // It would read the lines of the block as those of the outer one, and end that at the first "}".
-  if (block !== undefined) findings.refusal('unknown', at, `${text}, and misreads its block`, fix)
-  else findings.fault('unknown', at, `${text}, and ignores the line, as the import does`, fix)
+  // It reads the lines of the block as those of the outer one, and ends that at the first "}".
+  const hasKeyword = (entries: readonly Entry[] = []): boolean =>
+    entries.some(one => Object.hasOwn(rules, one.words[0] ?? '') || hasKeyword(one.block))
+  if (block !== undefined && (where !== outside || meant !== undefined || hasKeyword(block)))
+    findings.refusal('unknown', at, `${text}, and misreads its block`, fix)
+  else findings.fault('unknown', at, `${text}, and ignores the ${block ? 'block' : 'line'}, as the import does`, fix)
 }
 
 /**

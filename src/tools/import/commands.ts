@@ -27,6 +27,19 @@ export function commandIn(
   return { words, rest }
 }
 
+/** keepalived runs scripts as this user if it exists, and as root otherwise. */
+export const defaultUser = 'keepalived_script'
+
+export function reportDefaultUser(at: Place, findings: Findings): void {
+  const text = `Tandem runs the command as root. So does keepalived, unless the node has a user ${defaultUser}`
+  findings.difference(
+    'default-user',
+    at,
+    text,
+    `if it has, write script_user ${defaultUser} in global_defs, and import again`,
+  )
+}
+
 /** Undefined for root. */
 export function userIn([user = 'root', group]: readonly string[], at: Place, findings: Findings): string | undefined {
   if ('bad' in readUser(user)) findings.refusal('user', at, `"${shown(user)}" is not the name of a user`, 'correct it')
@@ -54,6 +67,7 @@ export function notifyIn(entry: Entry, scope: Scope): Notify | undefined {
     findings.refusal('notify-user', at, text, `write ${at.keyword} "SCRIPT ARGUMENTS", with the quotes`)
     return undefined
   }
+  if (rest.length === 0 && !scope.isUserKnown) reportDefaultUser(at, findings)
   const on = (at.keyword.split('_')[1] ?? 'any') as Notify['on']
   return { at, on, words, user: rest.length > 0 ? userIn(rest, at, findings) : scope.user }
 }

@@ -13,7 +13,7 @@ export interface Findings extends Readonly<Record<Level, Report>> {
 
 /** As for Tandem's own files: with more, the file is probably no configuration. */
 const mostRefusals = 50
-const mostNotes = 200
+const mostNotes = 1_000
 const mostPlaces = 200
 const longestWord = 60
 
@@ -40,9 +40,10 @@ export function newFindings(): Findings {
         found.set(key, { level, kind, text, fix, at: new Map() })
       }
       const { at } = found.get(key)!
-      // Lines without effect are all named: a hundred correct instances have many.
+      // Other findings name all their lines: a hundred correct instances have many.
       for (const place of places)
-        if (at.size < mostPlaces || level === 'idle') at.set(`${placeText(place)} ${place.keyword}`, place)
+        if (at.size < mostPlaces || (level !== 'refusal' && kind !== 'unknown'))
+          at.set(`${placeText(place)} ${place.keyword}`, place)
         else overflow ??= place
     }
   const tooMany = (at: Place): Finding => ({

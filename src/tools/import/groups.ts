@@ -89,7 +89,8 @@ function addressWords(unit: Unit, findings: Findings): readonly Piece[] {
       const isSameDevice = device === other.device
       const places = [at, other.at]
       if (!isSameDevice) {
-        const text = `the interface of ${address} has different names, so haresources names none. Each node takes the one with its subnet, or else with its route`
+        const text =
+          'the interface of the address has different names, so haresources names none. Each node takes the one with its subnet, or else with its route'
         findings.difference('device', places, text)
       }
       const keepsLabel =
@@ -98,10 +99,10 @@ function addressWords(unit: Unit, findings: Findings): readonly Piece[] {
         findings.difference(
           'label',
           places,
-          `${address} gets no label: Tandem needs the form INTERFACE:NAME, and the same on both nodes`,
+          'the address gets no label: Tandem needs the form INTERFACE:NAME, and the same on both nodes',
         )
       if (family === 6 && mask < 128) {
-        const text = `${address} may have been the source of outgoing connections. Tandem marks it as deprecated, so the host's own address is`
+        const text = `the address may have been the source of outgoing connections. Tandem marks it as deprecated, so they come from the host's own`
         findings.difference('source', places, text, 'let other hosts accept the addresses of both nodes')
       }
       const where = isSameDevice ? `/${keepsLabel ? label : device}` : ''

@@ -1,7 +1,8 @@
 /** Turns the notify lines of a group into sections `[notify::NAME]`, with the arguments that keepalived gave. */
 import type { Findings } from './findings.ts'
 import type { Instance, Notify, Place, Tracker } from './model.ts'
-import { type Mover, priorityOf } from './order.ts'
+import { type Mover, wordsOf } from './movers.ts'
+import { priorityOf } from './priority.ts'
 import { both, type Side, trackersOf, type Unit } from './units.ts'
 
 export interface Hook {
@@ -70,7 +71,7 @@ function argumentsOf(tracker: Tracker, side: Side, state: State, failing: readon
   const priority = priorityOf(
     tracker as Instance,
     side,
-    ({ command }) => command.words.join() === failed?.command.words.join(),
+    check => failed !== undefined && wordsOf(check) === wordsOf(failed),
   )
   return ['INSTANCE', tracker.name, word, String(priority)]
 }
@@ -97,7 +98,11 @@ function report(
   if (onlyWeighted) {
     const text =
       'a check with a weight leads to BACKUP, so a sick node calls the script for BACKUP, also if it was waiting already'
-    say('sick-is-backup', at('backup', 'any', 'fault'), `${text}. Nothing is called for FAULT`)
+    say(
+      'sick-is-backup',
+      at('backup', 'any', 'fault'),
+      `${text}. So does a node without carrier: nothing is called for FAULT`,
+    )
   } else if (movers.some(({ isWeighted }) => isWeighted))
     say(
       'sick-is-fault',

@@ -3,7 +3,6 @@ import { lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } 
 import { join } from 'node:path'
 import { isIpv4, isIpv6 } from '../../common/addresses.ts'
 import { exit } from '../../common/exitCodes.ts'
-import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { localReader } from './localReader.ts'
@@ -50,11 +49,11 @@ export async function importFiles(
   const problem = write(to, texts, force === true)
   if (problem !== undefined) return fail(exit.failed, `nothing was written: ${problem}`)
   const next = [
+    'Add an authkeys (man authkeys) before you run tandem check on them.',
     ...(ping === undefined
       ? ['Without --ping ADDRESS, both nodes hold the addresses if the network between them fails, as with keepalived.']
       : []),
-    `Add a key as "man authkeys" says, and then type on each node: tandem check --config-dir ${shellWord(to)}`,
-    'Do not start tandemd beside keepalived: tandem migrate makes the change.',
+    'Do not start tandemd beside keepalived. To change the running pair over, type on one node: tandem migrate',
   ]
   const groups = texts.haResources.replace(/^(?=.)/gm, '  ')
   terminal.out(`Wrote ${listed(names)} into ${to}, with auto_failback ${autoFailback ? 'on' : 'off'}:\n${groups}\n`)

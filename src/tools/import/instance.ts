@@ -11,6 +11,8 @@ import { type Tracking, trackingRules } from './trackers.ts'
 /** The priority with which a node counts as the owner of the address. */
 export const owner = 255
 
+const mostPeers = 16
+
 export interface Draft extends Tracking {
   readonly at: Place
   readonly name: string
@@ -39,7 +41,7 @@ export function readInstance({ at, words: [, name = ''], block: entries = [] }: 
   const fitsFamily = (address: string, place: Place): boolean => {
     family ??= familyOf(address)
     if (family === familyOf(address)) return true
-    const text = `the instance is for IPv${family}, so keepalived ignores ${address}, as the import does`
+    const text = `the instance is for IPv${family}, so keepalived ignores this address, as the import does`
     findings.fault('family', place, text, 'write a service address of the other kind in virtual_ipaddress_excluded')
     return false
   }
@@ -95,7 +97,9 @@ export function readInstance({ at, words: [, name = ''], block: entries = [] }: 
           'keepalived reads only the first address of the line',
           'write each on its own line',
         )
-      if (address && fitsFamily(address, item.at) && !draft.peers.some(({ value }) => value === address))
+      if (draft.peers.length >= mostPeers)
+        findings.refusal('third-node', item.at, 'the import is for a pair', 'name only the other node')
+      else if (address && fitsFamily(address, item.at) && !draft.peers.some(({ value }) => value === address))
         draft.peers.push({ value: address, at: item.at, listAt })
     }),
     strict_mode: {

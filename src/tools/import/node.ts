@@ -1,6 +1,18 @@
 /** Reads the files of one node into its model. */
-import { block, type Entry, flag, list, namedBlock, nest, type Rules, readBlock, truthIn, value } from './blocks.ts'
-import { userIn } from './commands.ts'
+import {
+  block,
+  type Entry,
+  flag,
+  list,
+  namedBlock,
+  nest,
+  outside,
+  type Rules,
+  readBlock,
+  truthIn,
+  value,
+} from './blocks.ts'
+import { defaultUser, userIn } from './commands.ts'
 import { type Findings, shown } from './findings.ts'
 import { completeInstance, type Draft, noteLvs, owner, readInstance } from './instance.ts'
 import { otherKeywords } from './keywords.ts'
@@ -31,7 +43,6 @@ interface Globals {
   strict?: Setting<boolean>
 }
 
-const defaultUser = 'keepalived_script'
 /** A VRRP router has a number from 1 to 255. */
 const mostInstances = 255
 
@@ -39,7 +50,15 @@ export async function readNode(input: NodeInput, findings: Findings): Promise<No
   const { statements, files } = await readStatements(input, findings)
   const { reader, path } = input
   const user = reader.isOnNode && (await reader.hasUser?.(defaultUser)) ? defaultUser : undefined
-  const scope: Scope = { findings, defined: new Map(), named: new Set(), lvsObstacles: [], user }
+  const scope: Scope = {
+    findings,
+    defined: new Map(),
+    named: new Set(),
+    lvsObstacles: [],
+    user,
+    isUserKnown: reader.isOnNode,
+    trackedCount: 0,
+  }
   const globals: Globals = { to: [], mailLines: [] }
   const [drafts, groups, virtualServers] = [[] as Draft[], [] as GroupDraft[], [] as Place[]]
   const once =
@@ -66,7 +85,7 @@ export async function readNode(input: NodeInput, findings: Findings): Promise<No
     vrrp_sync_group: namedBlock(once(groups, readGroup)),
     virtual_server: { hasBlock: true, read: ({ at }) => virtualServers.push(at) },
   }
-  readBlock(nest(statements, findings), rules, 'outside a block', findings)
+  readBlock(nest(statements, findings), rules, outside, findings)
 
   if (drafts.length === 0 && !findings.isRefused())
     findings.refusal(
@@ -154,7 +173,10 @@ function globalRules(globals: Globals, scope: Scope): Rules {
   const lvs = { read: (entry: Entry) => noteLvs(entry, scope) }
   return {
     ...otherKeywords('global', findings),
-    script_user: value((_, { at, words }) => (scope.user = userIn(words.slice(1), at, findings)), 2),
+    script_user: value((_, { at, words }) => {
+      scope.user = userIn(words.slice(1), at, findings)
+      scope.isUserKnown = true
+    }, 2),
     notification_email: {
       hasBlock: true,
       read({ at, block: entries = [] }) {

@@ -23,10 +23,16 @@ function byKeyword(places: readonly Place[]): readonly string[] {
   return [...found].map(([keyword, all]) => printable(`  ${all.join(' ')}${keyword && `: ${keyword}`}`))
 }
 
+/** Other first words are names, such as keepalived, and keep their small letter. */
+const plainStart = /^(the|these|this|there|an?|its?|if|in|no|nothing|only|with|without|line|releases|users) /
+
+const sentence = (text: string): string =>
+  `${text.replace(plainStart, word => word[0]!.toUpperCase() + word.slice(1))}.`
+
 /** After a refusal, only that and the faults are of use. */
 export function renderFindings(findings: readonly Finding[], width = 100): string {
   const indented = (text: string): readonly string[] => wrap(text, width - 6).map(line => `      ${line}`)
-  const sentence = (text: string): string => (/[.?]$/.test(text) ? text : `${text}.`)
+
   const linesOf = ({ at, text, fix }: Finding): readonly string[] => [
     ...byKeyword(at),
     ...indented(sentence(text)),

@@ -22,4 +22,7 @@ export interface Scope {
   readonly lvsObstacles: Place[]
   /** Who runs a script whose line names no user. */
   user: string | undefined
+  /** False while that depends on a user whom only the node may have. */
+  isUserKnown: boolean
+  trackedCount: number
 }

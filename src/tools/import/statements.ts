@@ -18,6 +18,7 @@ export interface Statement {
 
 /** What keepalived's buffer for a line holds. */
 const mostLineBytes = 1_022
+const mostStatements = 20_000
 const mostIncludeDepth = 16
 /** Files and folders together. */
 const mostLookUps = 1_000
@@ -70,7 +71,13 @@ export async function readStatements(
         isSecret ||= password.test(text) || /^auth_pass$/.test(statements.at(-1)?.text ?? '')
         const at = place(isSecret && !/^[{}]$/.test(text) ? hiddenKeyword : (words[0] ?? '"'))
         if (!isSecret) refuseTemplate(rest, at, findings)
-        statements.push({ at, text, words, isSecret })
+        if (statements.push({ at, text, words, isSecret }) > mostStatements)
+          giveUp(
+            at,
+            `the files have more than ${mostStatements} settings and braces`,
+            'make sure that this is a keepalived.conf',
+          )
+        isSecret ||= text.includes('auth_pass')
         rest = more
       }
     }

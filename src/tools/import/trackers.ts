@@ -1,12 +1,13 @@
 /** Reads vrrp_script and vrrp_track_process, and the lines that instances and sync groups both have. */
 import { isInterfaceName } from '../../common/addresses.ts'
 import { type Entry, flag, inMs, list, numberIn, type Rules, readBlock, truthIn, value } from './blocks.ts'
-import { commandIn, notifyIn, userIn } from './commands.ts'
+import { commandIn, notifyIn, reportDefaultUser, userIn } from './commands.ts'
 import { type Findings, shown } from './findings.ts'
 import type { Check, Command, Notify, Place, Setting, Tracked } from './model.ts'
 import type { Defined, Scope, Weight } from './scope.ts'
 
 const usual = { intervalMs: { value: 1_000 }, timeoutMs: { value: 1_000 }, rise: { value: 1 }, fall: { value: 1 } }
+const mostTracked = 1_000
 const any = Number.POSITIVE_INFINITY
 
 function weightIn(entry: Entry, nth: number, findings: Findings): Weight | undefined {
@@ -34,7 +35,7 @@ export function readScript({ at, words: [, name = ''], block = [] }: Entry, scop
   const times: Partial<Record<keyof typeof usual, Setting<number> | undefined>> = {}
   let weight: Weight = { value: 0 }
   let line: Entry | undefined
-  let { user } = scope
+  let { user, isUserKnown } = scope
   const later: (() => void)[] = []
   const seconds = (entry: Entry): Setting<number> | undefined => {
     const found = inMs(numberIn(entry, [0, 4_294], findings, 'decimal'))
@@ -55,7 +56,10 @@ export function readScript({ at, words: [, name = ''], block = [] }: Entry, scop
     rise: value((_, entry) => (times.rise = numberIn(entry, [1, 2 ** 31 - 1], findings))),
     fall: value((_, entry) => (times.fall = numberIn(entry, [1, 2 ** 31 - 1], findings))),
     weight: value((_, entry) => (weight = weightIn(entry, 1, findings) ?? weight), any),
-    user: value((_, entry) => (user = userIn(entry.words.slice(1), entry.at, findings)), 2),
+    user: value((_, entry) => {
+      user = userIn(entry.words.slice(1), entry.at, findings)
+      isUserKnown = true
+    }, 2),
     init_fail: flag(entry => findings.idle('init', entry.at, 'Tandem waits for the first result of a check')),
   }
   readBlock(block, rules, 'in vrrp_script', findings)
@@ -84,6 +88,15 @@ export function readScript({ at, words: [, name = ''], block = [] }: Entry, scop
   const [, host, port] = /^\/dev\/tcp\/([^/]+)\/(\d+)$/.exec(opened ?? '') ?? []
   const tcp = host && `${host.includes(':') ? `[${host}]` : host}:${port}`
   const words = opened !== undefined && tcp === undefined ? ['test', '-r', opened] : read.words
+  if (!isUserKnown && tcp === undefined) later.push(() => reportDefaultUser(at, findings))
+  if (tcp)
+    later.push(() =>
+      findings.difference(
+        'tcp',
+        line!.at,
+        'Tandem opens the port itself. With keepalived that works only where /bin/sh is bash',
+      ),
+    )
   const check: Check = {
     at,
     name,
@@ -170,6 +183,8 @@ export function trackingRules(into: Tracking, scope: Scope): Rules {
       const { at, words } = item
       const [name = '', option] = words
       const key = `${source} ${name}`
+      if (++scope.trackedCount > mostTracked)
+        return findings.refusal('limit', at, `the file tracks more than ${mostTracked} things`, 'write fewer entries')
       scope.named.add(key)
       const found = source === 'interface' ? linkCheck(item, scope) : scope.defined.get(key)
       const ignore = (why: string, fix: string): void =>

@@ -6,6 +6,7 @@ import { type Options, writeHaCf } from './cluster.ts'
 import { type Findings, newFindings } from './findings.ts'
 import { type Piece, type Written, writeGroups } from './groups.ts'
 import type { Check, Imported, ImportedTexts, NodeInput, NodeModel, Pair, Place } from './model.ts'
+import { wordsOf } from './movers.ts'
 import { readNode } from './node.ts'
 import { orderOf } from './order.ts'
 import { scriptReader } from './scripts.ts'
@@ -58,9 +59,11 @@ async function lookAtScripts(
 ): Promise<void> {
   const look = scriptReader(input, findings)
   const tracked = [...node.instances, ...node.syncGroups].flatMap(one => one.tracked)
-  const carriedWords = new Set(carried.map(({ command }) => command.words.join('\n')))
-  for (const { command, tcp } of new Set(tracked.map(({ check }) => check)))
-    if (tcp === undefined) await look(command, carriedWords.has(command.words.join('\n')) ? 'check' : 'dropped')
+  const carriedWords = new Set(carried.map(wordsOf))
+  // keepalived does not run a check that it ignores.
+  const run = tracked.filter(({ check, ignored }) => ignored === undefined || carriedWords.has(wordsOf(check)))
+  for (const check of new Set(run.map(one => one.check)))
+    if (check.tcp === undefined) await look(check.command, carriedWords.has(wordsOf(check)) ? 'check' : 'dropped')
   for (const notify of notifiesOf(node)) await look(notify, 'notify')
 }
 

@@ -13,7 +13,7 @@ export function withoutComment(line: string): string {
 }
 
 /** `trim` would also remove the typographic blanks, which keepalived takes for letters. */
-export const trimmed = (text: string): string => text.replace(/^[ \t\r\f\v]+|[ \t\r\f\v]+$/g, '')
+export const trimmed = (text: string): string => text.replace(/^[ \t\r\f\v]+|(?<![ \t\r\f\v])[ \t\r\f\v]+$/g, '')
 
 /** The first statement of a line, and the rest. A brace outside double quotes is a statement of its own. */
 export function firstStatement(text: string): readonly [string, string] {

@@ -1,0 +1,126 @@
+/** `tandem import keepalived` with real files, and the example of its page. */
+import { execFileSync } from 'node:child_process'
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { type } from '../cli/fake.ts'
+import { installed } from '../madeUpHost/host.ts'
+import { instance, script, track } from './pair.ts'
+
+installed({ '/usr/bin/curl': 'exit 0' })
+
+let folder = ''
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'tandem-import-'))
+})
+afterEach(() => rmSync(folder, { recursive: true }))
+
+const at = (name: string): string => join(folder, name)
+const read = (name: string): string => readFileSync(at(name), 'utf8')
+
+async function run(text: string, ...more: string[]) {
+  writeFileSync(at('alpha.conf'), text)
+  writeFileSync(at('beta.conf'), text.replace('priority 150', 'priority 100'))
+  const nodes = ['alpha', 'beta'].map(name => `${name}=${at(`${name}.conf`)}`)
+  const { code, out, err } = await type(['tandem', 'import', 'keepalived', ...nodes, '--to', at('ha.d'), ...more])
+  return { code, out: out.replaceAll(`${folder}/`, ''), err: err.replaceAll(`${folder}/`, '').replace(/\s+/g, ' ') }
+}
+
+test('the example of the page is what the command does, and tandem check accepts it', async () => {
+  const page = readFileSync(new URL('../../docs/from-keepalived.md', import.meta.url), 'utf8')
+  const blocks = page.match(/(?<=\n\n)(?: {4}.*\n|\n(?= {4}))+/g)!.map(block => block.replace(/^ {4}/gm, ''))
+  const blockWith = (start: string): string => blocks.find(block => block.startsWith(start))!
+  const { code, out } = await run(blockWith('vrrp_script'), '--ping', '10.0.0.254')
+  expect(code).toBe(0)
+  expect(`$ tandem import keepalived alpha=alpha.conf beta=beta.conf --ping 10.0.0.254 --to ha.d\n${out}`).toBe(
+    blockWith('$ tandem import'),
+  )
+  expect(read('ha.d/agents.ini')).toBe(blockWith('[healthy::'))
+  writeFileSync(at('ha.d/authkeys'), `auth 1\n1 sha256 ${'5a'.repeat(32)}\n`, { mode: 0o600 })
+  for (const node of ['alpha', 'beta'])
+    expect(await type(['tandem', 'check', '--config-dir', at('ha.d'), '--node', node])).toMatchObject({ code: 0 })
+})
+
+test('a refusal writes nothing', async () => {
+  const { code, err } = await run(instance('use_vmac'))
+  expect(code).toBe(1)
+  expect(err).toContain('alpha.conf:2 beta.conf:2: use_vmac')
+  expect(existsSync(at('ha.d'))).toBe(false)
+})
+
+test('a file is replaced only with --force, and a link is not followed', async () => {
+  mkdirSync(at('ha.d'))
+  writeFileSync(at('mine'), 'mine')
+  symlinkSync(at('mine'), at('ha.d/haresources'))
+  expect(await run(instance())).toMatchObject({ code: 1, err: expect.stringContaining('--force') })
+  expect(readdirSync(at('ha.d'))).toEqual(['haresources'])
+  expect((await run(instance(), '--force')).code).toBe(0)
+  expect(readdirSync(at('ha.d')).sort()).toEqual(['agents.ini', 'ha.cf', 'haresources'])
+  expect(read('mine')).toBe('mine')
+})
+
+test('a folder that cannot be made is named', async () => {
+  writeFileSync(at('ha.d'), '')
+  expect(await run(instance())).toMatchObject({ code: 1, err: expect.stringContaining('ha.d cannot be written') })
+})
+
+test('a password in a command is not shown, and only root can read it', async () => {
+  const { out } = await run(script('', '"/usr/bin/curl -u me:Geheim http://127.0.0.1/"') + instance(track))
+  expect(out).not.toContain('Geheim')
+  expect(statSync(at('ha.d/agents.ini')).mode & 0o777).toBe(0o600)
+})
+
+test.each<[string, (path: string) => unknown, string]>([
+  ['a pipe', path => execFileSync('mkfifo', [path]), 'a pipe'],
+  ['a huge file', path => [writeFileSync(path, ''), truncateSync(path, 2 ** 32)], 'the limit is 1048576'],
+  ['a circle of links', path => symlinkSync(path, path), 'circle'],
+  ['a link to the including file', path => symlinkSync(at('alpha.conf'), path), 'includes itself'],
+])('the include of %s is refused', async (_, make, why) => {
+  make(at('x.inc'))
+  const { code, err } = await run(`include *.inc\n${instance()}`)
+  expect(code).toBe(1)
+  expect(err).toMatch(/:1: include/)
+  expect(err).toContain(why)
+})
+
+test('keepalived skips an executable file', async () => {
+  writeFileSync(at('x.inc'), 'garbage {', { mode: 0o755 })
+  expect(await run(`include *.inc\n${instance()}`)).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('executable'),
+  })
+})
+
+test.each([
+  ['777', 'chmod go-w'],
+  ['644', 'chmod +x'],
+])('a script with the mode %s is refused', async (mode, fix) => {
+  writeFileSync(at('c.sh'), '#!/bin/sh\n')
+  chmodSync(at('c.sh'), mode)
+  expect(await run(script('', at('c.sh')) + instance(track))).toMatchObject({
+    code: 1,
+    err: expect.stringContaining(fix),
+  })
+})
+
+test.each([
+  ['a.conf', 'beta=b.conf'],
+  ['alpha=a.conf', 'ALPHA=b.conf'],
+  ['alpha=a.conf', 'beta=b.conf', 'gamma=c.conf'],
+  ['alpha=a.conf', 'beta=b.conf', '--ping=router'],
+])('wrong arguments: %s %s', async (...args) => {
+  expect((await type(['tandem', 'import', 'keepalived', ...args, '--to', at('ha.d')])).code).toBe(2)
+})
