@@ -22,6 +22,7 @@ const subjects = {
         'src/config/haResources.ts',
         'src/agents/ocf/needs.ts',
         'src/system/installAdvice.ts',
+        'src/tools/import/scriptText.ts',
       ],
       // A file system may lie on DRBD, and `keep` must not copy its folder.
       ...['src/agents/filesystem/', 'src/agents/keep/folder.ts'],
