@@ -12,6 +12,7 @@ import { demotes } from './demotes.ts'
 import { duties } from './duties.ts'
 import { fourNodes } from './fourNodes.ts'
 import { hang } from './hang.ts'
+import { mishaps } from './mishaps.ts'
 import { moveTimes } from './moveTimes.ts'
 import { nodes } from './nodes.ts'
 import { agentsVersion, hasAgents } from './ocfAgents.ts'
@@ -83,7 +84,7 @@ const usualParts: Readonly<Record<string, (server: string) => void>> = {
     }),
   settings: server => settingTests(server, words),
   cases(server) {
-    for (const { name, only, run } of [...cases, ...duties])
+    for (const { name, only, run } of [...cases, ...duties, ...mishaps])
       if (only?.test(server) !== false && words.some((word: string) => name.includes(word))) test(name, () => run())
   },
 }

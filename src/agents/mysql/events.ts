@@ -26,6 +26,8 @@ interface ScheduledEvent {
 
 export interface Schedule {
   readonly hasScheduler: boolean
+  /** Only a restart of the server can switch its scheduler on. */
+  readonly isDisabled?: boolean
   readonly events: readonly ScheduledEvent[]
 }
 
@@ -46,7 +48,8 @@ export async function readSchedule(session: Session): Promise<Schedule | undefin
       collation: String(row['collation']),
     }),
   )
-  return events && { hasScheduler: rows?.[0]?.['scheduler'] === 'ON', events }
+  const scheduler = rows?.[0]?.['scheduler']
+  return events && { hasScheduler: scheduler === 'ON', isDisabled: scheduler === 'DISABLED', events }
 }
 
 /** What the primary ran when this node last saw it. */
@@ -126,7 +129,7 @@ export async function followEvents(
   schedules: ReadonlyMap<string, Schedule | undefined>,
 ): Promise<void> {
   const there = schedules.get(node)
-  if (there !== undefined) await record(pair, node, primary, there)
+  if (there !== undefined && !there.isDisabled) await record(pair, node, primary, there)
   if (own !== undefined) await stopEvents(pair, own, schedules.get(pair.node))
 }
 
@@ -153,6 +156,7 @@ export async function runEvents(
   if (off.length > 0) await alterAll(pair, off, 'DISABLE')
   if (on.length > 0) await alterAll(pair, on, 'ENABLE')
   if (on.length > 0) pair.host.note(`${pair.resource}: these events now run on ${pair.node}: ${namesOf(on)}`)
+  if (startsScheduler && here.isDisabled) return here // the record keeps what should run
   if (startsScheduler && here.events.length > 0) await session.query('SET GLOBAL event_scheduler = ON')
   const now = on.length + off.length > 0 || startsScheduler ? await readSchedule(session) : here
   if (now !== undefined) await record(pair, pair.node, own, now)
@@ -176,4 +180,22 @@ export function eventProblems(pair: Pair, node: string, { flavour }: DatabaseSta
       ),
     },
   ]
+}
+
+/** Names the servers that cannot run the events which the primary runs, or ran before a move. */
+export function unableServers(pair: Pair, schedules: ReadonlyMap<string, Schedule | undefined>): DataProblem[] {
+  const known = readKnown(pair)
+  if (!known?.hasScheduler || !Object.values(known.events).includes('on')) return []
+  return [...schedules]
+    .filter(([, schedule]) => schedule === undefined || schedule.isDisabled)
+    .map(([node, schedule]) => ({
+      level: 'warning',
+      code: 'EVENTS',
+      text: `${node}: its server cannot run the scheduled events, because ${schedule ? 'event_scheduler is DISABLED' : 'it cannot list them'}`,
+      ...advise(
+        schedule
+          ? 'remove that setting, and restart the server'
+          : 'read its error log; after an upgrade of MariaDB, run mariadb-upgrade and restart the server',
+      ),
+    }))
 }

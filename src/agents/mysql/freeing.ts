@@ -1,4 +1,5 @@
 /** During a promotion, ends the sessions whose locks keep the database from catching up, or from taking writes afterwards. */
+import { pause } from '../../system/clock.ts'
 import { executeSlowly, type Pair, withOwn } from './pair.ts'
 import { DatabaseError, type Session } from './session.ts'
 import { clientsText, endClients, isLock, readClients, readHolders, readWaits, unlessRefused } from './sessions.ts'
@@ -13,7 +14,7 @@ export async function whileFreeing<T>(pair: Pair, work: () => Promise<T>): Promi
   let isOver = false
   async function watch(): Promise<void> {
     for (let looks = 0; ; ) {
-      await new Promise(resolve => setTimeout(resolve, lookEveryMs).unref())
+      await pause(pair.host.clock, lookEveryMs)
       if (isOver) return
       looks = await withOwn(pair, session => free(pair, session, looks, () => isOver)).catch((error: unknown) => {
         if (error instanceof DatabaseError) return 0 // the promotion reports that itself

@@ -7,6 +7,7 @@ import { shellWord } from '../../common/shellWord.ts'
 import type { DataProblem } from '../base/agent.ts'
 import { toRun } from './cures.ts'
 import type { DatabaseState, Replica } from './databaseState.ts'
+import type { Trials } from './replicationAccount.ts'
 import type { Session } from './session.ts'
 import { type Cause, clientsText, type Holders, isLock, readHolders, readWaits, type Wait } from './sessions.ts'
 import type { MysqlSettings } from './settings.ts'
@@ -46,6 +47,7 @@ export interface Watch {
   isAskingDisks: boolean
   /** Why the primary on this node should give the group away. */
   stuck: string | undefined
+  readonly trials: Trials
 }
 
 export const newWatch = (): Watch => ({
@@ -54,6 +56,7 @@ export const newWatch = (): Watch => ({
   folders: [],
   isAskingDisks: false,
   stuck: undefined,
+  trials: new Map(),
 })
 
 export async function readFolders(session: Session): Promise<readonly string[]> {

@@ -16,7 +16,7 @@ import {
 } from './holdUps.ts'
 import type { Pair } from './pair.ts'
 import { DatabaseError, type Session } from './session.ts'
-import { unlessRefused } from './sessions.ts'
+import { findLargeTransaction, unlessRefused } from './sessions.ts'
 import { flavourOf } from './statements.ts'
 
 export interface Look {
@@ -34,6 +34,7 @@ export function newLook(pair: Pair, watch: Watch): Look {
   const holdUps: HoldUp[] = []
   const schedules = new Map<string, Schedule | undefined>()
   const versions = new Map<string, string>()
+  let ofRollback: string | undefined
   if (watch.since.size === 0 && pair.memory.sighting()?.wasHeldUp) watch.excused.add(pair.node)
 
   async function read(session: Session, node: string): Promise<DatabaseState> {
@@ -57,19 +58,22 @@ export function newLook(pair: Pair, watch: Watch): Look {
     schedules.set(node, await readSchedule(session))
     const state = await readWithAbort(pair, session, node)
     note(state)
+    const large = state.readOnly ? undefined : await findLargeTransaction(session)
+    if (large !== undefined)
+      ofRollback = `clients would wait for the rollback of ${large} on ${node}; wait for its end, or end it with KILL`
     return state
   }
 
   function addTo(report: DataReport): DataReport {
     const ofReplica = holdUps.find(({ who }) => who === 'replication')
     const why = ofReplica && holdUpText(ofReplica)
-    if (holdUps.length === 0) return report
+    if (holdUps.length === 0) return { ...(ofRollback && { delaysMove: ofRollback }), ...report }
     const isUnprovable = ({ node, who, cause }: HoldUp): boolean =>
       who === 'commits' && cause === 'disk-space' && !settings.semiSync && flavourOf(versions.get(node)!) === 'MariaDB'
     const unproven = holdUps.some(isUnprovable)
       ? 'with a full disk and without semi-sync, MariaDB cannot show that the replica has all commits'
       : undefined
-    const delaysMove = why ? `clients would wait until the replica has caught up (${why})` : unproven
+    const delaysMove = why ? `clients would wait until the replica has caught up (${why})` : (unproven ?? ofRollback)
     return {
       ...report,
       problems: [...holdUps.map(one => holdUpProblem(one, settings, versions.get(one.node)!)), ...report.problems],

@@ -2,6 +2,7 @@
 import type { DatabaseState } from './databaseState.ts'
 import type { Pair } from './pair.ts'
 import { DatabaseError, databaseClient } from './session.ts'
+import { unlessRefused } from './sessions.ts'
 import type { MysqlSettings } from './settings.ts'
 import { isAtLeast, type SourceAddress, statementsFor } from './statements.ts'
 
@@ -28,18 +29,47 @@ export function whyPasswordIsTooLong(
   return `replication_password has ${bytes} bytes, and ${flavour} replicates with at most ${most}: give the account ${replicationUser} a shorter password, and write it in ${place}`
 }
 
-/** Logs in to the primary with the replication account, as the replica will do. Returns why that fails, or undefined. */
+const mayReplicate = /^GRANT (.*, )?(REPLICATION (SLAVE|REPLICA)|ALL PRIVILEGES)(, .*)? ON \*\.\* /
+
+export const toGrant = 'grant it the privilege REPLICATION SLAVE on that server, with sql_log_bin = 0'
+
+/** The last trial of `whyNoReturn` on each node. */
+export type Trials = Map<string, { readonly atMs: number; readonly why: string | undefined }>
+
+const tryAgainMs = { passed: 30_000, failed: 5_000 }
+
+/**
+ * Why the primary on this node could not replicate from each of these nodes after a move. Its first commit there would then wait
+ * for semi_sync_timeout. Accounts are made on each server, and may be bound to a host, so only this node can try that.
+ */
+export async function whyNoReturn(pair: Pair, nodes: readonly string[], trials: Trials): Promise<string[]> {
+  const nowMs = pair.host.clock.nowMs()
+  for (const node of nodes) {
+    const last = trials.get(node)
+    if (last === undefined || nowMs - last.atMs >= tryAgainMs[last.why === undefined ? 'passed' : 'failed'])
+      trials.set(node, { atMs: nowMs, why: await tryReplicationLogin(pair, node, 'error') })
+  }
+  return nodes.flatMap(node => trials.get(node)!.why ?? [])
+}
+
+/**
+ * Logs in to the primary with the replication account, as the replica will do. Returns why that fails, or undefined.
+ * @param only other kinds of failure are ignored.
+ */
 export async function tryReplicationLogin(
   { host, settings, node }: Pair,
   primary: string,
+  only?: DatabaseError['kind'],
 ): Promise<string | undefined> {
   const { replicationUser: user, replicationPassword: password, tls, addresses, answerWithinMs } = settings
   try {
     const session = await host.use(databaseClient)({ user, password, tls, ...addresses.get(primary)! }, answerWithinMs)
-    session.close()
-    return undefined
+    const grants = await unlessRefused(session.query('SHOW GRANTS'), []).finally(() => session.close())
+    if (grants.length === 0 || grants.some(row => mayReplicate.test(String(Object.values(row)[0])))) return undefined
+    return `${node} cannot replicate from ${primary} as ${user}: there the account lacks the privilege REPLICATION SLAVE; ${toGrant}`
   } catch (error) {
     if (!(error instanceof DatabaseError)) throw error
+    if (only !== undefined && error.kind !== only) return undefined
     const fix = accessDenied.includes(error.errno) ? `: correct replication_password in ${settings.place}` : ''
     return `${node} cannot replicate from ${primary} as ${user}: ${error.message}${fix}`
   }

@@ -1,7 +1,7 @@
 /** What each check does about risky settings: it sets back those that are Tandem's own, and records the rows that others put at risk. */
 import type { GroupPresence } from '../base/agent.ts'
 import type { DatabaseState } from './databaseState.ts'
-import { hasReached } from './gtids.ts'
+import { hasReached, includesAll, parseGtids, subtract } from './gtids.ts'
 import { execute, executeSlowly, type Pair, readFully, withDatabaseOf, withOwn } from './pair.ts'
 import { findPrimary, type Others, type Situation } from './promotionRule.ts'
 import { type Gap, type Halt, inheritedOf, type Marks, type RiskRecords } from './riskRecords.ts'
@@ -69,6 +69,8 @@ export async function recordRisks(pair: Pair, situation: Situation): Promise<Sit
       begun.push({ node, lacks: node, kind: 'skip', setting: `skipped transactions (${skipped})`, rows: 'rows', atS })
     if (primary !== undefined && wasReset(primary, before[node]))
       begun.push({ node: leader!, lacks: node, kind: 'skip', setting: 'its GTIDs reset', rows: 'rows', atS })
+    if (primary !== undefined && state !== undefined && hasForgotten(state, primary, before[node]))
+      begun.push({ node, lacks: node, kind: 'skip', setting: 'its GTIDs reset', rows: 'rows', atS })
     const gone = known.filter(gap => gap.lacks === node && !now.some(risk => isSame(gap, risk)))
     const copiedAtS = gone.length > 0 && node !== pair.node && state?.replica ? await copyTime(pair, node) : 0
     const isUntouched = ({ since }: Gap): boolean => since !== undefined && since === positions
@@ -88,6 +90,16 @@ export async function recordRisks(pair: Pair, situation: Situation): Promise<Sit
 /** Whether a primary has forgotten transactions that its replica has. The replica will skip those that get the same GTIDs. */
 const wasReset = ({ flavour, position, readOnly }: DatabaseState, { positions }: Marks[string] = {}): boolean =>
   !readOnly && positions?.split(' ').every(before => !hasReached(flavour, position, before)) === true
+
+/**
+ * MySQL: whether a replica no longer lists transactions of the primary that it had applied. A crash can take the last ones away,
+ * but then the replica fetches them again.
+ */
+function hasForgotten(state: DatabaseState, primary: DatabaseState, { positions }: Marks[string] = {}): boolean {
+  if (state.flavour !== 'MySQL' || !state.replica || !positions || (state.uptimeS ?? 0) <= 10) return false
+  const lost = subtract(parseGtids(state.flavour, positions.split(' ')[1] ?? ''), state.gtids)
+  return !includesAll(subtract(lost, primary.gtids), lost)
+}
 
 /** What a primary keeps out of its binary log moves no position. What a replica counts as done, it will skip later. */
 const sinceOf = (risk: FoundRisk, lacks: string, before: Marks): string | undefined =>

@@ -52,6 +52,17 @@ export async function readWaits(session: Session, { user }: Account): Promise<re
 
 const transactions = 'SELECT trx_mysql_thread_id AS id FROM information_schema.INNODB_TRX'
 
+/** The rollback of so many rows takes a second or more on a slow host. */
+const manyRows = 20_000
+
+/** Names the largest open transaction, if a demotion would have to wait for its rollback. */
+export async function findLargeTransaction(session: Session): Promise<string | undefined> {
+  const query = `SELECT trx_mysql_thread_id AS id, trx_rows_modified AS size FROM information_schema.INNODB_TRX
+    WHERE trx_rows_modified >= ${manyRows} ORDER BY 2 DESC LIMIT 1`
+  const [row] = await unlessRefused(session.query(query), [])
+  return row && `session ${row['id']}, which has changed ${row['size']} rows`
+}
+
 /** None if the server lacks that table. */
 const idsOf = async (session: Session, query: string): Promise<readonly number[]> =>
   (await unlessRefused(session.query(query), [])).map(row => Number(row['id']))

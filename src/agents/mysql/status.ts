@@ -4,7 +4,7 @@ import { exactSeconds } from '../../common/duration.ts'
 import type { DataProblem, DataReport, GroupPresence } from '../base/agent.ts'
 import { mysqlCommand, toReseed, toRun } from './cures.ts'
 import { abortText, adviceFor, type DatabaseState, replicationFailure, short } from './databaseState.ts'
-import { formatGtids } from './gtids.ts'
+import { formatGtids, subtract } from './gtids.ts'
 import { causeText, isPaused, preventsPromotion } from './holdUps.ts'
 import {
   decidePromotion,
@@ -16,7 +16,7 @@ import {
   sourceNode,
   whyNoMove,
 } from './promotionRule.ts'
-import { accessDenied } from './replicationAccount.ts'
+import { accessDenied, toGrant } from './replicationAccount.ts'
 import { riskProblems, risksFor, rowsGivenUp } from './risks.ts'
 import type { DatabaseError } from './session.ts'
 import { statementsFor } from './statements.ts'
@@ -124,9 +124,13 @@ function replicaProblem(situation: Situation, name: string, state: DatabaseState
     }
   const { replica, flavour, version } = state
   if (replica === undefined || isPaused(replica)) return undefined
+  const ofSource = forgetfulSource(situation, name, state)
+  if (ofSource !== undefined) return ofSource
   const ofLogin = accessDenied.includes(replica.receiverErrno)
     ? advise(toType(`correct replication_password in ${settings.place ?? 'agents.ini'}; then`, 'tandem reload', name))
-    : undefined
+    : /Access denied/.test(replica.receiverError)
+      ? advise(`the source accepts the login of the replication account, but no more; ${toGrant}`)
+      : undefined
   if (replica.applier !== 'stopped' && replica.receiver !== 'stopped') {
     // If the source is down, that is the problem, and the replica needs no attention.
     const source = sourceNode(situation, replica) ?? ''
@@ -153,6 +157,24 @@ function replicaProblem(situation: Situation, name: string, state: DatabaseState
   const text = `${name}: its replication has stopped (${errno}: ${short(replica.applierError || replica.receiverError)})`
   const needsCopy = logIsGone.includes(errno)
   return { text, ...(ofLogin ?? advise(...(needsCopy ? [] : [again]), toReseed(settings, name))) }
+}
+
+/** After a restore, or a disk that has lost writes, the replica has the better copy. So it must not be replaced. */
+function forgetfulSource(situation: Situation, name: string, state: DatabaseState): DataProblem | undefined {
+  const { node, own, others, settings } = situation
+  const source = sourceNode(situation, state.replica!)
+  const theirs = source === node ? own : others.get(source ?? '')
+  if (!theirs?.readOnly || theirs.replica !== undefined || state.replica!.receiverErrno === 0) return undefined
+  const lost = subtract(state.gtids, theirs.gtids)
+  if (lost.size === 0 || !logIsGone.includes(state.replica!.receiverErrno)) return undefined
+  const promote = mysqlCommand('promote', settings, '--accept-data-loss', '--reason', 'WHY')
+  return {
+    text: `${source} has lost transactions that ${name} has (${formatGtids(state.flavour, lost)}), as after a restore from an older copy`,
+    ...advise(toType(`to go on with the data of ${name}`, promote, name), {
+      ...toReseed(settings, source!),
+      text: `after that, to replace the data of ${source}`,
+    }),
+  }
 }
 
 function describe(situation: Situation, { replica, readOnly, semiSync }: DatabaseState): string {

@@ -6,7 +6,7 @@ import type { DataProblem, DataReport, GroupPresence } from '../base/agent.ts'
 import { type DatabaseState, hasApplierFailed, type Replica, reportedFailure } from './databaseState.ts'
 import { demote } from './demote.ts'
 import { saveErrant } from './errant.ts'
-import { eventProblems, followEvents, runEvents } from './events.ts'
+import { eventProblems, followEvents, runEvents, unableServers } from './events.ts'
 import { formatGtids, type Gtids, subtract } from './gtids.ts'
 import { causeText, findFullFolder, stopsAllCommits, type Watch } from './holdUps.ts'
 import { type Look, newLook } from './look.ts'
@@ -25,7 +25,7 @@ import {
 } from './pair.ts'
 import { semiSyncOfPrimary } from './promote.ts'
 import { errantIn, findPrimary, hasReceivedCommits, livingNodes, type Situation, sourceNode } from './promotionRule.ts'
-import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from './replicationAccount.ts'
+import { sourceAddress, tryReplicationLogin, whyNoReturn, whyPasswordIsTooLong } from './replicationAccount.ts'
 import { plainRisk, risksFor } from './risks.ts'
 import { recordRisks, setBack } from './riskUpkeep.ts'
 import { DatabaseError, type Session } from './session.ts'
@@ -191,7 +191,12 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
       const stuck = look.holdUps.find(one => one.node === pair.node && stopsAllCommits(one))
       if (stuck && told.ifDies !== undefined) watch.stuck = `commits wait for ${causeText(stuck)}`
       const failures = [failure, unrecorded].flatMap(why => (why === undefined ? [] : `${pair.node}: ${why}`))
-      return look.addTo({ ...told, problems: [...failures, ...told.problems, ...ofEvents] })
+      const replicas = [...others.others].flatMap(([node, state]) => (state?.replica ? node : []))
+      const noReturn = now === 'held' && !own.readOnly ? await whyNoReturn(pair, replicas, watch.trials) : []
+      const ofReturn = noReturn.map((why): DataProblem => ({ level: 'warning', text: `after a move, ${why}` }))
+      const delaysMove = told.delaysMove ?? (noReturn.length < replicas.length ? undefined : noReturn[0])
+      const problems = [...failures, ...told.problems, ...ofEvents, ...ofReturn]
+      return look.addTo({ ...told, problems, ...(delaysMove && { delaysMove }) })
     })
   } catch (error) {
     if (!(error instanceof DatabaseError)) throw error
@@ -208,12 +213,15 @@ async function tendEvents(
 ): Promise<readonly DataProblem[]> {
   try {
     if (stand === 'held' && !own.readOnly)
-      return eventProblems(pair, pair.node, own, await runEvents(pair, session, own, schedules))
+      return [
+        ...eventProblems(pair, pair.node, own, await runEvents(pair, session, own, schedules)),
+        ...unableServers(pair, schedules),
+      ]
     const primary = findPrimary(others)
     if (primary === undefined || !own.readOnly) return []
     const mayChange = stand === 'not-held' && pair.memory.memory().role !== 'rebuilding'
     await followEvents(pair, mayChange ? own : undefined, primary, schedules)
-    return eventProblems(pair, ...primary, schedules.get(primary[0]))
+    return [...eventProblems(pair, ...primary, schedules.get(primary[0])), ...unableServers(pair, schedules)]
   } catch (error) {
     if (!(error instanceof DatabaseError) || error.kind !== 'error') throw error
     return [`${pair.node}: its scheduled events cannot be switched: ${error.message}`]

@@ -1,0 +1,134 @@
+/** A server that has lost a part of its data or rights, or that is busy: what Tandem says before a move would fail. */
+import assert from 'node:assert/strict'
+import { cpSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { openDatabase } from '../../src/agents/mysql/session.ts'
+import { type Case, insert, onPair, problemsOf, rowsOn } from './cases.ts'
+import { ensureOk, swapRoles, type TestPair, until, untilEqual, untilInSync } from './course.ts'
+import type { LabNode } from './pair.ts'
+import { isMysql } from './products.ts'
+import type { Server } from './server.ts'
+
+async function shutDown(server: Server): Promise<void> {
+  server.signal('SIGTERM')
+  await until('the end of the server', async () => server.hasEnded())
+}
+
+async function move(pair: TestPair): Promise<void> {
+  ensureOk(await pair.primary.stop(), 'the stop')
+  ensureOk(await pair.replica.start(), 'the start')
+  swapRoles(pair)
+}
+
+const untilSaid = (node: LabNode, text: RegExp): Promise<unknown> =>
+  until(`${text} on ${node.name}`, async () => text.test(await problemsOf(node)))
+
+export const mishaps: readonly Case[] = [
+  {
+    name: 'a primary that comes back with older data is named, and nobody advises to replace the good copy',
+    run: onPair(async pair => {
+      const { primary, replica } = pair
+      const [data, kept] = ['data', 'kept'].map(name => join(primary.server.dir, name)) as [string, string]
+      await shutDown(primary.server)
+      cpSync(data, kept, { recursive: true })
+      await primary.server.start()
+      ensureOk(await primary.stop(), 'the stop')
+      ensureOk(await primary.start(), 'the start')
+      await untilInSync(pair)
+      await insert(primary, 5)
+      await untilEqual(pair)
+      await replica.tend()
+      await primary.server.kill()
+      rmSync(data, { recursive: true })
+      cpSync(kept, data, { recursive: true })
+      await primary.server.start()
+      await primary.stop()
+      assert.equal((await primary.start()).ok, false)
+      await untilSaid(replica, /has lost transactions|replication has stopped/)
+      for (const node of [primary, replica]) {
+        const said = await problemsOf(node)
+        assert.match(said, new RegExp(`${primary.name} has lost transactions that ${replica.name} has`))
+        assert.match(said, /tandem mysql promote/)
+        assert.doesNotMatch(said, new RegExp(`on ${replica.name}: tandem mysql reseed`))
+      }
+      await replica.accept('alpha was restored')
+      ensureOk(await replica.start(), 'the start')
+      swapRoles(pair)
+      assert.ok('from' in (await primary.reseed()))
+      await untilInSync(pair)
+      assert.deepEqual([await rowsOn(primary), await rowsOn(replica)], [5, 5])
+    }),
+  },
+  {
+    name: 'a replication account without its privilege on the replica is named before a move, and after one',
+    run: onPair(async pair => {
+      const { primary, replica } = pair
+      await replica.server.force('SET sql_log_bin = 0', "REVOKE REPLICATION SLAVE ON *.* FROM repl@'%'")
+      await untilSaid(primary, /cannot replicate from .* lacks the privilege REPLICATION SLAVE/)
+      assert.match((await primary.tend()).delaysMove ?? '', /REPLICATION SLAVE/)
+      await move(pair)
+      await untilSaid(primary, /grant it the privilege REPLICATION SLAVE/)
+    }),
+  },
+  {
+    name: 'a large open transaction delays a move until it has ended',
+    run: onPair(async ({ primary, replica }) => {
+      const { host, port } = primary.server
+      const client = await openDatabase({ host, port, user: 'app', password: 'app-secret' }, 60_000)
+      try {
+        await client.query('BEGIN')
+        await client.query("INSERT INTO app.t VALUES (1, 'x')")
+        assert.equal((await replica.tend()).delaysMove, undefined)
+        for (let doubled = 0; doubled < 15; doubled++) await client.query('INSERT INTO app.t SELECT * FROM app.t')
+        for (const node of [primary, replica])
+          await until('the hindrance', async () => /rollback of session \d+/.test((await node.tend()).delaysMove ?? ''))
+        await client.query('ROLLBACK')
+        await until('its end', async () => (await replica.tend()).delaysMove === undefined)
+      } finally {
+        client.close()
+      }
+    }),
+  },
+  {
+    name: 'a replica whose GTIDs were reset gets no promise and no move until it is a new copy',
+    only: /mysql/,
+    run: onPair(async pair => {
+      await insert(pair.primary, 3)
+      await move(pair)
+      await untilInSync(pair)
+      const { primary, replica } = pair
+      await until('ten seconds of the server', async () => Number(await replica.server.value(uptime)) > 10)
+      for (const node of [primary, replica]) await node.tend()
+      const reset = /^8\.0/.test(String(await replica.server.value('SELECT @@version')))
+        ? 'MASTER'
+        : 'BINARY LOGS AND GTIDS'
+      await replica.server.force('STOP SLAVE', `RESET ${reset}`, 'START SLAVE')
+      for (const node of [primary, replica]) {
+        const { ifDies, delaysMove } = await node.tend()
+        assert.deepEqual([ifDies, /GTIDs reset/.test(delaysMove ?? '')], [undefined, true])
+      }
+      assert.ok('from' in (await replica.reseed()))
+      await untilInSync(pair)
+      for (const node of [primary, replica]) await until('the promise', async () => 'ifDies' in (await node.tend()))
+    }),
+  },
+  {
+    name: 'a replica that could not run the events of the primary is named',
+    run: onPair(async pair => {
+      const { primary, replica } = pair
+      await primary.server.run('SET GLOBAL event_scheduler = ON', 'CREATE EVENT app.e ON SCHEDULE EVERY 1 HOUR DO DO 1')
+      await untilEqual(pair)
+      assert.doesNotMatch(await problemsOf(replica), /events/)
+      if (!isMysql()) await replica.server.run('SET sql_log_bin = 0', 'ALTER TABLE mysql.event DROP COLUMN body_utf8')
+      await shutDown(replica.server)
+      await replica.server.start(isMysql() ? ['--event-scheduler=DISABLED'] : [])
+      await untilInSync(pair)
+      const cannot = new RegExp(`${replica.name}: its server cannot run the scheduled events`)
+      for (const node of [primary, replica]) await untilSaid(node, cannot)
+      await move(pair)
+      for (const node of [primary, replica]) await untilSaid(node, cannot)
+    }),
+  },
+]
+
+const uptime = "SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Uptime'"
