@@ -7,7 +7,6 @@ import { shellWord } from '../../common/shellWord.ts'
 import type { DataProblem } from '../base/agent.ts'
 import { toRun } from './cures.ts'
 import type { DatabaseState, Replica } from './databaseState.ts'
-import type { Trials } from './replicationAccount.ts'
 import type { Session } from './session.ts'
 import { type Cause, clientsText, type Holders, isLock, readHolders, readWaits, type Wait } from './sessions.ts'
 import type { MysqlSettings } from './settings.ts'
@@ -47,7 +46,8 @@ export interface Watch {
   isAskingDisks: boolean
   /** Why the primary on this node should give the group away. */
   stuck: string | undefined
-  readonly trials: Trials
+  /** The last trial of the replication account on each other node. */
+  readonly trials: Map<string, { readonly atMs: number; readonly why: string | undefined }>
 }
 
 export const newWatch = (): Watch => ({

@@ -1,5 +1,6 @@
 /** How a replica logs in to its source, and whether that can work. */
 import type { DatabaseState } from './databaseState.ts'
+import type { Watch } from './holdUps.ts'
 import type { Pair } from './pair.ts'
 import { DatabaseError, databaseClient } from './session.ts'
 import { unlessRefused } from './sessions.ts'
@@ -33,16 +34,13 @@ const mayReplicate = /^GRANT (.*, )?(REPLICATION (SLAVE|REPLICA)|ALL PRIVILEGES)
 
 export const toGrant = 'grant it the privilege REPLICATION SLAVE on that server, with sql_log_bin = 0'
 
-/** The last trial of `whyNoReturn` on each node. */
-export type Trials = Map<string, { readonly atMs: number; readonly why: string | undefined }>
-
 const tryAgainMs = { passed: 30_000, failed: 5_000 }
 
 /**
  * Why the primary on this node could not replicate from each of these nodes after a move. Its first commit there would then wait
  * for semi_sync_timeout. Accounts are made on each server, and may be bound to a host, so only this node can try that.
  */
-export async function whyNoReturn(pair: Pair, nodes: readonly string[], trials: Trials): Promise<string[]> {
+export async function whyNoReturn(pair: Pair, nodes: readonly string[], { trials }: Watch): Promise<string[]> {
   const nowMs = pair.host.clock.nowMs()
   for (const node of nodes) {
     const last = trials.get(node)

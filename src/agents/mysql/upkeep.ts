@@ -192,7 +192,7 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
       if (stuck && told.ifDies !== undefined) watch.stuck = `commits wait for ${causeText(stuck)}`
       const failures = [failure, unrecorded].flatMap(why => (why === undefined ? [] : `${pair.node}: ${why}`))
       const replicas = [...others.others].flatMap(([node, state]) => (state?.replica ? node : []))
-      const noReturn = now === 'held' && !own.readOnly ? await whyNoReturn(pair, replicas, watch.trials) : []
+      const noReturn = now === 'held' && !own.readOnly ? await whyNoReturn(pair, replicas, watch) : []
       const ofReturn = noReturn.map((why): DataProblem => ({ level: 'warning', text: `after a move, ${why}` }))
       const delaysMove = told.delaysMove ?? (noReturn.length < replicas.length ? undefined : noReturn[0])
       const problems = [...failures, ...told.problems, ...ofEvents, ...ofReturn]
