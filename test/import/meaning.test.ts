@@ -137,6 +137,12 @@ describe('links', () => {
     expect(found(await imported(instance(peers('', two))), 'refusal')).toContain('peers a:3 unicast_peer')
   })
 
+  test('a node without its cable behaves differently, unless there is a ping node', async () => {
+    expect(found(await imported(instance()), 'difference')).toContain('no-ping a:3 interface')
+    const withPing = await imported(instance(), undefined, { options: { ping: '10.0.0.254' } })
+    expect(found(withPing, 'difference')).not.toContain('no-ping a:3 interface')
+  })
+
   test('the caller can choose times, ping node and links', async () => {
     const links = [[one, two].map(address => ({ address, device: 'eth1' }))]
     const lines = directives(
@@ -210,6 +216,13 @@ describe('checks', () => {
     const result = await imported(script(weight) + instance(lines, { priority }), script(weight) + instance(lines, low))
     expect(textsOf(result).haResources.includes('healthy::chk')).toBe(moves)
     expect(found(result, 'fault').includes('weight a:3 weight')).toBe(!moves)
+  })
+
+  test('with enable_script_security and without that user, keepalived has never run the check', async () => {
+    const text = `global_defs { enable_script_security }\n${script()}${instance(track)}`
+    expect(found(await imported(text), 'task')).toContain('default-user a:2 vrrp_script')
+    const reader = { isOnNode: true, hasUser: async () => false }
+    expect(found(await imported(text, undefined, { reader }), 'refusal')).toContain('default-user a:2 vrrp_script')
   })
 
   test('reverse is refused', async () => {

@@ -1,15 +1,23 @@
-/** The example for users of keepalived in docs/from-heartbeat.md, with a `track_script` and a `notify` script. */
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+/** The released manual told users of keepalived to write a script resource.d/notify. It still wins over the built-in hooks. */
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { peek } from '../hosts/shell.ts'
 import { configure, runs, startDaemon, type TestNode, untilStatus, well } from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-const section = readFileSync('docs/from-heartbeat.md', 'utf8').split('## Coming from keepalived')[1]!
-const blocks = section
-  .match(/(^ {4}.*\n)+/gm)!
-  .map(block => block.replace(/^ {4}/gm, '').replace('10.0.0.', '10.77.0.'))
+/** haresources, agents.ini and resource.d/notify. */
+const blocks = [
+  'alpha name=lb data=none 10.77.0.100/24/eth0 healthy::proxy notify\n',
+  '[healthy::proxy]\ncheck = command /etc/keepalived/check.sh\nmonitor_interval = 1s\nfall = 2\n',
+  `#!/bin/sh
+case $1 in
+start) /etc/keepalived/notify.sh INSTANCE VI_1 MASTER 100 && touch /run/notified ;;
+stop) /etc/keepalived/notify.sh INSTANCE VI_1 BACKUP 100 && rm -f /run/notified ;;
+status) if [ -e /run/notified ]; then echo running; else echo stopped; fi ;;
+esac
+`,
+]
 
 useNodes()
 

@@ -36,6 +36,12 @@ export function writeHaCf(
       'tandem timing says later which times suit the servers',
     )
   }
+  if (ping === undefined && units.length > 0) {
+    const text =
+      'without a ping node, a node that loses its cable takes the other for dead: it holds all addresses, and calls the script for MASTER. keepalived goes to FAULT there'
+    const at = units.flat().flatMap(({ instances }) => instances.map(one => one.interface.at ?? one.at))
+    findings.difference('no-ping', at, text, 'add --ping ADDRESS, with a host that is always on, such as the router')
+  }
   const returning = all.filter(({ order }) => order.returns.value)
   const autoFailback = returning.length === all.length
   if (!autoFailback && returning.length > 0) {

@@ -30,14 +30,21 @@ export function commandIn(
 /** keepalived runs scripts as this user if it exists, and as root otherwise. */
 export const defaultUser = 'keepalived_script'
 
-export function reportDefaultUser(at: Place, findings: Findings): void {
-  const text = `Tandem runs the command as root. So does keepalived, unless the node has a user ${defaultUser}`
-  findings.difference(
-    'default-user',
-    at,
-    text,
-    `if it has, write script_user ${defaultUser} in global_defs, and import again`,
-  )
+/** For a command whose user no line names. */
+export function reportDefaultUser(at: Place, { isSecure, isOnNode, findings }: Scope): void {
+  const secure = `with enable_script_security, keepalived runs the command as ${defaultUser}, or not at all`
+  const fix = `write script_user root or script_user ${defaultUser} in global_defs, and import again`
+  if (isSecure && isOnNode) findings.refusal('default-user', at, `${secure}, and the node has no such user`, fix)
+  else if (isSecure) findings.task('default-user', at, `${secure}. Tandem runs it as root`, fix)
+  else if (!isOnNode) {
+    const text = `Tandem runs the command as root. So does keepalived, unless the node has a user ${defaultUser}`
+    findings.difference(
+      'default-user',
+      at,
+      text,
+      `if it has, write script_user ${defaultUser} in global_defs, and import again`,
+    )
+  }
 }
 
 /** Undefined for root. */
@@ -67,7 +74,7 @@ export function notifyIn(entry: Entry, scope: Scope): Notify | undefined {
     findings.refusal('notify-user', at, text, `write ${at.keyword} "SCRIPT ARGUMENTS", with the quotes`)
     return undefined
   }
-  if (rest.length === 0 && !scope.isUserKnown) reportDefaultUser(at, findings)
+  if (rest.length === 0 && !scope.isUserKnown) reportDefaultUser(at, scope)
   const on = (at.keyword.split('_')[1] ?? 'any') as Notify['on']
   return { at, on, words, user: rest.length > 0 ? userIn(rest, at, findings) : scope.user }
 }

@@ -50,9 +50,6 @@ export async function importFiles(
   if (problem !== undefined) return fail(exit.failed, `nothing was written: ${problem}`)
   const next = [
     'Add an authkeys (man authkeys) before you run tandem check on them.',
-    ...(ping === undefined
-      ? ['Without --ping ADDRESS, both nodes hold the addresses if the network between them fails, as with keepalived.']
-      : []),
     'Do not start tandemd beside keepalived. To change the running pair over, type on one node: tandem migrate',
   ]
   const groups = texts.haResources.replace(/^(?=.)/gm, '  ')

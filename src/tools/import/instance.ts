@@ -181,7 +181,12 @@ export function completeInstance(
   const isVoid = (line: Place | undefined, reasons: readonly (readonly [boolean, string])[]): boolean => {
     const [, why] = reasons.find(([is]) => is) ?? []
     if (line && why)
-      findings.fault('void', line, `keepalived ignores it beside ${why}, as the import does`, `remove it, or ${why}`)
+      findings.fault(
+        'void',
+        line,
+        `keepalived ignores it beside ${why}, as the import does`,
+        `remove it, or do without ${why}`,
+      )
     return line === undefined || why !== undefined
   }
   const asMaster = [state.value === 'MASTER', 'state MASTER'] as const

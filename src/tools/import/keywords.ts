@@ -162,7 +162,7 @@ const rows: readonly Row[] = [
     kind: 'process',
     text: 'Only for keepalived itself',
     top: 'instance use_pid_dir child_wait_time namespace_with_ipsets',
-    global: `router_id enable_script_security dynamic_interfaces process_names process_name use_symlink_paths umask random_seed
+    global: `router_id dynamic_interfaces process_names process_name use_symlink_paths umask random_seed
       ${each('vrrp checker bfd', 'process_name priority no_swap rt_priority cpu_affinity rlimit_rttime rlimit_rtime')}
       ${each(sockets, 'rcv_bufs rcv_bufs_force')} ${each('reload', 'check_config time_file repeat file')}
       ${each('state stats json', 'dump_file')} lvs_process_name max_auto_priority min_auto_priority_delay include_check

@@ -62,7 +62,7 @@ function ownAddresses(pair: Pair<Instance>, nodes: Pair<string>, findings: Findi
       'third-node',
       placesOf(allPeers),
       text,
-      'name only the other node; tandem join adds a third one later',
+      'name only the other node; for a third one, type later: tandem node add NAME',
     )
     return undefined
   }

@@ -56,7 +56,9 @@ export async function readNode(input: NodeInput, findings: Findings): Promise<No
     named: new Set(),
     lvsObstacles: [],
     user,
-    isUserKnown: reader.isOnNode,
+    isUserKnown: user !== undefined,
+    isSecure: false,
+    isOnNode: reader.isOnNode,
     trackedCount: 0,
   }
   const globals: Globals = { to: [], mailLines: [] }
@@ -177,6 +179,12 @@ function globalRules(globals: Globals, scope: Scope): Rules {
       scope.user = userIn(words.slice(1), at, findings)
       scope.isUserKnown = true
     }, 2),
+    enable_script_security: {
+      read({ at }) {
+        scope.isSecure = true
+        findings.idle('security', at, 'Tandem always refuses a script that another user than root can change')
+      },
+    },
     notification_email: {
       hasBlock: true,
       read({ at, block: entries = [] }) {

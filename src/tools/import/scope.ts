@@ -22,7 +22,10 @@ export interface Scope {
   readonly lvsObstacles: Place[]
   /** Who runs a script whose line names no user. */
   user: string | undefined
-  /** False while that depends on a user whom only the node may have. */
+  /** Whether a line script_user, or the default user of the node, has decided that. */
   isUserKnown: boolean
+  /** enable_script_security: then root is no default. */
+  isSecure: boolean
+  readonly isOnNode: boolean
   trackedCount: number
 }

@@ -36,6 +36,7 @@ export function readScript({ at, words: [, name = ''], block = [] }: Entry, scop
   let weight: Weight = { value: 0 }
   let line: Entry | undefined
   let { user, isUserKnown } = scope
+  const asHere = { ...scope }
   const later: (() => void)[] = []
   const seconds = (entry: Entry): Setting<number> | undefined => {
     const found = inMs(numberIn(entry, [0, 4_294], findings, 'decimal'))
@@ -88,7 +89,7 @@ export function readScript({ at, words: [, name = ''], block = [] }: Entry, scop
   const [, host, port] = /^\/dev\/tcp\/([^/]+)\/(\d+)$/.exec(opened ?? '') ?? []
   const tcp = host && `${host.includes(':') ? `[${host}]` : host}:${port}`
   const words = opened !== undefined && tcp === undefined ? ['test', '-r', opened] : read.words
-  if (!isUserKnown && tcp === undefined) later.push(() => reportDefaultUser(at, findings))
+  if (!isUserKnown && tcp === undefined) later.push(() => reportDefaultUser(at, asHere))
   if (tcp)
     later.push(() =>
       findings.difference(
