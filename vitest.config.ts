@@ -47,8 +47,9 @@ const withoutDaemons = (ending: string, others: string[] = []) => ({
   env,
   isolate: false,
   maxWorkers: 2, // also on two cores, where one would be the default
-  testTimeout: 90_000,
-  hookTimeout: 90_000, // some bundle a program
+  // These only end a test that hangs. One that computes takes ten times as long on a busy machine, and must not fail for that.
+  testTimeout: 900_000,
+  hookTimeout: 900_000,
   expect: { poll: { timeout: 20_000 } },
 })
 

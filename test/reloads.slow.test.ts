@@ -5,4 +5,4 @@ import { isLong } from './size.ts'
 
 test('changed files, reloads, orders and kills in random order cause no outage longer than a fail-over', () => {
   expect(seedsWithOutage(Number(process.env['SEEDS'] ?? (isLong ? 60 : 10)))).toEqual([])
-}, 600_000)
+})

@@ -103,4 +103,4 @@ test('under random faults with fencing, the device is never on two nodes, and al
     }
   }
   expect(failures).toEqual([])
-}, 600_000)
+})

@@ -92,7 +92,7 @@ describe('500 configurations that a release accepts', needs('root', history('d90
       })
       await new Promise(setImmediate)
     }
-  }, 900_000)
+  })
 
   const listed = (say: (one: Case) => string | false | undefined): string[] =>
     cases.flatMap(one => (say(one) ? `${one.title}: ${say(one)}` : []))

@@ -74,7 +74,7 @@ describe.each<Release>(['d90248b0', 'ae836c3c'])('beside %s', release => {
     beforeAll(async () => {
       const places = ['src/tools/change/nodeSide.ts', 'src/cli/change/nodeSide.ts']
       old = (await moduleOf<{ perform: typeof perform }>(release, places)).perform
-    }, 180_000)
+    })
     const pushed = (texts: Texts, there: Texts = {}): Promise<string> =>
       typed(push, texts, nodeWith('beta', there, old).member)
 
