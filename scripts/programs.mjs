@@ -33,6 +33,7 @@ export const packages = {
   'iputils-arping': 'arping',
   'iputils-ping': 'ping',
   jq: 'jq',
+  keepalived: 'keepalived',
   'libcrypt-rijndael-perl': '/usr/share/doc/libcrypt-rijndael-perl',
   lintian: 'lintian',
   'mariadb-server': 'mariadbd',

@@ -14,6 +14,8 @@ import { type GuestName, guests } from '../lab/laboratory.ts'
 export interface Containers {
   /** Has 10.77.0.254 and 10.77.1.254. Host nI has 10.77.K.I on ethK. */
   readonly lan: Place
+  /** The network of each host. */
+  readonly places: Readonly<Record<GuestName, Place>>
   /** The hosts see this folder as /share. */
   readonly share: string
   /** Runs a shell command, and returns its output. Throws if it fails. */
@@ -63,6 +65,7 @@ export async function openContainers(tree: string): Promise<Containers> {
 
   const containers: Containers = {
     lan,
+    places,
     share: join(dir, 'share'),
     async sh(host, command) {
       const words = ['-t', String(initOf(host)), '-m', '-u', '-i', '-n', '-p', '-r', '-w', 'sh', '-c', command]

@@ -23,21 +23,37 @@ export interface Options {
   readonly say: (text: string, node?: string) => void
 }
 
-const doneTexts: Partial<Record<Order['step'], string>> = {
+type DoneTexts = Partial<Record<Order['step'], string>>
+
+const heartbeatTexts: DoneTexts = {
   prepare: 'Heartbeat will not start at boot',
   'end-heartbeat': 'Heartbeat has ended',
   'start-tandem': 'tandemd runs',
   'start-heartbeat': 'Heartbeat runs',
 }
 
-export async function changeOver(first: Helper, second: Helper, options: Options): Promise<Outcome> {
+export interface Conductor {
+  /** Returns whether the step has succeeded. A node that has not answered once gets no more orders. */
+  step(node: Helper, order: Order): Promise<boolean>
+  inTurn(a: Helper, b: Helper, order: Order): Promise<boolean>
+  onBoth(order: Order): Promise<boolean>
+  /** Sends `prepare`, and returns whether the change may begin. */
+  prepare(): Promise<boolean>
+  /** Whether Ctrl-C was pressed. That then counts as the failure. */
+  isGivenUp(): boolean
+  readonly last: ReadonlyMap<Helper, Answer>
+  readonly lost: ReadonlySet<Helper>
+  outcome(): Outcome
+}
+
+/** Sends the orders, and keeps the answers. */
+export function conduct(first: Helper, second: Helper, options: Options, doneTexts: DoneTexts): Conductor {
   const { isInterrupted, say } = options
   const last = new Map<Helper, Answer>()
   const lost = new Set<Helper>()
   const notes = new Set<string>()
   let failure: string | undefined
 
-  /** Returns whether the step has succeeded. A node that has not answered once gets no more orders. */
   async function step(node: Helper, order: Order): Promise<boolean> {
     if (lost.has(node)) return false
     const answer = await node.send(order)
@@ -54,6 +70,24 @@ export async function changeOver(first: Helper, second: Helper, options: Options
   const inTurn = async (a: Helper, b: Helper, order: Order) => (await step(a, order)) && (await step(b, order))
   const onBoth = async (order: Order) => (await Promise.all([step(first, order), step(second, order)])).every(Boolean)
 
+  function isGivenUp(): boolean {
+    if (!isInterrupted()) return false
+    failure = 'the command was interrupted'
+    return true
+  }
+
+  function outcome(): Outcome {
+    const managers = new Map([...last].flatMap(([node, { manager }]) => (lost.has(node) ? [] : [[node.name, manager]])))
+    return { ...(failure !== undefined && { failure }), managers, notes: [...notes] }
+  }
+
+  const prepare = async (): Promise<boolean> => (await onBoth({ step: 'prepare' })) && !isGivenUp()
+  return { step, inTurn, onBoth, prepare, isGivenUp, last, lost, outcome }
+}
+
+export async function changeOver(first: Helper, second: Helper, options: Options): Promise<Outcome> {
+  const { step, inTurn, onBoth, prepare, last, lost, outcome } = conduct(first, second, options, heartbeatTexts)
+
   async function forward(): Promise<boolean> {
     return (
       (await inTurn(first, second, { step: 'end-heartbeat' })) &&
@@ -64,18 +98,15 @@ export async function changeOver(first: Helper, second: Helper, options: Options
   }
 
   async function back(): Promise<void> {
-    say('Going back to Heartbeat.')
+    options.say('Going back to Heartbeat.')
     if (!(await inTurn(first, second, { step: 'end-tandem' }))) return
     // If Heartbeat starts on both nodes, it starts each group on its home. If it has kept running on one, it starts all groups there.
     const groups = last.get(second)?.manager === 'Heartbeat' ? 'all' : 'foreign'
     if (await onBoth({ step: 'release', groups })) await inTurn(second, first, { step: 'start-heartbeat' })
   }
 
-  const isPrepared = await onBoth({ step: 'prepare' })
-  if (isPrepared && isInterrupted()) failure = 'the command was interrupted'
-  else if (isPrepared && !(await forward()) && lost.size === 0) await back()
+  if ((await prepare()) && !(await forward()) && lost.size === 0) await back()
   const isPeerUnmanaged = !lost.has(second) && last.get(second)?.manager === 'none'
   await Promise.all([step(first, { step: 'finish', isPeerUnmanaged }), step(second, { step: 'finish' })])
-  const managers = new Map([...last].flatMap(([node, { manager }]) => (lost.has(node) ? [] : [[node.name, manager]])))
-  return { ...(failure !== undefined && { failure }), managers, notes: [...notes] }
+  return outcome()
 }

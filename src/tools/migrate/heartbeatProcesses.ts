@@ -1,7 +1,8 @@
 /** Finds the processes of Heartbeat on this host, and ends them so that they stop no resource. */
-import { readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { readProcessStat } from '../../system/processes.ts'
+import { readText } from '../../system/optionalFiles.ts'
+import { allPids, isAlive, openedBy, parentOf, signal } from './processes.ts'
 import { within } from './within.ts'
 
 const pidFile = '/run/heartbeat.pid'
@@ -16,41 +17,21 @@ interface Process {
   readonly command: string
 }
 
-/** Files in /proc disappear when their process ends. */
-function orEmpty<T>(read: () => T): T | '' {
-  try {
-    return read()
-  } catch {
-    return ''
-  }
-}
-
-const textOf = (path: string): string => orEmpty(() => readFileSync(path, 'utf8'))
-const namesIn = (folder: string): readonly string[] => orEmpty(() => readdirSync(folder)) || []
-
-export const isAlive = (pid: number): boolean => !['Z', undefined].includes(readProcessStat(pid)?.state)
-
-/** Does nothing if the process has ended. */
-export function signal(pid: number, name: NodeJS.Signals): void {
-  if (pid > 1) orEmpty(() => process.kill(pid, name))
-}
-
 /** The pid of Heartbeat's master process; undefined if Heartbeat does not run. */
 export function heartbeatPid(): number | undefined {
-  const pid = Number(textOf(pidFile))
-  return textOf(`/proc/${pid}/comm`) === 'heartbeat\n' && isAlive(pid) ? pid : undefined
+  const pid = Number(readText(pidFile))
+  return readText(`/proc/${pid}/comm`) === 'heartbeat\n' && isAlive(pid) ? pid : undefined
 }
 
 /** The process and all its descendants. Services are not among them: the scripts that started them have ended. */
 export function processTree(master: number): readonly Process[] {
-  const parents = namesIn('/proc')
-    .filter(name => /^\d+$/.test(name))
-    .map(name => ({
-      pid: Number(name),
-      parent: Number(textOf(`/proc/${name}/stat`).split(') ').at(-1)?.split(' ')[1]),
-    }))
+  const parents = allPids().map(pid => ({ pid, parent: parentOf(pid) }))
   const from = (pid: number): Process[] => [
-    { pid, name: textOf(`/proc/${pid}/comm`).trim(), command: textOf(`/proc/${pid}/cmdline`).replaceAll('\0', ' ') },
+    {
+      pid,
+      name: readText(`/proc/${pid}/comm`).trim(),
+      command: readText(`/proc/${pid}/cmdline`).replaceAll('\0', ' '),
+    },
     ...parents.filter(({ parent }) => parent === pid).flatMap(child => from(child.pid)),
   ]
   return from(master)
@@ -58,9 +39,7 @@ export function processTree(master: number): readonly Process[] {
 
 /** The watchdog device that the process has opened. ha.cf is no source for this: it may have changed since Heartbeat read it. */
 export const watchdogOf = (pid: number): string | undefined =>
-  namesIn(`/proc/${pid}/fd`)
-    .map(fd => orEmpty(() => readlinkSync(`/proc/${pid}/fd/${fd}`)))
-    .find(path => path.startsWith('/dev/watchdog'))
+  openedBy(pid).find(path => path.startsWith('/dev/watchdog'))
 
 /**
  * Kills Heartbeat at a moment when it runs no resource script. Throws if there is no such moment; Heartbeat then runs on.

@@ -1,6 +1,6 @@
 /** Ends Heartbeat on this host without its clean-up, and starts it again, under systemd or sysvinit. */
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { usualFolders } from '../../common/folders.ts'
 import { editableText, savedLike } from '../../files/editing.ts'
@@ -11,42 +11,6 @@ import { within } from './within.ts'
 
 const unit = 'heartbeat.service'
 const initScript = '/etc/init.d/heartbeat'
-/** Its name sorts after those of the administrator's drop-ins, which might restart Heartbeat or kill its whole control group. */
-const dropIn = `/run/systemd/system/${unit}.d/zz-tandem-migrate.conf`
-const dropInText = `# Written by tandem migrate: when Heartbeat is killed, systemd must leave its resources alone.
-[Service]
-Restart=no
-KillMode=process
-SuccessExitStatus=SIGKILL
-ExecStop=
-ExecStopPost=
-`
-
-export const heartbeatStartsAtBoot = async (): Promise<boolean> =>
-  hasSystemd()
-    ? succeeds('systemctl', '-q', 'is-enabled', unit)
-    : [2, 3, 4, 5]
-        .map(level => `/etc/rc${level}.d`)
-        .some(folder => existsSync(folder) && readdirSync(folder).some(name => /^S\d+heartbeat$/.test(name)))
-
-export async function setHeartbeatAtBoot(verb: 'enable' | 'disable'): Promise<void> {
-  await (hasSystemd() ? systemctl(verb, unit) : must('update-rc.d', 'heartbeat', verb))
-  await must('sync', '-f', '/etc')
-}
-
-/** Keeps systemd from reacting to the end of Heartbeat. sysvinit does not notice it. */
-export async function addDropIn(): Promise<void> {
-  if (!hasSystemd()) return
-  mkdirSync(dirname(dropIn), { recursive: true })
-  writeFileSync(dropIn, dropInText)
-  await systemctl('daemon-reload')
-}
-
-export async function removeDropIn(): Promise<void> {
-  if (!existsSync(dropIn)) return
-  rmSync(dropIn)
-  await systemctl('daemon-reload')
-}
 
 /**
  * Kills Heartbeat, and takes over its watchdog. Returns the rest of the work as a function, because the other node should not wait

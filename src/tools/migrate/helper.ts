@@ -5,13 +5,13 @@
 import { once } from 'node:events'
 import { mkdirSync, rmSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
+import { hostname } from 'node:os'
 import { dirname } from 'node:path'
-import type { Settings } from '../../config/settings.ts'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { readJsonLines } from '../../system/jsonLines.ts'
 import { succeeds } from './initSystem.ts'
 import { type Answer, helperSocket, type Order, type Role } from './orders.ts'
-import { stepsHere } from './steps.ts'
-import { managerHere } from './tandemService.ts'
+import type { Steps } from './steps.ts'
 
 /** Without an order for this long, the helper finishes by itself. The other node may take this long for one step. */
 const idleMs = 90_000
@@ -20,11 +20,18 @@ const idleMs = 90_000
  * Answers orders until the order `finish`.
  *
  * @param run identifies the command that has started this helper. Orders of another command are refused.
+ * @param stepsWith gets the function that takes what the administrator must know.
  */
-export async function serveOrders(run: string, role: Role, settings: Settings, log: (line: string) => void) {
+export async function serveOrders(
+  run: string,
+  role: Role,
+  stepsWith: (note: (text: string) => void) => Steps,
+  log: (line: string) => void,
+): Promise<void> {
   if (await isAnotherHelper()) return
+  const self = hostname()
   const notes: string[] = []
-  const steps = stepsHere(settings, role, text => {
+  const steps = stepsWith(text => {
     notes.push(text)
     void alarm(text)
   })
@@ -51,34 +58,42 @@ export async function serveOrders(run: string, role: Role, settings: Settings, l
 
   async function perform(order: Order): Promise<Answer> {
     const failure = await steps.perform(order).catch((error: Error) => error.message)
-    const manager = await managerHere()
+    const manager = await steps.manager()
     log(`${order.step}: ${failure ?? 'done'}; manager: ${manager}`)
     for (const timer of timers) clearTimeout(timer)
     timers = [setTimeout(() => void take({ step: 'finish' }), idleMs)]
     if (order.step === 'finish') {
-      if (manager === 'none') await alarm(`no cluster manager runs on ${settings.self}; type there: tandem migrate`)
+      if (manager === 'none') await alarm(`no cluster manager runs on ${self}; type there: tandem migrate`)
       setTimeout(finish, 100) // after the answer has left
-    } else if (manager === 'none' && role.graceMs !== undefined) {
-      // The other node may have a manager, which would start the groups of this node. A new Heartbeat first waits for `initdead`.
-      const graceMs = order.step === 'release' ? settings.timing.initdeadMs : role.graceMs
-      timers.push(setTimeout(releaseAll, graceMs / 2))
-    }
+    } else if (manager === 'none' && steps.release !== undefined)
+      timers.push(setTimeout(releaseAll, steps.release.afterMs(order)))
     if (order.step === 'end-heartbeat' && !role.isFirst && failure === undefined) void take({ step: 'start-tandem' })
     return { ...(failure !== undefined && { failure }), manager, notes }
   }
 
   function releaseAll(): void {
-    queue = queue.then(steps.releaseAll).catch((error: Error) => {
-      notes.push(`${settings.self}: ${error.message}; stop it by hand, or it may run on both nodes`)
+    queue = queue.then(steps.release?.run).catch((error: Error) => {
+      notes.push(`${self}: ${error.message}; stop it by hand, or it may run on both nodes`)
       return alarm(notes.at(-1)!)
     })
+  }
+
+  /** Asks only between two steps, and drops the answer if an order has come meanwhile. */
+  async function takeUnasked(unasked: () => Promise<Order | undefined>): Promise<void> {
+    while (!answered.has('finish')) {
+      const before = queue
+      await before
+      const order = queue === before ? await unasked().catch(() => undefined) : undefined
+      if (order !== undefined && queue === before) void take(order)
+      await sleep(250)
+    }
   }
 
   const server = createServer(socket => {
     const reply = async (value: unknown): Promise<void> => {
       const { run: from, order } = value as { run: string; order: Order }
       const refusal = { failure: 'another "tandem migrate" is at work; try again in two minutes', notes: [] }
-      const answer = from === run ? await take(order) : { ...refusal, manager: await managerHere() }
+      const answer = from === run ? await take(order) : { ...refusal, manager: await steps.manager() }
       socket.end(`${JSON.stringify(answer)}\n`)
     }
     socket.on('error', () => undefined)
@@ -91,6 +106,7 @@ export async function serveOrders(run: string, role: Role, settings: Settings, l
   process.umask(umask)
   await once(server, 'listening')
   timers = [setTimeout(() => void take({ step: 'finish' }), idleMs)]
+  if (steps.unasked !== undefined) void takeUnasked(steps.unasked)
   await new Promise<void>(resolve => {
     finish = resolve
   })

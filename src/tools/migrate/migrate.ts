@@ -1,39 +1,26 @@
-/** `tandem migrate`: checks both nodes of a Heartbeat pair, shows the plan, and carries it out. */
-import { randomUUID } from 'node:crypto'
+/** `tandem migrate`: checks both nodes of a Heartbeat pair, shows the plan, and carries it out. fromKeepalived.ts does that for keepalived. */
 import { existsSync } from 'node:fs'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { connect } from '../../remote/connect.ts'
-import type { RemoteFlags } from '../../remote/options.ts'
 import { confirm } from '../../remote/questions.ts'
-import { failureOf, type Remote, thisHost } from '../../remote/remote.ts'
-import { ownInstaller } from '../../system/installAdvice.ts'
+import { failureOf, type Remote } from '../../remote/remote.ts'
 import { failOn, layoutOf, type Terminal } from '../../system/terminal.ts'
 import { changeOver } from './changeOver.ts'
-import { startHelper } from './helperClient.ts'
+import { fromKeepalived, isAboutKeepalived } from './fromKeepalived.ts'
 import { type NodeReport, reportNode } from './nodeReport.ts'
 import { type Node, type Plan, planFor } from './plan.ts'
-import { doneText, failedText, item, planText } from './texts.ts'
-
-export interface MigrateFlags extends RemoteFlags {
-  readonly dryRun: boolean
-}
-
-interface Session {
-  readonly terminal: Terminal
-  readonly flags: MigrateFlags
-  readonly width: number
-  /** The name of the other node. */
-  readonly peer: string
-}
+import { installAdvice, type MigrateFlags, refuse, type Session, surviveTerminal, withHelpers } from './session.ts'
+import { doneText, failedText, planText } from './texts.ts'
 
 export async function migrate(flags: MigrateFlags, terminal: Terminal): Promise<ExitCode> {
   const fail = failOn(terminal)
   if (process.getuid?.() !== 0) return fail(exit.refused, 'this command needs root; type: sudo tandem migrate')
+  if (flags.back || isAboutKeepalived()) return fromKeepalived(flags, terminal)
   if (!existsSync(`${usualFolders.configDir}/ha.cf`))
     return fail(
       exit.refused,
-      'this command replaces Heartbeat, but this host has no /etc/ha.d/ha.cf; to move a group, type: tandem move GROUP --to NODE',
+      'this command replaces Heartbeat or keepalived, but this host has no /etc/ha.d/ha.cf, and keepalived does not run; to move a group, type: tandem move GROUP --to NODE',
     )
   const { width } = layoutOf(terminal, false)
   const here = await reportNode()
@@ -48,21 +35,16 @@ export async function migrate(flags: MigrateFlags, terminal: Terminal): Promise<
       width,
     )
   const peer = nodes.find(node => node !== self)!
-  const remote = await connect(peer, { ...flags, terminal })
+  const remote = await connect(peer, { ...flags, terminal, host: flags.peer })
   if (typeof remote === 'string') return fail(exit.failed, remote)
   try {
-    return await checkAndChange(here, remote, { terminal, flags, width, peer })
+    return await checkAndChange(here, remote, { terminal, flags, width, peer, host: flags.peer })
   } finally {
     remote.close()
   }
 }
 
 const isUsable = (report: NodeReport): report is Node => report.files !== undefined
-
-function refuse(reasons: readonly string[], terminal: Terminal, width: number): ExitCode {
-  terminal.err(`${reasons.map(text => item('error: ', text, width)).join('')}Nothing was changed.\n`)
-  return exit.refused
-}
 
 function refuseFiles({ usesPacemaker, checked }: NodeReport, name: string, terminal: Terminal, width: number) {
   if (!usesPacemaker) terminal.err(`${checked}\n`)
@@ -77,7 +59,7 @@ async function reportOf(remote: Remote, version: string): Promise<NodeReport | s
   const result = await remote.run(['tandem', 'migrate-node', 'report'], { timeoutMs: 120_000 })
   const line = result.stdout.match(/^\{"version":.*\}$/m)?.[0]
   const report = line === undefined ? undefined : (JSON.parse(line) as NodeReport)
-  const install = `copy the package of version ${version} to ${remote.name}, and type there: ${ownInstaller() === 'dnf' ? 'dnf install ./tandem-[0-9]*.rpm' : 'apt install ./tandem_*.deb'}`
+  const install = installAdvice(version, remote.name)
   if (result.code === 127) return `Tandem is not installed on ${remote.name}; ${install}`
   if (result.code === exit.usage || (report !== undefined && report.version !== version))
     return `${remote.name} has another version of Tandem; ${install}`
@@ -114,43 +96,16 @@ async function checkAndChange(here: Node, remote: Remote, session: Session, conf
 }
 
 async function change(plan: Plan, nodes: readonly Node[], remote: Remote, session: Session): Promise<ExitCode> {
-  const { terminal, flags, width, peer } = session
-  const isInterrupted = surviveTerminal(terminal)
-  const run = randomUUID()
-  async function reconnect(): Promise<Remote | undefined> {
-    const again = await connect(peer, { ...flags, terminal })
-    return typeof again === 'string' ? undefined : again
-  }
-  const helperOn = (name: string, isFirst: boolean) => {
-    const role = { isFirst, graceMs: isFirst ? plan.graceMs : undefined }
-    const local = thisHost(name)
-    return name === peer ? startHelper(remote, role, run, reconnect) : startHelper(local, role, run, async () => local)
-  }
-  const [first, second] = await Promise.all([helperOn(plan.first, true), helperOn(plan.second, false)])
-  const say = (text: string, node?: string): void => terminal.out(item(node ? `  ${node}: ` : '', text, width))
-  const outcome = await changeOver(first, second, { isInterrupted, say })
-  terminal.out(`\n${outcome.notes.map(note => item('warning: ', note, width)).join('')}`)
+  const { terminal, width } = session
+  const roles = [
+    [plan.first, { isFirst: true, graceMs: plan.graceMs }],
+    [plan.second, { isFirst: false }],
+  ] as const
+  const outcome = await withHelpers(roles, remote, session, surviveTerminal(terminal), changeOver)
   if (outcome.failure !== undefined) {
     terminal.err(failedText(outcome, nodes[0]!.files.nodes, width))
     return exit.failed
   }
   terminal.out(doneText(plan, nodes, width))
   return exit.done
-}
-
-/**
- * From now on, neither Ctrl-C nor the loss of the terminal ends this process: half a change is worse than a whole one. Returns a
- * function that says whether one of them has happened.
- */
-function surviveTerminal(terminal: Terminal): () => boolean {
-  let isInterrupted = false
-  for (const stream of [process.stdin, process.stdout, process.stderr])
-    stream.removeAllListeners('error').on('error', () => undefined)
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGTSTP'] as const)
-    process.on(signal, () => {
-      if (!isInterrupted)
-        terminal.err('\nPlease wait: the command ends as soon as both nodes have a cluster manager.\n')
-      isInterrupted = true
-    })
-  return () => isInterrupted
 }

@@ -1,6 +1,7 @@
 /** What `tandem migrate` tells its helper process on each node, and what the helper answers. Each is one line of JSON. */
 import { join } from 'node:path'
 import { usualFolders } from '../../common/folders.ts'
+import type { KeepalivedPart } from './keepalivedPlan.ts'
 import type { Manager } from './tandemService.ts'
 
 export const helperSocket = join(usualFolders.runDir, 'migrate.sock')
@@ -8,14 +9,16 @@ export const helperLog = '/var/log/tandem-migrate.log'
 
 /** The part of a node in the change. */
 export interface Role {
-  /** Heartbeat ends here first. */
+  /** The manager that is replaced ends here first. */
   readonly isFirst: boolean
   /** Only for a first node that runs groups: how long it may be silent before the other node could start them too. */
   readonly graceMs?: number | undefined
+  /** Missing if Heartbeat is replaced. */
+  readonly keepalived?: KeepalivedPart
 }
 
 export type Order =
-  /** Keeps Heartbeat from starting at boot. Heartbeat runs on. */
+  /** Keeps the manager that is replaced from starting at boot. It runs on. */
   | { readonly step: 'prepare' }
   /** Kills Heartbeat. The second node then starts tandemd without another order, because Heartbeat has ended on both. */
   | { readonly step: 'end-heartbeat' }
@@ -27,6 +30,16 @@ export type Order =
   /** Stops the groups that Heartbeat would start on the other node: all, or those that have their home there. */
   | { readonly step: 'release'; readonly groups: 'all' | 'foreign' }
   | { readonly step: 'start-heartbeat' }
+  /** Kills keepalived. Its addresses stay, and the node then starts tandemd without another order. */
+  | { readonly step: 'end-keepalived' }
+  /** Ends the longer times with which tandemd has started. */
+  | { readonly step: 'set-times' }
+  /** Taken if the orders stop after `end-keepalived`: tandemd stays if it hears the other node, otherwise keepalived comes back. */
+  | { readonly step: 'settle' }
+  /** The first step back to keepalived: starts it with a file that adds no address (standIn.ts). tandemd runs on. */
+  | { readonly step: 'stand-in' }
+  /** Kills tandemd, and gives keepalived its addresses and its real file. */
+  | { readonly step: 'resume-keepalived' }
   /** `isPeerUnmanaged`: the other node is known to have no manager. */
   | { readonly step: 'finish'; readonly isPeerUnmanaged?: boolean }
 

@@ -1,19 +1,12 @@
-/** The steps of `tandem migrate` on one node. orders.ts describes them. */
+/** The steps that replace Heartbeat on one node. orders.ts describes them. */
 import type { Settings } from '../../config/settings.ts'
 import type { Status } from '../../protocol/status.ts'
 import { heartbeatPid } from './heartbeatProcesses.ts'
-import {
-  addDropIn,
-  endHeartbeat,
-  heartbeatStartsAtBoot,
-  makeHaCfReadable,
-  removeDropIn,
-  setHeartbeatAtBoot,
-  startHeartbeat,
-} from './heartbeatService.ts'
+import { endHeartbeat, makeHaCfReadable, startHeartbeat } from './heartbeatService.ts'
+import { addDropIns, removeDropIns, setAtBoot, startsAtBoot } from './initSystem.ts'
 import { stopGroups } from './localGroups.ts'
 import type { Order, Role } from './orders.ts'
-import { setTandemAtBoot, statusHere, tandemService } from './tandemService.ts'
+import { type Manager, managerHere, setTandemAtBoot, statusHere, tandemService } from './tandemService.ts'
 import { within } from './within.ts'
 
 const startLimitMs = 30_000
@@ -21,8 +14,11 @@ const startLimitMs = 30_000
 export interface Steps {
   /** Throws if the step fails. */
   perform(order: Order): Promise<void>
-  /** Stops all groups on this node. */
-  releaseAll(): Promise<void>
+  manager(): Promise<Manager>
+  /** The step that this node must take now, although it has no order for it. */
+  unasked?(): Promise<Order | undefined>
+  /** Only for a node that may be without a manager for a limited time after this order: then `run` stops all its groups. */
+  readonly release?: { afterMs(order: Order): number; run(): Promise<void> }
 }
 
 /** @param note gets what the administrator must know. */
@@ -62,10 +58,10 @@ export function stepsHere(settings: Settings, role: Role, note: (text: string) =
   }
 
   /** The drop-in goes last: with `KillMode=control-group`, systemd does not start Heartbeat while its services still run. */
-  const resume = (): Promise<void> => startAgain().finally(removeDropIn)
+  const resume = (): Promise<void> => startAgain().finally(() => removeDropIns('heartbeat'))
 
   async function startAgain(): Promise<void> {
-    if (startedAtBoot) await setHeartbeatAtBoot('enable')
+    if (startedAtBoot) await setAtBoot('heartbeat', 'enable')
     if (heartbeatPid() !== undefined) return
     const copy = makeHaCfReadable()
     if (copy !== undefined)
@@ -83,9 +79,9 @@ export function stepsHere(settings: Settings, role: Role, note: (text: string) =
     else await ending.catch(() => undefined)
     switch (order.step) {
       case 'prepare':
-        startedAtBoot = await heartbeatStartsAtBoot()
-        if (startedAtBoot) await setHeartbeatAtBoot('disable')
-        return addDropIn()
+        startedAtBoot = await startsAtBoot('heartbeat')
+        if (startedAtBoot) await setAtBoot('heartbeat', 'disable')
+        return addDropIns('heartbeat')
       case 'end-heartbeat':
         ending = (await endHeartbeat(settings.watchdog !== undefined))()
         ending.catch(() => undefined) // the step start-tandem reports it
@@ -104,12 +100,16 @@ export function stepsHere(settings: Settings, role: Role, note: (text: string) =
       case 'finish':
         if (heartbeatPid() !== undefined) return resume()
         if (role.graceMs !== undefined && !order.isPeerUnmanaged && !(await statusHere())) await release('all')
-        return removeDropIn()
+        return removeDropIns('heartbeat')
     }
   }
 
-  return { perform, releaseAll: () => release('all') }
+  const { graceMs } = role
+  if (graceMs === undefined) return { perform, manager: managerHere }
+  // The other node may have a manager, which would start the groups of this node. A new Heartbeat first waits for `initdead`.
+  const afterMs = ({ step }: Order): number => (step === 'release' ? timing.initdeadMs : graceMs) / 2
+  return { perform, manager: managerHere, release: { afterMs, run: () => release('all') } }
 }
 
-const runsOnOneNode = ({ state, on }: Status['groups'][number]): boolean =>
+export const runsOnOneNode = ({ state, on }: Status['groups'][number]): boolean =>
   on.length === 1 && (state === 'running' || state === 'alone')

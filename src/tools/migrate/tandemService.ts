@@ -1,20 +1,26 @@
 /** Starts tandemd on this host, and ends it again without stopping a resource. */
-import { closeSync, existsSync, openSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { closeSync, existsSync, openSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { removalLine } from '../../agents/address/gateRules.ts'
 import { ask } from '../../cli/frame/client.ts'
 import { usualFolders } from '../../common/folders.ts'
-import { readInterfaces, type ShownAddress } from '../../common/hostNetwork.ts'
+import { type Interface, readInterfaces, type ShownAddress } from '../../common/hostNetwork.ts'
 import { keepRespawning } from '../../daemon/host/respawn.ts'
 import type { Status } from '../../protocol/status.ts'
+import { thisHost } from '../../remote/remote.ts'
+import { readText } from '../../system/optionalFiles.ts'
+import { descendantsOf } from '../../system/processes.ts'
 import { fixedEnvironment, startProcess } from '../../system/program.ts'
-import { heartbeatPid, isAlive, signal } from './heartbeatProcesses.ts'
-import { hasSystemd, must, succeeds, systemctl } from './initSystem.ts'
+import { heartbeatPid } from './heartbeatProcesses.ts'
+import { addDropIns, hasSystemd, must, succeeds, systemctl } from './initSystem.ts'
+import { allPids, isAlive, openedBy, signal } from './processes.ts'
 import { within } from './within.ts'
 
-export type Manager = 'Heartbeat' | 'Tandem' | 'none'
+export type Manager = 'Heartbeat' | 'keepalived' | 'Tandem' | 'none'
 
 const { runDir, stateDir } = usualFolders
-const units = ['tandemd.service', 'tandem-beat.service']
+export const daemons = ['tandemd', 'tandem-beat']
+const units = daemons.map(name => `${name}.service`)
 /** Where tandemd writes its output on a host without systemd. */
 const logFile = '/var/log/tandemd.log'
 
@@ -33,6 +39,8 @@ export interface TandemService {
   start(limitMs: number): Promise<void>
   /** Ends what `start` has started. All resources keep running. */
   end(): Promise<void>
+  /** Ends tandemd whoever has started it, and removes the tables of the exact lease. These addresses stay for ever. */
+  kill(addresses: readonly string[]): Promise<void>
 }
 
 export function tandemService(): TandemService {
@@ -69,23 +77,59 @@ export function tandemService(): TandemService {
 
   async function end(): Promise<void> {
     if (permanent === undefined) return
-    const pid = hasSystemd() ? Number(await systemctl('show', '-p', 'MainPID', '--value', units[0]!)) : childPid
+    const pid = hasSystemd() ? await mainPid(units[0]!) : childPid
     // A stopped tandemd cannot react to the SIGTERM of systemd. Without the file `held`, the last-resort stop does nothing.
     signal(pid, 'SIGSTOP')
     rmSync(join(runDir, 'held'), { force: true })
     if (hasSystemd()) await systemctl('stop', '--no-block', ...units)
     signal(pid, 'SIGKILL')
+    await cleanUp(
+      pid,
+      permanent.map(({ address }) => address),
+    )
+    permanent = undefined
+  }
+
+  async function kill(addresses: readonly string[]): Promise<void> {
+    await addDropIns(...daemons)
+    const [pid = 0, beat = 0] = hasSystemd()
+      ? await Promise.all(units.map(mainPid))
+      : [listenerOn(join(runDir, 'control.sock')) ?? childPid, beatPid()]
+    signal(pid, 'SIGSTOP')
+    rmSync(join(runDir, 'held'), { force: true })
+    // A command that waits in the pipe of one of these could give an address a lease again.
+    const tools = descendantsOf(pid).filter(one => /^(ip|nft)\n$/.test(readText(`/proc/${one}/comm`)))
+    for (const one of [...tools, pid, beat]) signal(one, 'SIGKILL')
+    childPid = 0
+    await thisHost().run(['nft', '-f', '-'], { input: removalLine })
+    await cleanUp(pid, addresses)
+  }
+
+  async function cleanUp(pid: number, addresses: readonly string[]): Promise<void> {
     if (!(await within(5_000, () => pid === 0 || !isAlive(pid)))) throw new Error('tandemd does not end')
-    await removeLeases(permanent)
+    await removeLeases(addresses)
     if (hasSystemd()) {
       await systemctl('stop', ...units)
       await succeeds('systemctl', 'reset-failed', ...units)
     } else await endHeartbeatProcess()
     keepRespawning(runDir, { say: () => undefined }) // ends the programs that tandemd has left
-    permanent = undefined
   }
 
-  return { start, end }
+  return { start, end, kill }
+}
+
+const mainPid = async (unit: string): Promise<number> =>
+  Number(await systemctl('show', '-p', 'MainPID', '--value', unit))
+
+/** The process that listens on this socket. */
+function listenerOn(path: string): number | undefined {
+  const rows = readText('/proc/net/unix')
+    .split('\n')
+    .map(line => line.split(/ +/))
+  const sockets = rows.flatMap(([, , , flags, , , inode, name]) =>
+    name === path && flags === '00010000' ? `socket:[${inode}]` : [],
+  )
+  return allPids().find(pid => openedBy(pid).some(one => sockets.includes(one)))
 }
 
 export async function setTandemAtBoot(verb: 'enable' | 'disable'): Promise<void> {
@@ -101,23 +145,30 @@ function forgetEarlierCluster(): void {
   for (const path of [join(stateDir, 'files'), join(runDir, 'held')]) rmSync(path, { recursive: true, force: true })
 }
 
-const addressesHere = async (): Promise<readonly ShownAddress[]> =>
-  readInterfaces(await must('ip', '-j', 'addr', 'show')).flatMap(({ addresses }) => addresses)
+export const interfacesHere = async (): Promise<readonly Interface[]> =>
+  readInterfaces(await must('ip', '-j', 'addr', 'show'))
 
-/** tandemd has given the service addresses a lease. Heartbeat would not renew it, and the kernel would remove them. */
-async function removeLeases(permanent: readonly ShownAddress[]): Promise<void> {
+const addressesHere = async (): Promise<readonly ShownAddress[]> =>
+  (await interfacesHere()).flatMap(({ addresses }) => addresses)
+
+/** tandemd has given the service addresses a lease. Another manager would not renew it, and the kernel would remove them. */
+async function removeLeases(permanent: readonly string[]): Promise<void> {
   for (const { address, prefix, device, validSeconds } of await addressesHere()) {
-    if (validSeconds === undefined || !permanent.some(one => one.address === address)) continue
+    if (validSeconds === undefined || !permanent.includes(address)) continue
     const forEver = ['valid_lft', 'forever', 'preferred_lft', 'forever']
     await must('ip', 'addr', 'change', `${address}/${prefix}`, 'dev', device, ...forEver)
   }
 }
 
+/** 0 if tandem-beat does not run. Only without systemd. */
+function beatPid(): number {
+  const pid = Number.parseInt(readText(join(runDir, 'beat.pid')), 10)
+  return isAlive(pid) && readText(`/proc/${pid}/cmdline`).includes('tandem-beat') ? pid : 0
+}
+
 /** It outlives tandemd, and has the UDP port that Heartbeat needs. */
 async function endHeartbeatProcess(): Promise<void> {
-  const file = join(runDir, 'beat.pid')
-  const pid = existsSync(file) ? Number.parseInt(readFileSync(file, 'utf8'), 10) : 0
-  if (!isAlive(pid) || !readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('tandem-beat')) return
+  const pid = beatPid()
   signal(pid, 'SIGKILL')
   await within(5_000, () => !isAlive(pid))
 }

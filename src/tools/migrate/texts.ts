@@ -51,14 +51,19 @@ export function doneText({ first, second }: Plan, nodes: readonly Node[], width:
   ].join('')
 }
 
-/** The state after a change that was given up, and what to type. */
-export function failedText({ failure, managers }: Outcome, names: readonly string[], width: number): string {
+export function stateLines(managers: Outcome['managers'], names: readonly string[]): string {
   const states = {
     Heartbeat: 'runs Heartbeat',
+    keepalived: 'runs keepalived',
     Tandem: 'runs Tandem',
     none: 'has NO CLUSTER MANAGER, and takes over nothing',
     unknown: 'does not answer, so its state is unknown',
   }
+  return names.map(name => `  ${name} ${states[managers.get(name) ?? 'unknown']}\n`).join('')
+}
+
+/** The state after a change that was given up, and what to type. */
+export function failedText({ failure, managers }: Outcome, names: readonly string[], width: number): string {
   const isBack = names.every(name => managers.get(name) === 'Heartbeat')
   const again = 'type again: tandem migrate'
   const next = isBack
@@ -66,7 +71,7 @@ export function failedText({ failure, managers }: Outcome, names: readonly strin
     : `The pair cannot fail over now. The steps of each node are in its ${helperLog}. To see what to start where, ${again}`
   return [
     item('tandem: ', `the change was given up, because ${failure}`, width),
-    ...names.map(name => `  ${name} ${states[managers.get(name) ?? 'unknown']}\n`),
+    stateLines(managers, names),
     item('', next, width),
   ].join('')
 }

@@ -82,7 +82,7 @@ export async function makePlan(
 }
 
 /** A file that is replaced, such as a haresources without ha.cf, is kept beside the new one. */
-async function filesStep({ remote }: Machine, filesNow: () => readonly NewFile[]): Promise<Step | string> {
+export async function filesStep({ remote }: Machine, filesNow: () => readonly NewFile[]): Promise<Step | string> {
   const files = filesNow()
   const texts = await readTexts(
     remote,

@@ -54,7 +54,7 @@ node alpha beta
 ping 10.77.0.254
 ${layout === 'legacy' ? '' : 'respawn hacluster /usr/libexec/heartbeat/ipfail\n'}`
 
-const installTandem = `rm /usr/bin/tandem
+export const installTandem = `rm /usr/bin/tandem
 mkdir -p /usr/lib/tandem/dist
 cp -r ${resolve('bin')} /usr/lib/tandem
 cp ${resolve('dist')}/*.cjs /usr/lib/tandem/dist
@@ -108,6 +108,11 @@ async function install(lab: NodeLab, node: TestNode, heartbeat: string, layout: 
     writeFileSync(join(node.configDir, name), text, { mode: text === recordsScript ? 0o755 : 0o600 })
   await ownSystem(lab, node)
   await shell(node, `${installHeartbeat(heartbeat)}\n${installTandem}\nmkdir ${mountPoint}`)
+  await allowLogins(lab, node)
+}
+
+/** Lets root log in from each host to the other, with the key `id` in the folder of the laboratory. */
+export async function allowLogins(lab: NodeLab, node: TestNode): Promise<void> {
   await startSshd(node)
   await shell(
     node,

@@ -1,0 +1,339 @@
+/** `tandem migrate` for a keepalived pair, and `tandem migrate --back`: checks both nodes, shows the plan, and carries it out. */
+import { existsSync } from 'node:fs'
+import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { usualFolders } from '../../common/folders.ts'
+import { withoutKeys } from '../../common/untrustedText.ts'
+import { connect } from '../../remote/connect.ts'
+import { askText, confirm } from '../../remote/questions.ts'
+import { type Remote, thisHost } from '../../remote/remote.ts'
+import { failOn, layoutOf, type Terminal } from '../../system/terminal.ts'
+import type { Imported, NodeInput, Pair } from '../import/model.ts'
+import { renderFindings } from '../import/report.ts'
+import { importKeepalived } from '../import/translate.ts'
+import { hostsSteps } from '../setup/hosts.ts'
+import { inspect, type Machine } from '../setup/machine.ts'
+import { filesStep } from '../setup/plan.ts'
+import { planInstall } from '../setup/prepare.ts'
+import { programsOn } from '../setup/programs.ts'
+import { carryOut, type NewFile, renderSteps, type Step } from '../setup/steps.ts'
+import { heartbeatPid } from './heartbeatProcesses.ts'
+import { type Choices, choose, linksOf, loginsFor } from './keepalivedNetwork.ts'
+import { type Ask, askHere, askOn, type KeepalivedReport, newAuthKeys, readerOf } from './keepalivedNode.ts'
+import { toKeepalived, toTandem } from './keepalivedOrder.ts'
+import {
+  blockingIn,
+  type KeepalivedPlan,
+  obstaclesOf,
+  planToKeepalived,
+  planToTandem,
+  refusalsOf,
+  runsKeepalived,
+  runsTandem,
+  sayState,
+  whyNotRunning,
+  withBalancerCheck,
+} from './keepalivedPlan.ts'
+import { usualFile, vrrpHere } from './keepalivedProcesses.ts'
+import { hasRecord } from './keepalivedService.ts'
+import { backDoneText, backText, forwardDoneText, forwardText, givenUpText } from './keepalivedTexts.ts'
+import { installAdvice, type MigrateFlags, refuse, type Session, surviveTerminal, withHelpers } from './session.ts'
+import { item } from './texts.ts'
+
+const { configDir } = usualFolders
+
+export const isAboutKeepalived = (): boolean =>
+  heartbeatPid() === undefined &&
+  (vrrpHere() !== undefined || hasRecord() || (existsSync(usualFile) && !existsSync(`${configDir}/ha.cf`)))
+
+interface Member {
+  readonly machine: Machine
+  readonly ask: Ask
+}
+
+interface Context extends Session {
+  /** This host first. */
+  readonly machines: Pair<Machine>
+  /** By name, so that the files are the same wherever the command is typed. */
+  readonly members: Pair<Member>
+  /** The network is tried only once. */
+  choices?: Choices | string
+}
+
+/** What is shown, and what is done after a yes. `writes` come before the helpers start. */
+interface Proposal {
+  readonly text: string
+  readonly plan: KeepalivedPlan
+  readonly writes: readonly Step[]
+}
+
+const each = async <A, B>([a, b]: Pair<A>, find: (one: A) => Promise<B>): Promise<Pair<B>> =>
+  Promise.all([find(a), find(b)])
+
+export async function fromKeepalived(flags: MigrateFlags, terminal: Terminal): Promise<ExitCode> {
+  const { width } = layoutOf(terminal, false)
+  const [here, report] = await Promise.all([inspect(thisHost()), askHere('report')])
+  if (typeof here === 'string') return refuse([here], terminal, width)
+  if (report.obstacles.length > 0)
+    return refuse(
+      report.obstacles.map(text => `${here.name}: ${text}`),
+      terminal,
+      width,
+    )
+  const logins = await loginsOf(here, report, flags, terminal)
+  if (logins.length === 0)
+    return refuse(
+      [
+        `keepalived on ${here.name} does not know the other node, because only a MASTER sends; name it: tandem migrate${flags.back ? ' --back' : ''} --peer HOST`,
+      ],
+      terminal,
+      width,
+    )
+  const login = await logIn(logins, flags, terminal)
+  if (typeof login === 'string') return failOn(terminal)(exit.failed, login)
+  const { remote, host } = login
+  try {
+    const there = await inspect(remote)
+    if (typeof there === 'string') return refuse([there], terminal, width)
+    if (there.name === here.name)
+      return refuse(
+        [
+          `ssh to ${host} leads to a host that is called ${here.name} too; name the other node with --peer, or type there: hostnamectl set-hostname NAME`,
+        ],
+        terminal,
+        width,
+      )
+    const members: Pair<Member> = [
+      { machine: here, ask: askHere },
+      { machine: there, ask: askOn(there.remote) },
+    ]
+    const context: Context = {
+      terminal,
+      flags,
+      width,
+      peer: there.name,
+      host,
+      machines: [here, there],
+      members: here.name < there.name ? members : [members[1], members[0]],
+    }
+    return (await installThere(context, report.version)) ?? (await checkAndChange(context))
+  } finally {
+    remote.close()
+  }
+}
+
+const inputOf = ({ name, service, answers }: KeepalivedReport, ask: Ask): NodeInput => ({
+  name,
+  path: service.file,
+  reader: readerOf(ask, answers),
+})
+
+async function loginsOf(
+  here: Machine,
+  report: KeepalivedReport,
+  flags: MigrateFlags,
+  terminal: Terminal,
+): Promise<readonly string[]> {
+  if (flags.peer !== undefined) return [flags.peer]
+  const input = inputOf(report, askHere)
+  const found = loginsFor(here, report, (await importKeepalived([input, input])).nodes[0])
+  const typed = found.length > 0 || flags.yes ? undefined : await askText(terminal, 'Name or address of the other node')
+  return typed ? [typed] : found
+}
+
+/** known_hosts may have only the name or only the address. At a terminal, the user is asked about an unknown key instead. */
+async function logIn(
+  hosts: readonly string[],
+  flags: MigrateFlags,
+  terminal: Terminal,
+): Promise<{ remote: Remote; host: string } | string> {
+  const problems: string[] = []
+  for (const host of terminal.question === undefined ? hosts : hosts.slice(0, 1)) {
+    const remote = await connect(host, { ...flags, terminal })
+    if (typeof remote !== 'string') return { remote, host }
+    problems.push(remote)
+  }
+  return `${problems[0]}${flags.peer === undefined ? '\nIf the other node has another name or address, add: --peer HOST' : ''}`
+}
+
+/** Only Tandem can check the other node, so its package goes there before the plan. Returns an exit code if the command must end. */
+async function installThere(
+  { machines: [here, there], terminal, flags, width }: Context,
+  version: string,
+): Promise<ExitCode | undefined> {
+  const has = async (program: string) => (await there.remote.run(['sh', '-c', `command -v ${program}`])).code === 0
+  if (await has('tandem')) return undefined
+  const missing = `Tandem is not installed on ${there.name}`
+  const byHand = refuse.bind(undefined, [`${missing}; ${installAdvice(version, there.name)}`], terminal, width)
+  if (flags.back || flags.dryRun || !here.isSupported || !there.isSupported) return byHand()
+  if (!(await has('keepalived')))
+    return refuse(
+      [`${there.name} has no keepalived; name the other node of the pair with: --peer HOST`],
+      terminal,
+      width,
+    )
+  const steps = await planInstall(here, there, {}, await programsOn(here))
+  if (typeof steps === 'string') return byHand()
+  terminal.out(`${missing}. The package starts nothing.\n${renderSteps(steps)}`)
+  if (!(await confirm(terminal, 'Install it now?', flags.yes))) return byHand()
+  const problem = await carryOut(steps, { ...terminal, whenInterrupted: () => {} })
+  return problem === undefined ? undefined : failOn(terminal)(exit.failed, problem)
+}
+
+async function checkAndChange(context: Context, confirmed?: string): Promise<ExitCode> {
+  const { terminal, flags, width, peer } = context
+  const proposal = await propose(context).catch(async (error: Error & { exitCode?: number }) => {
+    const why = error.exitCode === exit.usage ? otherVersion(peer, (await askHere('report')).version) : error.message
+    return refuse([why], terminal, width)
+  })
+  if (typeof proposal === 'number') return proposal
+  if (proposal.text === confirmed) return change(proposal, context)
+  if (confirmed !== undefined) terminal.out('\nThe pair has changed meanwhile.\n')
+  terminal.out(`${proposal.text}\n`)
+  if (flags.yes === true && !flags.dryRun) return change(proposal, context)
+  if (
+    flags.dryRun ||
+    !(await confirm(terminal, flags.back ? 'Go back to keepalived now?' : 'Replace keepalived now?'))
+  ) {
+    const options = [
+      flags.back && '--back',
+      flags.peer && `--peer ${flags.peer}`,
+      flags.ping && `--ping ${flags.ping}`,
+      terminal.question === undefined && '--yes',
+    ]
+    terminal.out(
+      `Nothing was changed. To carry out this plan, type: ${['tandem migrate', ...options.filter(Boolean)].join(' ')}\n`,
+    )
+    return flags.dryRun ? exit.done : exit.refused
+  }
+  // The answer may have taken minutes, and an address may have moved since.
+  return checkAndChange(context, proposal.text)
+}
+
+const otherVersion = (node: string, version: string): string =>
+  `${node} has another version of Tandem; ${installAdvice(version, node)}`
+
+/** Returns the exit code if there is nothing to propose. */
+async function propose(context: Context): Promise<Proposal | ExitCode> {
+  const { terminal, flags, width, peer, members } = context
+  const reports = await each(members, ({ ask }) => ask('report'))
+  if (reports[0].version !== reports[1].version)
+    return refuse([otherVersion(peer, reports.find(({ name }) => name !== peer)!.version)], terminal, width)
+  if (reports.every(one => (flags.back ? runsKeepalived(one) && !one.hasRecord : runsTandem(one)))) {
+    terminal.out(
+      `${flags.back ? 'keepalived' : 'Tandem'} already runs on ${context.machines[0].name} and ${peer}. Nothing was changed.\n`,
+    )
+    return exit.done
+  }
+  const obstacles = obstaclesOf(reports)
+  const refusals = obstacles.length > 0 || flags.back ? obstacles : whyNotRunning(reports)
+  if (refusals.length > 0) return refuse(refusals, terminal, width)
+  const inputs = [inputOf(reports[0], members[0].ask), inputOf(reports[1], members[1].ask)] as const
+  const machines = [members[0].machine, members[1].machine] as const
+  const links = linksOf(machines, await importKeepalived(inputs))
+  const imported = await importKeepalived(inputs, links.length > 0 ? { links } : {})
+  const blocking = blockingIn(imported).filter(({ level }) => !flags.back || level === 'refusal')
+  if (blocking.length > 0) {
+    terminal.err(renderFindings(blocking, width))
+    return refuse(
+      [`first correct the lines above, on both nodes${flags.back ? '' : ', and reload keepalived'}`],
+      terminal,
+      width,
+    )
+  }
+  if (!flags.back) return proposeTandem(context, reports, inputs, imported)
+  const plan = planToKeepalived(imported, reports)
+  if ('refusals' in plan) return refuse(plan.refusals, terminal, width)
+  return { text: `${reports.map(sayState).join(', and ')}.\n${backText(plan, width)}`, plan, writes: [] }
+}
+
+async function proposeTandem(
+  context: Context,
+  reports: Pair<KeepalivedReport>,
+  inputs: Pair<NodeInput>,
+  first: Imported,
+): Promise<Proposal | ExitCode> {
+  const { terminal, flags, width, members, machines } = context
+  const refusals = refusalsOf(first, reports)
+  if (refusals.length > 0) return refuse(refusals, terminal, width)
+  const leases = reports.map(({ name, whyNoExactLease: why }) => why && `on ${name}, ${why}`)
+  context.choices ??= await choose(
+    [members[0].machine, members[1].machine],
+    machines[0],
+    first,
+    flags.ping,
+    leases.find(Boolean),
+  )
+  if (typeof context.choices === 'string')
+    return failOn(terminal)(exit.refused, `${context.choices}\nNothing was changed.`)
+  const { links, ping, pace, aboutTimes } = context.choices
+  const imported = await importKeepalived(inputs, {
+    pace,
+    ...(ping !== undefined && { ping }),
+    ...(links.length > 0 && { links }),
+  })
+  const texts = withBalancerCheck(imported.texts!, imported)
+  const plan = planToTandem(imported, reports, await each(members, ({ ask }) => ask('tryFiles', texts)))
+  if ('refusals' in plan) return refuse(plan.refusals, terminal, width)
+  const files: readonly NewFile[] = [
+    { path: `${configDir}/ha.cf`, text: texts.haCf, mode: '644' },
+    { path: `${configDir}/haresources`, text: texts.haResources, mode: '644' },
+    { path: `${configDir}/agents.ini`, text: texts.agentsIni, mode: texts.hasSecrets ? '600' : '644' },
+    { path: `${configDir}/authkeys`, text: newAuthKeys(), mode: '600' },
+  ]
+  const writes: Step[] = []
+  for (const [at, { machine }] of members.entries()) {
+    const step = await filesStep(machine, () => files)
+    if (typeof step === 'string') return refuse([step], terminal, width)
+    const other = links[0]?.[1 - at]
+    writes.push(step, ...(other === undefined ? [] : hostsSteps(machine, members[1 - at]!.machine.name, other.address)))
+  }
+  const shown = files.filter(({ mode, text }) => mode === '644' && text.trim() !== '')
+  const remarks = imported.findings.filter(({ level, kind }) => level !== 'idle' && kind !== 'virtual-server')
+  const text = [
+    `keepalived runs on ${reports[0].name} and ${reports[1].name}, as its files say.\n\n`,
+    renderFindings(remarks, width),
+    ...shown.map(({ path, text }) => `${path}\n${withoutKeys(text).replace(/^(?=.)/gm, '    ')}`),
+    `\n${item('', aboutTimes, width)}\n`,
+    forwardText(
+      plan,
+      members.map(
+        ({ machine: { name } }) =>
+          `On ${name}: ${writes.flatMap(({ node, says }) => (node === name ? says : [])).join('; ')}.`,
+      ),
+      width,
+    ),
+  ].join('')
+  return { text, plan, writes }
+}
+
+async function change({ plan, writes }: Proposal, context: Context): Promise<ExitCode> {
+  const { terminal, flags, width, machines } = context
+  const isInterrupted = surviveTerminal(terminal)
+  const problem = await carryOut(writes, { ...terminal, out: () => {}, whenInterrupted: () => {} })
+  if (problem !== undefined)
+    return failOn(terminal)(
+      exit.failed,
+      `${problem}\nkeepalived serves the addresses. Correct the cause, then type again: tandem migrate`,
+    )
+  const [first, second] = plan.order
+  const roles = [
+    [first.name, { isFirst: true, keepalived: first.part }],
+    [second.name, { isFirst: false, keepalived: second.part }],
+  ] as const
+  const outcome = await withHelpers(
+    roles,
+    machines[1].remote,
+    context,
+    isInterrupted,
+    flags.back ? toKeepalived : toTandem,
+  )
+  if (outcome.failure === undefined) {
+    terminal.out(flags.back ? backDoneText : forwardDoneText(outcome, [first.name, second.name], width))
+    return exit.done
+  }
+  // If this fails, the files do no harm: tandemd does not start at boot.
+  if (plan.order.every(({ name }) => outcome.managers.get(name) === 'keepalived'))
+    for (const { undo } of writes.toReversed()) await undo?.()
+  terminal.err(givenUpText(outcome, plan, width))
+  return exit.failed
+}

@@ -1,0 +1,232 @@
+/** What `tandem migrate` asks a node of a keepalived pair before it changes anything. Each node answers for itself. */
+import { randomBytes } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { text as readAll } from 'node:stream/consumers'
+import about from '../../../package.json' with { type: 'json' }
+import { whyNoExactLease } from '../../agents/address/gateRules.ts'
+import { runCheck } from '../../agents/check/check.ts'
+import { withHost } from '../../cli/check/live.ts'
+import { usualFolders } from '../../common/folders.ts'
+import type { Interface } from '../../common/hostNetwork.ts'
+import { isHealthCheck } from '../../common/types.ts'
+import { checkSettings, readSettings } from '../../config/readSettings.ts'
+import { hostFacts, readFiles, scriptFinder } from '../../files/readFiles.ts'
+import type { Status } from '../../protocol/status.ts'
+import { failureOf, type Remote } from '../../remote/remote.ts'
+import { isExecutable } from '../../system/program.ts'
+import { type Entry, nest } from '../import/blocks.ts'
+import { newFindings } from '../import/findings.ts'
+import { localReader } from '../import/localReader.ts'
+import type { FileRead, ImportedTexts, Reader } from '../import/model.ts'
+import { readStatements } from '../import/statements.ts'
+import { importKeepalived } from '../import/translate.ts'
+import { heartbeatPid } from './heartbeatProcesses.ts'
+import { hasSystemd } from './initSystem.ts'
+import type { Dumped } from './keepalivedDump.ts'
+import { allKeepalived, dumpOf, optionIn, seesSameFile, vrrpHere } from './keepalivedProcesses.ts'
+import { asideOf, hasRecord, type Service, serviceHere } from './keepalivedService.ts'
+import { interfacesHere, statusHere } from './tandemService.ts'
+
+const { configDir, runDir } = usualFolders
+
+export interface KeepalivedReport {
+  readonly version: string
+  readonly name: string
+  readonly hasSystemd: boolean
+  readonly service: Service
+  /** A change has begun here, and the way back has not been completed. */
+  readonly hasRecord: boolean
+  /** Undefined unless keepalived runs VRRP. */
+  readonly dump?: readonly Dumped[] | undefined
+  /** Undefined unless tandemd runs. */
+  readonly status?: Status | undefined
+  /** Undefined unless /etc/ha.d has usable files. */
+  readonly files?:
+    | { readonly nodes: readonly string[]; readonly resources: readonly string[]; readonly hasFencing: boolean }
+    | undefined
+  readonly interfaces: readonly Interface[]
+  /** Why neither change is possible. Each text says what to do. */
+  readonly obstacles: readonly string[]
+  readonly whyNoExactLease?: string | undefined
+  /** What the import will probably ask about the files. Each question of its own would start Node.js once more. */
+  readonly answers: Answers
+}
+
+/** By `keyOf` the question. */
+type Answers = Record<string, unknown>
+const keyOf = (...question: readonly unknown[]): string => JSON.stringify(question)
+
+const factsHere = () => hostFacts(configDir, scriptFinder(configDir))
+
+async function report(): Promise<KeepalivedReport> {
+  const [service, running, status] = [await serviceHere(), vrrpHere(), await statusHere()]
+  const { file, argv } = service
+  const dump = running && (await dumpOf(running))
+  const { settings } = readSettings(readFiles(configDir), factsHere())
+  const answers: Answers = {}
+  const input = { name: hostname(), path: file, reader: readerOf(askHere, answers) }
+  await importKeepalived([input, input])
+  const byHand = 'see "tandem import keepalived --help" for a change by hand'
+  const rules: readonly (readonly [boolean, string])[] = [
+    [heartbeatPid() !== undefined, 'Heartbeat runs beside keepalived, and uses the files in /etc/ha.d'],
+    [allKeepalived().length > 1, `more than one keepalived runs; ${byHand}`],
+    [running !== undefined && !seesSameFile(running), `keepalived runs in a container; ${byHand}`],
+    [optionIn(argv, 's', 'namespace') !== undefined, `keepalived has the option --namespace; ${byHand}`],
+    [
+      running !== undefined && dump === undefined,
+      'keepalived writes no /tmp/keepalived.data at SIGUSR1, so its state is unknown; look at its log',
+    ],
+    [
+      existsSync(asideOf(file)),
+      `an earlier "tandem migrate" was killed, or is still at work; in the first case type: mv ${asideOf(file)} ${file}`,
+    ],
+    [!existsSync(file), `${file} does not exist; restore it`],
+    [!isExecutable(argv[0]!), `${argv[0]} does not exist; install the package keepalived`],
+  ]
+  return {
+    version: about.version,
+    name: hostname().toLowerCase(),
+    hasSystemd: hasSystemd(),
+    service,
+    hasRecord: hasRecord(),
+    dump,
+    status,
+    files: settings && {
+      nodes: settings.nodes,
+      resources: settings.groups.flatMap(({ resources }) => resources.map(({ name }) => name)),
+      hasFencing: settings.fences.size > 0,
+    },
+    interfaces: await interfacesHere(),
+    whyNoExactLease: whyNoExactLease(),
+    answers,
+    obstacles: rules.flatMap(([applies, text]) => (applies ? text : [])),
+  }
+}
+
+export interface Trial {
+  readonly errors: readonly string[]
+  readonly warnings: readonly string[]
+  /** Why each failing `healthy::` check fails. */
+  readonly sick: Readonly<Record<string, string>>
+}
+
+/** HA223 takes an address that keepalived holds for one of the host, and advises removing it. */
+const misleading = 'HA223'
+
+/** Checks the files that would be written, and runs each of their checks once. */
+async function tryFiles({ haCf, haResources, agentsIni }: ImportedTexts): Promise<Trial> {
+  const hiding = ['healthy', 'notify']
+    .filter(agent => haResources.includes(` ${agent}::`))
+    .flatMap(agent =>
+      [`${configDir}/resource.d/${agent}`, `/etc/init.d/${agent}`]
+        .filter(path => existsSync(path))
+        .map(
+          path =>
+            `the script ${path} would be used in place of the built-in agent ${agent}::; give it another name, or remove it`,
+        ),
+    )
+  if (hiding.length > 0) return { errors: hiding, warnings: [], sick: {} }
+  const source = (name: string, text: string) => ({ name: `the new ${name}`, text, mode: 0o600, uid: 0 })
+  const files = {
+    haCf: source('ha.cf', haCf),
+    haResources: source('haresources', haResources),
+    agentsIni: source('agents.ini', agentsIni),
+    authKeys: source('authkeys', newAuthKeys()),
+  }
+  const { settings, problems } = checkSettings(files, factsHere())
+  const texts = (level: 'error' | 'warning'): string[] =>
+    problems
+      .filter(one => one.level === level && (level === 'error' || one.code !== misleading))
+      .map(({ file, text, why, fix }) => `${file}: ${text}: ${why}; ${fix}`)
+  const names = new Set(
+    settings?.groups.flatMap(({ resources }) => resources.filter(isHealthCheck).map(({ name }) => name)),
+  )
+  const sick: Record<string, string> = {}
+  await withHost(runDir, async host => {
+    for (const name of names) {
+      const check = settings?.operations.get(name)?.check
+      const why = check && (await runCheck(check, name, host))
+      if (why !== undefined) sick[name] = why
+    }
+  })
+  return { errors: texts('error'), warnings: texts('warning'), sick }
+}
+
+export const newAuthKeys = (): string => `auth 1\n1 sha256 ${randomBytes(32).toString('hex')}\n`
+
+const readerHere = localReader(true)
+
+/** The statements of keepalived.conf and of the files that it includes. */
+export async function statementsHere(path: string): Promise<readonly Entry[]> {
+  const findings = newFindings()
+  const { statements } = await readStatements({ name: hostname(), path, reader: readerHere }, findings)
+  const entries = nest(statements, findings)
+  if (findings.isRefused()) throw new Error(`${path} has changed since the plan was made, and cannot be read`)
+  return entries
+}
+
+const questions = {
+  report,
+  tryFiles,
+  async file(path: string) {
+    const found = await readerHere.file(path)
+    return found.is === 'read' ? { ...found, bytes: Buffer.from(found.bytes).toString('base64') } : found
+  },
+  list: (folder: string) => readerHere.list(folder),
+  program: (name: string) => readerHere.program!(name),
+  hasUser: (name: string) => readerHere.hasUser!(name),
+}
+
+type Questions = typeof questions
+type Name = keyof Questions
+
+/** Throws if the node gives no answer. */
+export type Ask = <N extends Name>(
+  name: N,
+  ...about: Parameters<Questions[N]>
+) => Promise<Awaited<ReturnType<Questions[N]>>>
+
+export const askHere: Ask = (name, ...about) => (questions[name] as (...about: unknown[]) => Promise<never>)(...about)
+
+/** For `tandem migrate-node ask`: reads a question from the standard input, and returns its answer as a line. */
+export async function answerInput(): Promise<string> {
+  const [name, ...about] = JSON.parse(await readAll(process.stdin)) as Parameters<Ask>
+  // As ASCII, because the terminal replaces what cannot be printed.
+  return Buffer.from(JSON.stringify({ answer: await askHere(name, ...about) }))
+    .toString('base64')
+    .replace(/^/, 'answer ')
+}
+
+export const askOn =
+  (remote: Remote): Ask =>
+  async (name, ...about) => {
+    const result = await remote.run(['tandem', 'migrate-node', 'ask'], {
+      input: JSON.stringify([name, ...about]),
+      timeoutMs: 300_000,
+    })
+    const line = /^answer (\S+)$/m.exec(result.stdout)?.[1]
+    if (line === undefined)
+      throw Object.assign(new Error(`${remote.name} cannot be checked: ${failureOf(result)}`), {
+        exitCode: result.code,
+      })
+    return JSON.parse(Buffer.from(line, 'base64').toString()).answer
+  }
+
+/** The files of a node for the import. It asks only what `answers` lacks, and adds that. */
+export function readerOf(ask: Ask, answers: Answers): Reader {
+  const once: Ask = async (name, ...about) => {
+    answers[keyOf(name, ...about)] ??= await ask(name, ...about)
+    return answers[keyOf(name, ...about)] as never
+  }
+  return {
+    isOnNode: true,
+    async file(path): Promise<FileRead> {
+      const found = await once('file', path)
+      return found.is === 'read' ? { ...found, bytes: Buffer.from(found.bytes, 'base64') } : found
+    },
+    list: folder => once('list', folder),
+    program: name => once('program', name),
+    hasUser: name => once('hasUser', name),
+  }
+}

@@ -1,0 +1,141 @@
+/** Starts keepalived on this host as it was started before, under systemd or without, and with or without VRRP. */
+import { existsSync, linkSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { usualFolders } from '../../common/folders.ts'
+import { replaceNow } from '../../system/durableFiles.ts'
+import { readIfThere, readText } from '../../system/optionalFiles.ts'
+import { findProgram } from '../../system/program.ts'
+import { hasSystemd, must, startsAtBoot, succeeds, systemctl } from './initSystem.ts'
+import { allKeepalived, type Keepalived, type Launch, usualFile, vrrpHere } from './keepalivedProcesses.ts'
+
+export interface Service extends Launch {
+  /** The name of its unit without `.service`, or of its init script. */
+  readonly name: string
+  /** False if systemd has not started it: then `argv` does. */
+  readonly isUnit: boolean
+  readonly startsAtBoot: boolean
+}
+
+/** Has the `Service` from the change until the way back. */
+const recordFile = join(usualFolders.stateDir, 'keepalived.json')
+
+export const hasRecord = (): boolean => existsSync(recordFile)
+export const removeRecord = (): void => rmSync(recordFile, { force: true })
+
+export async function saveRecord(service: Service): Promise<void> {
+  mkdirSync(usualFolders.stateDir, { recursive: true, mode: 0o750 })
+  replaceNow(recordFile, `${JSON.stringify(service)}\n`, 0o600)
+  await must('sync', '-f', recordFile)
+}
+
+function readRecord(): Service | undefined {
+  try {
+    const service = JSON.parse(readText(recordFile)) as Service
+    return Array.isArray(service.argv) ? service : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** How keepalived runs here, or ran before the change. After a change by hand, it is taken to run as its package has it. */
+export async function serviceHere(): Promise<Service> {
+  const [running, recorded] = [vrrpHere(), readRecord()]
+  if (running === undefined) {
+    const argv = [findProgram('keepalived') ?? '/usr/sbin/keepalived']
+    const canBoot = hasSystemd() || existsSync('/etc/init.d/keepalived')
+    return (
+      recorded ?? {
+        argv,
+        folder: '/',
+        file: usualFile,
+        name: 'keepalived',
+        isUnit: hasSystemd(),
+        startsAtBoot: canBoot,
+      }
+    )
+  }
+  const { argv, folder, file } = running
+  const unit = await unitOf(running)
+  const name = unit ?? 'keepalived'
+  return {
+    argv,
+    folder,
+    file,
+    name,
+    isUnit: unit !== undefined,
+    startsAtBoot: recorded?.startsAtBoot || (await startsAtBoot(name)),
+  }
+}
+
+async function unitOf({ pid }: Keepalived): Promise<string | undefined> {
+  const name = hasSystemd() ? /\/([^/\n]+)\.service$/m.exec(readText(`/proc/${pid}/cgroup`))?.[1] : undefined
+  if (name === undefined) return undefined
+  return Number(await systemctl('show', '-p', 'MainPID', '--value', `${name}.service`)) === pid ? name : undefined
+}
+
+/** @param more options after the usual ones; a unit has them from `setBalancerOnly`. */
+export async function startKeepalived({ name, isUnit, argv, folder }: Service, ...more: string[]): Promise<void> {
+  if (isUnit) {
+    await succeeds('systemctl', 'reset-failed', `${name}.service`)
+    // A restart, because systemd may not have noticed the kill yet. Without -q, an error names the journal.
+    await must('systemctl', 'restart', '--job-mode=ignore-dependencies', `${name}.service`)
+  } else
+    await must(
+      'sh',
+      '-c',
+      'cd "$1"; shift; exec setsid -f "$@" </dev/null >/dev/null 2>&1',
+      'sh',
+      folder,
+      ...argv,
+      ...more,
+    )
+}
+
+export const isBalancerOnly = (): boolean => allKeepalived().some(({ runsVrrp }) => !runsVrrp)
+
+const defaults = '/etc/default/keepalived'
+const checkLine = 'DAEMON_ARGS="$DAEMON_ARGS --check" # written by tandem migrate: Tandem has the addresses\n'
+
+/** Whether each later start of keepalived gets `--check`: it then serves virtual_server, and runs no VRRP. */
+export async function setBalancerOnly({ name, isUnit, argv }: Service, is: boolean): Promise<void> {
+  if (hasSystemd() && isUnit) {
+    const path = `/etc/systemd/system/${name}.service.d/zz-tandem.conf`
+    if (!is && !existsSync(path)) return
+    const words = [...argv, '--check'].map(word =>
+      /^[\w/.=-]+$/.test(word) ? word : JSON.stringify(word).replace(/[%$]/g, '$&$&'),
+    )
+    const text = `# Written by tandem migrate: Tandem has the addresses, and keepalived serves only virtual_server.\n[Service]\nExecStart=\nExecStart=${words.join(' ')}\n`
+    mkdirSync(dirname(path), { recursive: true })
+    if (is) writeFileSync(path, text)
+    else rmSync(path)
+    await systemctl('daemon-reload')
+  } else {
+    const text = readIfThere(defaults) ?? ''
+    const rest = text.replace(checkLine, '')
+    const wanted = is ? `${rest}${/[^\n]$/.test(rest) ? '\n' : ''}${checkLine}` : rest
+    if (wanted !== text) writeFileSync(defaults, wanted)
+  }
+  await must('sync', '-f', '/etc')
+}
+
+/** Where the real file is while keepalived reads the stand-in. */
+export const asideOf = (file: string): string => join(dirname(file), `.${basename(file)}.real`)
+
+/** Runs `use` while the file has another text. The real file comes back as it was, also if it is a link. */
+export async function withText<T>(file: string, text: string, use: () => Promise<T>): Promise<T> {
+  const aside = asideOf(file)
+  linkSync(file, aside)
+  try {
+    replaceNow(file, text, 0o600)
+    return await use()
+  } finally {
+    renameSync(aside, file)
+    rmSync(aside, { force: true }) // a rename does nothing if both names are of one file
+    await must('sync', '-f', file)
+  }
+}
+
+/** With `no_accept` or `vrrp_strict`, keepalived drops the packets to its addresses. After a kill these rules would stay for ever. */
+export async function removeRules(): Promise<void> {
+  for (const family of ['ip', 'ip6']) await succeeds('nft', 'flush', 'set', family, 'keepalived', 'vips')
+}

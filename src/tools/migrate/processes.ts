@@ -1,0 +1,32 @@
+/** Looks at the processes of this host, any of which may end at any time. */
+import { readlinkSync } from 'node:fs'
+import { namesIn, readText } from '../../system/optionalFiles.ts'
+import { readProcessStat } from '../../system/processes.ts'
+
+/** Files in /proc disappear when their process ends. */
+function orEmpty<T>(read: () => T): T | '' {
+  try {
+    return read()
+  } catch {
+    return ''
+  }
+}
+
+export const linkOf = (path: string): string => orEmpty(() => readlinkSync(path))
+
+export const allPids = (): readonly number[] =>
+  namesIn('/proc')
+    .filter(name => /^\d+$/.test(name))
+    .map(Number)
+
+export const parentOf = (pid: number): number => Number(readText(`/proc/${pid}/stat`).split(') ').at(-1)?.split(' ')[1])
+
+export const openedBy = (pid: number): readonly string[] =>
+  namesIn(`/proc/${pid}/fd`).map(fd => linkOf(`/proc/${pid}/fd/${fd}`))
+
+export const isAlive = (pid: number): boolean => !['Z', undefined].includes(readProcessStat(pid)?.state)
+
+/** Does nothing if the process has ended. */
+export function signal(pid: number, name: NodeJS.Signals): void {
+  if (pid > 1) orEmpty(() => process.kill(pid, name))
+}
