@@ -1,5 +1,6 @@
 /** What the manager does and says about the lease of its addresses at a start, at a reload, and when nftables fails. */
 
+import { readFileSync, writeFileSync } from 'node:fs'
 import { getPriority, setPriority } from 'node:os'
 import { type Advised, advise } from '../../common/advice.ts'
 import { sayDuration } from '../../common/duration.ts'
@@ -63,7 +64,10 @@ const niceness = -10
 export function raisePriority(): void {
   try {
     if (getPriority() > niceness) setPriority(niceness)
+    // Outside a cgroup with the CPU controller, Linux shares the processors among sessions first. A shell's session is left alone.
+    const session = readFileSync('/proc/self/stat', 'utf8').split(') ').at(-1)?.split(' ')[3]
+    if (Number(session) === process.pid) writeFileSync('/proc/self/autogroup', `${niceness}`)
   } catch {
-    // A container may lack the right.
+    // A container may lack the right, and a kernel the file.
   }
 }
