@@ -25,10 +25,8 @@ describe(
       }
       try {
         copyFileSync(inject('deb'), join(lab.share, 'tandem.deb'))
-        await onBoth(
-          site,
-          `sed -i '/^127.0.1.1/d' /etc/hosts; printf '10.77.0.1 n1\\n10.77.0.2 n2\\n' >>/etc/hosts; dpkg --install /share/tandem.deb`,
-        )
+        await onBoth(site, `sed -i '/^127.0.1.1/d' /etc/hosts; printf '10.77.0.1 n1\\n10.77.0.2 n2\\n' >>/etc/hosts`)
+        await lab.sh('n1', 'dpkg --install /share/tandem.deb') // the first change brings it to n2
         report(await lab.sh('n1', 'keepalived -v 2>&1 | head -n 1; systemctl --version | head -n 1; node -v'))
         return [site, () => lab.close()]
       } catch (error) {

@@ -71,6 +71,8 @@ const each = async <A, B>([a, b]: Pair<A>, find: (one: A) => Promise<B>): Promis
 
 export async function fromKeepalived(flags: MigrateFlags, terminal: Terminal): Promise<ExitCode> {
   const { width } = layoutOf(terminal, false)
+  if (vrrpHere() === undefined && !hasRecord() && !existsSync(usualFile))
+    return failOn(terminal)(exit.refused, `--back returns to keepalived, but this host has no ${usualFile}`)
   const [here, report] = await Promise.all([inspect(thisHost()), askHere('report')])
   if (typeof here === 'string') return refuse([here], terminal, width)
   if (report.obstacles.length > 0)
@@ -83,7 +85,7 @@ export async function fromKeepalived(flags: MigrateFlags, terminal: Terminal): P
   if (logins.length === 0)
     return refuse(
       [
-        `keepalived on ${here.name} does not know the other node, because only a MASTER sends; name it: tandem migrate${flags.back ? ' --back' : ''} --peer HOST`,
+        `keepalived on ${here.name} does not know the other node, because only a MASTER sends; to name it, add: --peer HOST`,
       ],
       terminal,
       width,

@@ -9,6 +9,7 @@ import { runCheck } from '../../agents/check/check.ts'
 import { withHost } from '../../cli/check/live.ts'
 import { usualFolders } from '../../common/folders.ts'
 import type { Interface } from '../../common/hostNetwork.ts'
+import { shellWord } from '../../common/shellWord.ts'
 import { isHealthCheck } from '../../common/types.ts'
 import { checkSettings, readSettings } from '../../config/readSettings.ts'
 import { hostFacts, readFiles, scriptFinder } from '../../files/readFiles.ts'
@@ -79,7 +80,7 @@ async function report(): Promise<KeepalivedReport> {
     ],
     [
       existsSync(asideOf(file)),
-      `an earlier "tandem migrate" was killed, or is still at work; in the first case type: mv ${asideOf(file)} ${file}`,
+      `an earlier "tandem migrate" was killed, or is still at work; in the first case type: mv ${shellWord(asideOf(file))} ${shellWord(file)}`,
     ],
     [!existsSync(file), `${file} does not exist; restore it`],
     [!isExecutable(argv[0]!), `${argv[0]} does not exist; install the package keepalived`],

@@ -1,5 +1,6 @@
 /** Decides from the reports of both nodes whether keepalived and Tandem can change places without an outage. Does no I/O. */
 import { parseServiceAddress } from '../../agents/address/serviceAddress.ts'
+import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import type { Finding, Imported, ImportedGroup, ImportedTexts, Pair } from '../import/model.ts'
 import { type Form, masksOf } from './addressForms.ts'
@@ -75,7 +76,7 @@ export const blockingIn = (imported: Imported): readonly Finding[] =>
       level === 'refusal' ||
       kind === 'not-carried' ||
       kind === 'notify-stops' ||
-      (kind === 'asks-keepalived' && at.some(({ keyword }) => keyword === 'script') && !hasBalancer(imported)),
+      (kind === 'names-keepalived' && at.some(({ keyword }) => keyword === 'script') && !hasBalancer(imported)),
   )
 
 const balancerCheck = 'healthy::keepalived'
@@ -254,7 +255,7 @@ export function planToKeepalived(imported: Imported, reports: Reports): Keepaliv
     else if (group.returns && on !== group.home && !isSick(group.home)) {
       const text = `${on} holds ${group.name}, and keepalived moves it to ${group.home} at once, which has the higher priority`
       if (reports.every(runsTandem))
-        refusals.push(`${text}; first type: tandem move ${shown[0]?.name ?? group.name} --to ${group.home}`)
+        refusals.push(`${text}; first type: tandem move ${shellWord(shown[0]?.name ?? group.name)} --to ${group.home}`)
       else warnings.push(text)
     }
   }

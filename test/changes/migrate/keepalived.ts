@@ -7,7 +7,7 @@ import { run, until } from '../../hosts/shell.ts'
 export type Side = 0 | 1
 export const sides = [0, 1] as const
 
-/** Two hosts with Tandem and keepalived installed. Host I has 10.77.0.(I+1) on eth0, and root can log in from each to the other. */
+/** Two hosts with keepalived; at least the first has Tandem. Host I has 10.77.0.(I+1) on eth0, and root can log in from each to the other. */
 export interface Site {
   readonly names: readonly [string, string]
   readonly hasSystemd: boolean

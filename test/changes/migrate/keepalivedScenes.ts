@@ -217,7 +217,7 @@ if [[ $order = *'"${step}"'* ]]; then rm "$0"; ${script}; else pass; fi
       ['touch /etc/ha.d/resource.d/healthy', 'in place of the built-in agent healthy::'],
       [closed, 'UDP port 694'],
     ] as const
-    await onBoth(site, `cp ${conf} /run/vrrp.conf; rm -f /etc/ha.d/ha.cf`)
+    await onBoth(site, `cp ${conf} /run/vrrp.conf; mkdir -p /etc/ha.d/resource.d; rm -f /etc/ha.d/ha.cf`)
     for (const [make, text] of mistakes) {
       await onBoth(site, make)
       expect(await pair.tandem(0, commandTo.Tandem)).toEqual({ code: 4, output: expect.stringContaining(text) })
@@ -246,6 +246,29 @@ if [[ $order = *'"${step}"'* ]]; then rm "$0"; ${script}; else pass; fi
       await site.sh(1, `cp /run/before /etc/ha.d/${file}`)
     }
     await expectUndisturbed('refused')
+  })
+
+  test('keepalived goes on with virtual_server alone, until the way back', long, async () => {
+    await before('Tandem', 'one instance')
+    state = undefined
+    // Without real servers, so that the kernel needs no IPVS.
+    const add = "printf 'virtual_server 10.77.0.100 80 {\\nprotocol TCP\\n}\\n' >>/etc/keepalived/keepalived.conf"
+    await onBoth(site, `${add}; kill -HUP $(cat /run/keepalived.pid)`)
+    const starts = site.hasSystemd
+      ? 'systemctl is-enabled keepalived; systemctl cat keepalived'
+      : 'ls /etc/rc2.d; cat /etc/default/keepalived'
+    for (const to of ['Tandem', 'keepalived'] as const) {
+      const { code, output } = await pair.tandem(0, commandTo[to])
+      expect(code, output).toBe(0)
+      for (const side of sides) {
+        const [now, later] = [await site.sh(side, 'pgrep -aox keepalived'), await site.sh(side, starts)]
+        expect([now, later].map(text => text.includes('--check'))).toEqual([to === 'Tandem', to === 'Tandem'])
+        expect(later).toMatch(/^(enabled|S\d+keepalived)$/m)
+      }
+      await expectUndisturbed('virtual_server')
+    }
+    expect(await site.sh(0, 'cat /etc/ha.d/haresources')).toContain('healthy::keepalived')
+    expect(await Promise.all(sides.map(pair.formsOn))).toEqual(ownForms)
   })
 
   describe('a fault', long, () => {

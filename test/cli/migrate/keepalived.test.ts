@@ -182,6 +182,16 @@ describe('the change', () => {
   })
 })
 
+test.each([
+  ['stops-keepalived', '/bin/systemctl stop keepalived', ''],
+  ['names-keepalived', '/bin/pidof keepalived', ''],
+  ['notify-stops', '/bin/well', 'notify_fault "/bin/systemctl stop keepalived"'],
+])('the finding %s prevents the change', async (kind, script, inside) => {
+  const text = (priority: number) => conf(priority, inside).replace('/bin/well', `"${script}"`)
+  const found = await importKeepalived([input('alpha', text(150)), input('beta', text(100))])
+  expect(blockingIn(found).map(one => one.kind)).toContain(kind)
+})
+
 describe('the way back', () => {
   const line = ['10.0.0.9/24/eth0', 'healthy::well']
   const under = (one: KeepalivedReport, group: object = {}, nodes: object[] = [{}, {}]): KeepalivedReport => ({
