@@ -141,6 +141,7 @@ describe('links', () => {
     expect(found(await imported(instance()), 'difference')).toContain('no-ping a:3 interface')
     const withPing = await imported(instance(), undefined, { options: { ping: '10.0.0.254' } })
     expect(found(withPing, 'difference')).not.toContain('no-ping a:3 interface')
+    expect(found(withPing, 'task')).toContain('hosts a:3 interface')
   })
 
   test('the caller can choose times, ping node and links', async () => {

@@ -6,7 +6,7 @@ import { haCfFor, type Wishes } from '../setup/texts.ts'
 import { type Pace, timesOf } from '../setup/times.ts'
 import { type Findings, shown } from './findings.ts'
 import { linksOf } from './links.ts'
-import type { NodeModel, Pair } from './model.ts'
+import type { NodeModel, Pair, Place } from './model.ts'
 import type { Order } from './order.ts'
 import { headOf, type Unit } from './units.ts'
 
@@ -36,12 +36,8 @@ export function writeHaCf(
       'tandem timing says later which times suit the servers',
     )
   }
-  if (ping === undefined && units.length > 0) {
-    const text =
-      'without a ping node, a node that loses its cable takes the other for dead: it holds all addresses, and calls the script for MASTER. keepalived goes to FAULT there'
-    const at = units.flat().flatMap(({ instances }) => instances.map(one => one.interface.at ?? one.at))
-    findings.difference('no-ping', at, text, 'add --ping ADDRESS, with a host that is always on, such as the router')
-  }
+  const interfaces = units.flat().flatMap(({ instances }) => instances.map(one => one.interface.at ?? one.at))
+  if (interfaces.length > 0) reportPing(interfaces, ping, given ?? found.links, findings)
   const returning = all.filter(({ order }) => order.returns.value)
   const autoFailback = returning.length === all.length
   if (!autoFailback && returning.length > 0) {
@@ -77,6 +73,18 @@ export function writeHaCf(
     failbackDelayMs: delayMs > deadtimeMs ? delayMs : undefined,
   })
   return { haCf: haCf + alertLines(nodes, findings), autoFailback }
+}
+
+function reportPing(at: readonly Place[], ping: string | undefined, links: Wishes['links'], findings: Findings): void {
+  if (ping === undefined) {
+    const text =
+      'without a ping node, a node that loses its cable takes the other for dead: it holds all addresses, and calls the script for MASTER. keepalived goes to FAULT there'
+    findings.difference('no-ping', at, text, 'add --ping ADDRESS, with a host that is always on, such as the router')
+  } else if (links.length === 0) {
+    const text =
+      "a node that boots alone starts the other one's groups only if it knows an address of that node, and bcast names none"
+    findings.task('hosts', at, text, 'write both nodes into /etc/hosts on each; or write ucast lines in ha.cf')
+  }
 }
 
 function alertLines(nodes: Pair<NodeModel>, findings: Findings): string {
