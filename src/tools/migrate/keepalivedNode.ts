@@ -61,7 +61,7 @@ const keyOf = (...question: readonly unknown[]): string => JSON.stringify(questi
 const factsHere = () => hostFacts(configDir, scriptFinder(configDir))
 
 async function report(): Promise<KeepalivedReport> {
-  const [service, running, status] = [await serviceHere(), vrrpHere(), await statusHere()]
+  const [service, running, status] = [await serviceHere(), vrrpHere(), await statusHere(10_000)]
   const { file, argv } = service
   const dump = running && (await dumpOf(running))
   const { settings } = readSettings(readFiles(configDir), factsHere())

@@ -3,7 +3,7 @@
  * same manager: tandemd stays if it hears the other node; and keepalived gets its real file only when it agrees with the other
  * node's keepalived on who holds each address.
  */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -38,6 +38,7 @@ import { daemons, interfacesHere, type Manager, setTandemAtBoot, statusHere, tan
 import { within } from './within.ts'
 
 const stepMs = 30_000
+const patienceMs = 10_000
 /** After `end-keepalived`, the nodes have this long to hear each other. It is less than `initdead`. */
 const hearingMs = 40_000
 /** A later `end-keepalived` is refused: by the time that it is done, the first node may have started keepalived again. */
@@ -47,16 +48,23 @@ const quietMs = 10_000
 /** On the way back, a tandemd that is silent for this long has been killed. */
 const silentS = calmDeadtimeS / 2.5
 
+/** A tandemd that is only slow must not count as gone. */
+const statusNow = (): Promise<Status | undefined> => statusHere(patienceMs)
 const peerIn = (status: Status | undefined) => status?.nodes.find(({ here }) => !here)
 const hearsPeer = (status: Status | undefined): boolean => peerIn(status)?.state === 'up'
+function hasLostPeer(status: Status | undefined): boolean {
+  const peer = peerIn(status)
+  return peer === undefined || ['dead', 'unseen'].includes(peer.state) || (peer.silentS ?? 0) >= silentS
+}
 const dumpHere = async (): Promise<readonly Dumped[] | undefined> => {
   const running = vrrpHere()
-  return running && dumpOf(running, 2_000)
+  return running && dumpOf(running)
 }
 
 /** Returns whether ha.cf has changed. */
 function editHaCf(edit: (text: string) => string): boolean {
   const path = join(usualFolders.configDir, 'ha.cf')
+  if (!existsSync(path)) return false
   const bytes = readFileSync(path)
   const text = editableText(bytes)
   if (edit(text) !== text) writeFileSync(path, savedLike(bytes, edit(text)))
@@ -88,6 +96,8 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
   const at = { order: nowMs(), prepared: nowMs(), ended: Number.NaN }
   /** What must be put back if Tandem stays after all. */
   let disarmed: { readonly startsAtBoot: boolean; readonly hasWatchdog: boolean } | undefined
+  let hasHeardPeer = false
+  let isVerified = false
   const isOnTheWay = (): boolean => !Number.isNaN(at.ended) && !begun.has('stand-in')
 
   async function present(): Promise<readonly InstancePart[]> {
@@ -153,20 +163,21 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
   }
 
   async function verify(): Promise<void> {
+    if (isVerified) return
     let status: Status | undefined
     const isWell = async () => {
-      status = await statusHere()
+      status = await statusNow()
+      hasHeardPeer ||= hearsPeer(status)
       return hearsPeer(status) && status?.groups.every(runsOnOneNode)
     }
     if (!(await within(at.ended + hearingMs - nowMs(), isWell, 100)))
       throw new Error(
-        status === undefined
-          ? 'tandemd does not answer'
-          : hearsPeer(status)
-            ? status.headline
-            : 'tandemd does not hear the other node',
+        status && !hearsPeer(status)
+          ? 'tandemd does not hear the other node'
+          : (status?.headline ?? 'tandemd does not answer'),
       )
     if (vrrpHere() !== undefined) throw new Error('another program has started keepalived again')
+    isVerified = true
   }
 
   async function setTimes(): Promise<void> {
@@ -175,7 +186,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
     await reloadTandem()
     // So that a drill can follow at once.
     const isReady = async () =>
-      (await statusHere())?.groups.every(({ takeover, state }) => takeover?.promised || state === 'alone')
+      (await statusNow())?.groups.every(({ takeover, state }) => takeover?.promised || state === 'alone')
     await within(10_000, isReady, 200)
   }
 
@@ -183,7 +194,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
     if (!isOnTheWay()) return
     if (!begun.has('start-tandem')) await perform({ step: 'start-tandem' }).catch(() => undefined)
     const failure = await verify().catch((error: Error) => error)
-    if (!hearsPeer(await statusHere())) {
+    if (!hasHeardPeer) {
       await killTandem()
       await perform({ step: 'stand-in' })
       return leaveStandIn()
@@ -200,7 +211,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
     if (hasWatchdog) await systemctl('stop', 'tandem-watchdog.service')
     await setTandemAtBoot('disable')
     await addDropIns(...daemons)
-    const isLong = async () => ((await statusHere())?.lease.remainingS ?? Number.POSITIVE_INFINITY) >= 4
+    const isLong = async () => ((await statusNow())?.lease.remainingS ?? Number.POSITIVE_INFINITY) >= 4
     if (!(await within(stepMs / 2, isLong, 100))) throw new Error('the addresses do not get a longer lease')
   }
 
@@ -227,7 +238,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
   }
 
   async function standIn(): Promise<void> {
-    if ((await statusHere()) === undefined)
+    if ((await statusNow()) === undefined)
       await killTandem() // it may hang, or be between two starts
     else await disarm()
     const here = await present()
@@ -264,7 +275,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
   async function resume(): Promise<void> {
     const dump = await within(stepMs, agreed, 200)
     if (dump === undefined) throw new Error('keepalived does not hear the keepalived of the other node')
-    if (isBack && isFirst && hearsPeer(await statusHere())) await checkHolders()
+    if (isBack && isFirst && hearsPeer(await statusNow())) await checkHolders()
     await killTandem()
     const standIns = (isMaster: boolean) =>
       formsOf(
@@ -286,9 +297,10 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
   /** Waits until it is clear which way the other node has gone, and follows it. */
   async function leaveStandIn(): Promise<void> {
     const way = async () => {
-      if (hearsPeer(await statusHere())) return stayWithTandem
-      if (vrrpHere() === undefined) return (await statusHere()) === undefined ? endStandIn : stayWithTandem
-      return (await agreed()) && resume
+      const status = await statusNow()
+      if (hearsPeer(status)) return stayWithTandem
+      if (vrrpHere() === undefined) return status === undefined ? endStandIn : stayWithTandem
+      return hasLostPeer(status) && (await agreed()) && resume
     }
     const follow = await within(2 * stepMs, way, 200)
     if (follow !== undefined) return follow()
@@ -318,7 +330,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
   }
 
   async function manager(): Promise<Manager> {
-    if ((await statusHere()) !== undefined) return 'Tandem'
+    if ((await statusNow()) !== undefined) return 'Tandem'
     return (await dumpHere())?.some(({ isStandIn }) => !isStandIn) ? 'keepalived' : 'none'
   }
 
@@ -351,9 +363,8 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
       if (!begun.has('start-tandem')) return { step: 'start-tandem' }
       return !begun.has('set-times') && nowMs() - at.order > quietMs ? { step: 'settle' } : undefined
     }
-    const peer = disarmed && !begun.has('resume-keepalived') ? peerIn(await statusHere()) : undefined
-    const isSilent = peer !== undefined && (peer.silentS ?? silentS) >= silentS
-    return isSilent && (await agreed()) ? { step: 'resume-keepalived' } : undefined
+    const mustFollow = disarmed !== undefined && !begun.has('resume-keepalived') && hasLostPeer(await statusNow())
+    return mustFollow && (await agreed()) ? { step: 'resume-keepalived' } : undefined
   }
 
   return { perform, manager, unasked }

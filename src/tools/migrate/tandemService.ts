@@ -24,8 +24,8 @@ const units = daemons.map(name => `${name}.service`)
 /** Where tandemd writes its output on a host without systemd. */
 const logFile = '/var/log/tandemd.log'
 
-export async function statusHere(): Promise<Status | undefined> {
-  const reply = await ask(runDir, { verb: 'status' }, { timeoutMs: 2_000 })
+export async function statusHere(timeoutMs: number = 2_000): Promise<Status | undefined> {
+  const reply = await ask(runDir, { verb: 'status' }, { timeoutMs })
   return reply.ok ? reply.answer.status : undefined
 }
 
