@@ -109,6 +109,13 @@ export const suites = {
     ],
     options: form,
   },
+  referee: {
+    about: 'keepalived and the Tandem that is imported from its files get the same faults',
+    needs: 'root',
+    projects: ['long'],
+    files: ['referee'],
+    options: form,
+  },
   busy: {
     about: 'a pair at deadtime 1 beside busy loops',
     needs: 'root',

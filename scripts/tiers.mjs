@@ -6,7 +6,9 @@ export const quick = [['unit'], ['integration']]
 /** Of the tests with real daemons, those for the parts that no unit test can reach: the kernel, the launchers, the release. */
 const scenes =
   `agents-addresses agents-address-upkeep agents-contract agents-exact-lease agents-filesystem integration/beat launchers last-resort
-  node-checks node-exact-lease node-failures node-fencing node-hooks node-lease-changes node-sick released-in-place`.split(/\s+/)
+  node-checks node-exact-lease node-failures node-fencing node-hooks node-lease-changes node-sick released-in-place`.split(
+    /\s+/,
+  )
 
 /**
  * `.ci/run`, for each change, after `npm test`. One stage follows the other; inside a stage, `width` lines run side by side. So
@@ -66,6 +68,7 @@ export const everything = {
   pauses: { short: ['--short', '20', '--long', '4'] },
   networks: { short },
   'short-times': { short },
+  referee: { short },
   busy: { short: ['--minutes', '1'] },
   mysql: {
     long: ['--servers', 'all', '--times', '10', '--only', databaseParts],

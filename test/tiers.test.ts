@@ -116,7 +116,8 @@ describe('the tiers', () => {
 
   test('and every long form of a test with real daemons', () => {
     const withForms = filesWith(/isLong|'long form'|\brounds\(/).filter(name => /integration\/.*\.test\.ts$/.test(name))
-    expect(withForms.filter(name => !suites['short-times'].files.some(part => name.includes(part)))).toEqual([])
+    const parts = [...suites['short-times'].files, ...suites.referee.files]
+    expect(withForms.filter(name => !parts.some(part => name.includes(part)))).toEqual([])
   })
 
   test('no test gets a second attempt', () => {
