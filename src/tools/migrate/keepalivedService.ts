@@ -1,5 +1,5 @@
 /** Starts keepalived on this host as it was started before, under systemd or without, and with or without VRRP. */
-import { existsSync, linkSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { usualFolders } from '../../common/folders.ts'
 import { replaceNow } from '../../system/durableFiles.ts'
@@ -123,15 +123,36 @@ export const asideOf = (file: string): string => join(dirname(file), `.${basenam
 
 /** Runs `use` while the file has another text. The real file comes back as it was, also if it is a link. */
 export async function withText<T>(file: string, text: string, use: () => Promise<T>): Promise<T> {
-  const aside = asideOf(file)
-  linkSync(file, aside)
+  const restore = replaceForNow(file, text)
   try {
-    replaceNow(file, text, 0o600)
     return await use()
   } finally {
-    renameSync(aside, file)
-    rmSync(aside, { force: true }) // a rename does nothing if both names are of one file
+    restore()
     await must('sync', '-f', file)
+  }
+}
+
+/** Returns the function that brings the real file back. */
+function replaceForNow(file: string, text: string): () => void {
+  const aside = asideOf(file)
+  const draft = `${aside}.new`
+  writeFileSync(draft, text, { mode: 0o600 })
+  try {
+    linkSync(file, aside)
+    renameSync(draft, file)
+    return () => renameSync(aside, file)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error
+  } finally {
+    rmSync(draft, { force: true })
+  }
+  // The file is a mount point, as in many containers, so only its content can change.
+  const bytes = readFileSync(file)
+  writeFileSync(aside, bytes, { mode: 0o600, flag: 'wx' })
+  writeFileSync(file, text)
+  return () => {
+    writeFileSync(file, bytes)
+    rmSync(aside)
   }
 }
 
