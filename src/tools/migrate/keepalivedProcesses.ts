@@ -94,6 +94,8 @@ export async function dumpOf(
         .find(Boolean),
     20,
   )
+  // The parent process writes a dump of its own, at times after its child.
+  await within(1_000, () => fresh().some(({ path }) => path.includes('_parent')), 20)
   for (const { path } of dumps()) if (before.every(old => old.path !== path)) rmSync(path, { force: true })
   return dump
 }
