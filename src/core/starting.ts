@@ -65,6 +65,14 @@ const blockedOnDead: Constraint = {
     claim?.state === 'blocked' && !c.declaredStopped.has(keyOnBoot(group.name, peer)), // rule: failed-stop-outlives-silence
 }
 
+const stale: Constraint = {
+  code: 'stale',
+  when: ({ c, group, peer }) => mayBeStale(c, group, peer), // rule: no-start-on-stale-data
+  says: (c, node, group) =>
+    `${node} has not been heard since this node started, and may have newer data${staleRemark(c, node, group)}`,
+  override: 'stale-disk',
+}
+
 const otherNodes: Constraint = {
   code: 'other-nodes',
   when: ({ c, group, peer }) => isOnUnlistedNode(c, group, peer), // rule: group-may-run-on-unlisted-node
@@ -118,14 +126,8 @@ const constraints: readonly Constraint[] = [
       `this node cannot write its state folder, so it has reported that it takes nothing over; ${node} is silent, and might rely on that and still run the group`,
     override: 'two-holders',
   },
-  {
-    code: 'stale',
-    of: 'dead',
-    when: ({ c, group, peer }) => mayBeStale(c, group, peer), // rule: no-start-on-stale-data
-    says: (c, node, group) =>
-      `${node} has not been heard since this node started, and may have newer data${staleRemark(c, node, group)}`,
-    override: 'stale-disk',
-  },
+  { ...stale, of: 'dead' },
+  { ...stale, of: 'gone', when: x => x.peer.fenced?.by === 'switch' && stale.when(x) }, // rule: off-node-may-have-newer-data
   blockedOnDead,
   { ...blocked('there'), of: 'alive', always: true, when: ({ claim }) => claim?.state === 'blocked' },
   {

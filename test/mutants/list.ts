@@ -982,6 +982,12 @@ export const mutants: readonly Mutant[] = [
     becomes: 'false',
   },
   {
+    name: 'data that may be old are started because the power switch finds the other node off',
+    rule: 'off-node-may-have-newer-data',
+    part: "x.peer.fenced?.by === 'switch'",
+    becomes: 'false',
+  },
+  {
     name: 'a node in standby claims the newest data',
     rule: 'newest-data-claim-needs-able-node',
     part: 'c.standby || ',
