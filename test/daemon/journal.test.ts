@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -57,15 +57,19 @@ test('a file that cannot be written is reported once, and again after new settin
   expect(out.match(/cannot be written/g)).toHaveLength(2)
 })
 
-test('lines are written in the background, and a disk that hangs delays neither the daemon nor its end', async () => {
-  const logging = { logfile: join(dir, 'log'), debugfile: undefined, facility: undefined }
-  journal.use(logging)
+test('lines are written in the background', async () => {
+  journal.use({ logfile: join(dir, 'log'), debugfile: undefined, facility: undefined })
   journal.say('info', 'one')
+  expect(existsSync(join(dir, 'log'))).toBe(false)
   await eventually(() => expect(readFileSync(join(dir, 'log'), 'utf8')).toContain('one'))
+})
+
+// No earlier write may be under way: on a busy machine it would outlast the virtual time.
+test('a disk that hangs delays neither the daemon nor its end', async () => {
   const hanging = join(dir, 'hanging')
   const answerAgain = hangingFile(hanging)
   await inVirtualTime(async () => {
-    journal.use({ ...logging, logfile: hanging })
+    journal.use({ logfile: hanging, debugfile: undefined, facility: undefined })
     journal.say('info', 'two')
     await pause(monotonicClock, 10_000)
     expect(out).toContain('hanging cannot be written: the disk does not answer')
