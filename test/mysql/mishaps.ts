@@ -71,6 +71,37 @@ export const mishaps: readonly Case[] = [
     }),
   },
   {
+    name: 'an account of Tandem that may not manage replication gets no promise and no move',
+    run: onPair(async ({ primary, replica }) => {
+      const privilege = isMysql() ? 'REPLICATION_SLAVE_ADMIN' : 'REPLICATION SLAVE ADMIN'
+      const change = ({ server }: LabNode, how: string) => server.force('SET sql_log_bin = 0', `${how} tandem@'%'`)
+      for (const lacking of [primary, replica]) {
+        await change(lacking, `REVOKE SUPER, ${privilege} ON *.* FROM`)
+        for (const node of [primary, replica]) {
+          assert.match(await problemsOf(node), new RegExp(`lacks privileges on ${lacking.name} \\(${privilege}\\)`))
+          const { ifDies, delaysMove } = await node.tend()
+          assert.deepEqual([ifDies === undefined, /privileges/.test(delaysMove ?? '')], [lacking === replica, true])
+        }
+        await change(lacking, `GRANT SUPER, ${privilege} ON *.* TO`)
+        assert.doesNotMatch(await problemsOf(replica), /privileges/)
+      }
+    }),
+  },
+  {
+    name: 'a replica that tries to connect only once an hour is back soon after a restart of the primary',
+    run: onPair(async pair => {
+      const { primary, replica } = pair
+      const seldom = isMysql() ? 'REPLICATION SOURCE TO SOURCE' : 'MASTER TO MASTER'
+      await replica.server.force('STOP REPLICA', `CHANGE ${seldom}_CONNECT_RETRY = 3600`, 'START REPLICA')
+      await untilInSync(pair)
+      await primary.server.kill()
+      await primary.server.start()
+      ensureOk(await primary.stop(), 'the stop')
+      ensureOk(await primary.start(), 'the start')
+      await untilInSync(pair)
+    }),
+  },
+  {
     name: 'a large open transaction delays a move until it has ended',
     run: onPair(async ({ primary, replica }) => {
       const { host, port } = primary.server

@@ -5,6 +5,7 @@ import { findProgram, fixedEnvironment, startProcess } from '../../system/progra
 import { accountOptions, clientMissing, passwordEnvironment } from './clientPrograms.ts'
 import type { DatabaseState } from './databaseState.ts'
 import { type Pair, withDatabaseOf, withOwn } from './pair.ts'
+import { lacksOf, lacksText, toGrantAll } from './privileges.ts'
 import type { Session } from './session.ts'
 import { statementsFor } from './statements.ts'
 
@@ -53,17 +54,11 @@ const toLoad = [
   ...toRead,
 ]
 
-/** No rows if the account has a role, because the table does not list what a role grants. */
-const ownPrivileges = `SELECT PRIVILEGE_TYPE AS name FROM information_schema.USER_PRIVILEGES
-  WHERE REPLACE(GRANTEE, CHAR(39 USING ascii), '') = CURRENT_USER() AND COALESCE(CURRENT_ROLE(), 'NONE') = 'NONE'`
-
 /** Names the privileges that the copy needs and that no trial can show; undefined if the account has them on both servers. */
 export async function findMissingPrivileges(pair: Pair, from: string): Promise<string | undefined> {
   const lacking = (node: string, needed: readonly string[]) => async (session: Session) => {
-    const held = (await session.query(ownPrivileges)).map(row => row['name'])
-    const missing = needed.filter(name => !held.includes(name))
-    if (held.length === 0 || missing.length === 0) return undefined
-    return `the account ${pair.settings.user} lacks privileges on ${node} (${missing.join(', ')}): grant it ALL PRIVILEGES ON *.* there`
+    const missing = await lacksOf(session, needed)
+    return missing.length === 0 ? undefined : `${lacksText(pair.settings.user, node, missing)}: ${toGrantAll}`
   }
   return (await withDatabaseOf(pair, from, lacking(from, toRead))) ?? withOwn(pair, lacking(pair.node, toLoad))
 }

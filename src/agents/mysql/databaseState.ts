@@ -34,6 +34,8 @@ export interface DatabaseState {
   readonly position: string
   /** The GTID position up to which this server has applied the transactions that it received as a replica. */
   readonly applied: string
+  /** Only from the regular checks: what Tandem's account lacks there for a change of roles. */
+  readonly lacksPrivileges?: readonly string[]
   /** The state of semi-synchronous replication; undefined if its plugin is not installed. */
   readonly semiSync: SemiSync | undefined
   /** Settings of the server that prevent a change of roles, each with what to write in my.cnf. */
@@ -104,6 +106,8 @@ export interface Replica {
   readonly behindS: number | undefined
   /** It applies each transaction only this long after its commit. */
   readonly delayS: number
+  /** The pause between its attempts to connect. Tandem sets one second. */
+  readonly retryS: number
   /** MariaDB: the name of the connection. The statements of Tandem reach only the one without a name. */
   readonly connection: string
 }
@@ -300,6 +304,7 @@ function replicaOf(flavour: Flavour, row: Row): Replica {
       number('Read_Master_Log_Pos', 'Read_Source_Log_Pos') === number('Exec_Master_Log_Pos', 'Exec_Source_Log_Pos'),
     behindS: behind === null || behind === undefined ? undefined : Number(behind),
     delayS: number('SQL_Delay'),
+    retryS: number('Connect_Retry'),
     connection: text('Connection_name'),
   }
 }

@@ -15,6 +15,7 @@ import {
   type Watch,
 } from './holdUps.ts'
 import type { Pair } from './pair.ts'
+import { lacksForRoles } from './privileges.ts'
 import { DatabaseError, type Session } from './session.ts'
 import { findLargeTransaction, unlessRefused } from './sessions.ts'
 import { flavourOf } from './statements.ts'
@@ -61,7 +62,7 @@ export function newLook(pair: Pair, watch: Watch): Look {
     const large = state.readOnly ? undefined : await findLargeTransaction(session)
     if (large !== undefined)
       ofRollback = `clients would wait for the rollback of ${large} on ${node}; wait for its end, or end it with KILL`
-    return state
+    return { ...state, lacksPrivileges: await lacksForRoles(session, version) }
   }
 
   function addTo(report: DataReport): DataReport {

@@ -6,6 +6,7 @@ import { mysqlCommand, toReseed, toRun } from './cures.ts'
 import { abortText, adviceFor, type DatabaseState, replicationFailure, short } from './databaseState.ts'
 import { formatGtids, subtract } from './gtids.ts'
 import { causeText, isPaused, preventsPromotion } from './holdUps.ts'
+import { lacksText, toGrantAll } from './privileges.ts'
 import {
   decidePromotion,
   errantIn,
@@ -57,6 +58,7 @@ export function statusOf(situation: Situation, stand: GroupPresence): DataReport
       ...(stand === 'held' && own.readOnly
         ? [`${node}: the group runs on this node, but its database is read-only`]
         : []),
+      ...missingPrivileges(situation).map(text => ({ text, ...advise(toGrantAll) })),
       ...rememberedProblems(situation),
       ...riskProblems(situation),
       ...[...all].flatMap(([name, state]) => (state && replicaProblem(situation, name, state)) ?? []),
@@ -65,6 +67,11 @@ export function statusOf(situation: Situation, stand: GroupPresence): DataReport
     ...hindranceOfMove(situation),
   }
 }
+
+const missingPrivileges = ({ node, own, others, settings }: Situation): string[] =>
+  [[node, own] as const, ...others].flatMap(([name, state]) =>
+    state?.lacksPrivileges?.length ? lacksText(settings.user, name, state.lacksPrivileges) : [],
+  )
 
 const curesOfErrant = ({ settings }: Situation, node: string): Advised =>
   advise(
@@ -236,6 +243,8 @@ function hindranceOfMove(situation: Situation): Pick<DataReport, 'delaysMove'> {
   const all = new Map([[node, own], ...others])
   const primary = findPrimary(all)
   if (primary === undefined) return {}
+  const [unable] = missingPrivileges(situation)
+  if (unable !== undefined) return { delaysMove: unable }
   const reasons = [...all].flatMap(([name, state]) =>
     name === primary[0]
       ? []
@@ -269,6 +278,7 @@ function whyNotPromoted(
   const { memory, settings, node, sighting, errors, holdUps, excused, records } = situation
   const { replica } = state
   if (replica === undefined || sourceNode({ settings }, replica) !== primary) return `it is not a replica of ${primary}`
+  if (state.lacksPrivileges?.length) return lacksText(settings.user, name, state.lacksPrivileges)
   const holdUp = holdUps?.find(one => one.node === name && preventsPromotion(one))
   if (holdUp !== undefined) return `it waits for ${causeText(holdUp)}`
   // The problem has the words of the server.

@@ -38,7 +38,7 @@ export type Task =
   /** The database accepts writes, but its group does not run here. */
   | { readonly do: 'make-read-only' }
   | { readonly do: 'start-replica' }
-  /** The source refuses the replica, perhaps because the password or its use of TLS has changed. */
+  /** The source refuses the replica, perhaps because the password or its use of TLS has changed; or the replica tries too seldom. */
   | { readonly do: 'log-in-again'; readonly source: string }
   | {
       readonly do: 'replicate'
@@ -82,7 +82,7 @@ function taskOfReplica(situation: Situation, source: string, primary: DatabaseSt
   const { own, memory } = situation
   const hasSource = own.replica !== undefined && sourceNode(situation, own.replica) === source
   if (memory.role === 'rebuilding' || memory.damaged !== undefined) return nothing
-  const isRefused = hasSource && isLoginRefused(own.replica!)
+  const isRefused = hasSource && (isLoginRefused(own.replica!) || isSlowToConnect(own.replica!))
   // The primary was read first, so its replica can seem to be ahead of it.
   const errant = hasSource ? errantIn(own, primary.gtids, primary.server) : subtract(own.gtids, primary.gtids)
   if (hasSource && !isRefused && own.replica!.receiver !== 'stopped' && own.replica!.applier === 'running')
@@ -99,6 +99,10 @@ const loginErrors = new Set([1045, 1129, 1698, 1862, 2026, 2061, 3118, 3159, 415
 
 const isLoginRefused = (replica: Replica): boolean =>
   replica.receiver !== 'running' && loginErrors.has(replica.receiverErrno) && !hasApplierFailed(replica)
+
+/** A replica that was set up by hand tries once a minute, and meanwhile commits wait for it. */
+const isSlowToConnect = (replica: Replica): boolean =>
+  replica.receiver === 'connecting' && replica.receiverErrno !== 0 && replica.retryS > 1 && !hasApplierFailed(replica)
 
 /** The state of the primary as this node has just seen it, to be saved for a later promotion. Undefined: keep the saved state. */
 export function sightingOf(situation: Situation, nowMs: number): Sighting | undefined {
