@@ -13,6 +13,8 @@ export interface Launch {
   readonly argv: readonly string[]
   readonly folder: string
   readonly file: string
+  /** Its TMPDIR. */
+  readonly tmp?: string | undefined
 }
 
 export interface Keepalived extends Launch {
@@ -56,7 +58,7 @@ export function allKeepalived(): readonly Keepalived[] {
       const folder = variableOf(pid, 'PWD') ?? '/'
       const file = resolve(folder, optionIn(argv, 'f', 'use-file') ?? usualFile)
       const runsVrrp = !argv.some(word => new RegExp(`^(-${flags}C${flags}|--check)$`).test(word))
-      return { pid, children: childrenOf(pid), argv, folder, file, runsVrrp }
+      return { pid, children: childrenOf(pid), argv, folder, file, runsVrrp, tmp: variableOf(pid, 'TMPDIR') }
     })
 }
 
@@ -70,11 +72,11 @@ export function seesSameFile({ pid, file }: Keepalived): boolean {
 
 /** Undefined if none comes. The file has the passwords of the instances, so a new one is removed again. */
 export async function dumpOf(
-  { pid, children }: Keepalived,
+  { pid, children, tmp = '/tmp' }: Keepalived,
   limitMs: number = 5_000,
 ): Promise<readonly Dumped[] | undefined> {
   if (children.length === 0) return undefined // so early, the signal could end it
-  const folder = join(`/proc/${pid}/root`, variableOf(pid, 'TMPDIR') ?? '/tmp')
+  const folder = join(`/proc/${pid}/root`, tmp)
   // Any user can write to that folder.
   const dumps = () =>
     filesIn(folder)

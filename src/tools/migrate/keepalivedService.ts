@@ -54,13 +54,14 @@ export async function serviceHere(): Promise<Service> {
       }
     )
   }
-  const { argv, folder, file } = running
+  const { argv, folder, file, tmp } = running
   const unit = await unitOf(running)
   const name = unit ?? 'keepalived'
   return {
     argv,
     folder,
     file,
+    tmp,
     name,
     isUnit: unit !== undefined,
     startsAtBoot: recorded?.startsAtBoot || (await startsAtBoot(name)),
@@ -74,7 +75,7 @@ async function unitOf({ pid }: Keepalived): Promise<string | undefined> {
 }
 
 /** @param more options after the usual ones; a unit has them from `setBalancerOnly`. */
-export async function startKeepalived({ name, isUnit, argv, folder }: Service, ...more: string[]): Promise<void> {
+export async function startKeepalived({ name, isUnit, argv, folder, tmp }: Service, ...more: string[]): Promise<void> {
   if (isUnit) {
     await succeeds('systemctl', 'reset-failed', `${name}.service`)
     // A restart, because systemd may not have noticed the kill yet. Without -q, an error names the journal.
@@ -86,6 +87,7 @@ export async function startKeepalived({ name, isUnit, argv, folder }: Service, .
       'cd "$1"; shift; exec setsid -f "$@" </dev/null >/dev/null 2>&1',
       'sh',
       folder,
+      ...(tmp === undefined ? [] : ['env', `TMPDIR=${tmp}`]),
       ...argv,
       ...more,
     )

@@ -98,6 +98,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
   let disarmed: { readonly startsAtBoot: boolean; readonly hasWatchdog: boolean } | undefined
   let hasHeardPeer = false
   let isVerified = false
+  let isResumed = false
   const isOnTheWay = (): boolean => !Number.isNaN(at.ended) && !begun.has('stand-in')
 
   async function present(): Promise<readonly InstancePart[]> {
@@ -292,6 +293,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
     if (dump.some(({ isStandIn }) => isStandIn)) await reloadKeepalived()
     if (!(await within(stepMs / 2, async () => (await dumpHere())?.every(({ isStandIn }) => !isStandIn), 100)))
       throw new Error('keepalived does not read its file again; its log has the reason')
+    isResumed = true
   }
 
   /** Waits until it is clear which way the other node has gone, and follows it. */
@@ -331,6 +333,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
 
   async function manager(): Promise<Manager> {
     if ((await statusNow()) !== undefined) return 'Tandem'
+    if (isResumed && vrrpHere() !== undefined) return 'keepalived'
     return (await dumpHere())?.some(({ isStandIn }) => !isStandIn) ? 'keepalived' : 'none'
   }
 
