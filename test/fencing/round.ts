@@ -1,6 +1,7 @@
 /** One round: a healthy cluster gets faulty devices, a node that holds groups fails, and the service must come back. */
 
 import type { Group } from '../../src/common/types.ts'
+import { obstacles } from '../../src/core/starting.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import { between, chance, pick, type Random } from '../../src/forecast/hosts/random.ts'
@@ -221,6 +222,13 @@ export class Round {
       const off = hosts.filter(host => !host.powered)
       for (const { node } of off)
         for (const host of hosts) if (host.powered) act(world, `order ${host.node} fence-confirm ${node}`)
+      // A node that has booted does not know who has the newest data, and status names this order.
+      for (const { node, manager } of hosts) {
+        const c = manager?.cluster
+        const isStale = (group: Group) => obstacles(c!, group).some(({ code }) => code === 'stale')
+        if (off.some(one => c?.members.peers.get(one.node)?.fenced) && c!.config.groups.some(isStale))
+          act(world, `order ${node} takeover all stale-disk`)
+      }
       return off.length > 1 || this.isServed()
     })
   }
