@@ -10,7 +10,7 @@ import type { HostFacts } from './inputs.ts'
 import { wordsByLine } from './lines.ts'
 import { checkKeys, type Operations } from './operations.ts'
 import { writableByOthers } from './permissions.ts'
-import { type Diagnostics, type ProblemText, wholeFile } from './problem.ts'
+import { type Code, type Diagnostics, type ProblemText, wholeFile } from './problem.ts'
 
 /** A resource, its settings, and the lines of all sections that cover it, from [default] to the most specific section. */
 export interface Covered {
@@ -228,11 +228,24 @@ export function reportHealthChecks(
         fix: `write in agents.ini a section [${name}] with one of these lines: ${checkForms}`,
       })
   }
+  reportResources(haResources, wrong, 'HA231', name => operations.get(name)?.check !== undefined, diagnostics)
+}
+
+/**
+ * Reports these checks or hooks at their places in haresources. One that `isMeant` denies is only a doubt: for earlier releases it
+ * is a script, which only another node may have.
+ */
+export function reportResources(
+  haResources: string,
+  wrong: ReadonlyMap<string, ProblemText>,
+  code: Code,
+  isMeant: (name: string) => boolean,
+  diagnostics: Diagnostics,
+): void {
   const words = wrong.size === 0 ? [] : wordsByLine(haResources).flat()
   for (const [name, problem] of wrong) {
     const at = words.find(({ text }) => text.replace(/\\$/, '') === name) ?? wholeFile
-    // For the release d90248b0 it is a script, which only another node may have.
-    diagnostics[operations.get(name)?.check === undefined ? 'doubt' : 'error']('HA231', at, problem)
+    diagnostics[isMeant(name) ? 'error' : 'doubt'](code, at, problem)
   }
 }
 

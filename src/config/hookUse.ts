@@ -1,10 +1,9 @@
 /** Finds hooks that cannot be called, and `notify::` resources without a command. */
 import { type Group, isHook, type NodeId } from '../common/types.ts'
-import { type Covered, isPlainName, type ProgramFacts, programProblem } from './checkUse.ts'
+import { type Covered, isPlainName, type ProgramFacts, programProblem, reportResources } from './checkUse.ts'
 import { hasCommands, hookKeyOn, hookStates, readCommand, takesCommand } from './hooks.ts'
-import { wordsByLine } from './lines.ts'
 import type { Operations } from './operations.ts'
-import { closestWord, type Diagnostics, type ProblemText, wholeFile } from './problem.ts'
+import { closestWord, type Diagnostics, type ProblemText } from './problem.ts'
 
 interface Place extends ProgramFacts {
   readonly self: NodeId
@@ -78,10 +77,5 @@ export function reportHooks(
           fix: 'write it on the line of an address or a service',
         })
     }
-  const words = wrong.size === 0 ? [] : wordsByLine(haResources).flat()
-  for (const [name, problem] of wrong) {
-    const at = words.find(({ text }) => text.replace(/\\$/, '') === name) ?? wholeFile
-    // For earlier releases it is a script, which only another node may have.
-    diagnostics[hasCommands(operations.get(name)) ? 'error' : 'doubt']('HA232', at, problem)
-  }
+  reportResources(haResources, wrong, 'HA232', name => hasCommands(operations.get(name)), diagnostics)
 }
