@@ -133,7 +133,7 @@ async function compareWithSource(
     pair.host.note(
       `${pair.resource}: ${source} is at ${to}, but sends nothing after ${own.position}; no client was told of the rest`,
     )
-    return { replicaComes: false }
+    return { unconfirmedTo: to }
   }
   return `replication has caught up, but ${source} is at ${old.position} and ${pair.node} at ${own.position}: a client writes although both databases are read-only; find it with SHOW PROCESSLIST on both nodes`
 }
@@ -183,6 +183,8 @@ interface TakeOptions {
   readonly mayMissData?: boolean
   /** True if the old primary answers and will soon be a replica. The new primary then makes commits wait for it from the start. */
   readonly replicaComes?: boolean
+  /** What the old primary counts up to this position and has not sent, it has confirmed to no client. */
+  readonly unconfirmedTo?: string
 }
 
 /**
@@ -192,7 +194,7 @@ interface TakeOptions {
 async function takeRole(
   pair: Pair,
   session: Session,
-  { mayMissData = false, replicaComes = false }: TakeOptions = {},
+  { mayMissData = false, replicaComes = false, unconfirmedTo }: TakeOptions = {},
 ): Promise<Outcome> {
   const { host, resource, memory } = pair
   const before = await readState(session)
@@ -206,7 +208,7 @@ async function takeRole(
         'the database received more transactions just before its promotion and still applies them: try again',
       )
     if (rest !== 'applied') return promoteIfAccepted(pair, session, before, rest.failure, true)
-    const missing = mayMissData ? undefined : await findMissing(pair, session)
+    const missing = mayMissData ? undefined : await findMissing(pair, session, unconfirmedTo)
     if (missing !== undefined) return promoteIfAccepted(pair, session, before, missing, true)
     await stopReplica(pair, session, before)
     host.note(
@@ -231,11 +233,11 @@ async function takeRole(
 }
 
 /** The last proof before a promotion: the database has applied all that this node saw on its source. If not, returns what it lacks. */
-async function findMissing(pair: Pair, session: Session): Promise<string | undefined> {
+async function findMissing(pair: Pair, session: Session, unconfirmedTo?: string): Promise<string | undefined> {
   const sighting = pair.memory.sighting()
   const own = await readState(session)
   const isOfSource = own.replica !== undefined && sourceNode(pair, own.replica) === sighting?.source
-  return sighting !== undefined && isOfSource ? whatIsMissing(own, sighting) : undefined
+  return sighting !== undefined && isOfSource ? whatIsMissing(own, sighting, unconfirmedTo) : undefined
 }
 
 /** Stops replication. If that takes long, the log says why. */

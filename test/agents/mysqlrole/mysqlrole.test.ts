@@ -207,6 +207,33 @@ describe('a database without transactions, while the other was filled before it 
   })
 })
 
+describe('a move away from a MariaDB that counts commits which did not fit on its disk', () => {
+  const isAt = ({ variables }: FakeDatabase, at: string) =>
+    Object.assign(variables, { gtid_binlog_pos: at, gtid_binlog_state: at, gtid_slave_pos: at })
+
+  async function moveAfterSeeing(seen: string): Promise<Outcome> {
+    const host = { ...newHost(), clock: quickClock() }
+    alpha.replica = { ...healthyRow, Master_Host: 'b', Gtid_IO_Pos: '0-2-50' }
+    alpha.status = { Rpl_semi_sync_slave_status: 'ON' }
+    beta.status = { Rpl_semi_sync_master_status: 'ON', Rpl_semi_sync_master_clients: '1' }
+    isAt(alpha, '0-2-50')
+    isAt(beta, seen)
+    beta.variables['read_only'] = 'OFF'
+    await bound.tending!.tend(host, () => 'not-held')
+    isAt(beta, '0-2-57')
+    beta.variables['read_only'] = 'ON'
+    return start(host)
+  }
+
+  test.each(['0-2-50', '0-2-57'])('succeeds, if the primary was last seen at %s', async seen => {
+    expect(await moveAfterSeeing(seen)).toEqual({ ok: true })
+    expect(alpha.variables['read_only']).toBe('OFF')
+  })
+
+  test('is refused if the primary once had more than it has now', async () =>
+    expect(await moveAfterSeeing('0-2-60')).toMatchObject({ why: expect.stringContaining('beta had: 0-2-60') }))
+})
+
 describe('readiness', () => {
   const ready = async (host: Host): Promise<string> =>
     (await bound.ready!(host)).map(({ level, text }) => `${level}: ${text}`).join('\n')
