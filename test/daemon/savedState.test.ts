@@ -49,6 +49,14 @@ test('a wall clock that was set back makes no suspension longer', () => {
   expect(restoredSuspension(kept, now).disarmedEndMs).toBe(20_000 + 2_000_000)
 })
 
+test('a suspension that is over is stored alike at any time, and stays over after a restart of the kernel', () => {
+  const after = (ms: number): Clocks => ({ boot: 'one', monotonicMs: 5_000_000 + ms, wallMs: written.wallMs + ms })
+  const over = storedSuspension(suspension, after(1))
+  expect(storedSuspension(suspension, after(30_000))).toEqual(over)
+  expect(restoredSuspension(over, after(60_000))).toEqual(suspension)
+  expect(restoredSuspension(over, { ...written, boot: 'two' })).toMatchObject({ disarmedEndMs: 0, boundEndMs: 0 })
+})
+
 test('the last moves count until the kernel is restarted', () => {
   const move = { owner: alpha, epoch: { counter: 3, minter: beta }, by: 'operator', because: 'moved' } as const
   const saved = { ...nothingSaved, moves: new Map([[web, move]]) }

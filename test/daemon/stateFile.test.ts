@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { linkSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
@@ -37,6 +37,29 @@ describe('the state file', () => {
     const again = await openStateFile(path)
     expect(again.kept).toEqual({ generation: 3, epochCeiling: 32, standby: true, newestData: [], halts: [] })
     expect(again.guessed).toBe(false)
+  })
+
+  test('is not written again while it is unchanged, but is if it was damaged or removed meanwhile', async () => {
+    const dir = folder()
+    const [disk, file] = [await openStateFile(dir), join(dir, 'state.json')]
+    await disk.save({ generation: 4 })
+    const text = readFileSync(file, 'utf8')
+    linkSync(file, join(dir, 'first'))
+    await disk.save({ generation: 4 })
+    expect(statSync(file).nlink).toBe(2)
+    for (const harm of [() => writeFileSync(file, '{'), () => rmSync(file)]) {
+      harm()
+      await disk.save({})
+      expect(readFileSync(file, 'utf8')).toBe(text)
+    }
+  })
+
+  test('that is unchanged still shows that it could not be replaced', async () => {
+    const dir = folder()
+    const disk = await openStateFile(dir)
+    await disk.save({ generation: 4 })
+    mkdirSync(join(dir, 'state.json.new'))
+    await expect(disk.save({})).rejects.toThrow('EISDIR')
   })
 
   test('that is damaged is reported, ignored, and replaced by the next save', async () => {

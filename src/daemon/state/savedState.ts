@@ -181,14 +181,20 @@ export function savedOf(
 
 export const storedSuspension = (
   { epoch, groups, promises, ...rest }: OwnSuspension,
-  writtenAt: Clocks,
+  now: Clocks,
 ): StoredSuspension => ({
   ...rest,
   ...epoch,
   groups: [...groups],
   promises: promises.map(({ node, reported }) => ({ node, ...reportToKeep(reported) })),
-  writtenAt,
+  writtenAt: timeOfWrite([rest, ...promises.map(({ reported }) => reported)], rest.boundEndMs, now),
 })
+
+/** A suspension that is over gets a fixed time, long ago. Otherwise the file would differ at each save, for ever. */
+function timeOfWrite(all: readonly Omit<Suspension, 'epoch' | 'groups'>[], boundEndMs: number, now: Clocks): Clocks {
+  const endMs = Math.max(boundEndMs, ...all.flatMap(one => [one.disarmedEndMs, one.maintainedEndMs]))
+  return endMs > now.monotonicMs ? now : { boot: now.boot, monotonicMs: endMs, wallMs: 0 }
+}
 
 const reportToKeep = ({ epoch, groups, disarmedEndMs, maintainedEndMs }: Suspension): StoredReport => {
   return { ...epoch, groups: [...groups], disarmedEndMs, maintainedEndMs }

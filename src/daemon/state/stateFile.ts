@@ -5,6 +5,7 @@ import * as v from 'valibot'
 import { nowMs, withTimeLimit } from '../../system/clock.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
 import { setAside } from '../../system/storedFile.ts'
+import { seemsWritable } from './diskProbe.ts'
 import { isJsonObject, withBothNames, withPresentNames } from './firstNames.ts'
 import { savedSchema } from './savedState.ts'
 
@@ -53,16 +54,18 @@ export interface StateFile {
   save(change: Partial<StoredState>, withinMs?: number): Promise<void>
   /** Calls `tell` for each write that fails or takes too long. A later call of `watch` replaces `tell`. */
   watch(tell: (why: string) => void): void
-  /** Tests the disk by rewriting state.json, unless a write has just succeeded. Returns the error text; undefined: success. */
+  /** Tests the disk, unless a save has just succeeded. Returns the error text; undefined: success. */
   test(): Promise<string | undefined>
 }
 
 /** The time limit for a write of state.json. It is long, because a write can take seconds on a busy disk. */
 const writeLimitMs = 5_000
-/** The time limit for the test write of `tandem status`. It is short, because an operator waits for the result. */
+/** The time limit for the test of `tandem status`. It is short, because an operator waits for the result. */
 const testLimitMs = 2_000
-/** For this long after a successful write, `test` assumes that the state folder is writable, and does not write again. */
+/** For this long after a successful save, `test` assumes that the state folder is writable. */
 const testedForMs = 5_000
+/** An unchanged state is written only this often, for faults that nothing but a write shows, such as a quota. */
+const rewriteAfterMs = 1_800_000
 const silent = 'the disk does not answer'
 
 /**
@@ -80,18 +83,27 @@ export async function openStateFile(stateDir: string): Promise<StateFile> {
    * The next write, which waits for the running one. All new changes join it, so that writes do not pile up while the disk hangs.
    */
   let next: Promise<void> | undefined
-  let writtenAtMs = Number.NEGATIVE_INFINITY
+  let testedAtMs = Number.NEGATIVE_INFINITY
+  /** The last write, unless one has failed since. */
+  let written: { readonly text: string; readonly atMs: number } | undefined
   let failed: (why: string) => void = () => undefined
+
+  async function replace(text: string): Promise<void> {
+    if (written?.text === text && nowMs() - written.atMs < rewriteAfterMs && (await seemsWritable(file, text))) return
+    written = undefined
+    await writeDurably(file, text)
+    written = { text, atMs: nowMs() }
+  }
 
   async function write(): Promise<void> {
     next = undefined
     const writing = owed
     const all = { ...kept, ...writing }
-    const work = writeDurably(file, `${JSON.stringify(withBothNames({ ...format, ...all }))}\n`)
+    const work = replace(`${JSON.stringify(withBothNames({ ...format, ...all }))}\n`)
     withTimeLimit(work, writeLimitMs, silent).catch((error: Error) => failed(error.message))
     await work
     kept = all
-    writtenAtMs = nowMs()
+    testedAtMs = nowMs()
     if (owed === writing) owed = {}
   }
 
@@ -114,7 +126,7 @@ export async function openStateFile(stateDir: string): Promise<StateFile> {
       failed = tell
     },
     async test() {
-      if (nowMs() - writtenAtMs < testedForMs) return undefined
+      if (nowMs() - testedAtMs < testedForMs) return undefined
       return save({}, testLimitMs).then(
         () => undefined,
         (error: Error) => error.message,
