@@ -44,7 +44,7 @@ const options = {
   plugins: [...(version === undefined ? [] : [withVersion]), ...(isNext ? next.plugins : [])],
   logLevel: 'warning',
 }
-const lazy = lazyParts(root, 'tandem-more.cjs')
+const lazy = lazyParts(root, 'tandem-more.cjs', { 'src/programs/orders.ts': 'tandem-orders.cjs' })
 const results = [
   await build({
     ...options,
@@ -57,7 +57,11 @@ const results = [
       'tandem-ssh': 'src/remote/sshLibrary.ts',
     },
   }),
-  await build({ ...options, entryPoints: ['src/programs/tandem.ts'], plugins: [lazy.plugin, ...options.plugins] }),
+  await build({
+    ...options,
+    entryPoints: { tandem: 'src/programs/tandem.ts', 'tandem-orders': 'src/programs/orders.ts' },
+    plugins: [lazy.plugin, ...options.plugins],
+  }),
   await build({
     ...options,
     stdin: { contents: lazy.source(), resolveDir: root },

@@ -4,8 +4,11 @@
  */
 import { join, relative } from 'node:path'
 
-/** Returns the esbuild plugin for the first file, and a function that gives the source of the second one after that build. */
-export function lazyParts(root, secondFile) {
+/**
+ * Returns the esbuild plugin for the first file, and a function that gives the source of the second one after that build.
+ * `ownFiles` names the modules that are bundled alone, because they must start quickly.
+ */
+export function lazyParts(root, secondFile, ownFiles = {}) {
   const parts = new Set()
   const plugin = {
     name: 'lazy parts',
@@ -15,6 +18,7 @@ export function lazyParts(root, secondFile) {
         if (kind === 'dynamic-import') return { path: relative(root, join(resolveDir, path)), namespace: 'lazy' }
       })
       onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => {
+        if (path in ownFiles) return { contents: `module.exports = require('./${ownFiles[path]}')` }
         parts.add(path)
         return { contents: `module.exports = require('./${secondFile}')['${path}']()` }
       })

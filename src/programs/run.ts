@@ -8,6 +8,7 @@ import { statusCommand } from '../cli/status/statusCommand.ts'
 import { exit } from '../common/exitCodes.ts'
 import { type Order, type Scope, scopes } from '../core/events.ts'
 import type { Terminal } from '../system/terminal.ts'
+import { isOrder } from './orderNames.ts'
 import { readPlainStatus } from './plainStatus.ts'
 
 /** Runs the program `called` with these arguments and returns its exit code. */
@@ -25,6 +26,7 @@ export async function run(called: string, args: readonly string[], terminal: Ter
 }
 
 async function tandem(args: readonly string[], terminal: Terminal): Promise<number> {
+  if (isOrder(args)) return (await import('./orders.ts')).order(args, terminal)
   const call = readPlainStatus(args)
   if (call === undefined) return (await import('./commands.ts')).tandem(args, terminal)
   return (call.plugin ? pluginCommand : statusCommand)(call, terminal)

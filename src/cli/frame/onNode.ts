@@ -2,8 +2,6 @@
 import { hostname } from 'node:os'
 import { exit } from '../../common/exitCodes.ts'
 import { shellWord } from '../../common/shellWord.ts'
-import { showBySsh } from '../../remote/plainSsh.ts'
-import { notFinished } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { failureCode } from './pluginCodes.ts'
 
@@ -36,6 +34,8 @@ export async function runOn(
     terminal.err(`tandem: "${node}" is not the name of a node\n`)
     return failureCode(words, exit.usage)
   }
+  const { showBySsh } = await import('../../remote/plainSsh.ts')
+  const { notFinished } = await import('../../remote/remote.ts')
   const code = await showBySsh(node, ['tandem', ...words], terminal)
   if (code !== notFinished.lost) return code
   const command = ['tandem', ...words].map(shellWord).join(' ')
