@@ -13,6 +13,7 @@
 import { contentsOf } from '../common/digest.ts'
 import type { Claim, Group, GroupName, NodeId, Timing } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
+import { sameList } from '../membership/report.ts'
 import type { ClusterConfig, Known, Saved } from './events.ts'
 import type { Cluster } from './state.ts'
 
@@ -175,9 +176,10 @@ export function isOnUnlistedNode({ config }: Cluster, { name }: Group, { health,
  * A peer ignores nodes that its ha.cf does not list, so it cannot see whether they have stopped a group. This node checks that on
  * behalf of the peer. True if there are such nodes, and each of them is dead or runs only groups that are assigned to it.
  */
-export function areUnlistedSettled({ members, groups }: Cluster): boolean {
+export function areUnlistedSettled({ config, members, groups }: Cluster): boolean {
   const peers = [...members.peers.values()]
-  const unlisted = peers.filter(({ node }) => peers.some(({ report }) => report?.nodes.includes(node) === false))
+  const others = peers.filter(({ report }) => report !== undefined && !sameList(report.nodes, config.nodes))
+  const unlisted = peers.filter(({ node }) => others.some(({ report }) => !report!.nodes.includes(node)))
   const isSettled = ({ node, health, report }: Peer): boolean =>
     health === 'dead' ||
     [...groups].every(([name, { assignment }]) => {

@@ -58,6 +58,29 @@ export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim
   }
 }
 
+/** Returns a function that tells whether `claimHere` may differ between two states. It lists all that `claimHere` reads. */
+export function claimChanged(was: Cluster, now: Cluster): ((group: GroupName) => boolean) | undefined {
+  const tests: ((group: GroupName) => boolean)[] = []
+  const map = (a: ReadonlyMap<GroupName, unknown>, b: typeof a): void => {
+    if (a !== b) tests.push(group => a.get(group) !== b.get(group))
+  }
+  const set = (a: ReadonlySet<GroupName>, b: typeof a): void => {
+    if (a !== b) tests.push(group => a.has(group) !== b.has(group))
+  }
+  map(was.groups, now.groups)
+  map(was.verdicts, now.verdicts)
+  map(was.answers, now.answers)
+  map(was.mutes, now.mutes)
+  set(was.connectivity.noCarrier, now.connectivity.noCarrier)
+  set(was.newest, now.newest)
+  set(was.unready, now.unready)
+  set(was.outdated, now.outdated)
+  set(was.marks.marked, now.marks.marked)
+  set(was.marks.recalled, now.marks.recalled)
+  if (was.disk !== now.disk && now.marks.marked.size > 0) tests.push(group => now.marks.marked.has(group))
+  return tests.length > 1 ? group => tests.some(test => test(group)) : tests[0]
+}
+
 /** What a node reports of a group; undefined: it has not reported yet, or its files do not list the group. */
 export const claimOf = (c: Cluster, group: Group, node: NodeId): Claim | undefined =>
   node === c.config.self ? claimHere(c, group) : c.members.peers.get(node)?.report?.claims.get(group.name)

@@ -20,6 +20,7 @@ import { assign, isAnyUnseen, movesToSave, runsOnlyHere } from './moves.ts'
 import { newestToSave, noDataToSave, updateNewest, updateNoData } from './newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stopsToSave } from './operatorStops.ts'
 import { whyOtherFiles } from './refusals.ts'
+import { atRest, type RestTest } from './rest.ts'
 import { retry } from './retries.ts'
 import { mightStart, nextAskMs } from './silence.ts'
 import { updateMutes } from './silentAddresses.ts'
@@ -36,16 +37,22 @@ import {
   withGroup,
 } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
-import { updateTravels } from './travels.ts'
+import { mayNoteTravels, updateTravels } from './travels.ts'
 import { byMajority, exemptToSave, updateExempt } from './votes.ts'
 import { everReleased, isReleased, updateYields } from './yielding.ts'
 
-export function decide(c: Cluster, nowMs: number): Next<Cluster, Effect> {
+export function decide(c: Cluster, nowMs: number, restTest: RestTest = atRest): Next<Cluster, Effect> {
   const effects: Effect[] = []
   let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat: false } // rule: no-decision-on-old-tick
   next = updateExempt(updateMarks(updateNewest(updateNoData(next))), nowMs)
   next = updateMutes(updateYields(next, nowMs, effects), nowMs)
+  const isAtRest = restTest(next)
+  const notesTravels = mayNoteTravels(next)
   for (const group of c.config.groups) {
+    if (isAtRest(group)) {
+      if (notesTravels) next = updateTravels(next, group, nowMs)
+      continue
+    }
     next = expireFailures(next, group, nowMs)
     next = retry(next, group, nowMs, effects)
     const [assigned, moved] = assign(updateTravels(next, group, nowMs), group, nowMs)

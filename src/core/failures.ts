@@ -4,7 +4,7 @@
  * This node remembers failures when its manager restarts, for example after an upgrade, because such a restart does not repair the
  * resource. A reboot clears them.
  */
-import { type Group, type NodeId, type Retry, wasKilled } from '../common/types.ts'
+import { type Group, type GroupName, type NodeId, type Retry, wasKilled } from '../common/types.ts'
 import {
   failureLimitsOf,
   forgetAtMs,
@@ -55,12 +55,13 @@ export function expireFailures(c: Cluster, group: Group, nowMs: number): Cluster
 /** The failures of all groups in the form in which they are saved. Returns the map that is on disk if nothing has changed. */
 export function failuresToSave({ config, disk, groups }: Cluster): Saved['failures'] {
   const kept = disk.saved.failures
-  const found = config.groups.flatMap(group => {
+  const found: (readonly [GroupName, GroupFailures])[] = []
+  for (const group of config.groups) {
     const now = failuresOf(group, groups.get(group.name)!.run)
-    if (now === undefined) return []
+    if (now === undefined) continue
     const before = kept.get(group.name)
-    return [[group.name, before !== undefined && sameFailures(before, now) ? before : now] as const]
-  })
+    found.push([group.name, before !== undefined && sameFailures(before, now) ? before : now])
+  }
   const same = found.length === kept.size && found.every(([name, now]) => kept.get(name) === now)
   return same ? kept : new Map(found)
 }

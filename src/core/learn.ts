@@ -191,9 +191,11 @@ function merge(
   const merged = before?.health === 'dead' ? undefined : before?.report?.claims
   const effects: Effect[] = []
   let next = c
-  for (const [name, claim] of report.claims) {
-    const state = next.groups.get(name)
-    if (state === undefined || merged?.get(name) === claim) continue
+  if (merged === report.claims) return [c, effects]
+  for (const name of report.claims.keys()) {
+    const claim = report.claims.get(name)!
+    const state = merged?.get(name) === claim ? undefined : next.groups.get(name)
+    if (state === undefined) continue
     const isValid = isListed(c, claim) && isPlausible(state.assignment.epoch.counter, claim.assignment.epoch.counter)
     const assignment = isValid ? newer(state.assignment, claim.assignment) : state.assignment
     if (assignment !== state.assignment) {
@@ -226,11 +228,11 @@ function learnHalt(c: Cluster, group: GroupName, node: NodeId, claim: Claim, eff
 }
 
 function finished(c: Cluster, id: number, outcome: Outcome): Next<Cluster, Effect> {
-  const entry = [...c.groups].find(([, state]) => state.run.job?.id === id)
-  if (entry === undefined) return [c, []] // a job of the previous manager, or none at all
-  const [name, state] = entry
+  const group = c.config.groups.find(({ name }) => c.groups.get(name)!.run.job?.id === id)
+  if (group === undefined) return [c, []] // a job of the previous manager, or none at all
+  const { name } = group
+  const state = c.groups.get(name)!
   const job = state.run.job!
-  const group = groupOf(c, name)
   const after = finish(state.run, group, outcome)
   const run = job.op === 'start' && !outcome.ok ? withReturn(c, group, after) : after
   const resources = namesOf(

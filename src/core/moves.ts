@@ -160,6 +160,7 @@ function moveBeforeRestart(c: Cluster, group: Group): Assignment | undefined {
 export function movesToSave(c: Cluster): Saved['moves'] {
   const { moves } = c.disk.saved
   const isAlone = [...c.members.peers.values()].every(({ health }) => health === 'dead')
+  if (!isAlone && moves.size === 0) return moves
   const wanted = c.config.groups.flatMap(group => {
     const { assignment } = c.groups.get(group.name)!
     const move = isUnmoved(c, group) ? moves.get(group.name) : isAlone ? assignment : undefined

@@ -38,15 +38,14 @@ export function noDataAtStart({ groups }: ClusterConfig, saved: Saved): Cluster[
 
 /** Compares the word `data=none` with the reports of the other nodes. */
 export function updateNoData(c: Cluster): Cluster {
+  const peers = partners(c)
   const agrees = ({ name }: Group, { report }: Peer): boolean => {
     const claim = report?.claims.get(name)
     if (claim !== undefined) return claim.noData === true // rule: no-data-needs-all-nodes
     // A new manager gets the last report of a dead node without its claims.
     return c.noData.has(name) && (report === undefined || report.groupsDigest === c.config.groupsDigest)
   }
-  const names = groupNames(
-    c.config.groups.filter(group => group.noData && partners(c).every(peer => agrees(group, peer))),
-  )
+  const names = groupNames(c.config.groups.filter(group => group.noData && peers.every(peer => agrees(group, peer))))
   return isSameSet(c.noData, names) ? c : { ...c, noData: new Set(names) }
 }
 
@@ -76,6 +75,8 @@ const groupNames = (groups: readonly Group[]): readonly GroupName[] => groups.ma
 export function updateNewest(c: Cluster): Cluster {
   const peers = partners(c).filter(isInContact)
   const { saved } = c.disk
+  const mayClaim = peers.length === 0 && (saved.newestData.length > 0 || !c.disk.writable)
+  if (!c.ranLast && c.newest.size === 0 && !mayClaim) return c
   const isKept = ({ name }: Group): boolean => saved.newestData.includes(name) || (c.ranLast && c.newest.has(name)) // rule: survivor-keeps-newest-data-claim
   const isUnsaved = (group: Group): boolean =>
     c.newest.has(group.name) || (c.groups.get(group.name)!.run.live > 0 && isNewestHere(c, group))
@@ -97,15 +98,15 @@ const isNewestThere = ({ members }: Cluster, { name }: Group): boolean =>
   [...members.peers.values()].some(({ report }) => report?.claims.get(name)?.newest)
 
 /** Groups that mount one device have the same data. */
-export const hasStarted = (c: Cluster, group: Group): boolean => withSharers(c, group).some(one => runsAnywhere(c, one))
+export const hasStarted = (c: Cluster, group: Group): boolean =>
+  group.sharesDevice === undefined ? runsAnywhere(c, group) : withSharers(c, group).some(one => runsAnywhere(c, one))
 
 function runsAnywhere(c: Cluster, { name, resources }: Group): boolean {
   if (c.groups.get(name)!.run.up === resources.length) return true
-  return [...c.members.peers.values()].some(({ health, report }) => {
-    const state = report?.claims.get(name)?.state
-    // Only `running` proves that the group has started. Any other state may just mean that its status could not be read.
-    return health !== 'dead' && state === 'running'
-  })
+  // Only `running` proves that the group has started. Any other state may just mean that its status could not be read.
+  for (const { health, report } of c.members.peers.values())
+    if (health !== 'dead' && report?.claims.get(name)?.state === 'running') return true
+  return false
 }
 
 /** Must the group start on this node first? */
@@ -148,7 +149,10 @@ export function startsThereFirst(c: Cluster, group: Group, { node, report }: Pee
 export function newestToSave(c: Cluster): readonly GroupName[] {
   const saved = c.disk.saved.newestData
   const two = isPair(c.config)
-  const names = groupNames(c.config.groups.filter(group => two && (c.newest.has(group.name) || isNewestHere(c, group)))) // rule: newest-data-claim-is-saved-per-group
+  const peers = partners(c)
+  const mayBeHere = !peers.some(isInContact) && (saved.length > 0 || peers.every(({ health }) => health === 'dead'))
+  const groups = c.newest.size > 0 || mayBeHere ? c.config.groups : []
+  const names = groupNames(groups.filter(group => two && (c.newest.has(group.name) || isNewestHere(c, group)))) // rule: newest-data-claim-is-saved-per-group
   return names.length === saved.length && names.every((name, at) => name === saved[at]) ? saved : names
 }
 

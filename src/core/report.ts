@@ -6,7 +6,7 @@ import type { Peer } from '../membership/membership.ts'
 import { sameNodes } from '../membership/report.ts'
 import { holds } from '../resources/run.ts'
 import { areUnlistedSettled, isOnlyHere, mustDescribeGroups } from './changedFiles.ts'
-import { claimHere, flagsHere } from './claims.ts'
+import { claimChanged, claimHere, flagsHere } from './claims.ts'
 import { wanted } from './decide.ts'
 import type { Effect } from './events.ts'
 import { sharesTurn } from './fenceTurn.ts'
@@ -47,14 +47,19 @@ export function reportOf(c: Cluster, claims = claimsOf(c)): Report {
   }
 }
 
-function claimsOf(c: Cluster): Report['claims'] {
-  const claims = new Map<GroupName, Claim>()
+/** The claims of the last report keep their objects if they are the same. Only groups for which `mayDiffer` is true are looked at. */
+function claimsOf(c: Cluster, mayDiffer: (group: GroupName) => boolean = () => true): Report['claims'] {
+  const last = c.lastReport?.claims
+  const describes = mustDescribeGroups(c)
+  let claims: Map<GroupName, Claim> | undefined
   for (const group of c.config.groups) {
-    const claim = { ...claimHere(c, group), ...(mustDescribeGroups(c) ? { contents: contentsOf(group) } : {}) }
-    const lastReport = c.lastReport?.claims.get(group.name)
-    claims.set(group.name, lastReport !== undefined && sameClaim(lastReport, claim) ? lastReport : claim)
+    if (last !== undefined && !mayDiffer(group.name)) continue
+    const claim = describes ? { ...claimHere(c, group), contents: contentsOf(group) } : claimHere(c, group)
+    if (sameClaim(claim, last?.get(group.name))) continue
+    claims ??= new Map(last)
+    claims.set(group.name, claim)
   }
-  return claims
+  return claims ?? last ?? new Map()
 }
 
 /**
@@ -111,19 +116,10 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
       sameNodes(deadOf(c), lastReport.dead) &&
       sameNodes(idleOf(c), lastReport.idle))
   if (lastReport !== undefined && same && samePeers && sameDetail) return c // rule: report-deaths-at-once
-  const sameClaims =
-    sameDetail &&
-    (c.disk === before.disk || c.marks.marked.size === 0) &&
-    c.groups === before.groups &&
-    c.connectivity.noCarrier === before.connectivity.noCarrier &&
-    c.newest === before.newest &&
-    c.marks === before.marks &&
-    c.unready === before.unready &&
-    c.verdicts === before.verdicts &&
-    c.answers === before.answers &&
-    c.mutes === before.mutes &&
-    c.outdated === before.outdated
-  const report = keptReport(lastReport, reportOf(c, sameClaims ? lastReport?.claims : undefined))
+  const mayDiffer = sameDetail ? claimChanged(before, c) : () => true
+  const claims = mayDiffer === undefined ? lastReport?.claims : claimsOf(c, mayDiffer)
+  // `claimsOf` returns another map only if a claim differs, so the maps need not be compared.
+  const report = keptReport(claims === lastReport?.claims ? lastReport : undefined, reportOf(c, claims))
   if (report === lastReport) return c
   effects.push({ type: 'publish', report })
   return { ...c, lastReport: report }

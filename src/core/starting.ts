@@ -198,6 +198,9 @@ const constraints: readonly Constraint[] = [
   },
 ]
 
+const ofKind = (kind: Kind): readonly Constraint[] => constraints.filter(({ of = kind }) => of === kind)
+const constraintsOf = { unseen: ofKind('unseen'), alive: ofKind('alive'), dead: ofKind('dead'), gone: ofKind('gone') }
+
 interface Obstacle extends Text {
   readonly code: string
   readonly node: NodeId
@@ -247,11 +250,13 @@ function caseOf(c: Cluster, group: Group, peer: Peer, goesOn: boolean): Case {
   return { c, group, peer, claim, kind, silence, isReleased: isReleasedBy(c, group, peer) }
 }
 
-const against = (x: Case, goesOn: boolean): Constraint | undefined =>
-  constraints.find(
-    ({ of = x.kind, always = false, override, when }) =>
-      of === x.kind && (always || !goesOn) && when(x) && !(override && isAccepted(x, override)),
-  )
+function against(x: Case, goesOn: boolean): Constraint | undefined {
+  for (const constraint of constraintsOf[x.kind]) {
+    const { always, override, when } = constraint
+    if ((always || !goesOn) && when(x) && !(override && isAccepted(x, override))) return constraint
+  }
+  return undefined
+}
 
 const isAccepted = ({ c, group, peer }: Case, damage: Risk): boolean =>
   c.accepted.has(acceptanceOf(damage, group.name, peer))

@@ -25,7 +25,7 @@ import { report } from './report.ts'
 import { nextAskMs } from './silence.ts'
 import { nextMuteMs } from './silentAddresses.ts'
 import { type Cluster, initialAssignment, nextSaveMs, noEffects, nothingKnown } from './state.ts'
-import { silentHoldersAtStart } from './suspension.ts'
+import { silentHoldersAtStart, updateSilentHolders } from './suspension.ts'
 import { returnAtMs } from './travels.ts'
 import { nextYieldMs } from './yielding.ts'
 
@@ -105,6 +105,35 @@ export function step(before: Cluster, event: Event, nowMs: number): Next<Cluster
   const [reported, messages] = report(before, decided, nowMs)
   const isSilent = news.length + verdicts.length + actions.length + messages.length === 0
   return [reported, isSilent ? noEffects : [...news, ...verdicts, ...actions, ...messages]]
+}
+
+function learnOnly(before: Cluster, event: Event, nowMs: number): Next<Cluster, Effect> {
+  const [learned, news] = learn(before, event, nowMs)
+  const [assessed, verdicts] = assess(before, learned, nowMs)
+  return [updateSilentHolders(before, assessed), [...news, ...verdicts]]
+}
+
+/**
+ * Events that only bring facts. To decide once after several of them is like getting them a little later. All others get a step of
+ * their own: a `turn` judges silence, and an order is answered by the state that it finds.
+ */
+export const mayWait = ({ type }: Event): boolean => type === 'heard' || type === 'done'
+
+/** One step for several events of which `mayWait` is true: learns and assesses each, then decides and reports once. */
+export function stepAll(before: Cluster, events: readonly Event[], nowMs: number): Next<Cluster, Effect> {
+  if (events.length === 1) return step(before, events[0]!, nowMs)
+  const effects: Effect[] = []
+  let c = before
+  let isDue = false
+  for (const event of events) {
+    const [next, news] = learnOnly(c, event, nowMs)
+    isDue ||= mustDecide(c, next, event, nowMs)
+    effects.push(...news)
+    c = next
+  }
+  const [decided, actions] = isDue ? decide(c, nowMs) : [c, noEffects]
+  const [reported, messages] = report(before, decided, nowMs)
+  return [reported, [...effects, ...actions, ...messages]]
 }
 
 /** When `step` needs the next `tick` event. An earlier tick does no harm. */

@@ -41,11 +41,16 @@ export const awaitsReturn = (c: Cluster): boolean =>
 export const recentMoves = ({ travels }: Cluster, { name }: Group, nowMs: number): readonly number[] =>
   travels.get(name)?.movedAtMs.filter(atMs => nowMs - atMs < longStayMs) ?? []
 
+/** A new manager first learns where the groups are. That is no move. */
+const isLearning = (c: Cluster): boolean => [...c.members.peers.values()].some(({ health }) => health === 'unseen')
+
+/** False if `updateTravels` changes nothing for any group. */
+export const mayNoteTravels = (c: Cluster): boolean => c.travels.size > 0 || !isLearning(c)
+
 export function updateTravels(c: Cluster, group: Group, nowMs: number): Cluster {
   const { assignment } = c.groups.get(group.name)!
   const before = c.travels.get(group.name)
-  // A new manager first learns where the groups are. That is no move.
-  if (before === undefined && [...c.members.peers.values()].some(({ health }) => health === 'unseen')) return c
+  if (before === undefined && isLearning(c)) return c
   let next = before ?? {
     owner: assignment.owner,
     movedAtMs: [],
@@ -60,8 +65,8 @@ export function updateTravels(c: Cluster, group: Group, nowMs: number): Cluster 
 }
 
 function isHomeWell(c: Cluster, group: Group): boolean {
-  const home = c.members.peers.get(group.homes[0]!)
-  if (!c.config.autoFailback || home === undefined || home.health === 'dead') return false
+  const home = c.config.autoFailback ? c.members.peers.get(group.homes[0]!) : undefined
+  if (home === undefined || home.health === 'dead') return false
   return isKnownWell(c, group, home.node) && !isWorse(c, group, home.node)
 }
 

@@ -197,11 +197,15 @@ export function sameReport(a: Report, b: Report): boolean {
   )
 }
 
-const sameList = (a: readonly NodeId[], b: readonly NodeId[]): boolean =>
+export const sameList = (a: readonly NodeId[], b: readonly NodeId[]): boolean =>
   a === b || (a.length === b.length && a.every((node, at) => node === b[at]))
 
-const sameClaims = (a: Report['claims'], b: Report['claims']): boolean =>
-  a === b || (a.size === b.size && [...a].every(([group, claim]) => sameClaim(claim, b.get(group))))
+function sameClaims(a: Report['claims'], b: Report['claims']): boolean {
+  if (a === b) return true
+  if (a.size !== b.size) return false
+  for (const group of a.keys()) if (!sameClaim(a.get(group)!, b.get(group))) return false
+  return true
+}
 
 function sameSuspension(a: Suspension | undefined, b: Suspension | undefined): boolean {
   if (a === undefined || b === undefined) return a === b
