@@ -54,7 +54,17 @@ async function main({ configDir, broadcast, peers }: PeersOptions): Promise<void
   let longestBytes = 0
 
   const alarm = startAlarm(nowMs, runDueWork)
-  const plan = (): void => alarm.set(Math.min(...[...on.values()].map(peer => peer.nextMs())))
+  let isPlanned = false
+
+  /** Asks all nodes for their next work, but only once for a burst of events. */
+  function plan(): void {
+    if (isPlanned) return
+    isPlanned = true
+    setImmediate(() => {
+      isPlanned = false
+      alarm.set(Math.min(...[...on.values()].map(peer => peer.nextMs())))
+    })
+  }
 
   function runDueWork(): void {
     for (const peer of on.values()) {
@@ -123,6 +133,12 @@ async function main({ configDir, broadcast, peers }: PeersOptions): Promise<void
           call()
           plan()
         }, ms)
+      },
+      afterInput(call: () => void): void {
+        setImmediate(() => {
+          call()
+          plan()
+        })
       },
       send: (datagram: Datagram): void =>
         void socket.send(signed(keys, encode(book, keys.send, datagram)), link.port, broadcast),

@@ -7,7 +7,8 @@ import type { Job, LinkName, NodeId, Report } from '../../src/common/types.ts'
 import type { Settings } from '../../src/config/settings.ts'
 import type { Effect, Event, Order, Saved } from '../../src/core/events.ts'
 import type { Cluster } from '../../src/core/state.ts'
-import { boot, nextStepMs, step } from '../../src/core/step.ts'
+import { boot, nextStepMs, stepAll } from '../../src/core/step.ts'
+import { takeNext } from '../../src/daemon/state/loop.ts'
 import { coreConfig } from '../../src/daemon/state/settingsFor.ts'
 import { type BeatEffect, type BeatEvent, type BeatState, newBeat } from '../../src/membership/beatState.ts'
 import type { Datagram } from '../../src/membership/datagram.ts'
@@ -18,6 +19,8 @@ import { perform, type RunningResources, tookMs } from './agents.ts'
 export interface PeerEnvironment {
   nowMs(): number
   after(ms: number, call: () => void): void
+  /** Calls back after the datagrams that have already arrived. */
+  afterInput(call: () => void): void
   /** Sends a datagram to all nodes. */
   send(datagram: Datagram): void
   /** Called after this node has reported another node as dead. */
@@ -66,7 +69,7 @@ export function startPeer(
   let beat: BeatState = newBeat
   let core: Cluster = boot(config, saved, nowMs())
   let on = true
-  let draining = false
+  let isPlanned = false
 
   function toBeat(event: BeatEvent): void {
     const [after, effects] = beatStep(beat, event, nowMs())
@@ -74,7 +77,7 @@ export function startPeer(
     for (const effect of effects) applyBeatEffect(effect)
     // Add the event `turn` last, as the real manager does: it must see all other events first.
     for (const effect of effects) if (effect.type === 'tell' && effect.line.type === 'turn') inbox.push(effect.line)
-    drain()
+    planRound()
   }
 
   function applyBeatEffect(effect: BeatEffect): void {
@@ -88,20 +91,25 @@ export function startPeer(
   function post(event: Event): void {
     if (!on) return
     inbox.push(event)
-    drain()
+    planRound()
   }
 
-  function drain(): void {
-    if (draining) return
-    draining = true
-    for (const event of inbox) {
-      const [after, effects] = step(core, event, nowMs())
+  /** A node that shares its process with others is always behind, so it gathers its events as a real one then does. */
+  function planRound(): void {
+    if (isPlanned || inbox.length === 0) return
+    isPlanned = true
+    environment.afterInput(round)
+  }
+
+  function round(): void {
+    while (on && inbox.length > 0) {
+      const events = takeNext(inbox)
+      const [after, effects] = stepAll(core, events, nowMs())
       core = after
       for (const effect of effects) applyCoreEffect(effect)
-      if (effects.length > 0 || event.type === 'turn') toBeat({ type: 'alive', turnMs: nowMs() })
+      if (effects.length > 0 || events[0]!.type === 'turn') toBeat({ type: 'alive', turnMs: nowMs() })
     }
-    inbox.length = 0
-    draining = false
+    isPlanned = false
   }
 
   function applyCoreEffect(effect: Effect): void {

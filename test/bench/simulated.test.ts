@@ -117,6 +117,7 @@ function newWorld(nodes: number, groups: number, change = (settings: Settings): 
     const around = {
       nowMs: () => atMs,
       after,
+      afterInput: (call: () => void): void => after(0, call),
       send,
       voted: (dead: string): void => void votes.push({ by: name, dead }),
       agreed: (): void => void agreed.push(name),

@@ -6,8 +6,11 @@ import { newCore } from './cores.ts'
 function start(perform: (effect: Effect, loop: () => Loop) => void = () => {}) {
   const wakes: { atMs: number; wake: () => void; cancelled: boolean }[] = []
   const rounds: number[] = []
+  const time = { nowMs: 100_000 }
+  const afterInput: (() => void)[] = []
   const clock = {
-    nowMs: () => 100_000,
+    nowMs: () => time.nowMs,
+    afterInput: (call: () => void) => void afterInput.push(call),
     wakeAt(atMs: number, wake: () => void) {
       const one = { atMs, wake, cancelled: false }
       wakes.push(one)
@@ -26,7 +29,7 @@ function start(perform: (effect: Effect, loop: () => Loop) => void = () => {}) {
     },
     () => rounds.push(performed.length),
   )
-  return { loop, wakes, rounds, performed }
+  return { loop, wakes, rounds, performed, time, afterInput }
 }
 
 test('there is one timer, and it is moved only to an earlier time', () => {
@@ -59,6 +62,43 @@ test('an event that is posted while an effect is performed is handled after it, 
   expect(order.slice(0, 2)).toEqual(['note', 'answer'])
   expect(order.length).toBeGreaterThan(2) // of the leave
   expect(rounds).toHaveLength(1)
+})
+
+/** A loop whose two groups are being checked, and the results of these checks. */
+function checking() {
+  const started = start()
+  started.loop.post({ type: 'tick' })
+  const results = [...started.loop.state().groups.values()].map(
+    ({ run }): Event => ({ type: 'done', job: run.job!.id, outcome: { ok: true, statuses: [] } }),
+  )
+  started.performed.length = 0
+  return { ...started, results }
+}
+
+const reports = (effects: readonly Effect[]): number => effects.filter(({ type }) => type === 'publish').length
+
+test('a node that is behind learns all results that wait, and reports once', () => {
+  const { loop, results, performed, afterInput } = checking()
+  for (const result of results) loop.post(result)
+  expect([performed, afterInput.length]).toEqual([[], 1])
+  afterInput[0]!()
+  expect([...loop.state().groups.values()].map(({ run }) => run.known)).toEqual([true, true])
+  expect(reports(performed)).toBe(1)
+})
+
+test('a node that has had a pause decides at once', () => {
+  const { loop, results, performed, afterInput, time } = checking()
+  time.nowMs += 5
+  loop.post(results[0]!)
+  expect([reports(performed), afterInput.length]).toEqual([1, 0])
+})
+
+test('an order does not wait, and does not overtake results that wait', () => {
+  const { loop, results, performed } = checking()
+  for (const result of results) loop.post(result)
+  loop.post({ type: 'order', id: 1, order: { verb: 'clear' } })
+  const types = performed.map(({ type }) => type)
+  expect(types.filter(type => type === 'publish' || type === 'answer')).toEqual(['publish', 'answer'])
 })
 
 test('after stop nothing happens', () => {

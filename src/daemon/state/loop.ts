@@ -1,7 +1,7 @@
 /** The event loop of a node: one queue, one state, one timer. */
 import type { Effect, Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
-import { nextStepMs, step } from '../../core/step.ts'
+import { mayWait, nextStepMs, stepAll } from '../../core/step.ts'
 import { nowMs } from '../../system/clock.ts'
 
 interface LoopClock {
@@ -11,6 +11,8 @@ interface LoopClock {
    * that cancels the call.
    */
   wakeAt(atMs: number, wake: () => void): () => void
+  /** Calls back when all input that has already arrived has been read. */
+  afterInput(call: () => void): void
 }
 
 export const loopClock: LoopClock = {
@@ -20,6 +22,16 @@ export const loopClock: LoopClock = {
     const timer = setTimeout(wake, delayMs)
     return () => clearTimeout(timer)
   },
+  afterInput: call => void setImmediate(call),
+}
+
+/** An event that comes this soon after the last round has waited for it, and more may wait behind it. */
+const behindMs = 1
+
+/** Removes the events of the next step from the queue: one, or several that may wait for each other. */
+export function takeNext(queue: Event[]): readonly Event[] {
+  const alone = queue.findIndex(event => !mayWait(event))
+  return queue.splice(0, alone < 0 ? queue.length : Math.max(1, alone))
 }
 
 export interface Loop {
@@ -30,7 +42,8 @@ export interface Loop {
 
 /**
  * Passes each event, in order, to the core (`step.ts`, which makes all decisions), and calls `perform` for each action that the
- * core returns. Calls `settled` when no more events wait.
+ * core returns. Calls `settled` when no more events wait. A node that is behind first collects the heartbeats and results of jobs
+ * that have arrived, and decides once for all of them.
  */
 export function startLoop(
   first: Cluster,
@@ -42,17 +55,22 @@ export function startLoop(
   let cancel = (): void => {}
   let wakesAtMs = Number.POSITIVE_INFINITY
   let stopped = false
+  let isDraining = false
+  let drainedAtMs = Number.NEGATIVE_INFINITY
   const queue: Event[] = []
 
   function drain(): void {
-    for (const event of queue) {
-      const [after, effects] = step(state, event, clock.nowMs())
+    if (stopped || queue.length === 0) return
+    isDraining = true
+    while (queue.length > 0) {
+      const [after, effects] = stepAll(state, takeNext(queue), clock.nowMs())
       state = after
       for (const effect of effects) perform(effect)
     }
-    queue.length = 0
+    isDraining = false
     settled(state)
     if (!stopped) plan()
+    drainedAtMs = clock.nowMs()
   }
 
   /**
@@ -75,7 +93,13 @@ export function startLoop(
 
   function post(event: Event): void {
     if (stopped) return
-    if (queue.push(event) === 1) drain() // with a longer queue, `drain` is already running and will process this event
+    queue.push(event)
+    if (isDraining) return
+    if (!mayWait(event)) drain()
+    else if (queue.length > 1)
+      return // the first one has planned the round
+    else if (clock.nowMs() - drainedAtMs < behindMs) clock.afterInput(drain)
+    else drain()
   }
 
   return {
