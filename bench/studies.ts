@@ -1,7 +1,8 @@
 /** Cases that build their own laboratory and decide themselves what is a failure. They run only if `--cases` names them. */
-import { releases } from '../test/released/releases.ts'
+import { builtRelease, type Release, releases } from '../test/released/releases.ts'
 import { compare } from './againstRelease.ts'
 import { besideBusyLoops, losePower, reloads } from './busy.ts'
+import { idleCost } from './idleCost.ts'
 import { runManyAddresses, wrongOf } from './manyAddresses.ts'
 import { type Part, parts, runOneOfMany } from './oneOfMany.ts'
 import { missesOf, oneOfManyText } from './oneOfManyReport.ts'
@@ -44,6 +45,7 @@ export const usageOfStudies = `  repeated cases, run only if named:
     againstRelease: this tree against --release ${releases.at(-1)}; --pairs 2 of each, idle for --seconds 120
            with each of three timings; --losses 4 (0 for none)
     peers, or --peers: crashes with keepalived, Pacemaker and Tandem in turns; --runs 20
+    idleCost: processor time, memory and syncs of an idle pair, beside keepalived and --release; --minutes 20
     status: the processor time of tandem status against that of node -e 0; --count 20
     oneOfMany: one real node among simulated ones; --nodes 2,4,8,16 --groups 1,10,100
            --seconds 30 (length of each measurement) --losses 20 (number of node failures in the largest cluster)
@@ -57,6 +59,8 @@ export const studies: Readonly<Record<string, (root: string, values: Values) => 
   oneOfMany,
   addresses1000,
   againstRelease,
+  idleCost: async (root, values) =>
+    idleCost({ root, release: await builtRelease(releaseIn(values)), minutes: positive(values, 'minutes', 1440), say }),
   peers,
   status: (root, values) => statusCost(root, positive({ count: '20', ...values }, 'count', 1000)),
   busyLosses: busyStudy(['losses']),
@@ -125,9 +129,14 @@ function busyStudy(wanted: readonly ('losses' | 'reloads')[]) {
   }
 }
 
-async function againstRelease(root: string, values: Values): Promise<Study> {
+function releaseIn(values: Values): Release {
   const release = releases.find(one => one === values['release'])
   if (release === undefined) throw new Error(`--release ${values['release']}: write ${releases.join(' or ')}`)
+  return release
+}
+
+async function againstRelease(root: string, values: Values): Promise<Study> {
+  const release = releaseIn(values)
   const given = { pairs: '2', losses: '4', seconds: '120', ...values }
   const rows = await compare({
     root,
