@@ -86,34 +86,50 @@ const questions = [netlink.inet, netlink.arp].map(question)
 
 /** The input of `renewer` that sends the frames, and then reads the timers of both tables. */
 export function renewalLine({ version, ticket, settings }: Frames): string {
-  const frames = settings.flatMap(({ timer, ms }) =>
-    heads.map(head => head + [version, keyOf(ticket), keyOf(timer), ms].map(part => hex(part, 4)).join('')),
-  )
-  return `${[...frames, ...questions].join(' ')}\n`
+  const start = hex(version, 4) + hex(keyOf(ticket), 4)
+  let line = ''
+  for (const { timer, ms } of settings) {
+    const body = start + hex(keyOf(timer), 4) + hex(ms, 4)
+    line += `${heads[0]}${body} ${heads[1]}${body} `
+  }
+  return `${line}${questions[0]} ${questions[1]}\n`
 }
 
-const u16 = (bytes: Buffer, at: number): number => (isLittle ? bytes.readUInt16LE(at) : bytes.readUInt16BE(at))
-const i32 = (bytes: Buffer, at: number): number => (isLittle ? bytes.readInt32LE(at) : bytes.readInt32BE(at))
+/** Where the attribute after the one at `at` begins. */
+const after = (view: DataView, at: number): number => at + aligned(Math.max(4, view.getUint16(at, isLittle)))
 
-/** The values of the attributes of this type. */
-function valuesIn(bytes: Buffer, type: number): Buffer[] {
-  const values: Buffer[] = []
-  for (let at = 0; at + 4 <= bytes.length; at += aligned(Math.max(4, u16(bytes, at))))
-    if ((u16(bytes, at + 2) & 0x3fff) === type) values.push(bytes.subarray(at + 4, at + u16(bytes, at)))
-  return values
+/** Where the first attribute of this type begins, among those from `at` to `end`; `end` if there is none. */
+function find(view: DataView, at: number, end: number, type: number): number {
+  while (at + 4 <= end && (view.getUint16(at + 2, isLittle) & 0x3fff) !== type) at = after(view, at)
+  return at + 4 <= end && after(view, at) <= end ? at : end
 }
 
-function readSet(bytes: Buffer): { timers: Map<number, number>; generation: number | undefined; errno: number } {
+/** Reads the elements of a set from `from` to `to`. It copies nothing, because it runs many times a second. */
+function readElements(view: DataView, from: number, to: number, timers: Map<number, number>): void {
+  for (let at = find(view, from, to, 1); at < to; at = find(view, after(view, at), to, 1)) {
+    const end = after(view, at)
+    const key = find(view, at + 4, end, attribute.key)
+    const left = find(view, at + 4, end, attribute.expiration)
+    // The key is an attribute of 4 bytes in another one. No time left needs more than the lower half of its 8 bytes.
+    if (key + 12 > end || left + 12 > end || view.getUint16(key + 4, isLittle) !== 8) continue
+    if (view.getUint32(left + 8) > 0) timers.set(timerOf(view.getUint32(key + 8)), view.getUint32(left + 8))
+  }
+}
+
+function readSet(line: string): { timers: Map<number, number>; generation: number | undefined; errno: number } {
+  const { buffer, byteOffset, length } = Buffer.from(line, 'hex')
+  const view = new DataView(buffer, byteOffset, length)
   const found = { timers: new Map<number, number>(), generation: undefined as number | undefined, errno: 0 }
-  for (let at = 0; at + 20 <= bytes.length; at += aligned(Math.max(20, i32(bytes, at)))) {
-    if ([netlink.error, netlink.done].includes(u16(bytes, at + 4))) return { ...found, errno: -i32(bytes, at + 16) }
-    found.generation = bytes.readUInt16BE(at + 18)
-    const lists = valuesIn(bytes.subarray(at + 20, at + i32(bytes, at)), attribute.elements)
-    for (const element of lists.flatMap(list => valuesIn(list, 1))) {
-      const [key] = valuesIn(element, attribute.key).flatMap(data => valuesIn(data, 1))
-      const leftMs = Number(valuesIn(element, attribute.expiration)[0]?.readBigUInt64BE() ?? 0)
-      if (key?.length === 4 && leftMs > 0) found.timers.set(timerOf(key.readUInt32BE()), leftMs)
+  for (let at = 0, end = 0; at + 20 <= length; at = end) {
+    end = Math.min(length, at + aligned(Math.max(20, view.getInt32(at, isLittle))))
+    const type = view.getUint16(at + 4, isLittle)
+    if (type === netlink.error || type === netlink.done) {
+      found.errno = -view.getInt32(at + 16, isLittle)
+      break
     }
+    found.generation = view.getUint16(at + 18)
+    const list = find(view, at + 20, end, attribute.elements)
+    if (list < end) readElements(view, list + 4, after(view, list), found.timers)
   }
   return found
 }
@@ -122,7 +138,7 @@ function readSet(bytes: Buffer): { timers: Map<number, number>; generation: numb
 export function readRenewal(lines: readonly string[]): Reading | { readonly why: string } {
   const complaint = lines.find(line => line.startsWith('! '))
   if (complaint !== undefined) return { why: complaint.slice(2) }
-  const sets = questions.map((_, at) => readSet(Buffer.from(lines[at] ?? '', 'hex')))
+  const sets = questions.map((_, at) => readSet(lines[at] ?? ''))
   const errno = sets.find(one => one.errno)?.errno
   if (errno && errno !== netlink.noSuchEntry) return { why: `the kernel does not show the timers (errno ${errno})` }
   return { tables: errno ? undefined : sets.map(one => one.timers), generation: sets[0]!.generation }
