@@ -221,9 +221,12 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     }
   }
 
-  function noteManagerAlive({ turnMs, calm, takenAtMs, supportMs }: Extract<ToBeat, { type: 'alive' }>): void {
+  function noteManagerAlive(line: Extract<ToBeat, { type: 'alive' }>): void {
+    const { turnMs, calm, restUntilMs: untilMs, takenAtMs, supportMs } = line
+    const timing = calm ? active?.settings.timing : undefined
+    const rest = timing && untilMs !== undefined ? { untilMs, keepaliveMs: timing.keepaliveMs } : undefined
     holdLimit = { takenAtMs, supportMs }
-    manager.tell(queue.allowWaiting(calm ? active?.settings.timing.warntimeMs : undefined))
+    manager.tell(queue.allowWaiting(timing?.warntimeMs, rest))
     post({ type: 'alive', turnMs })
     tellWatchdog() // at once: the manager might have extended the deadline just before `bin/watchdog` resets the host
   }

@@ -16,10 +16,15 @@ export type ToBeat =
   /** What the next heartbeats say about this node and its groups. `turnMs`: when the manager wrote this report. */
   | { readonly type: 'report'; readonly report: WireReport; readonly turnMs: number }
   /**
-   * Shows that the manager is alive. The manager answers `turn` lines with it, so at least once per keepalive. `calm`: until the
-   * next report, the heartbeat process may delay passing on heartbeats that change nothing; see `LineQueue`.
+   * Shows that the manager is alive. The manager answers `turn` lines with it, and `calm` and `restUntilMs` say which lines
+   * it can do without for now; see `LineQueue`.
    */
-  | ({ readonly type: 'alive'; readonly turnMs: number; readonly calm?: boolean } & HoldLimit)
+  | ({
+      readonly type: 'alive'
+      readonly turnMs: number
+      readonly calm?: boolean
+      readonly restUntilMs?: number | undefined
+    } & HoldLimit)
   | { readonly type: 'stats?' }
   /** Sent by `bin/last-resort` after the manager has died: all groups are stopped here, and this node has left the cluster. */
   | { readonly type: 'left' }
@@ -247,6 +252,9 @@ export function newHeard(): (line: WireHeard) => Heard | undefined {
  * Holds back lines about heartbeats that changed nothing. They are sent with the next important line, at the latest after one
  * keepalive. The manager of a large cluster then wakes up once for each keepalive, not once for each peer: waking up costs more
  * than reading the lines.
+ *
+ * The manager of a pair may also *rest*: it then gets no punctual turn at which its peer was heard, and only the last heartbeat.
+ * Any news ends the rest, and so does a missing heartbeat.
  */
 export interface LineQueue {
   /** Returns the lines to send now, in their order: none, or all that have waited and this one. */
@@ -256,13 +264,38 @@ export interface LineQueue {
    * @param withinMs a heartbeat of a peer may wait only if the manager of that peer was active within this time. Undefined: no
    * heartbeat may wait.
    */
-  allowWaiting(withinMs: number | undefined): readonly FromBeat[]
+  allowWaiting(withinMs: number | undefined, rest?: RestOrder): readonly FromBeat[]
 }
+
+export interface RestOrder {
+  readonly untilMs: number
+  readonly keepaliveMs: number
+}
+
+const none: readonly FromBeat[] = []
+const mostAbsorbed = 16
 
 export function newLineQueue(): LineQueue {
   const boots = new Map<NodeId, string>()
   let activeWithinMs: number | undefined
   let waiting: FromBeat[] = []
+  let rest: RestOrder | undefined
+
+  /** Notes the line in the waiting heartbeat, if that can stand for it. */
+  function absorb(line: FromBeat, { untilMs, keepaliveMs }: RestOrder): boolean {
+    const last = waiting[0]
+    if (last?.type !== 'heard' || waiting.length > 1) return false
+    const { from, atMs, turnAtMs, earlierAtMs = [] } = last.heard
+    if (line.type === 'turn') {
+      if (line.atMs >= untilMs || line.lateMs > keepaliveMs / 4 || line.atMs - atMs > 1.25 * keepaliveMs) return false
+      waiting[0] = { type: 'heard', heard: { ...last.heard, turnAtMs: line.atMs } }
+      return true
+    }
+    if (line.type !== 'heard' || line.heard.from !== from || earlierAtMs.length >= mostAbsorbed) return false
+    const heard = { ...line.heard, earlierAtMs: [...earlierAtMs, atMs], ...(turnAtMs !== undefined && { turnAtMs }) }
+    waiting[0] = { type: 'heard', heard }
+    return true
+  }
 
   function mayWait(line: FromBeat): boolean {
     if (line.type !== 'heard') return false
@@ -280,11 +313,16 @@ export function newLineQueue(): LineQueue {
 
   return {
     add(line) {
+      const waits = mayWait(line)
+      if (rest && (waits || line.type === 'turn') && absorb(line, rest)) return none
       waiting.push(line)
-      return mayWait(line) ? [] : takeAll()
+      if (waits) return none
+      if (line.type !== 'stats') rest = undefined
+      return takeAll()
     },
-    allowWaiting(withinMs) {
+    allowWaiting(withinMs, order) {
       activeWithinMs = withinMs
+      rest = withinMs === undefined ? undefined : order
       return withinMs === undefined ? takeAll() : []
     },
   }

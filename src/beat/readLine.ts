@@ -52,16 +52,7 @@ function problemToBeat(line: JsonObject): string | undefined {
       if (!isObject(line['report'])) return 'report is not an object'
       return wrongField(reportChecks, line['report'], 'report') ?? wrongField({ turnMs: isNumber }, line, 'report line')
     case 'alive':
-      return wrongField(
-        {
-          turnMs: isNumber,
-          calm: isMissingOr(isBoolean),
-          takenAtMs: isMissingOr(isNumber),
-          supportMs: isMissingOr(isNumber),
-        },
-        line,
-        'alive',
-      )
+      return wrongField(aliveChecks, line, 'alive')
     case 'stats?':
     case 'left':
     case 'end':
@@ -70,6 +61,14 @@ function problemToBeat(line: JsonObject): string | undefined {
     default:
       return `unknown type ${JSON.stringify(line['type'])}`
   }
+}
+
+const aliveChecks: FieldChecks<Omit<Extract<ToBeat, { type: 'alive' }>, 'type'>> = {
+  turnMs: isNumber,
+  calm: isMissingOr(isBoolean),
+  restUntilMs: isMissingOr(isNumber),
+  takenAtMs: isMissingOr(isNumber),
+  supportMs: isMissingOr(isNumber),
 }
 
 /** The highest number of links: enough for one `ucast` line for each node on each of 16 interfaces. */
@@ -149,6 +148,8 @@ const heardChecks: FieldChecks<WireHeard> = {
   keepaliveMs: isInstant,
   report: isMissingOr(hasFields(reportChecks)),
   sameReport: isMissingOr(isOneOf([true])),
+  earlierAtMs: isMissingOr(isList(isInstant, 1_000)),
+  turnAtMs: isMissingOr(isInstant),
 }
 
 const isPathStats = hasFields<PathStats>({

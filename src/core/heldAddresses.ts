@@ -99,15 +99,28 @@ export const isShortLease = ({ config: { timing } }: Cluster, allowedMs: number)
 const renewSoonMs = (timing: Timing): number =>
   Math.min(renewEveryMs(timing), Math.max(timing.exactLease ? 50 : 100, timing.keepaliveMs / 2))
 
-/** When to renew the address leases next. Infinity if this node has no leases, or the heartbeat process has not reported yet. */
-export const nextHoldAtMs = (c: Cluster): number =>
-  leaseSeconds(c.config.timing) > 0 && holdsAddress(c) && Number.isFinite(c.members.beatAtMs)
-    ? c.heldAtMs + (c.isLeaseShort ? renewSoonMs : renewEveryMs)(c.config.timing)
-    : Number.POSITIVE_INFINITY
+/** An exact lease waits this long for a turn. */
+const turnWaitMs = 25
 
-/** When a renewal needs a step of its own. An exact lease is renewed so often that it pays to wait a moment for the next heartbeat. */
-export const nextHoldTickMs = (c: Cluster): number =>
-  nextHoldAtMs(c) + (c.config.timing.exactLease && !c.isLeaseShort ? 25 : 0)
+/** When a renewal needs a step of its own. Infinity if this node has no leases, or the heartbeat process has not reported yet. */
+export function nextHoldTickMs(c: Cluster): number {
+  const { timing } = c.config
+  if (leaseSeconds(timing) === 0 || !holdsAddress(c) || !Number.isFinite(c.members.beatAtMs))
+    return Number.POSITIVE_INFINITY
+  return (
+    c.heldAtMs + (c.isLeaseShort ? renewSoonMs(timing) : renewEveryMs(timing) + (timing.exactLease ? turnWaitMs : 0))
+  )
+}
+
+/** An exact lease is renewed at the last turn before that step: the manager is awake then, and knows of all heartbeats. */
+export const renewingTurnFromMs = (c: Cluster): number => nextHoldTickMs(c) - c.config.timing.keepaliveMs
+
+/** When to renew the address leases next. */
+export function nextHoldAtMs(c: Cluster): number {
+  const { turnAtMs } = c.members
+  const isAtTurn = c.config.timing.exactLease && turnAtMs > c.heldAtMs && turnAtMs > renewingTurnFromMs(c)
+  return isAtTurn && !c.isLeaseShort ? turnAtMs : nextHoldTickMs(c)
+}
 
 /** How many groups are checked for duplicate addresses at once. The number is small because each check starts a process. */
 const mostAtOnce = 4

@@ -1,7 +1,6 @@
 /** One node with one set of settings: runs the core, which makes all decisions, and the parts around it. */
 import type { GroupName } from '../common/types.ts'
-import { isCalm } from '../core/decide.ts'
-import type { Event } from '../core/events.ts'
+import { isCalm } from '../core/calm.ts'
 import type { Note } from '../core/note.ts'
 import { textOf } from '../core/noteText.ts'
 import type { Cluster } from '../core/state.ts'
@@ -11,6 +10,7 @@ import { nowMs } from '../system/clock.ts'
 import { performer } from './effects.ts'
 import type { RunningNode } from './feature.ts'
 import type { OperatorFencing } from './fencing/operatorFencing.ts'
+import { pingsWaiting } from './heartbeat/rest.ts'
 import { watchHeldGroups } from './host/held.ts'
 import { type NodeOrders, nodeOrders } from './nodeOrders.ts'
 import { type NodeOptions, type NodeParts, openParts } from './nodeParts.ts'
@@ -45,7 +45,10 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
   const { journal, stateFile } = startup
   const { settings } = options
   const state = (): Cluster => loop.state()
-  const post = (event: Event): void => loop.post(event)
+  const post = pingsWaiting(
+    event => loop.post(event),
+    () => heartbeat.isResting(),
+  )
   const lacking = (group: GroupName): string | undefined => resources.copies.lacking(group) ?? checks.lacking(group)
   const parts: NodeParts = openParts(startup, options, { state, post, noted, lacking, node: () => node })
   const { resources, heartbeat, network, fencer, flags, questions, orders, hooks } = parts

@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import type { GroupName, NodeFlag, NodeId } from '../common/types.ts'
 import type { Settings } from '../config/settings.ts'
+import { restUntilMs } from '../core/calm.ts'
 import type { Event, Saved } from '../core/events.ts'
 import type { Note } from '../core/note.ts'
 import type { Cluster } from '../core/state.ts'
@@ -187,6 +188,7 @@ function openHeartbeat(
       post({ type: 'leave' })
     },
     holdLimit: () => (settings.watchdog === undefined ? {} : holdLimit(state())),
+    restUntilMs: () => restUntilMs(state()),
     onWatchdog(isOpen) {
       // Start or stop the service tandem-watchdog as ha.cf demands. Without systemd, that service does not exist.
       const isWanted = settings.watchdog !== undefined

@@ -25,6 +25,10 @@ export interface Heard {
   readonly deadtimeMs: number
   readonly keepaliveMs: number
   readonly report: Report
+  /** While the manager rests: when the unchanged heartbeats arrived that this one stands for. */
+  readonly earlierAtMs?: readonly number[]
+  /** While the manager rests: the latest turn that was left out. It was punctual, and this peer was heard. */
+  readonly turnAtMs?: number
 }
 
 /** The facts about a peer on which decisions depend. The object is replaced only if a field changes. */
@@ -196,7 +200,9 @@ export function hear(m: Membership, heard: Heard): readonly [Membership, readonl
     heard.atMs - (next.echoedSentAtMs ?? Number.NEGATIVE_INFINITY) < m.timing.deadtimeMs - m.timing.keepaliveMs
   const [after, changes] = meet(peer, heard, managerLives, hearsUs, m)
   const beatAtMs = Math.max(m.beatAtMs, heard.atMs)
-  return [{ ...m, traces, beatAtMs, peers: after === peer ? m.peers : new Map(m.peers).set(peer.node, after) }, changes]
+  const turnAtMs = Math.max(m.turnAtMs, heard.turnAtMs ?? m.turnAtMs)
+  const peers = after === peer ? m.peers : new Map(m.peers).set(peer.node, after)
+  return [{ ...m, traces, beatAtMs, turnAtMs, peers }, changes]
 }
 
 /** A peer that was paused has sent too few heartbeats for the time that has passed. Lost ones leave a gap in the numbers. */

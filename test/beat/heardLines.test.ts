@@ -152,3 +152,45 @@ describe('lines without news', () => {
     expect(queue.add(news)).toEqual([heartbeat('n2', 2), news])
   })
 })
+
+describe('a manager that rests', () => {
+  const heardAt = (atMs: number, more = {}): FromBeat => heartbeat('n2', atMs, { atMs, ...more })
+  const turnAt = (atMs: number, lateMs = 0): FromBeat => ({ type: 'turn', atMs, lateMs })
+  function resting() {
+    const queue = newLineQueue()
+    queue.add(heardAt(0))
+    queue.allowWaiting(warntimeMs, { untilMs: 225, keepaliveMs: 100 })
+    expect([heardAt(30), turnAt(100), heardAt(130)].flatMap(queue.add)).toEqual([])
+    return queue
+  }
+  const collected = heardAt(130, { earlierAtMs: [30], turnAtMs: 100 })
+
+  test('gets two lines at once for three keepalives, and then each turn until it asks for a rest again', () => {
+    const queue = resting()
+    expect([turnAt(200), heardAt(230)].flatMap(queue.add)).toEqual([])
+    expect(queue.add(turnAt(300))).toEqual([heardAt(230, { earlierAtMs: [30, 130], turnAtMs: 200 }), turnAt(300)])
+    expect([heardAt(330), turnAt(400)].flatMap(queue.add)).toHaveLength(2)
+  })
+
+  test('gets the first turn at which a heartbeat is missing', () => {
+    const queue = newLineQueue()
+    queue.add(heardAt(0))
+    queue.allowWaiting(warntimeMs, { untilMs: 1_000, keepaliveMs: 100 })
+    expect([heardAt(30), turnAt(100)].flatMap(queue.add)).toEqual([])
+    expect(queue.add(turnAt(200))).toEqual([heardAt(30, { turnAtMs: 100 }), turnAt(200)])
+  })
+
+  test.each([
+    ['a late turn', turnAt(200, 30)],
+    ['another report', heardAt(140, { sameReport: undefined })],
+    ['a lost link', { type: 'link', peer: 'n2', link: 'bcast eth0', up: false } as FromBeat],
+  ])('is woken by %s', (_, news) => {
+    const queue = resting()
+    expect(queue.add(news)).toEqual([collected, news])
+    expect([heardAt(210), turnAt(220)].flatMap(queue.add)).toHaveLength(2)
+  })
+
+  test('learns of the turns that it has missed when it ends the rest itself', () => {
+    expect(resting().allowWaiting(undefined)).toEqual([collected])
+  })
+})

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Group } from '../../src/common/types.ts'
-import { isCalm } from '../../src/core/decide.ts'
+import { isCalm } from '../../src/core/calm.ts'
 import type { ClusterConfig, Event } from '../../src/core/events.ts'
 import { type Cluster, nothingSaved } from '../../src/core/state.ts'
 import { boot, step } from '../../src/core/step.ts'
@@ -66,7 +66,7 @@ describe('isCalm', () => {
     expect(isCalm(world.cluster)).toBe(false)
   })
 
-  test('is always false with two nodes', () => {
+  test('is always false with two nodes whose addresses have a lifetime', () => {
     const world = threeNodes({ ...pair, nodes: nodes.slice(0, 2), groups: [] })
     world.pass()
     expect(isCalm(world.cluster)).toBe(false)

@@ -33,6 +33,7 @@ import {
   processStatus,
 } from './linkStatus.ts'
 import { readablePeers } from './readablePeers.ts'
+import { newRest } from './rest.ts'
 
 export interface HeartbeatClientOptions {
   readonly settings: Settings
@@ -52,12 +53,16 @@ export interface HeartbeatClientOptions {
   /** Called after each connection to the heartbeat process. `isOpen`: the program that feeds the watchdog device runs. */
   readonly onWatchdog?: (isOpen: boolean) => void
   readonly holdLimit?: () => HoldLimit
+  /** See `restUntilMs` in core/calm.ts. Asked when the core has had a turn. */
+  readonly restUntilMs?: () => number
 }
 
 export interface HeartbeatClient {
   publish(report: Report): void
   /** Sets whether the heartbeat process may delay passing on heartbeats of peers that contain no change. */
   calm(isCalm: boolean): void
+  /** The manager needs no turn at the moment. */
+  isResting(): boolean
   /** The pid of the heartbeat process; undefined if none is connected. */
   pid(): number | undefined
   status(): Status['beat']
@@ -130,6 +135,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   /** True while a reload tries new keys or links: only the heartbeat process has the new settings. */
   let trial: { readonly pause: boolean } | undefined
   let calm = false
+  const rest = newRest(nowMs)
   let heardOf = newHeard()
   let turn: Turn | undefined
   let refusedAtMs = Number.NEGATIVE_INFINITY
@@ -206,6 +212,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
    */
   function takeTurn(line: Turn): void {
     noteDelay(Math.min(nowMs() - line.atMs, nowMs() - openedAtMs))
+    if (nowMs() - line.atMs + line.lateMs > judgeWithinMs(settings.timing)) rest.delay()
     turnAtMs = line.atMs
     if (turn === undefined) queueMicrotask(passTurn)
     else postTurn(turn)
@@ -217,7 +224,8 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     turn = undefined
     if (last === undefined) return
     postTurn(last)
-    tellAlive(calm && !trial)
+    // After the core, which gets its turns in the same way.
+    setImmediate(() => tellAlive(calm && !trial))
   }
 
   function postTurn(one: Turn): void {
@@ -232,8 +240,11 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     journal.say('WARN', `tandemd did not run for ${tenths(delayMs / 1000)}: it was stopped, or this host is overloaded`)
   }
 
-  const tellAlive = (isCalm: boolean): void =>
-    send({ type: 'alive', turnMs: nowMs(), calm: isCalm, ...options.holdLimit?.() })
+  function tellAlive(isCalm: boolean): void {
+    if (!isCalm) rest.stir()
+    const restUntilMs = rest.begin(options.restUntilMs?.() ?? 0)
+    send({ type: 'alive', turnMs: nowMs(), calm: isCalm, restUntilMs, ...options.holdLimit?.() })
+  }
 
   function take(value: unknown): void {
     const line = readFromBeat(value)
@@ -252,6 +263,8 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       case 'gen':
         return saveGeneration(line.gen)
       case 'heard': {
+        if (!line.heard.sameReport) rest.stir()
+        turnAtMs = line.heard.turnAtMs ?? turnAtMs
         const heard = heardOf(line.heard)
         if (heard !== undefined) readable.heard(heard.from, heard.gen)
         return heard && post({ type: 'heard', heard })
@@ -307,6 +320,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
 
   function publish(next: Report): void {
     report = next
+    rest.stir()
     if (!ready) return
     send({ type: 'report', report: toWire(next, told), turnMs: nowMs() })
     told = next
@@ -332,13 +346,14 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       if (calm && !isCalm && ready) tellAlive(false)
       calm = isCalm
     },
+    isResting: () => nowMs() < rest.untilMs() + settings.timing.keepaliveMs,
     pid: () => hello?.pid,
     status: () => processStatus(settings, ready, hello, stats),
     links: peer => linkStatus(settings, stats, peer),
     sources: peer => stats?.peers.find(({ node }) => node === peer)?.sources ?? [],
     listening: () => ({
       ...listeningOn(settings, stats),
-      isBehind: nowMs() - turnAtMs > 2 * settings.timing.keepaliveMs,
+      isBehind: nowMs() - Math.max(turnAtMs, rest.untilMs()) > 2 * settings.timing.keepaliveMs,
     }),
     closedLinks: () => closedLinks(stats),
     troubles: troubles.problems,
@@ -346,6 +361,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     refresh,
     async tryOut(next, pause) {
       trial = { pause }
+      if (ready) tellAlive(false)
       const { clusterName, links, keys } = heartbeatSettings(next, 0, false)
       if (inForce !== undefined) send({ type: 'settings', settings: { ...inForce, clusterName, links, keys } })
       await refresh()
@@ -359,6 +375,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     },
     async announce(timing) {
       announced = timing
+      rest.stir()
       if (!ready || inForce === undefined) return undefined
       inForce = { ...inForce, timing }
       send({ type: 'settings', settings: inForce })

@@ -57,7 +57,7 @@ export function openGapMeter(
     return peers[node]!
   }
 
-  function heard({ from, boot, atMs }: Heard, { keepaliveMs, deadtimeMs }: Timing): void {
+  function heard({ from, boot }: Heard, atMs: number, { keepaliveMs, deadtimeMs }: Timing): void {
     // A new tandemd is first told the last heartbeat of each peer, although it has missed others. A restart is no gap either.
     if (atMs < beganMs) return
     const before = last.get(from)
@@ -86,7 +86,10 @@ export function openGapMeter(
 
   return {
     see(event, timing, linksOf) {
-      if (event.type === 'heard') heard(event.heard, timing)
+      if (event.type === 'heard') {
+        for (const atMs of event.heard.earlierAtMs ?? []) heard(event.heard, atMs, timing)
+        heard(event.heard, event.heard.atMs, timing)
+      }
       if (event.type !== 'turn') return
       const [day, atMs] = [today(timing.keepaliveMs), nowMs()]
       day.beatDelayMs = Math.max(day.beatDelayMs, Math.round(event.lateMs))

@@ -1,0 +1,46 @@
+/** When the heartbeat process may spare the manager some of its lines: waking up costs more than all that an idle manager does. */
+import { leaseSeconds, renewEveryMs } from '../common/lease.ts'
+import type { Timing } from '../common/types.ts'
+import { laggingAfterMs } from '../membership/membership.ts'
+import { holdsAddress, renewingTurnFromMs } from './heldAddresses.ts'
+import type { Cluster } from './state.ts'
+import { byMajority } from './votes.ts'
+
+/** Addresses with a lifetime are renewed up to a keepalive later in a calm cluster, so their leases must last this many. */
+const shortestLease = 5
+
+/**
+ * True if nothing is going on in the cluster, so that the heartbeat process may collect unchanged heartbeats and pass them on with
+ * its next turn. An exact lease loses nothing by that, because it is renewed at a turn.
+ */
+export function isCalm(c: Cluster): boolean {
+  const { timing } = c.config
+  const leaseMs = leaseSeconds(timing) * 1_000
+  const isLeaseShort = timing.exactLease
+    ? c.isLeaseShort && holdsAddress(c)
+    : leaseMs > 0 && leaseMs < shortestLease * timing.keepaliveMs
+  if (isLeaseShort || !(byMajority(c) || timing.exactLease)) return false
+  if (c.leaving !== undefined || c.lagging || c.awaitsHeartbeat || c.standing.isolated) return false
+  if (c.connectivity.differences.size > 0) return false
+  for (const { health, doubtful, sick, hearsUs } of c.members.peers.values())
+    if (health !== 'up' || doubtful || sick || !hearsUs) return false
+  for (const { run } of c.groups.values()) if (!run.known || run.job !== undefined) return false
+  return true
+}
+
+/** The longest time between two turns that a manager gets. Neither it nor its peer may take that for a delay. */
+const longestRestMs = (timing: Timing): number =>
+  Math.min(0.6 * timing.warntimeMs, laggingAfterMs(timing) - 50, renewEveryMs(timing) + 25)
+
+/**
+ * A calm pair with an exact lease needs no turn before this time, as long as the peer is heard: none of them could renew the lease
+ * or find a ping node silent.
+ */
+export function restUntilMs(c: Cluster): number {
+  const { timing, pings, deadpingMs } = c.config
+  if (byMajority(c) || !timing.exactLease) return 0
+  let untilMs = Math.min(c.members.turnAtMs + longestRestMs(timing) - 0.75 * timing.keepaliveMs, renewingTurnFromMs(c))
+  const silentMs = Math.min(timing.warntimeMs, deadpingMs)
+  for (const name of pings) untilMs = Math.min(untilMs, (c.outside.pings.get(name) ?? -silentMs) + silentMs)
+  return untilMs
+}
