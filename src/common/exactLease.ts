@@ -61,6 +61,8 @@ export type GateEvent =
   | { readonly type: 'adopt'; readonly endsMs: ReadonlyMap<string, number> }
   /** Tell the kernel all changes, and renew. */
   | { readonly type: 'sync' }
+  /** Like `sync`, but the tables are written even if nothing has changed. */
+  | { readonly type: 'rewrite' }
   | { readonly type: 'built' }
   | { readonly type: 'read'; readonly reading: Reading }
   | { readonly type: 'failed'; readonly work: Work | 'listing'; readonly why: string }
@@ -191,7 +193,9 @@ export function gateStep(before: GateState, event: GateEvent, nowMs: number): Ne
       before.classes.get(address) === 'maintained' ? 'maintained' : 'leased'
     classify(step, event.addresses, event.type === 'open' ? opened : () => undefined)
   } else {
-    if (event.type === 'sync') set(step, { isRenewalDue: true, attemptsLeft: { build: attempts, renewal: attempts } })
+    if (event.type === 'rewrite') set(step, { version: before.version + 1 })
+    if (event.type === 'sync' || event.type === 'rewrite')
+      set(step, { isRenewalDue: true, attemptsLeft: { build: attempts, renewal: attempts } })
     else if (event.type === 'built') built(step)
     else if (event.type === 'read') read(step, event.reading)
     else fail(step, event.work, event.why)

@@ -4,7 +4,15 @@ import type { Order } from '../core/events.ts'
 import type { Tell } from '../protocol/requests.ts'
 import { nowMs } from '../system/clock.ts'
 import type { Result } from './control/orders.ts'
-import { groupsArriving, orderWords, planOf, whenEpochReserved, whyNoData, whyNoStop } from './control/submitOrder.ts'
+import {
+  arrivalsOf,
+  groupsArriving,
+  orderWords,
+  planOf,
+  whenEpochReserved,
+  whyNoData,
+  whyNoStop,
+} from './control/submitOrder.ts'
 import type { NodeParts } from './nodeParts.ts'
 import type { PeriodicChecks } from './resources/periodicChecks.ts'
 
@@ -29,7 +37,8 @@ export function nodeOrders({ core, resources, questions, orders }: NodeParts, ch
     whyNoStop(state(), order, groups => questions.whyHeld(groups, note => tell({ note })), nowMs())
 
   async function submit(id: number, order: Order, tell: Tell): Promise<void> {
-    await checks.checkNow(groupsArriving(state(), order))
+    const arrivals = arrivalsOf(state(), order, nowMs())
+    await Promise.all([questions.prepare(arrivals), checks.checkNow(groupsArriving(state(), order))])
     await new Promise<void>(resolve => whenEpochReserved(state, resolve))
     const why = await whyInUse(order, tell)
     if (why === undefined) return whenEpochReserved(state, () => post({ type: 'order', id, order }))

@@ -110,6 +110,7 @@ export function openParts(startup: Startup, options: NodeOptions, core: Core) {
     clock: monotonicClock,
     state,
     lookHere: resources.whyNoUmount,
+    expectHere: resources.expect,
     publish: heartbeat.publish,
     say: warn,
   })

@@ -1,6 +1,6 @@
 /** The question before a move, between managers whose reports reach each other at once. */
 import { beforeEach, expect, test } from 'vitest'
-import type { Group, Health, Report } from '../../src/common/types.ts'
+import type { Group, Health, NodeId, Report } from '../../src/common/types.ts'
 import type { Cluster } from '../../src/core/state.ts'
 import { type HolderQuestions, openHolderQuestions } from '../../src/daemon/control/holderQuestions.ts'
 import { type FakeClock, fakeClock } from '../agents/fakes.ts'
@@ -17,6 +17,7 @@ let reports: Partial<Record<Name, Report>>
 let health: Record<Name, Health>
 let look: (groups: readonly Group[]) => Promise<string | undefined>
 let said: string[]
+let expected: (node: Name, groups: readonly string[]) => Promise<unknown>
 
 /** alpha runs all groups. */
 const reportOf = (name: Name): Report =>
@@ -46,6 +47,7 @@ beforeEach(() => {
       clock,
       state: () => stateOf(name),
       lookHere: groups => look(groups),
+      expectHere: groups => expected(name, groups),
       say: text => void said.push(text),
       publish(report) {
         reports[name] = report
@@ -69,6 +71,23 @@ test('each of several questions gets its own answer, and nothing stays in the he
   const asked = [nodes.beta.whyHeld([files]), nodes.beta.whyHeld([db]), nodes.gamma.whyHeld([db, web])]
   expect(await after(200, Promise.all(asked))).toEqual([undefined, 'dö is held?', 'dö is held?'])
   expect([asides(), said]).toEqual([[], []])
+})
+
+test('before a move, each node prepares the groups that it gets, but one that hangs delays the order only briefly', async () => {
+  const arrivals = [
+    { group: web, to: 'beta' as NodeId },
+    { group: db, to: 'gamma' as NodeId },
+  ]
+  expected = async (node, groups) => said.push(`${node} ${groups}`)
+  for (const node of [nodes.alpha, nodes.beta]) {
+    expect(await after(20, node.prepare(arrivals))).toBeUndefined()
+    expect([asides(), said.splice(0)]).toEqual([[], ['beta web', 'gamma db']])
+  }
+  expected = () => new Promise(() => {})
+  const asked = nodes.alpha.prepare(arrivals)
+  expect(await after(100, asked)).toBe('pending')
+  expect(await after(100, asked)).toBeUndefined()
+  expect(asides()).toEqual([])
 })
 
 test('groups without a file system need no question', async () => {

@@ -40,6 +40,7 @@ let reports: { type: string; text: string }[]
 let heldBack: string[] | undefined
 /** While this is set, nft gets its commands this late. */
 let nftDelayMs: number | undefined
+let transactions: number
 
 const onServer = (script: string) => run(inNetwork(server, ['sh', '-ec', script]))
 const onClient = (script: string) => run(inNetwork(client, ['sh', '-ec', script]))
@@ -58,6 +59,7 @@ function newManager(times: Timing = timing): void {
       return {
         ...child,
         write(text) {
+          if (text.startsWith('add table')) transactions++
           if (heldBack && (text.match(/\bf0/g) ?? []).length > 2) heldBack.push(text)
           else if (nftDelayMs && text.startsWith('add table')) setTimeout(() => child.write(text), nftDelayMs)
           else child.write(text)
@@ -77,6 +79,7 @@ beforeEach(async () => {
   reports = []
   heldBack = undefined
   nftDelayMs = undefined
+  transactions = 0
   server = await newPlace()
   client = await newPlace()
   const up = (n: number) =>
@@ -377,4 +380,24 @@ test('300 addresses have one lease', withNft, async () => {
   expect(await ends()).toEqual([true, true])
   await past(untilMs)
   expect(await ends()).toEqual([false, false])
+})
+
+test('an expected address starts without a transaction, and its lease ends in time', withNft, async () => {
+  await onClient(`ip addr add ${v4.address}/24 dev eth0`)
+  await host.addresses.expect([v4])
+  await onServer(`ping -c 1 -W 5 ${v4.address}`) // where it still is
+  await onClient(`ip addr del ${v4.address}/24 dev eth0`)
+  expect(transactions).toBe(1)
+  const untilMs = await startBriefly(v4)
+  expect(transactions).toBe(1)
+  await answers(v4.address)
+  await past(untilMs)
+  expect([await pings(v4.address), await isThere(v4.address)]).toEqual([false, true])
+})
+
+test('an expected address gets its lease although the tables were removed meanwhile', withNft, async () => {
+  await host.addresses.expect([v4])
+  await onServer('nft flush ruleset')
+  await past(await startBriefly(v4))
+  expect([await pings(v4.address), await isThere(v4.address)]).toEqual([false, true])
 })

@@ -42,6 +42,11 @@ export interface Gate {
   allow(untilMs: number, longer?: LongerHold): void
   mayOpen(): boolean
   isAmple(): boolean
+  /**
+   * Writes the tables that `open` will need for these addresses, so that clients do not wait for that transaction. They change
+   * nothing for an address that is not on this host, and are taken back if no `open` follows soon.
+   */
+  prepare(addresses: readonly string[]): Promise<unknown>
   open(addresses: readonly string[]): void
   /** The rules no longer apply to these addresses. With the last one, the tables are deleted. */
   forget(addresses: readonly string[]): void
@@ -62,6 +67,10 @@ export interface Gate {
 /** `nft` prints nothing after a change. This command changes nothing and prints one line. */
 const endLine = 'describe ip version\n'
 const longestAnswerMs = 3_000
+/** A planned move first stops the services of the group on the other node. */
+const preparedForMs = 30_000
+
+type BuildEffect = Extract<GateEffect, { type: 'build' }>
 
 /** Asks a child with a time limit that grows while the child misses it. */
 function patiently(child: LongLived, clock: Clock, isLast: (line: string) => boolean) {
@@ -83,6 +92,8 @@ export function openGate({ clock, timing, nft, renewer, note }: GateOptions): Ga
   let hasFormerTimers = false
   let keeper: GateKeeper = { silent: () => {}, inKernel: address => address }
   let isClosed = false
+  /** The last transaction, if `prepare` has made it. */
+  let prepared: { readonly line: string; readonly result: Promise<GateEvent>; cancel(): void } | undefined
 
   function feed(event: GateEvent): void {
     const [next, effects] = gateStep(state, event, clock.nowMs())
@@ -102,11 +113,34 @@ export function openGate({ clock, timing, nft, renewer, note }: GateOptions): Ga
     }
   }
 
-  async function build({ classes: wanted, versions }: Extract<GateEffect, { type: 'build' }>): Promise<GateEvent> {
+  function lineFor({ classes: wanted, versions }: BuildEffect): string {
     const classes = new Map([...wanted].map(([address, its]) => [keeper.inKernel(address), its]))
     hasFormerTimers &&= classes.size > 0
     const { lengthsMs } = state
-    const line = classes.size > 0 ? buildLine({ classes, versions, lengthsMs, hasFormerTimers }) : removalLine
+    return classes.size > 0 ? buildLine({ classes, versions, lengthsMs, hasFormerTimers }) : removalLine
+  }
+
+  /** The renewal after each build shows whether the tables are still there, so an early one is as good as a new one. */
+  function build(effect: BuildEffect): Promise<GateEvent> {
+    const [line, early] = [lineFor(effect), prepared]
+    prepared = undefined
+    early?.cancel()
+    return early?.line === line ? early.result : transact(line)
+  }
+
+  async function prepare(addresses: readonly string[]): Promise<unknown> {
+    // A closed address must not answer early.
+    if (addresses.length === 0 || addresses.some(address => state.classes.has(address))) return
+    const [opened] = gateStep(state, { type: 'open', addresses }, clock.nowMs())
+    const [, effects] = gateStep(opened, { type: 'sync' }, clock.nowMs())
+    const effect = effects.find(one => one.type === 'build')
+    if (effect === undefined || isClosed) return
+    const result = build(effect)
+    prepared = { line: lineFor(effect), result, cancel: clock.after(preparedForMs, () => feed({ type: 'rewrite' })) }
+    return result
+  }
+
+  async function transact(line: string): Promise<GateEvent> {
     const answer = await askNft(line + endLine)
     if ('noAnswer' in answer) return { type: 'failed', work: 'build', why: answer.noAnswer }
     const error = errorIn(answer.lines.join('\n'))
@@ -135,6 +169,7 @@ export function openGate({ clock, timing, nft, renewer, note }: GateOptions): Ga
     allow: (untilMs, longer) => feed({ type: 'allow', untilMs, longer }),
     mayOpen: () => mayOpen(state, clock.nowMs()),
     isAmple: () => isAmple(state, clock.nowMs()),
+    prepare,
     open: addresses => feed({ type: 'open', addresses }),
     forget: addresses => feed({ type: 'forget', addresses }),
     knows: address => state.classes.has(address),
@@ -166,6 +201,7 @@ export function openGate({ clock, timing, nft, renewer, note }: GateOptions): Ga
     whyBroken: () => whyBroken(state),
     close() {
       isClosed = true
+      prepared?.cancel()
       nft.close()
       renewer.close()
     },

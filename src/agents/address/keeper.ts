@@ -123,6 +123,11 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       watching.upkeepSoon()
       return outcomeOf(outcome)
     },
+    async expect(wanted) {
+      const coming = wanted.filter(one => !one.lasts).map(scoped)
+      if (!state.isBridged && !coming.some(key => held.has(key) || state.longLeased.has(key)))
+        await gate?.prepare(coming)
+    },
     remove: async wanted => outcomeOf(await persist(timeouts.stopMs, () => inTurn(() => removeNow(state, wanted)))),
     async adopt(wanted) {
       options.monitor.wake()

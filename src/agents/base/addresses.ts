@@ -44,6 +44,8 @@ export interface HeldAddress {
 export interface AddressKeeper {
   /** Adds the addresses and announces the new ones to the network. Succeeds only if `ip` then lists all of them. */
   add(wanted: readonly ServiceAddress[], holdUntilMs: number | undefined): Promise<Outcome>
+  /** These addresses are about to move here: does the slow part of `add` that need not wait for their stop on the other node. */
+  expect(wanted: readonly ServiceAddress[]): Promise<unknown>
   /** Called after a restart of the manager. Resumes renewing the addresses that are still on this node; returns each status. */
   adopt(wanted: readonly ServiceAddress[]): Promise<readonly Seen[]>
   /**

@@ -1,31 +1,41 @@
 /**
  * Before a planned move, asks the node that runs a group whether its file systems could be unmounted. The order may be typed on any
  * node, and nodes have no connection but their heartbeats. So a question, and then its answer, is part of the report of a node for
- * as long as the other side needs it, usually a fraction of a second.
+ * as long as the other side needs it, usually a fraction of a second. In the same way, the node that gets a group is asked to
+ * prepare its start.
  */
 import { randomInt } from 'node:crypto'
 import * as v from 'valibot'
 import { mountOf } from '../../agents/filesystem/line.ts'
 import { fnv1a } from '../../common/digest.ts'
 import { exactSeconds } from '../../common/duration.ts'
-import type { Group, NodeId, Report } from '../../common/types.ts'
+import type { Group, GroupName, NodeId, Report } from '../../common/types.ts'
 import { holders } from '../../core/claims.ts'
 import type { Cluster } from '../../core/state.ts'
 import { holderSearchMs as limitMs } from '../../protocol/requests.ts'
-import { type Clock, pause } from '../../system/clock.ts'
+import type { Clock } from '../../system/clock.ts'
 
 export interface HolderQuestionOptions {
   readonly clock: Clock
   state(): Cluster
   /** Why these groups, which run here, could not be stopped now; undefined: no reason was found. Never rejects. */
   lookHere(groups: readonly Group[]): Promise<string | undefined>
+  /** Prepares the start of these groups, which are about to move here. Never rejects. */
+  expectHere(groups: readonly GroupName[]): Promise<unknown>
   /** Gives a report to the heartbeat process. */
   publish(report: Report): void
   /** For the log, as a warning. */
   say(text: string): void
 }
 
+export interface Arrival {
+  readonly group: Group
+  readonly to: NodeId
+}
+
 export interface HolderQuestions {
+  /** Resolves when the nodes have prepared the start of their groups, or after a short time: the move works without that. */
+  prepare(arrivals: readonly Arrival[]): Promise<void>
   /** Why one of the groups could not be stopped where it runs. If that cannot be found out, `tell` gets the reason. */
   whyHeld(groups: readonly Group[], tell?: Tell): Promise<string | undefined>
   /** All reports of this node must go through this function. */
@@ -38,13 +48,21 @@ export interface HolderQuestions {
 type Tell = (text: string) => void
 
 const Aside = v.object({
-  question: v.optional(v.object({ id: v.number(), groups: v.array(v.string()) })),
+  question: v.optional(
+    v.object({
+      id: v.number(),
+      groups: v.array(v.string()),
+      /** For each node, the groups that are about to move there. */
+      coming: v.optional(v.record(v.string(), v.array(v.string()))),
+    }),
+  ),
   answers: v.optional(v.array(v.object({ id: v.number(), why: v.optional(v.string()) })), []),
 })
 type Aside = v.InferOutput<typeof Aside>
 type Answer = Aside['answers'][number]
 
 const pollMs = 10
+const prepareLimitMs = 150
 const longestAnswer = 600
 
 export function openHolderQuestions(options: HolderQuestionOptions): HolderQuestions {
@@ -53,6 +71,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   let sent: string | undefined
   let isClosed = false
   let question: Aside['question']
+  let onLook: (() => void) | undefined
   /** By the id of the question; undefined while the search runs, and after the answer has expired. */
   const answers = new Map<number, Answer | undefined>()
   const [oneQuestion, oneSearch] = [inTurn(), inTurn()]
@@ -79,8 +98,14 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     return here.length === 0 ? Promise.resolve(undefined) : oneSearch(() => options.lookHere(here))
   }
 
-  async function answer({ id, groups }: NonNullable<Aside['question']>): Promise<void> {
+  async function expect(keys: readonly string[] = []): Promise<void> {
+    const names = state().config.groups.flatMap(group => (keys.includes(keyOf(group)) ? group.name : []))
+    if (names.length > 0) await options.expectHere(names)
+  }
+
+  async function answer({ id, groups, coming }: NonNullable<Aside['question']>): Promise<void> {
     answers.set(id, undefined)
+    if (coming !== undefined) await expect(coming[state().config.self])
     const why = await lookHere(state().config.groups.filter(group => groups.includes(keyOf(group))))
     const set = (value: Answer | undefined): void => {
       if (answers.has(id)) answers.set(id, value)
@@ -101,6 +126,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     for (const id of answers.keys()) if (!asked.some(one => one.id === id)) answers.delete(id)
     for (const one of asked) if (!answers.has(one.id)) void answer(one)
     update()
+    onLook?.()
   }
 
   async function askOthers(groups: readonly Group[], untilMs: number, say: Tell): Promise<string | undefined> {
@@ -113,16 +139,45 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
       )
       return undefined
     }
+    return ask(nodes, { groups: groups.map(keyOf) }, untilMs)
+  }
+
+  async function ask(
+    nodes: readonly NodeId[],
+    what: Omit<NonNullable<Aside['question']>, 'id'>,
+    untilMs: number,
+  ): Promise<string | undefined> {
     const id = randomInt(2 ** 32)
     const answerOf = (node: NodeId): Answer | undefined => asideOf(state(), node)?.answers.find(one => one.id === id)
-    question = { id, groups: groups.map(keyOf) }
+    question = { id, ...what }
     update()
     const isAwaited = (node: NodeId): boolean => !answerOf(node) && state().members.peers.get(node)?.health !== 'dead'
-    while (!isClosed && clock.nowMs() < untilMs && nodes.some(isAwaited)) await pause(clock, pollMs)
+    while (!isClosed && clock.nowMs() < untilMs && nodes.some(isAwaited))
+      await new Promise<void>(resolve => {
+        onLook = resolve
+        clock.after(pollMs, resolve)
+      })
+    onLook = undefined
     const why = nodes.map(node => answerOf(node)?.why).find(Boolean)
     question = undefined
     update()
     return why
+  }
+
+  async function prepare(arrivals: readonly Arrival[]): Promise<void> {
+    if (arrivals.length === 0) return
+    const { self } = state().config
+    const keysFor = (node: NodeId): string[] => arrivals.flatMap(({ group, to }) => (to === node ? keyOf(group) : []))
+    const nodes = [...new Set(arrivals.map(({ to }) => to))].filter(node => node !== self)
+    const what = { groups: [], coming: Object.fromEntries(nodes.map(node => [node, keysFor(node)])) }
+    const untilMs = clock.nowMs() + prepareLimitMs
+    const others = nodes.length > 0 && allRead(state()) && oneQuestion(() => ask(nodes, what, untilMs))
+    await new Promise<void>(resolve => {
+      const cancel = clock.after(prepareLimitMs, resolve)
+      void Promise.all([expect(keysFor(self)), others])
+        .then(cancel)
+        .then(resolve)
+    })
   }
 
   async function whyHeld(all: readonly Group[], tell?: Tell): Promise<string | undefined> {
@@ -153,6 +208,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   }
 
   return {
+    prepare,
     whyHeld,
     publish,
     look,

@@ -10,6 +10,7 @@ import { type Cluster, groupOf, nextCounter } from '../../core/state.ts'
 import { step } from '../../core/step.ts'
 import { nowMs } from '../../system/clock.ts'
 import { suspensionChanges } from '../../views/suspended.ts'
+import type { Arrival } from './holderQuestions.ts'
 import type { Result } from './orders.ts'
 
 const moving: readonly Order['verb'][] = ['takeover', 'move', 'give-away', 'standby']
@@ -74,6 +75,17 @@ export async function whyNoStop(
   const group = leaving.length === 1 ? leaving[0]!.name : 'GROUP'
   const to = order.verb === 'move' ? order.to : order.verb === 'takeover' ? c.config.self : 'NODE'
   return `${why}; if the services release it when they stop, type: tandem move ${shellWord(group)} --to ${to} --accept-outage --reason WHY`
+}
+
+/** The running groups that the order would move, if their addresses have an exact lease, whose start can be prepared. */
+export function arrivalsOf(c: Cluster, order: Order, nowMs: number): readonly Arrival[] {
+  if (!moving.includes(order.verb) || !c.config.timing.exactLease) return []
+  const [after] = step(c, { type: 'order', id: 0, order }, nowMs)
+  return c.config.groups.flatMap(group => {
+    const to = after.groups.get(group.name)!.assignment.owner
+    if (to === c.groups.get(group.name)!.assignment.owner || !group.resources.some(one => one.address)) return []
+    return holders(c, group).length > 0 ? { group, to } : []
+  })
 }
 
 /** The order of an operator in the words of the command line, for the log. */

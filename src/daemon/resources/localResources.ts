@@ -52,6 +52,8 @@ export interface LocalResources {
   shortenLeases(knownDeadtimeMs: number | undefined): Promise<void>
   /** See `AddressKeeper`. */
   readonly leases: Pick<AddressKeeper, 'bridge' | 'giveUpExactLease' | 'whyLeaseFails'>
+  /** See `AddressKeeper`. */
+  expect(groups: readonly GroupName[]): Promise<unknown>
   announce(group: GroupName): void
   /** Seconds until the lease of this service address ends unless it is renewed; undefined: it is not here, or does not expire. */
   leaseS(resource: string): number | undefined
@@ -266,6 +268,8 @@ export function openLocalResources(
       if (knownDeadtimeMs > settings.timing.deadtimeMs) await done
     },
     leases: host.addresses,
+    expect: groups =>
+      host.addresses.expect(groups.flatMap(name => bounds.get(name) ?? []).flatMap(one => one.address ?? [])),
     announce(group) {
       const own = addressesOf(bounds.get(group))
       if (own.length > 0) host.addresses.announce(own)
