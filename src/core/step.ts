@@ -115,9 +115,10 @@ function learnOnly(before: Cluster, event: Event, nowMs: number): Next<Cluster, 
 
 /**
  * Events that only bring facts. To decide once after several of them is like getting them a little later. All others get a step of
- * their own: a `turn` judges silence, and an order is answered by the state that it finds.
+ * their own: a `turn` judges silence, an order is answered by the state that it finds, and a lapse counts even if it ends at once.
  */
-export const mayWait = ({ type }: Event): boolean => type === 'heard' || type === 'done'
+export const mayWait = (event: Event): boolean =>
+  event.type === 'lapsed' ? !event.is : ['heard', 'done', 'answers'].includes(event.type)
 
 /** One step for several events of which `mayWait` is true: learns and assesses each, then decides and reports once. */
 export function stepAll(before: Cluster, events: readonly Event[], nowMs: number): Next<Cluster, Effect> {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Effect, Event } from '../../src/core/events.ts'
 import { type Loop, startLoop, turnsLast } from '../../src/daemon/state/loop.ts'
-import { newCore } from './cores.ts'
+import { newCore, web } from './cores.ts'
 
 function start(perform: (effect: Effect, loop: () => Loop) => void = () => {}) {
   const wakes: { atMs: number; wake: () => void; cancelled: boolean }[] = []
@@ -79,7 +79,10 @@ const reports = (effects: readonly Effect[]): number => effects.filter(({ type }
 
 test('a node that is behind learns all results that wait, and reports once', () => {
   const { loop, results, performed, afterInput } = checking()
-  for (const result of results) loop.post(result)
+  for (const result of results) {
+    loop.post({ type: 'lapsed', group: web, is: false, isExpired: false }) // as after each job
+    loop.post(result)
+  }
   expect([performed, afterInput.length]).toEqual([[], 1])
   afterInput[0]!()
   expect([...loop.state().groups.values()].map(({ run }) => run.known)).toEqual([true, true])
