@@ -3,7 +3,7 @@
 import type { Host } from '../test/hosts/host.ts'
 import { type Lab, openLab } from '../test/hosts/lab.ts'
 import type { SimulatedNode } from '../test/hosts/observer.ts'
-import { type Status, tandem, writeFiles } from '../test/hosts/product.ts'
+import { history, type Status, tandem, writeFiles } from '../test/hosts/product.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { nowMs, sleep, until } from '../test/hosts/shell.ts'
 import type { Testbed } from '../test/hosts/testbed.ts'
@@ -56,22 +56,23 @@ export async function withMixedCluster(
     const host = lab.hosts[0]!
     writeFiles(host, `${root}/etc-examples/demo`, spec.files)
     const product = tandem(root)
-    product.start(host)
     peers = await startPeers(root, lab, {
       configDir: `${host.dir}/ha.d`,
       broadcast: '10.77.255.255',
       peers: simulatedNodes,
     })
+    product.start(host) // only now: a node that is alone for a warntime is cut off, and gives up its groups
     const testbed = { lab, product, timing, address: spec.address, say: () => {}, live: false }
     const cluster = { ...testbed, host, peers, simulatedNodes }
     await waitUntilAllIdle(cluster)
+    await expectMoves(cluster, 0, 0, 'the start')
     await work(cluster)
   } finally {
     await close()
   }
 }
 
-/** Waits until all nodes are idle. Throws at once if a node refuses heartbeats of another one. */
+/** Waits until all nodes are idle. Throws at once if a node refuses heartbeats or an order, or is cut off. */
 export async function waitUntilAllIdle(cluster: MixedCluster): Promise<Status> {
   const endMs = nowMs() + 120_000
   for (;;) {
@@ -79,7 +80,7 @@ export async function waitUntilAllIdle(cluster: MixedCluster): Promise<Status> {
     const report = await cluster.peers.send({ verb: 'report' })
     const { refused } = report
     const errors = [...(status ? troublesOf(status) : []), ...report.troubles, ...refusals('the peers', refused)]
-    if (errors.length > 0) throw new Error(`the nodes do not accept each other: ${errors.join('; ')}`)
+    if (errors.length > 0) throw new Error(`the cluster is in trouble: ${errors.join('; ')}`)
     const nodes = cluster.simulatedNodes.length + 1
     const [busyPeer] = Object.entries(report.pendingWork)
     const [problem] = status?.problems?.filter(({ code }) => !harmless.test(code)) ?? []
@@ -88,6 +89,13 @@ export async function waitUntilAllIdle(cluster: MixedCluster): Promise<Status> {
     if (nowMs() > endMs) throw new Error(`timed out, waiting for an idle cluster: ${pending}`)
     await sleep(200)
   }
+}
+
+/** Throws unless exactly so many groups have moved since that time. The real node records the moves of all nodes. */
+export async function expectMoves({ host }: MixedCluster, sinceMs: number, count: number, what: string): Promise<void> {
+  const moves = (await history(host, ['assigned'])).filter(({ atMs }) => atMs > sinceMs)
+  if (moves.length === count) return
+  throw new Error(`${what} made ${moves.length} moves instead of ${count}; the last one: ${moves.at(-1)?.text}`)
 }
 
 /** Problems that make a measurement useless: the peers have other files or keys, or their heartbeats are refused. */
@@ -106,13 +114,13 @@ export const refusals = (who: string, refused: Readonly<Record<string, number>>)
 
 /** Switches a simulated node on and gives it its groups back. `groups`: their number. */
 export async function restorePeer(cluster: MixedCluster, failedNode: SimulatedNode, groups: number): Promise<void> {
-  const { host, peers, product } = cluster
-  await peers.send({ verb: 'boot', name: failedNode.name })
+  const { peers } = cluster
+  const { atMs: bootMs } = await peers.send({ verb: 'boot', name: failedNode.name })
   await waitUntilAllIdle(cluster)
   await peers.send({ verb: 'takeover-local', name: failedNode.name })
   await until(`the groups of ${failedNode.name} to be back`, 60_000, async () => {
-    const owned = (await product.status(host))?.groups.filter(({ owner }) => owner === failedNode.name)
-    return owned?.length === groups
+    const owned = (await waitUntilAllIdle(cluster)).groups.filter(({ owner }) => owner === failedNode.name)
+    return owned.length === groups
   })
-  await waitUntilAllIdle(cluster)
+  await expectMoves(cluster, bootMs, groups, `the return of ${failedNode.name}`)
 }

@@ -9,7 +9,14 @@ import type { SimulatedNode } from '../test/hosts/observer.ts'
 import { history } from '../test/hosts/product.ts'
 import { nowMs, peek, sleep, until } from '../test/hosts/shell.ts'
 import { seeded } from '../test/seed.ts'
-import { type MixedCluster, realNode, restorePeer, waitUntilAllIdle, withMixedCluster } from './mixedCluster.ts'
+import {
+  expectMoves,
+  type MixedCluster,
+  realNode,
+  restorePeer,
+  waitUntilAllIdle,
+  withMixedCluster,
+} from './mixedCluster.ts'
 import { type Loss, stepsOf } from './oneOfManyReport.ts'
 import { measureResponseTime, type ResponseTime } from './responseTime.ts'
 import { cost, type Homes, nameOf, timing } from './scale.ts'
@@ -106,6 +113,7 @@ async function costOf(cluster: MixedCluster, groups: number, seconds: number): P
   const peersPercent = ((secondsOf(cluster.peers.pid) - before) / (nowMs() - fromMs)) * 100_000
   const { lateMaxMs, longestBytes } = await cluster.peers.send({ verb: 'report' })
   await waitUntilAllIdle(cluster)
+  await expectMoves(cluster, 0, 0, 'the idle cluster')
   const datagramBytes = Math.max(own.datagramBytes, longestBytes)
   return { ...own, nodes: cluster.simulatedNodes.length + 1, datagramBytes, peersPercent, peersLateMs: lateMaxMs }
 }
@@ -156,6 +164,7 @@ async function measureFailOver(
       records: records.filter(({ code, peer }) => code !== 'node-dead' || peer === failedNode.name),
     }),
   }
+  await expectMoves(cluster, faultMs, moving, `the loss of ${failedNode.name}`)
   await restorePeer(cluster, failedNode, moving)
   return loss
 }

@@ -51,7 +51,7 @@ export function clusterOf(nodes: number, groups: number, homes: Homes, successor
 }
 
 /** After this time the start, the first announcements and the compilation of frequent code are over. */
-const settleMs = 15_000
+export const settleMs = 15_000
 
 /** Measures processor time, memory and heartbeats of an idle cluster: the mean of all hosts. */
 export async function cost({ lab, product }: Testbed, groups: number, seconds: number): Promise<Cost> {

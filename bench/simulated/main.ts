@@ -18,7 +18,7 @@ import { codebook } from '../../src/membership/codebook.ts'
 import type { Datagram } from '../../src/membership/datagram.ts'
 import { decode, encode } from '../../src/membership/packet.ts'
 import { type ReportCache, sameReport } from '../../src/membership/report.ts'
-import { nowMs, sleep } from '../../test/hosts/shell.ts'
+import { nowMs } from '../../test/hosts/shell.ts'
 import { seeded } from '../../test/seed.ts'
 import { newHold } from './hold.ts'
 import { ownersDiffer, type Peer, startPeer } from './peer.ts'
@@ -126,6 +126,7 @@ async function main({ configDir, broadcast, peers }: PeersOptions): Promise<void
     const { gen, saved } = disks.get(name) ?? { gen: 0, saved: emptyDisk }
     disks.set(name, { gen: gen + 1, saved })
     const socket = sockets.get(name)!
+    let unsent: Datagram | undefined
     const environment = {
       nowMs,
       after(ms: number, call: () => void): void {
@@ -140,8 +141,15 @@ async function main({ configDir, broadcast, peers }: PeersOptions): Promise<void
           plan()
         })
       },
-      send: (datagram: Datagram): void =>
-        void socket.send(signed(keys, encode(book, keys.send, datagram)), link.port, broadcast),
+      // Each datagram costs this process what it would cost fifteen machines. Of those of one round, the last says all.
+      send(datagram: Datagram): void {
+        if (unsent === undefined)
+          setImmediate(() => {
+            socket.send(signed(keys, encode(book, keys.send, unsent!)), link.port, broadcast)
+            unsent = undefined
+          })
+        unsent = datagram
+      },
       voted(dead: NodeId): void {
         votes.push({ by: name, dead, atMs: nowMs() })
         hold.begin()
@@ -182,10 +190,8 @@ async function main({ configDir, broadcast, peers }: PeersOptions): Promise<void
   createInterface({ input: process.stdin })
     .on('line', line => console.log(JSON.stringify(handle(JSON.parse(line) as PeersRequest))))
     .on('close', () => process.exit(0))
-  for (const { name } of peers) {
-    await sleep((random() * 2 * common.timing.keepaliveMs) / peers.length) // spreads the heartbeats over the interval
-    start(name)
-  }
+  // Spreads the heartbeats over the interval. A late start must not delay the others: the first nodes would find no majority.
+  for (const { name } of peers) setTimeout(() => start(name), random() * common.timing.keepaliveMs)
 }
 
 main(JSON.parse(process.argv[2] ?? '{}') as PeersOptions).catch((error: Error) => {

@@ -70,6 +70,7 @@ export function startPeer(
   let core: Cluster = boot(config, saved, nowMs())
   let on = true
   let isPlanned = false
+  let tickAtMs = Number.POSITIVE_INFINITY
 
   function toBeat(event: BeatEvent): void {
     const [after, effects] = beatStep(beat, event, nowMs())
@@ -110,6 +111,7 @@ export function startPeer(
       if (effects.length > 0 || events[0]!.type === 'turn') toBeat({ type: 'alive', turnMs: nowMs() })
     }
     isPlanned = false
+    tickAtMs = nextStepMs(core)
   }
 
   function applyCoreEffect(effect: Effect): void {
@@ -126,6 +128,10 @@ export function startPeer(
         post({ type: 'saved', saved: effect.saved })
       })
     }
+    if (effect.type === 'answer' && !effect.answer.ok)
+      environment.trouble(`${settings.self} refused an order: ${effect.answer.why}`)
+    if (effect.type === 'note' && effect.note.code === 'isolated')
+      environment.trouble(`${settings.self} took itself for cut off`)
     if (effect.type === 'note' && effect.note.code === 'config-differs')
       environment.trouble(`${settings.self}: the ${effect.note.what} of ${effect.note.node} differ`)
   }
@@ -145,10 +151,12 @@ export function startPeer(
 
   return {
     name: self,
-    nextMs: () => Math.min(nextBeatMs(beat), nextStepMs(core)),
+    nextMs: () => Math.min(nextBeatMs(beat), tickAtMs),
     runDueWork() {
       if (nextBeatMs(beat) <= nowMs()) toBeat({ type: 'timer' })
-      if (nextStepMs(core) <= nowMs()) post({ type: 'tick' })
+      if (tickAtMs > nowMs()) return
+      tickAtMs = Number.POSITIVE_INFINITY
+      post({ type: 'tick' })
     },
     receive: (datagram, link) => toBeat({ type: 'datagram', datagram, link }),
     order: order => post({ type: 'order', id: 0, order }),

@@ -1,0 +1,61 @@
+/** The case `manyGroups`: the processor time of real daemons with 100 groups of one address, against that with one group. */
+import { type Lab, openLab } from '../test/hosts/lab.ts'
+import { tandem, writeFiles } from '../test/hosts/product.ts'
+import { closeOnSignal } from '../test/hosts/setup.ts'
+import { sleep, until } from '../test/hosts/shell.ts'
+import { clusterOf, settleMs } from './scale.ts'
+import type { Study } from './studies.ts'
+import { processorSeconds } from './usage.ts'
+
+/** The announcements of the addresses belong to the start. */
+const afterStartMs = 5_000
+
+/** Processor time since the start, in seconds: the mean of the hosts. */
+const usedBy = ({ hosts }: Lab): number => hosts.reduce((sum, host) => sum + processorSeconds(host), 0) / hosts.length
+
+export async function manyGroups(root: string, seconds: number): Promise<Study> {
+  const labs: Lab[] = []
+  const close = async (): Promise<void> => void (await Promise.all(labs.splice(0).map(lab => lab.close())))
+
+  /** Asks for no status, because that would cost the nodes more with more groups. */
+  async function start(nodes: number, groups: number): Promise<number> {
+    const { names, files } = clusterOf(nodes, groups, 'shared')
+    const lab = await openLab({ names, observerScript: `${root}/test/hosts/observer.pl`, prefix: 16 })
+    labs.push(lab)
+    const haresources = files.haresources.replaceAll(/ unit::\d+/g, '')
+    for (const host of lab.hosts) writeFiles(host, `${root}/etc-examples/demo`, { ...files, haresources })
+    const before = usedBy(lab)
+    for (const host of lab.hosts) tandem(root).start(host)
+    const held = (): number => new Set(lab.observer.holdings.map(({ address }) => address)).size
+    await until(`${groups} addresses`, 120_000, () => held() >= groups)
+    await sleep(afterStartMs)
+    return usedBy(lab) - before
+  }
+
+  closeOnSignal(close)
+  try {
+    const four = await start(4, 100)
+    await close()
+    const [one, hundred] = [await start(2, 1), await start(2, 100)]
+    await sleep(settleMs)
+    const before = labs.map(usedBy)
+    await sleep(seconds * 1000)
+    const [idleOne, idleHundred] = labs.map((lab, at) => ((usedBy(lab) - before[at]!) / seconds) * 100)
+    return studyOf([
+      { what: 'an idle pair, 100 groups to 1, % of a core', of: idleHundred!, to: idleOne!, most: 2.3 },
+      { what: 'the start of a pair, 100 groups to 1, s', of: hundred, to: one, most: 4.5 },
+      { what: 'the start of 100 groups, 4 nodes to 2, s', of: four, to: hundred, most: 1.3 },
+    ])
+  } finally {
+    await close()
+  }
+}
+
+function studyOf(rows: readonly { what: string; of: number; to: number; most: number }[]): Study {
+  const failures = rows
+    .filter(({ of, to, most }) => !(of / to <= most))
+    .map(({ what, of, to, most }) => `${what}: the ratio ${(of / to).toFixed(2)} is above ${most}`)
+  const lines = rows.map(({ what, of, to }) => `| ${what} | ${[of, to, of / to].map(n => n.toFixed(2)).join(' | ')} |`)
+  const head = ['| processor time of a node | of | to | ratio |', '|---|---|---|---|']
+  return { figures: rows, text: [...head, ...lines, ...failures.map(one => `FAILED ${one}`)].join('\n'), failures }
+}
