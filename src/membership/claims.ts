@@ -47,6 +47,22 @@ const twoBytes = 2 ** 14
  */
 const unknownReason = 31
 
+const flagValue = Object.fromEntries(flags.map((flag, at) => [flag, 2 ** at])) as Record<(typeof flags)[number], number>
+
+/** Most claims of a changed report are unchanged, and keep their objects. Their flags are put together only once. */
+const knownFlags = new WeakMap<Claim, number>()
+
+/** The flags of a claim as a number, without `maintained`. */
+function flagsOf(claim: Claim): number {
+  const known = knownFlags.get(claim)
+  if (known !== undefined) return known
+  const { assignment, halts, contents } = claim
+  const more = { operator: assignment.by === 'operator', halts: halts > 0, contents: contents !== undefined }
+  const bits = bitsOf(flags, { ...claim, ...more, maintained: false })
+  knownFlags.set(claim, bits)
+  return bits
+}
+
 export interface Claims {
   readonly claims: ReadonlyMap<GroupName, Claim>
   /** Groups in maintenance. */
@@ -67,8 +83,9 @@ export function writeClaims(
   const countAt = to.at
   let count = 0
   writeUint(to, 1, 0)
-  for (const [group, { assignment, state, halts, contents, failing = 0, ...marks }] of claims) {
-    const { epoch, by, because } = assignment
+  for (const [group, claim] of claims) {
+    const { assignment, state, halts, contents, failing = 0 } = claim
+    const { epoch, because } = assignment
     const hash = book.groupHash.get(group)
     const owner = book.indexOf.get(assignment.owner)
     const minter = book.indexOf.get(epoch.minter)
@@ -78,8 +95,7 @@ export function writeClaims(
     writeUint(to, 1, 16 * owner + minter)
     writeVarint(to, epoch.counter)
     writeUint(to, 1, claimStates.indexOf(state) + 8 * reasonNumber(because))
-    const more = { operator: by === 'operator', maintained: maintained.has(group) }
-    const bits = bitsOf(flags, { ...marks, ...more, halts: halts > 0, contents: contents !== undefined })
+    const bits = flagsOf(claim) + (maintained.has(group) ? flagValue.maintained : 0)
     writeVarint(to, hasRoom ? bits + failing * failingScale : bits % twoBytes)
     if (halts > 0) writeVarint(to, halts)
     if (contents !== undefined) writeUint(to, 4, contents)
@@ -114,8 +130,8 @@ export function readClaims(
   const inMaintenance: GroupName[] = []
   for (let index = 0; index < count && from.fault === undefined; index += 1) {
     const group = groupAt(book, readUint(from, 4))
-    const { claim, maintained } = readClaim(from, nodes)
-    claims.set(group, kept(before?.get(group), claim))
+    const { claim, maintained } = readClaim(from, nodes, before?.get(group))
+    claims.set(group, claim)
     if (maintained) inMaintenance.push(group)
   }
   return { claims, maintained: inMaintenance }
@@ -124,7 +140,11 @@ export function readClaims(
 /** Returns the old object if both are equal, so that later code can compare objects by identity. */
 const kept = (was: Claim | undefined, now: Claim): Claim => (was !== undefined && sameClaim(was, now) ? was : now)
 
-function readClaim(from: Reader, nodes: readonly NodeId[]): { readonly claim: Claim; readonly maintained: boolean } {
+function readClaim(
+  from: Reader,
+  nodes: readonly NodeId[],
+  was: Claim | undefined,
+): { readonly claim: Claim; readonly maintained: boolean } {
   const pair = readByte(from)
   const owner = nodeAt(from, nodes, pair >> 4)
   const minter = nodeAt(from, nodes, pair % 16)
@@ -135,6 +155,12 @@ function readClaim(from: Reader, nodes: readonly NodeId[]): { readonly claim: Cl
   // A newer node might send a reason for the assignment that is unknown here. That is no error: reasons are only displayed.
   const because: Reason = reasons[word >> 3] ?? 'unknown'
   const bits = readVarint(from)
+  // The usual claim ends with its flags, and is as it was.
+  if (was !== undefined && bits === flagsOf(was) && was.halts === 0 && was.contents === undefined && !was.failing) {
+    const { assignment: known } = was
+    const isSameMove = known.owner === owner && known.epoch.minter === minter && known.epoch.counter === counter
+    if (isSameMove && known.because === because && was.state === state) return { claim: was, maintained: false }
+  }
   const { operator, maintained, halts, contents, ...marks } = flagsIn(bits, flags)
   const failing = Math.floor(bits / failingScale) % 2 ** mostNamedChecks
   const claim: Claim = {
@@ -145,7 +171,7 @@ function readClaim(from: Reader, nodes: readonly NodeId[]): { readonly claim: Cl
     contents: contents ? readUint(from, 4) : undefined,
     ...(failing > 0 && { failing }),
   }
-  return { claim, maintained }
+  return { claim: kept(was, claim), maintained }
 }
 
 /**
