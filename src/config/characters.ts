@@ -20,8 +20,18 @@ const amongLatin = new RegExp(`(?<=[a-zA-Z])${twins}|${twins}(?=[a-zA-Z])`)
 const kinds: readonly (readonly [RegExp, OddCharacter['kind'], name: string, fix: string])[] = [
   [/\ufffd/, 'encoding', 'a byte that is not UTF-8', 'save the file as UTF-8, and type the character again'],
   [/\0/, 'encoding', 'a zero byte', 'save the whole file as UTF-8, not as UTF-16, and remove what cannot be read'],
-  [/[“”„‟«»″＂]/, 'quote', 'a typographic quote', 'write " in its place, or remove it'],
-  [/[‘’‚‛‹›′´＇]/, 'quote', 'a typographic quote', "write ' in its place, or remove it"],
+  [
+    /[\u201c\u201d\u201e\u201f\u00ab\u00bb\u2033\uff02]/,
+    'quote',
+    'a typographic quote',
+    'write " in its place, or remove it',
+  ],
+  [
+    /[\u2018\u2019\u201a\u201b\u2039\u203a\u2032\u00b4\uff07]/,
+    'quote',
+    'a typographic quote',
+    "write ' in its place, or remove it",
+  ],
   [/\u2013/, 'dash', 'an en dash', 'write - in its place, or -- before a long option'],
   [/\u2014/, 'dash', 'an em dash', 'write - in its place, or -- before a long option'],
   [/\u2212/, 'dash', 'a typographic minus sign', 'write - in its place'],

@@ -33,7 +33,7 @@ export function parseDuration(
   text: string,
   whyNoLonger = 'the longest time is one day',
 ): { readonly value: number } | { readonly bad: ProblemText } {
-  const [, digits, letters] = /^(\d+(?:\.\d*)?|\.\d+)([a-zµ]*)$/i.exec(text) ?? []
+  const [, digits, letters] = /^(\d+(?:\.\d*)?|\.\d+)([a-z\u00b5]*)$/i.exec(text) ?? []
   if (digits === undefined || letters === undefined) return notATime(text)
   const short = letters.toLowerCase() || 's'
   const unit = unitMs.get(longUnits.get(short) ?? short)

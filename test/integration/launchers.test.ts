@@ -78,6 +78,10 @@ test.each([
   expect(ran).toEqual({ code: 0, out: 'function\n', err: '' })
 })
 
+test.each(['tandemd', 'tandem-beat'])('%s is ASCII: one other character would double its text in memory', name => {
+  expect(readFileSync(resolve('dist', `${name}.cjs`), 'utf8').match(/[^\0-~]/g)).toBeNull()
+})
+
 describe('long output', () => {
   const history = 'tandem --run-dir none history --state-dir long --format json --limit 3000'
   beforeAll(() => {

@@ -42,9 +42,10 @@ export interface Prober {
 /**
  * Reads `KEY TIME echo ADDRESS` and `KEY TIME link ADDRESS DEVICE FROM TO`. Prints `KEY TIME echo TTL`, `KEY TIME link HARDWARE
  * OTHER` and `KEY TIME unsent WHY`. It reads all answers before it sends, so one that has waited does not count for a later request.
+ * It loads only the compiled part of the module Socket: the rest would double its memory, and it runs on every waiting node.
  */
 const program = String.raw`
-use strict; use Socket qw(:DEFAULT :addrinfo MSG_DONTWAIT inet_pton pack_sockaddr_in6 unpack_sockaddr_in6); $| = 1;
+use strict; package Socket; BEGIN { require XSLoader; XSLoader::load('Socket') } $| = 1;
 my $mark = pack 'N2', rand 2**32, rand 2**32;
 my (%places, $count, $input);
 sub must { $_[0] or die "$!\n" }
