@@ -2,10 +2,10 @@
  * Bundles the programs, the web page, the MySQL driver and the ssh library into dist/, with source maps. dist/meta.json lists what each bundle contains.
  * dist/pages gets the manual pages, the shell completion and the copyright file.
  */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { build } from 'esbuild'
+import { build, transform } from 'esbuild'
 import { buildPage } from './buildPage.mjs'
 import { bundling, temporaryFolder } from './bundling.mjs'
 import { lazyParts } from './lazyParts.mjs'
@@ -69,6 +69,17 @@ const results = [
     outfile: 'dist/tandem-more.cjs',
   }),
 ]
+// Node.js keeps the text of a program in memory, so the manager runs without white space. dist/spaced has it as it was bundled.
+mkdirSync('dist/spaced', { recursive: true })
+for (const name of ['tandemd.cjs', 'tandemd.cjs.map']) renameSync(`dist/${name}`, `dist/spaced/${name}`)
+const dense = {
+  minifyWhitespace: true,
+  lineLimit: 160,
+  platform: 'node',
+  target: options.target,
+  supported: options.supported,
+}
+writeFileSync('dist/tandemd.cjs', (await transform(readFileSync('dist/spaced/tandemd.cjs', 'utf8'), dense)).code)
 if (isNext && next.missed().length > 0)
   throw new Error(
     `scripts/nextVersion.mjs no longer fits ${next.missed().join(', ')}: adapt its replacements to the new code`,

@@ -95,7 +95,7 @@ function pack(folder, out, node) {
     cpSync(join(root, part), join(tree, part), {
       recursive: true,
       verbatimSymlinks: true,
-      filter: path => !/\/dist\/(deb|rpm|results|passing-\d+)(\/|$)|\.map$/.test(path.slice(root.length - 1)),
+      filter: path => !/\/dist\/(deb|rpm|results|spaced|passing-\d+)(\/|$)|\.map$/.test(path.slice(root.length - 1)),
     })
   const version = values.version ?? JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version
   edit(join(tree, 'debian/changelog'), /\(.*?\)/, `(${version})`)

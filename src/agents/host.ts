@@ -110,7 +110,6 @@ function createGate(timing: Timing, clock: Clock, spawnChild: SpawnChild, note: 
   const inShell: SpawnChild = (_file, _args, events) => spawnChild('sh', args, events)
   const nft = longLived({ file: 'nft', args: [], clock, replaceAfter: 100, spawnChild: inShell })
   const perl = longLived({ file: 'perl', args: ['-e', renewer], clock, spawnChild })
-  perl.wake()
   return openGate({ clock, timing, nft, renewer: perl, note })
 }
 

@@ -19,6 +19,8 @@ test('no bundle uses a function that Node.js 18.19 lacks', needs(program(options
   ).toEqual([])
   const bundles = readdirSync('dist').filter(name => name.endsWith('.cjs'))
   expect(bundles).toContain('tandemd.cjs')
-  const found = new Set(bundles.flatMap(name => search(readFileSync(`dist/${name}`, 'utf8'))))
+  // The search needs the comments and spaces that the build takes out of tandemd.
+  const pathOf = name => (name === 'tandemd.cjs' ? `dist/spaced/${name}` : `dist/${name}`)
+  const found = new Set(bundles.flatMap(name => search(readFileSync(pathOf(name), 'utf8'))))
   expect([...found], 'do without these, or see scripts/newerFunctions.mjs').toEqual([])
 })

@@ -141,7 +141,10 @@ export function openGate({ clock, timing, nft, renewer, note }: GateOptions): Ga
   }
 
   async function transact(line: string): Promise<GateEvent> {
-    const answer = await askNft(line + endLine)
+    const asked = askNft(line + endLine)
+    // A node that waits needs no renewer. It starts while `nft` works.
+    if (line !== removalLine) clock.after(0, renewer.wake)
+    const answer = await asked
     if ('noAnswer' in answer) return { type: 'failed', work: 'build', why: answer.noAnswer }
     const error = errorIn(answer.lines.join('\n'))
     return error === undefined ? { type: 'built' } : { type: 'failed', work: 'build', why: `nft: ${error}` }
