@@ -38,7 +38,7 @@ import {
 } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
 import { mayNoteTravels, updateTravels } from './travels.ts'
-import { byMajority, exemptToSave, updateExempt } from './votes.ts'
+import { exemptToSave, updateExempt } from './votes.ts'
 import { everReleased, isReleased, updateYields } from './yielding.ts'
 
 export function decide(c: Cluster, nowMs: number, restTest: RestTest = atRest): Next<Cluster, Effect> {
@@ -265,29 +265,3 @@ function sameButVotes(a: Peer, b: Peer): boolean {
     Object.entries(rest).every(([key, value]) => a[key as keyof Peer] === value)
   )
 }
-
-/**
- * True if nothing is going on in the cluster, so that the heartbeat process may collect unchanged heartbeats and pass them to the
- * manager once per keepalive. That saves processor time only with three or more nodes. Addresses are then renewed up to a keepalive
- * later, so their leases must be long enough.
- */
-export function isCalm(c: Cluster): boolean {
-  const { keepaliveMs, exactLease } = c.config.timing
-  const leaseMs = leaseSeconds(c.config.timing) * 1_000
-  if (!byMajority(c) || exactLease || (leaseMs > 0 && leaseMs < shortestLease * keepaliveMs)) return false
-  if (
-    c.leaving !== undefined ||
-    c.lagging ||
-    c.awaitsHeartbeat ||
-    c.standing.isolated ||
-    c.connectivity.differences.size > 0
-  )
-    return false
-  for (const { health, doubtful, sick, hearsUs } of c.members.peers.values())
-    if (health !== 'up' || doubtful || sick || !hearsUs) return false
-  for (const { run } of c.groups.values()) if (!run.known || run.job !== undefined) return false
-  return true
-}
-
-/** The heartbeat process may delay heartbeats (see `isCalm`) only if address leases last at least this many keepalives. */
-const shortestLease = 5
