@@ -2,8 +2,10 @@
 import { builtRelease, type Release, releases } from '../test/released/releases.ts'
 import { compare } from './againstRelease.ts'
 import { besideBusyLoops, losePower, reloads } from './busy.ts'
+import { coreStart } from './coreStart.ts'
 import { idleCost } from './idleCost.ts'
 import { runManyAddresses, wrongOf } from './manyAddresses.ts'
+import { manyGroups } from './manyGroups.ts'
 import { type Part, parts, runOneOfMany } from './oneOfMany.ts'
 import { missesOf, oneOfManyText } from './oneOfManyReport.ts'
 import { compareProducts } from './products/compare.ts'
@@ -51,12 +53,17 @@ export const usageOfStudies = `  repeated cases, run only if named:
            --seconds 30 (length of each measurement) --losses 20 (number of node failures in the largest cluster)
            --parts ${parts.join()} runs only these parts; --rows FILE adds the results to this file and prints all that are
            in it, so that a measurement can have several runs; --parts none only prints
+    coreStart: the processor time of the core for a start, 100 groups against 10; --nodes 2,4,8,16 --runs 5
+    manyGroups: the processor time of real daemons, 100 groups against 1; idle for --seconds 60
     addresses1000: one group with many addresses; --many 1000, --runs N`
 
 const say = (text: string): void => console.error(`# ${text}`)
 
 export const studies: Readonly<Record<string, (root: string, values: Values) => Promise<Study>>> = {
   oneOfMany,
+  coreStart: (root, values) =>
+    coreStart(root, list(values, 'nodes', 16), positive({ runs: '5', ...values }, 'runs', 1000)),
+  manyGroups: (root, values) => manyGroups(root, positive({ seconds: '60', ...values }, 'seconds', 3600)),
   addresses1000,
   againstRelease,
   idleCost: async (root, values) =>
