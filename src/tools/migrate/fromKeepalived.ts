@@ -330,7 +330,7 @@ async function change({ plan, writes }: Proposal, context: Context): Promise<Exi
     flags.back ? toKeepalived : toTandem,
   )
   if (outcome.failure === undefined) {
-    terminal.out(flags.back ? backDoneText : forwardDoneText(outcome, [first.name, second.name], width))
+    terminal.out((flags.back ? backDoneText : forwardDoneText)(outcome, [first.name, second.name], width))
     return exit.done
   }
   // If this fails, the files do no harm: tandemd does not start at boot.

@@ -51,8 +51,12 @@ export async function toTandem(first: Helper, second: Helper, options: Options):
 
 export async function toKeepalived(first: Helper, second: Helper, options: Options): Promise<Outcome> {
   const conductor = conduct(first, second, options, backTexts)
-  const { onBoth, prepare, isGivenUp } = conductor
+  const { step, onBoth, prepare, isGivenUp, lost } = conductor
   if ((await prepare()) && (await onBoth({ step: 'stand-in' })) && !isGivenUp()) await resume(first, second, conductor)
-  await onBoth({ step: 'finish' })
-  return conductor.outcome()
+  const isBack = conductor.outcome().failure === undefined
+  // A node finishes without that order too, and its helper then ends. So nobody may be left to repeat a lost answer.
+  const finishes = async (node: Helper): Promise<boolean> => (await step(node, { step: 'finish' })) || lost.has(node)
+  const isFinished = (await Promise.all([first, second].map(finishes))).every(Boolean)
+  const { failure: _, ...outcome } = conductor.outcome()
+  return isBack && isFinished ? outcome : conductor.outcome()
 }

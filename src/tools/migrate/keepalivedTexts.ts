@@ -69,7 +69,14 @@ export function forwardDoneText({ managers }: Outcome, names: readonly string[],
   ].join('')
 }
 
-export const backDoneText = 'keepalived runs on both nodes. To return to Tandem, type: tandem migrate\n'
+export function backDoneText({ managers }: Outcome, names: readonly string[], width: number): string {
+  const warning = (name: string): string =>
+    `the login to ${name} was lost after its keepalived had started; that node completes the change by itself. To see that keepalived starts at boot, type there: systemctl is-enabled keepalived`
+  return [
+    ...names.filter(name => !managers.has(name)).map(name => item('warning: ', warning(name), width)),
+    'keepalived runs on both nodes. To return to Tandem, type: tandem migrate\n',
+  ].join('')
+}
 
 /** The state after a change that was given up, which program serves, and what to type. */
 export function givenUpText(outcome: Outcome, plan: KeepalivedPlan, width: number): string {

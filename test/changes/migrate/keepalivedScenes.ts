@@ -274,6 +274,11 @@ if [[ $order = *'"${step}"'* ]]; then rm "$0"; ${script}; else pass; fi
   describe('a fault', long, () => {
     const layout: Layout = 'an instance on each node'
 
+    // The first change brings Tandem to the second node, on which half of these tests type their command.
+    beforeAll(async () => {
+      if (state === undefined) await before('keepalived', layout)
+    }, 600_000)
+
     /** The command has said which program serves, and both nodes come to that one. */
     async function expectTruth(
       to: Manager,

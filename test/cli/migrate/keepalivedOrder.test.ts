@@ -54,6 +54,14 @@ test('on the way back, the second node follows unless the first is known to have
   ])
 })
 
+test('the way back is done if only the answer to its last order is lost', async () => {
+  const failure = async (faults: Record<string, 'fails' | 'lost'>) =>
+    (await play(toKeepalived, faults, 'keepalived')).failure
+  expect(await failure({ '1 finish': 'lost' })).toBeUndefined()
+  expect(await failure({ '1 finish': 'lost', '2 finish': 'fails' })).toBeDefined()
+  expect(await failure({ '1 resume-keepalived': 'lost' })).toBeDefined()
+})
+
 test('Ctrl-C ends the way back only while both tandemd run', async () => {
   expect((await play(toKeepalived, {}, 'Tandem', '2 stand-in')).orders).not.toContain('1 resume-keepalived')
   expect((await play(toKeepalived, {}, 'keepalived', '1 resume-keepalived')).failure).toBeUndefined()
