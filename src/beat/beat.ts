@@ -324,6 +324,7 @@ function activate(settings: BeatSettings): Active | string {
   return failed === undefined ? { settings, book, keys, reportCache: new Map() } : `self-test failed: ${failed}`
 }
 
-function configOf({ self, nodes, timing, links, gen, genGuessed }: BeatSettings, realtime: boolean): BeatConfig {
-  return { self, nodes, timing, links: links.map(link => link.name), gen, genGuessed, realtime }
+function configOf(settings: BeatSettings, realtime: boolean): BeatConfig {
+  const { self, nodes, timing, hasOnlyLeases, links, gen, genGuessed } = settings
+  return { self, nodes, timing, hasOnlyLeases, links: links.map(link => link.name), gen, genGuessed, realtime }
 }

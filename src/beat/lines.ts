@@ -38,6 +38,8 @@ export interface BeatSettings {
   readonly self: NodeId
   readonly nodes: readonly NodeId[]
   readonly timing: Timing
+  /** See `hasOnlyLeases` in src/common/lease.ts. A manager of an older release does not send it. */
+  readonly hasOnlyLeases?: boolean | undefined
   readonly links: readonly Link[]
   /** Counts the starts of the heartbeat process. Saved to disk before it is sent. A running process ignores later values. */
   readonly gen: number

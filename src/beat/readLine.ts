@@ -86,6 +86,7 @@ const settingsChecks: FieldChecks<BeatSettings> = {
     deadtimeMs: isPositive,
     exactLease: isMissingOr(isBoolean),
   }),
+  hasOnlyLeases: isMissingOr(isBoolean),
   links: isList(isLink, mostLinks),
   gen: isCounter,
   genGuessed: isBoolean,

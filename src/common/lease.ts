@@ -5,7 +5,7 @@
  * The usual lease is the lifetime of the address. For L seconds, the kernel removes the address up to 1.25 s + L/8 late, and no
  * other node may take it before that. If deadtime is too short for this, nftables silences the address: the exact lease.
  */
-import type { Timing } from './types.ts'
+import { type Group, holdsNothing, type Timing } from './types.ts'
 
 /** An estimate of how late the kernel removes an expired address. Used only to choose the length of a lease. */
 const kernelLatenessMs = 1_600
@@ -30,6 +30,17 @@ export function leaseFor({ keepaliveMs, deadtimeMs }: Times, hasNftables: boolea
 
 /** The lease that this node uses. */
 export const leaseKind = (timing: Timing): LeaseKind => (timing.exactLease ? 'exact' : leaseFor(timing, false))
+
+/** Whether nothing of the group is left when its lease is over: it has only addresses with an exact lease, checks and hooks. */
+export const endsWithLease = ({ resources }: Group, { exactLease }: Timing): boolean =>
+  exactLease === true && resources.every(one => one.address || holdsNothing(one))
+
+/**
+ * Whether the manager of a node is worth no wait once its leases are over. A service runs on without it. With `isReset`, a silent node
+ * is switched off or reset, which costs more than any wait.
+ */
+export const hasOnlyLeases = (groups: readonly Group[], timing: Timing, isReset: boolean): boolean =>
+  !isReset && groups.every(group => endsWithLease(group, timing)) // rule: service-keeps-the-grace
 
 export function withoutExactLease({ exactLease: _, ...timing }: Timing): Timing {
   return timing

@@ -4,6 +4,7 @@
  * Two nodes that lose the same router do not notice it at the same instant, and the report of a peer is always a little old. So
  * when a peer seems better connected than this node, this node waits, and acts only if a later report of the peer still shows that.
  */
+import { endsWithLease } from '../common/lease.ts'
 import type { Epoch, Group, GroupName, NodeId, Report, Timing } from '../common/types.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import type { Better, Cluster, Connectivity, Difference } from './state.ts'
@@ -31,6 +32,10 @@ export const pingWaitMs = (timing: Timing): number => 2 * probeEveryMs(timing) +
 
 /** How long this node must lack a carrier that a peer has before a group moves. A port that renegotiates is back sooner. */
 export const carrierWaitMs = (timing: Timing): number => Math.max(3_000, pingWaitMs(timing)) // rule: carrier-may-renegotiate
+
+/** To move leased addresses costs clients less than to wait for such a port. They wait only until the peer would have told of the same fault. */
+export const carrierWaitOf = (group: Group | undefined, timing: Timing): number =>
+  group && endsWithLease(group, timing) ? pingWaitMs(timing) : carrierWaitMs(timing) // rule: leased-addresses-wait-for-no-port
 
 /**
  * How long a difference in connectivity between this node and a peer must last to count as `old`. That is at least a deadtime, and
@@ -139,7 +144,9 @@ function differencesOf(
     for (const [name, claim] of report.claims) {
       const here = noCarrier.has(name)
       const is = here === claim.noCarrier ? 'level' : here ? 'better' : 'worse' // rule: hand-over-only-to-node-with-carrier
-      if (is !== 'level' || before.has(keyFor(name, node))) put(keyFor(name, node), is, carrierWaitMs(timing))
+      if (is === 'level' && !before.has(keyFor(name, node))) continue
+      const group = c.config.groups.find(one => one.name === name)
+      put(keyFor(name, node), is, carrierWaitOf(group, timing))
     }
   }
   return same(before, found) ? before : found

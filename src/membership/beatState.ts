@@ -10,6 +10,8 @@ export interface BeatConfig {
   /** All nodes including this one, in any order. */
   readonly nodes: readonly NodeId[]
   readonly timing: Timing
+  /** See `hasOnlyLeases` in src/common/lease.ts. */
+  readonly hasOnlyLeases?: boolean | undefined
   readonly links: readonly LinkName[]
   /** Counts the starts of the heartbeat process on this node. Saved to disk before the first heartbeat. */
   readonly gen: number

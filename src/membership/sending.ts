@@ -1,6 +1,7 @@
 /** Sends heartbeats: composes them from the state, and limits how many are sent between the regular ones. */
+import { leaseFor, leaseMs } from '../common/lease.ts'
 import type { Report } from '../common/types.ts'
-import type { BeatPeer, News, Step } from './beatState.ts'
+import type { BeatConfig, BeatPeer, News, Step } from './beatState.ts'
 import { ageMs, bootTag, type Datagram, type Echo, managerAgeMs, versionToSend, wire } from './datagram.ts'
 import { ownGraceMs } from './membership.ts'
 import { send } from './path.ts'
@@ -12,7 +13,7 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
   const { state, config, nowMs } = step
   if (state.report === undefined) return
   if (state.news.dueMs !== Number.POSITIVE_INFINITY) state.news = { ...state.news, dueMs: Number.POSITIVE_INFINITY }
-  const proves = nowMs - state.managerTurnMs < ownGraceMs(config.timing)
+  const proves = nowMs - state.managerTurnMs < patienceMs(config, state.report)
   if (!proves && config.timing.exactLease && !state.report.left) return // rule: silent-without-manager
   state.sent = send(state.sent, nowMs, proves)
   const known = config.wire ?? wire
@@ -31,6 +32,16 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
     report: withRemainingTimes(state.report, nowMs),
   }
   step.effects.push({ type: 'send', datagram })
+}
+
+/**
+ * How long heartbeats go on without a manager. A node that serves only leased addresses serves nothing after their lease, so its peers
+ * should not wait for it. One that serves nothing keeps nobody waiting, and one that has announced a restart has a longer lease.
+ */
+function patienceMs({ timing, hasOnlyLeases }: BeatConfig, { claims }: Report): number {
+  if (!hasOnlyLeases || leaseFor(timing, false) !== 'none') return ownGraceMs(timing)
+  const serves = [...claims.values()].some(({ state }) => state === 'running')
+  return serves ? leaseMs(timing) : ownGraceMs(timing) // rule: grace-ends-with-lease
 }
 
 /** Replaces the end times of `tandem disarm` and `tandem maintenance` by remaining times, because hosts have different clocks. */

@@ -717,6 +717,24 @@ export const mutants: readonly Mutant[] = [
     part: 'silence === code',
     becomes: 'false',
   },
+  {
+    name: 'leased addresses wait for a port that renegotiates',
+    rule: 'leased-addresses-wait-for-no-port',
+    part: '? pingWaitMs(timing)',
+    becomes: '? carrierWaitMs(timing)',
+  },
+  {
+    name: 'heartbeats outlast the lease of a node without a manager',
+    rule: 'grace-ends-with-lease',
+    part: '? leaseMs(timing)',
+    becomes: '? ownGraceMs(timing)',
+  },
+  {
+    name: 'a node with a service falls silent with its lease',
+    rule: 'service-keeps-the-grace',
+    part: 'groups.every',
+    becomes: 'groups.some',
+  },
   { name: 'an answer on the service network is no sign of life', rule: 'answer-proves-life', becomes: '' },
   {
     name: 'a node that cannot ask takes over',

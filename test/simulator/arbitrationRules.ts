@@ -3,7 +3,7 @@
 import { leaseSeconds } from '../../src/common/lease.ts'
 import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { holdingTimes } from '../../src/core/changedFiles.ts'
-import { carrierWaitMs } from '../../src/core/connectivity.ts'
+import { carrierWaitOf } from '../../src/core/connectivity.ts'
 import type { AskOutcome } from '../../src/core/events.ts'
 import type { Note } from '../../src/core/note.ts'
 import { majorityOf } from '../../src/core/votes.ts'
@@ -212,7 +212,8 @@ export class ArbitrationRules extends HeartbeatRules {
         'S17 carrier',
         () => `${host.node} gives ${group} away for a lost carrier, but has a carrier`,
       )
-      const before = theirs.noCarrierSinceMs <= mine.noCarrierSinceMs + carrierWaitMs(timing) - 300
+      const moved = host.files.groups.find(({ name }) => name === group)
+      const before = theirs.noCarrierSinceMs <= mine.noCarrierSinceMs + carrierWaitOf(moved, timing) - 300
       const justResumed = nowMs - theirs.resumedMs < 500 // the new owner may not have checked its carrier since its pause
       this.check(
         !before || justResumed,

@@ -3,7 +3,8 @@
  * after warntime, and another node starts them after deadtime. If the stop is not finished by then, the group runs on two nodes.
  */
 import { exactSeconds } from '../../common/duration.ts'
-import { type Group, holdsNothing, type Timing } from '../../common/types.ts'
+import { endsWithLease } from '../../common/lease.ts'
+import type { Group } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import { lateStop, mustStopWhenIsolated } from '../../config/timing.ts'
 import type { HistoryRecord, RecordQuery } from '../../protocol/record.ts'
@@ -53,9 +54,5 @@ export function newStopTimes(): StopTimes {
     },
   }
 }
-
-/** Whether the stop time does not count: the exact lease silences addresses in time, however long their removal takes. */
-export const endsWithLease = ({ resources }: Group, { exactLease }: Timing): boolean =>
-  exactLease === true && resources.every(one => one.address || holdsNothing(one))
 
 const seconds = (ms: number): string => exactSeconds(Math.ceil(ms / 100) * 100)

@@ -1,5 +1,5 @@
 /** Computes from the measurements of this node which deadtime is safe: the answer of `tandem timing`. Pure. */
-import { leaseFor, shortestDeadtimeMs } from '../../common/lease.ts'
+import { endsWithLease, leaseFor, shortestDeadtimeMs } from '../../common/lease.ts'
 import { suitsPingGap, warntimeForPingGap } from '../../common/pingRule.ts'
 import type { Group, Timing } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -11,7 +11,6 @@ import {
   deletionMs,
   mustStopWhenIsolated,
 } from '../../config/timing.ts'
-import { endsWithLease } from '../../daemon/resources/stopTimes.ts'
 import type { Need, PeerTiming, TimingReport } from '../../protocol/timing.ts'
 import type { Day } from './gaps.ts'
 

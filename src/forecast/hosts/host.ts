@@ -1,4 +1,5 @@
 /** Simulates a host: its power, its disk, and the service manager that starts the manager and the heartbeat process. */
+import { hasOnlyLeases } from '../../common/lease.ts'
 import type { Group, GroupName, LinkName, NodeId } from '../../common/types.ts'
 import type { Event } from '../../core/events.ts'
 import { boot } from '../../core/step.ts'
@@ -205,8 +206,9 @@ export class SimulatedHost implements Host {
   }
 
   private beatConfig(gen: number, genGuessed: boolean): BeatConfig {
-    const { nodes, timing } = this.files
+    const { nodes, timing, groups, fencing } = this.files
     const links = this.world.setting.links as readonly LinkName[]
-    return { self: this.node, nodes, timing, links, gen, genGuessed, realtime: true }
+    const isLeased = hasOnlyLeases(groups, timing, fencing)
+    return { self: this.node, nodes, timing, hasOnlyLeases: isLeased, links, gen, genGuessed, realtime: true }
   }
 }
