@@ -12,7 +12,11 @@ function newGate() {
   const asked: string[] = []
   const child = (ask: LongLived['ask']): LongLived => ({ ask, wake() {}, close() {}, missing: false })
   const nft = child(async text => ({ lines: [], complaints: [`${asked.push(text)}`] }))
-  return { clock, asked, gate: openGate({ clock, timing, nft, renewer: child(() => new Promise(() => {})), note() {} }) }
+  return {
+    clock,
+    asked,
+    gate: openGate({ clock, timing, nft, renewer: child(() => new Promise(() => {})), note() {} }),
+  }
 }
 
 test('they are removed if the address does not come', async () => {
