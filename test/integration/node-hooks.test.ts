@@ -37,8 +37,9 @@ function files(more = '') {
     hook,
     `#!/bin/sh
 while [ -e ${own}.hangs ]; do sleep 0.05; done
+fails=; [ ! -e ${own}.fails ] || fails=yes
 [ "$TANDEM_GROUP $TANDEM_NODE" = "lb $(uname -n)" ] && echo "$TANDEM_STATE\${2:+ $2}" >>${own}.calls
-[ ! -e ${own}.fails ] || { echo "no luck with $1"; exit 3; }\n`,
+[ -z "$fails" ] || { echo "no luck with $1"; exit 3; }\n`,
     { mode: 0o755 },
   )
   const keys = ['active', 'waiting', 'sick', 'exit'].map(state => `on_${state} = command ${hook} --password=secret\n`)
