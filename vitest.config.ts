@@ -61,7 +61,8 @@ const onMadeUpHost = {
 
 const projects = [
   { name: 'unit', ...withoutDaemons('test', ['**/*.{slow,real}.test.ts']), ...onMadeUpHost },
-  { name: 'slow', ...withoutDaemons('slow.test'), ...onMadeUpHost },
+  // Some of these replace modules of the core, which works only if no other file has loaded them.
+  { name: 'slow', ...withoutDaemons('slow.test'), ...onMadeUpHost, isolate: true },
   { name: 'programs', ...withoutDaemons('real.test') },
   { name: 'integration', include: quick, ...realTime },
   {
