@@ -9,6 +9,8 @@ import { manyGroups } from './manyGroups.ts'
 import { type Part, parts, runOneOfMany } from './oneOfMany.ts'
 import { missesOf, oneOfManyText } from './oneOfManyReport.ts'
 import { compareProducts } from './products/compare.ts'
+import { type FaultName, faults } from './products/faults.ts'
+import { faultTable, playFaults } from './products/faultTable.ts'
 import { duelsText, failuresOf, ratioOf } from './products/report.ts'
 import { rounds } from './rounds.ts'
 import { statusCost } from './statusCost.ts'
@@ -34,6 +36,7 @@ export const studyOptions = {
   many: { type: 'string', default: '1000' },
   parts: { type: 'string', default: parts.join() },
   rows: { type: 'string' },
+  faults: { type: 'string' },
 } as const
 
 type Values = Readonly<Record<string, string | boolean | undefined>>
@@ -47,6 +50,8 @@ export const usageOfStudies = `  repeated cases, run only if named:
     againstRelease: this tree against --release ${releases.at(-1)}; --pairs 2 of each, idle for --seconds 120
            with each of three timings; --losses 4 (0 for none)
     peers, or --peers: crashes with keepalived, Pacemaker and Tandem in turns; --runs 20
+    faults: each common fault with Tandem and keepalived, a move with Pacemaker; --runs 20
+           --faults ${Object.keys(faults).join()}
     idleCost: processor time, memory and syncs of an idle pair, beside keepalived and --release; --minutes 20
     status: the processor time of tandem status against that of node -e 0; --count 20
     oneOfMany: one real node among simulated ones; --nodes 2,4,8,16 --groups 1,10,100
@@ -69,6 +74,7 @@ export const studies: Readonly<Record<string, (root: string, values: Values) => 
   idleCost: async (root, values) =>
     idleCost({ root, release: await builtRelease(releaseIn(values)), minutes: positive(values, 'minutes', 1440), say }),
   peers,
+  faults: allFaults,
   status: (root, values) => statusCost(root, positive({ count: '20', ...values }, 'count', 1000)),
   busyLosses: busyStudy(['losses']),
   busyReloads: busyStudy(['reloads']),
@@ -165,6 +171,15 @@ async function peers(root: string, values: Values): Promise<Study> {
   const duels = await compareProducts({ root, rounds, say })
   const figures = duels.map(duel => ({ ...duel, ratio: ratioOf(duel) }))
   return { figures, text: duelsText(duels, rounds), failures: duels.flatMap(failuresOf) }
+}
+
+async function allFaults(root: string, values: Values): Promise<Study> {
+  const rounds = positive({ runs: '20', ...values }, 'runs', 1000)
+  const names = String(values['faults'] ?? Object.keys(faults)).split(',')
+  if (!names.every((name): name is FaultName => Object.hasOwn(faults, name)))
+    throw new Error(`--faults ${values['faults']}: write some of ${Object.keys(faults)}`)
+  const figures = await playFaults(names, { root, rounds, say })
+  return { figures, ...faultTable(figures, rounds) }
 }
 
 /** The value of an option that must be one number. */

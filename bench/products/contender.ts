@@ -1,9 +1,15 @@
 /** What the comparison needs to know of a cluster manager. */
-import { type Host, runIn } from '../../test/hosts/host.ts'
+import { type Host, type Process, runIn } from '../../test/hosts/host.ts'
 import { run } from '../../test/hosts/shell.ts'
 
 /** The service address, on eth0 of a /24. */
 export const address = '10.77.0.100'
+
+interface Daemons {
+  readonly main: number | undefined
+  readonly deciding: number | undefined
+  readonly all: readonly number[]
+}
 
 /** A product with its configuration for one case. */
 export interface Contender {
@@ -18,7 +24,11 @@ export interface Contender {
   configure?(all: readonly Host[]): Promise<void>
   /** What is still missing before a waiting host would take over. Undefined if nothing is. */
   pending(all: readonly Host[]): Promise<string | undefined>
-  /** Called before the host loses its power. */
+  /** Finds its daemons on a host: the one that a service manager starts and stops, the one that decides, and all. */
+  daemons?(processes: readonly Process[]): Daemons
+  /** Orders a move of the address to this host. */
+  moveTo?(host: Host): Promise<unknown>
+  /** Called before a fault of the host. No daemon is started again there. */
   release?(host: Host): void
   /** Its log, in the folder of a host. */
   readonly log: string

@@ -1,22 +1,30 @@
-/** Gives each contender a laboratory, and crashes their active hosts in turns. The others are idle meanwhile. */
+/** Gives each contender a laboratory, and lets a fault strike their active hosts in turns. The others are idle meanwhile. */
+import { watchHolders, withTwoHolders } from '../../test/hosts/holders.ts'
 import { powerOff } from '../../test/hosts/host.ts'
 import { crash, forget, hostNamed, type Lab, openLab, reboot } from '../../test/hosts/lab.ts'
 import { closeOnSignal } from '../../test/hosts/setup.ts'
-import { peek, sleep, until } from '../../test/hosts/shell.ts'
+import { nowMs, peek, sleep, until } from '../../test/hosts/shell.ts'
 import { seeded } from '../../test/seed.ts'
 import { outageMs, startClient } from './client.ts'
 import { address, type Contender } from './contender.ts'
+import { type Fault, faults } from './faults.ts'
 
 const random = seeded('bench products/crashes')
 
 export interface CrashPlan {
   readonly root: string
   readonly rounds: number
+  /** The default is a crash. */
+  readonly fault?: Fault
   say(text: string): void
 }
 
 export interface Outages {
   readonly ms: number[]
+  /** From the fault to the first page of the other host. */
+  afterMs?: number[]
+  /** How long both hosts answered for the address, from the fault until `watchMs` after that page. */
+  twiceMs?: number[]
   /** How often the address left its host while the round waited for the crash. */
   disturbed?: number
   /** Why the contender had no more turns. */
@@ -25,6 +33,9 @@ export interface Outages {
 
 const limitMs = 120_000
 const mostTries = 5
+const watchMs = 1000
+/** The time between two rounds of `watchHolders`. */
+const askEveryMs = 5
 /** A host that has just joined must first hear the active one. */
 const settleMs = 1500
 /** A multiple of the heartbeat intervals of keepalived and Tandem, so that each phase is equally likely. */
@@ -42,13 +53,18 @@ async function waitUntilReady(contender: Contender, lab: Lab): Promise<void> {
   })
 }
 
-/** Crashes the active host, and boots it again. Returns the outage in ms; undefined if the address did not stay until the crash. */
-async function crashOnce(root: string, contender: Contender, lab: Lab): Promise<number | undefined> {
+type Round = Readonly<Record<'ms' | 'afterMs' | 'twiceMs', number>>
+
+/** Strikes the active host, and boots it again. Undefined if the address did not stay until the fault. */
+async function strikeOnce(plan: CrashPlan, contender: Contender, lab: Lab): Promise<Round | undefined> {
+  const { root, fault = faults.crash } = plan
   await waitUntilReady(contender, lab)
   const { holders, holdings } = lab.observer
   const [holder] = holders(address)
   forget(lab)
   const client = await startClient(root, lab, address)
+  const macs = Object.fromEntries(lab.hosts.map(({ name, mac }) => [name, mac]))
+  const asked = await watchHolders(lab.lan, macs, `${root}/test/hosts/holders.pl`)
   const isDisturbed = (): boolean => holder === undefined || holdings.length > 0
   try {
     await until(`a page of ${holder}`, limitMs, () => isDisturbed() || client.pages.at(-1)?.host === holder)
@@ -56,23 +72,33 @@ async function crashOnce(root: string, contender: Contender, lab: Lab): Promise<
     if (isDisturbed()) return undefined
     const active = hostNamed(lab, holder)
     contender.release?.(active)
-    await crash(lab, active)
+    const struckMs = nowMs()
+    await fault.strike({ root, lab, active, contender })
     await until('a page of the other host', limitMs, () => outageMs(client.pages, active.name) !== undefined)
-    await client.close()
+    const ms = outageMs(client.pages, active.name)!
+    const afterMs = client.pages.find(({ host }) => host !== active.name)!.atMs - struckMs
+    await sleep(watchMs)
+    const twiceMs = withTwoHolders(await asked.since(struckMs)).length * askEveryMs
+    await Promise.all([client.close(), asked.close()])
+    if (active.power) await crash(lab, active)
     await reboot(lab, active)
     await contender.start(active, lab.hosts)
     await waitUntilReady(contender, lab)
-    return outageMs(client.pages, active.name)
+    return { ms, afterMs, twiceMs }
   } finally {
-    await client.close()
+    await Promise.all([client.close(), asked.close()])
   }
 }
 
 /** On an overloaded machine a product may drop its address without a fault. That is counted, and the round begins again. */
-async function playRound(root: string, contender: Contender, lab: Lab, outages: Outages): Promise<void> {
+async function playRound(plan: CrashPlan, contender: Contender, lab: Lab, outages: Outages): Promise<void> {
   for (let tries = 0; tries < mostTries; tries++) {
-    const ms = await crashOnce(root, contender, lab)
-    if (ms !== undefined) return void outages.ms.push(Math.round(ms))
+    const round = await strikeOnce(plan, contender, lab)
+    if (round !== undefined) {
+      for (const figure of ['ms', 'afterMs', 'twiceMs'] as const)
+        Object.assign(outages, { [figure]: [...(outages[figure] ?? []), Math.round(round[figure])] })
+      return
+    }
     outages.disturbed = (outages.disturbed ?? 0) + 1
   }
   throw new Error(`the address left its host without a crash, ${mostTries} times in a row`)
@@ -92,9 +118,10 @@ const endsOfLogs = ({ log }: Contender, lab: Lab): string =>
 /** A contender that fails is taken out, and the others go on. */
 export async function crashInTurns(
   contenders: readonly Contender[],
-  { root, rounds, say }: CrashPlan,
+  plan: CrashPlan,
 ): Promise<Map<Contender, Outages>> {
-  const options = { names: ['alpha', 'beta'], observerScript: `${root}/test/hosts/observer.pl` }
+  const { root, rounds, say } = plan
+  const options = { names: ['alpha', 'beta'], heartbeatLink: true, observerScript: `${root}/test/hosts/observer.pl` }
   const pairs = contenders.map(contender => ({ contender, opening: openLab(options), outages: { ms: [] } as Outages }))
   let closing: Promise<unknown> | undefined
   const close = async (): Promise<void> => {
@@ -120,7 +147,7 @@ export async function crashInTurns(
     for (let round = 1; round <= rounds; round++)
       for (const pair of pairs)
         await attempt(pair, async lab => {
-          await playRound(root, pair.contender, lab, pair.outages)
+          await playRound(plan, pair.contender, lab, pair.outages)
           say(`round ${round}/${rounds}: ${pair.contender.name}: ${pair.outages.ms.at(-1)} ms`)
         })
     return new Map(pairs.map(({ contender, outages }) => [contender, outages]))

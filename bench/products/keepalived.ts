@@ -1,4 +1,4 @@
-/** keepalived with an address and a `track_script`. All times are its defaults. */
+/** keepalived with an address and a `track_script`. All times are its defaults, unless `advertS` is given. */
 import { writeFileSync } from 'node:fs'
 import type { Host } from '../../test/hosts/host.ts'
 import { peek, run } from '../../test/hosts/shell.ts'
@@ -7,12 +7,12 @@ import { address, type Contender, startWebServer, toInstall } from './contender.
 
 const log = 'keepalived.log'
 
-const configuration = `vrrp_script web {
+const configuration = (advertS: number | undefined): string => `vrrp_script web {
     script "/bin/bash -c ': </dev/tcp/127.0.0.1/80'"
 }
 vrrp_instance web {
     interface eth0
-    virtual_router_id 51
+    virtual_router_id 51${advertS === undefined ? '' : `\n    version 3\n    advert_int ${advertS}`}
     virtual_ipaddress {
         ${address}/24
     }
@@ -30,8 +30,8 @@ function stateOf(host: Host): string {
   return text.includes('VRRP_Script(web) succeeded') ? (vrrpState(text) ?? 'starting') : 'starting'
 }
 
-export const keepalived = (root: string): Contender => ({
-  name: 'keepalived',
+export const keepalived = (root: string, advertS?: number): Contender => ({
+  name: advertS === undefined ? 'keepalived' : `keepalived at ${advertS} s`,
   log,
   obstacle: () => toInstall({ keepalived: 'keepalived' }),
   async settings() {
@@ -40,10 +40,16 @@ export const keepalived = (root: string): Contender => ({
   },
   async start(host) {
     await seal(host, ['/etc/keepalived'])
-    await putFile(host, '/etc/keepalived/keepalived.conf', configuration)
+    await putFile(host, '/etc/keepalived/keepalived.conf', configuration(advertS))
     await startWebServer(root, host)
     writeFileSync(`${host.dir}/${log}`, '')
     spawnConfined(host, ['keepalived', '--dont-fork', '--log-console', '--no-syslog'], log)
+  },
+  daemons(processes) {
+    const all = processes.filter(({ command }) => command.startsWith('keepalived ')).map(({ pid }) => pid)
+    const parentOf = (pid: number): number => Number(/^PPid:\s*(\d+)/m.exec(peek(`/proc/${pid}/status`) ?? '')?.[1])
+    const main = all.find(pid => !all.includes(parentOf(pid)))
+    return { main, deciding: all.find(pid => parentOf(pid) === main), all }
   },
   async pending(all) {
     const states = all.map(stateOf).sort().join(' and ')

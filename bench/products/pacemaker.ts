@@ -1,8 +1,8 @@
-/** Pacemaker on corosync, with a group of an address and a service. All times are their defaults. */
+/** Pacemaker on corosync, with a group of an address and a service, or of the address alone. All times are their defaults. */
 import { type Host, runIn } from '../../test/hosts/host.ts'
 import { run, until } from '../../test/hosts/shell.ts'
 import { putFile, seal, spawnConfined } from './confinement.ts'
-import { address, type Contender, toInstall, webServer } from './contender.ts'
+import { address, type Contender, startWebServer, toInstall, webServer } from './contender.ts'
 
 const log = 'pacemaker.log'
 
@@ -27,7 +27,10 @@ ${all.map((host, at) => `  node {\n    name: ${host.name}\n    nodeid: ${at + 1}
 `
 
 /** The intervals of the monitors are those that pcs writes. They play no part after a crash. */
-const group = `<group id="web">
+const server = `<primitive id="server" class="lsb" type="demo-web">
+    <operations><op id="server-monitor" name="monitor" interval="15s"/></operations>
+  </primitive>`
+const group = (hasService: boolean): string => `<group id="web">
   <primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2">
     <instance_attributes id="address-keys">
       <nvpair id="address-ip" name="ip" value="${address}"/>
@@ -36,9 +39,7 @@ const group = `<group id="web">
     </instance_attributes>
     <operations><op id="address-monitor" name="monitor" interval="10s"/></operations>
   </primitive>
-  <primitive id="server" class="lsb" type="demo-web">
-    <operations><op id="server-monitor" name="monitor" interval="15s"/></operations>
-  </primitive>
+  ${hasService ? server : ''}
 </group>`
 
 const ownFolders = ['/etc/corosync', '/etc/init.d', '/var/lib/corosync', '/var/lib/pacemaker', '/var/log']
@@ -76,7 +77,7 @@ async function pending(all: readonly Host[], resources: number): Promise<string 
   return undefined
 }
 
-export const pacemaker = (root: string): Contender => ({
+export const pacemaker = (root: string, hasService = true): Contender => ({
   name: 'Pacemaker',
   log,
   obstacle: () => toInstall(packages),
@@ -89,13 +90,15 @@ export const pacemaker = (root: string): Contender => ({
     await seal(host, ownFolders)
     await runIn(host, ['sh', '-ec', makeFolders, 'sh', webServer(root)])
     await putFile(host, '/etc/corosync/corosync.conf', corosyncConf(all))
+    if (!hasService) await startWebServer(root, host)
     spawnConfined(host, ['corosync', '-f'], log)
     spawnConfined(host, ['sh', '-c', afterCorosync], log)
   },
   async configure(all) {
     await until('a cluster of Pacemaker', 120_000, async () => (await pending(all, 0)) === undefined, 1000)
     await runIn(all[0]!, ['crm_attribute', '--name', 'stonith-enabled', '--update', 'false'])
-    await runIn(all[0]!, ['cibadmin', '--create', '--scope', 'resources', '--xml-text', group])
+    await runIn(all[0]!, ['cibadmin', '--create', '--scope', 'resources', '--xml-text', group(hasService)])
   },
-  pending: all => pending(all, 2),
+  moveTo: host => runIn(host, ['crm_resource', '--move', '--resource', 'web', '--node', host.name]),
+  pending: all => pending(all, hasService ? 2 : 1),
 })

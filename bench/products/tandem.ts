@@ -18,7 +18,10 @@ function writeSetupFiles(root: string, host: Host, all: readonly Host[], choices
   const { haCf, haResources, agentsIni } = textsFor({
     ...choices,
     nodes: all.map(({ name }) => name),
-    links: [all.map(one => ({ device: 'eth0', address: one.address }))],
+    links: [
+      all.map(one => ({ device: 'eth0', address: one.address })),
+      all.map(one => ({ device: 'eth1', address: one.address.replace('10.77.', '10.78.') })),
+    ],
     ping: clientAddress,
     group: 'web',
   })
@@ -34,13 +37,20 @@ function contender(root: string, name: string, choices: Choices, packages: Recor
     log: 'tandemd.log',
     obstacle: () => toInstall(packages),
     settings: async () =>
-      `the files of tandem setup, with a ping node: keepalive ${keepaliveMs}ms, deadtime ${deadtimeMs / 1000}`,
+      `the files of tandem setup, with a ping node and a direct cable: keepalive ${keepaliveMs}ms, deadtime ${deadtimeMs / 1000}`,
     async start(host, all) {
       writeSetupFiles(root, host, all, choices)
       if (choices.check) await startWebServer(root, host)
       product.start(host)
     },
     release: product.release,
+    daemons(processes) {
+      const pids = (name: RegExp): number[] =>
+        processes.filter(({ command }) => name.test(command)).map(({ pid }) => pid)
+      const [main] = pids(/^(tandemd\b|\S*node .*\/tandemd\.cjs)/)
+      return { main, deciding: main, all: pids(/^(tandem(d|-beat)\b|\S*node .*\/tandem(d|-beat)\.cjs)/) }
+    },
+    moveTo: product.takeover,
     async pending(all) {
       for (const host of all) {
         const status = await product.status(host)

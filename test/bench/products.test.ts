@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { outageMs } from '../../bench/products/client.ts'
 import { toInstall } from '../../bench/products/contender.ts'
+import { faultTable } from '../../bench/products/faultTable.ts'
 import { vrrpState } from '../../bench/products/keepalived.ts'
 import { readCrmMon } from '../../bench/products/pacemaker.ts'
 import { type Duel, duelsText, failuresOf, ratioOf, type Side } from '../../bench/products/report.ts'
@@ -56,6 +57,22 @@ describe('the report', () => {
     expect(duelsText([broken], 20)).toContain('| failed after 3 rounds | – |')
     expect(failuresOf(broken)).toEqual(['Tandem: no page'])
   })
+})
+
+test('the table of faults fails for two holders of Tandem and for a ratio above its limit, and shows where Tandem loses', () => {
+  const { text, failures } = faultTable(
+    {
+      crash: { Tandem: { ms: [1000] }, keepalived: { ms: [3000] } },
+      frozen: { Tandem: { ms: [1600], twiceMs: [5] }, keepalived: { ms: [20], twiceMs: [900] } },
+    },
+    1,
+  )
+  expect(text).toContain('; two holders for up to 900 | – | – |')
+  expect(text).toContain('\nthe host crashes, outage: 0.33 of that of keepalived')
+  expect(failures).toEqual([
+    'the manager is frozen: Tandem had two holders',
+    'the manager is frozen, outage: 1.60 of that of Tandem (the host crashes); at most 1.5',
+  ])
 })
 
 test('the advice names each missing package once', async () => {

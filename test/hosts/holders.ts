@@ -55,11 +55,15 @@ export function silences(rounds: readonly Round[], host: string): string[] {
 }
 
 /** Gives the switch `br0` the addresses 10.77.0.254 and fd77::fe, and asks from there. @param macs of eth0, by host. */
-export async function watchHolders(lan: Place, macs: Readonly<Record<string, string>>): Promise<Holders> {
+export async function watchHolders(
+  lan: Place,
+  macs: Readonly<Record<string, string>>,
+  script = join(import.meta.dirname, 'holders.pl'),
+): Promise<Holders> {
   const addresses = [`${own.ipv4}/24 dev br0`, `${own.ipv6}/64 dev br0 nodad`].map(one => `addr replace ${one}\n`)
   await run(inNetwork(lan, ['ip', '-batch', '-']), `link set br0 address ${own.mac}\n${addresses.join('')}`)
   const words = ['br0', String(everyMs), ...Object.values(own), ...Object.values(service), ...Object.values(macs)]
-  const observer = await startReady(inNetwork(lan, ['perl', join(import.meta.dirname, 'holders.pl'), ...words]))
+  const observer = await startReady(inNetwork(lan, ['perl', script, ...words]))
   const rounds: Round[] = []
   observer.lines.on('line', line => {
     const [atMs = 0, tookMs = 0, ...counts] = line.split(' ').map(Number)

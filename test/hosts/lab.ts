@@ -15,6 +15,8 @@ export interface Lab {
   readonly dir: string
   readonly hosts: readonly Host[]
   readonly client: Place
+  /** The network namespace of the switch `br0`. */
+  readonly lan: Place
   /** The network namespace that all simulated nodes share. */
   readonly simulatedNetwork: Place | undefined
   readonly observer: Observer
@@ -74,7 +76,7 @@ export async function openLab(options: LabOptions): Promise<Lab> {
     const switchCommands = spawn(file, args, { stdio: ['pipe', 'pipe', 'inherit'] })
     closers.push(() => endInput(switchCommands))
     const close = (): Promise<void> => closeAll(closers)
-    return { dir, hosts, client, simulatedNetwork, observer, cuts: [], record, switchCommands, close }
+    return { dir, hosts, client, lan, simulatedNetwork, observer, cuts: [], record, switchCommands, close }
   } catch (error) {
     await closeAll(closers)
     throw error
@@ -168,9 +170,12 @@ export async function cut(lab: Lab, host: Host): Promise<number> {
   return atMs
 }
 
+/** Pulls the cable of the host at the switch, so that its interface loses the carrier. */
+export const unplug = (lab: Lab, host: Host): Promise<number> => changeSwitch(lab, `link set ${host.port} down`)
+
 /** Connects the host again. Returns the time. */
 export async function heal(lab: Lab, host: Host): Promise<number> {
-  const atMs = await changeSwitch(lab, `link set ${host.port} master br0`)
+  const atMs = await changeSwitch(lab, `link set ${host.port} master br0 up`)
   for (const one of lab.cuts) if (one.host === host.name) one.toMs = Math.min(one.toMs, atMs)
   return atMs
 }

@@ -1,0 +1,91 @@
+/** `npm run bench -- --cases faults`: each common fault with Tandem and with other products, as a table with its limits. */
+import { cell, spread } from '../../test/hosts/stats.ts'
+import type { Contender } from './contender.ts'
+import { type CrashPlan, crashInTurns, type Outages } from './crashes.ts'
+import { type FaultName, faults } from './faults.ts'
+import { keepalived } from './keepalived.ts'
+import { pacemaker } from './pacemaker.ts'
+import { tandemWithCheck } from './tandem.ts'
+
+const columns = ['Tandem', 'keepalived', 'keepalived, advert_int 0.3', 'Pacemaker'] as const
+type Column = (typeof columns)[number]
+export type FaultResults = Partial<Record<FaultName, Partial<Record<Column, Outages>>>>
+
+/** The most that Tandem's median of `figure` may be, divided by that of another cell. */
+const limits: readonly (readonly [FaultName, figure: 'ms' | 'afterMs', most: number, FaultName, Column])[] = [
+  ['crash', 'ms', 0.4, 'crash', 'keepalived'],
+  ['cable', 'ms', 0.3, 'crash', 'keepalived'],
+  ['killed', 'ms', 1.5, 'crash', 'Tandem'],
+  ['allKilled', 'ms', 1.5, 'crash', 'Tandem'],
+  ['frozen', 'ms', 1.5, 'crash', 'Tandem'],
+  ['move', 'afterMs', 0.8, 'move', 'Pacemaker'],
+  ['move', 'ms', 0.1, 'move', 'Pacemaker'],
+]
+
+export async function playFaults(names: readonly FaultName[], plan: CrashPlan): Promise<FaultResults> {
+  const { root } = plan
+  const contenders: Record<Column, Contender> = {
+    Tandem: tandemWithCheck(root),
+    keepalived: keepalived(root),
+    'keepalived, advert_int 0.3': keepalived(root, 0.3),
+    Pacemaker: pacemaker(root, false),
+  }
+  const able: Column[] = []
+  for (const column of columns) {
+    const obstacle = await contenders[column].obstacle()
+    if (obstacle === undefined) able.push(column)
+    else plan.say(`going on without ${column}: ${obstacle}`)
+  }
+  const results: FaultResults = {}
+  for (const name of names) {
+    // keepalived has no order for a move, and Pacemaker is only here for that.
+    const players = able.filter(one => (name === 'move' ? contenders[one].moveTo : one !== 'Pacemaker'))
+    plan.say(faults[name].what)
+    const found = await crashInTurns(
+      players.map(one => contenders[one]),
+      { ...plan, fault: faults[name] },
+    )
+    results[name] = Object.fromEntries(players.map(one => [one, found.get(contenders[one])]))
+  }
+  return results
+}
+
+function outageCell(found: Outages | undefined): string {
+  if (found === undefined) return '–'
+  if (found.failure !== undefined) return `failed after ${found.ms.length} rounds`
+  const twiceMs = Math.max(0, ...(found.twiceMs ?? []))
+  return `${cell(spread(found.ms))}${twiceMs > 0 ? `; two holders for up to ${twiceMs}` : ''}`
+}
+
+export function faultTable(results: FaultResults, rounds: number): { text: string; failures: string[] } {
+  const rows = Object.entries(results).map(([name, row]) => [faults[name as FaultName].what, row] as const)
+  const median = (name: FaultName, column: Column, figure: 'ms' | 'afterMs'): number | undefined => {
+    const found = results[name]?.[column]
+    return found?.[figure] && found.failure === undefined ? spread(found[figure]).median : undefined
+  }
+  const ratios = limits.flatMap(([name, figure, most, otherName, column]) => {
+    const [ours, theirs] = [median(name, 'Tandem', figure), median(otherName, column, figure)]
+    if (ours === undefined || theirs === undefined) return []
+    const of = figure === 'ms' ? 'outage' : 'time from the order to the first page'
+    const text = `${faults[name].what}, ${of}: ${(ours / theirs).toFixed(2)} of that of ${column} (${faults[otherName].what}); at most ${most}`
+    return { text, holds: ours / theirs <= most }
+  })
+  const failures = [
+    ...rows.flatMap(([what, row]) =>
+      Object.entries(row).flatMap(([column, { failure }]) => (failure ? `${what}, ${column}: ${failure}` : [])),
+    ),
+    ...rows.flatMap(([what, row]) => (row.Tandem?.twiceMs?.some(Boolean) ? `${what}: Tandem had two holders` : [])),
+    ...ratios.flatMap(({ text, holds }) => (holds ? [] : text)),
+  ]
+  const lines = [
+    `Outage for a client, in ms: median [min..max] of ${rounds}.`,
+    '',
+    `| | ${columns.join(' | ')} |`,
+    `|---|${'---|'.repeat(columns.length)}`,
+    ...rows.map(([what, row]) => `| ${what} | ${columns.map(one => outageCell(row[one])).join(' | ')} |`),
+    '',
+    ...ratios.flatMap(({ text, holds }) => (holds ? text : [])),
+    ...failures.map(one => `FAILED ${one}`),
+  ]
+  return { text: lines.join('\n'), failures }
+}

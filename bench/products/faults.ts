@@ -1,0 +1,39 @@
+/** What can happen to the active host of a pair. */
+import { type Host, processesOf, runIn } from '../../test/hosts/host.ts'
+import { crash, type Lab, otherThan, unplug } from '../../test/hosts/lab.ts'
+import { type Contender, webServer } from './contender.ts'
+
+interface Scene {
+  readonly root: string
+  readonly lab: Lab
+  readonly active: Host
+  readonly contender: Contender
+}
+
+export interface Fault {
+  readonly what: string
+  strike(scene: Scene): Promise<unknown>
+}
+
+function signal({ active, contender }: Scene, which: 'main' | 'deciding' | 'all', name: NodeJS.Signals): Promise<void> {
+  const daemons = contender.daemons?.(processesOf(active))
+  const pids = [daemons?.[which] ?? []].flat()
+  if (pids.length === 0) throw new Error(`no daemon of ${contender.name} was found`)
+  // Otherwise one of them could react to the end of another.
+  if (which === 'all') for (const pid of pids) process.kill(pid, 'SIGSTOP')
+  for (const pid of pids) process.kill(pid, name)
+  return Promise.resolve()
+}
+
+export const faults = {
+  crash: { what: 'the host crashes', strike: ({ lab, active }) => crash(lab, active) },
+  cable: { what: "the clients' cable is pulled", strike: ({ lab, active }) => unplug(lab, active) },
+  killed: { what: 'the manager is killed for good', strike: scene => signal(scene, 'main', 'SIGKILL') },
+  allKilled: { what: 'all daemons are killed', strike: scene => signal(scene, 'all', 'SIGKILL') },
+  frozen: { what: 'the manager is frozen', strike: scene => signal(scene, 'deciding', 'SIGSTOP') },
+  check: { what: 'the check fails', strike: ({ root, active }) => runIn(active, [webServer(root), 'stop']) },
+  shutdown: { what: 'the manager is shut down', strike: scene => signal(scene, 'main', 'SIGTERM') },
+  move: { what: 'a planned move', strike: ({ lab, active, contender }) => contender.moveTo!(otherThan(lab, active)) },
+} as const satisfies Record<string, Fault>
+
+export type FaultName = keyof typeof faults
