@@ -1,13 +1,13 @@
 /** Gives each contender a laboratory, and lets a fault strike their active hosts in turns. The others are idle meanwhile. */
 import { watchHolders, withTwoHolders } from '../../test/hosts/holders.ts'
 import { powerOff } from '../../test/hosts/host.ts'
-import { crash, forget, hostNamed, type Lab, openLab, reboot } from '../../test/hosts/lab.ts'
+import { forget, healHeartbeatLink, hostNamed, type Lab, openLab, reboot } from '../../test/hosts/lab.ts'
 import { closeOnSignal } from '../../test/hosts/setup.ts'
 import { nowMs, peek, sleep, until } from '../../test/hosts/shell.ts'
 import { seeded } from '../../test/seed.ts'
 import { outageMs, startClient } from './client.ts'
 import { address, type Contender } from './contender.ts'
-import { type Fault, faults } from './faults.ts'
+import { crashWithCable, type Fault, faults } from './faults.ts'
 
 const random = seeded('bench products/crashes')
 
@@ -80,8 +80,9 @@ async function strikeOnce(plan: CrashPlan, contender: Contender, lab: Lab): Prom
     await sleep(watchMs)
     const twiceMs = withTwoHolders(await asked.since(struckMs)).length * askEveryMs
     await Promise.all([client.close(), asked.close()])
-    if (active.power) await crash(lab, active)
+    if (active.power) await crashWithCable(lab, active)
     await reboot(lab, active)
+    await healHeartbeatLink(lab, active)
     await contender.start(active, lab.hosts)
     await waitUntilReady(contender, lab)
     return { ms, afterMs, twiceMs }

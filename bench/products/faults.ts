@@ -1,6 +1,6 @@
 /** What can happen to the active host of a pair. */
 import { type Host, processesOf, runIn } from '../../test/hosts/host.ts'
-import { crash, type Lab, otherThan, unplug } from '../../test/hosts/lab.ts'
+import { crash, cutHeartbeatLink, type Lab, otherThan, unplug } from '../../test/hosts/lab.ts'
 import { type Contender, webServer } from './contender.ts'
 
 interface Scene {
@@ -25,8 +25,13 @@ function signal({ active, contender }: Scene, which: 'main' | 'deciding' | 'all'
   return Promise.resolve()
 }
 
+/** The kernel of a simulated host outlives its power loss, and would answer on the direct cable. */
+export async function crashWithCable(lab: Lab, host: Host): Promise<void> {
+  await Promise.all([cutHeartbeatLink(lab, host), crash(lab, host)])
+}
+
 export const faults = {
-  crash: { what: 'the host crashes', strike: ({ lab, active }) => crash(lab, active) },
+  crash: { what: 'the host crashes', strike: ({ lab, active }) => crashWithCable(lab, active) },
   cable: { what: "the clients' cable is pulled", strike: ({ lab, active }) => unplug(lab, active) },
   killed: { what: 'the manager is killed for good', strike: scene => signal(scene, 'main', 'SIGKILL') },
   allKilled: { what: 'all daemons are killed', strike: scene => signal(scene, 'all', 'SIGKILL') },
