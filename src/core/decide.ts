@@ -76,6 +76,9 @@ export function wanted(c: Cluster, group: Group): Want {
     return !c.lagging && successorAfterFailures(c, group) ? 'stop' : 'stay' // rule: failed-group-stops-only-for-successor
   if (assignment.owner === c.config.self) {
     if (leavesToOthers(c, group)) return 'stop'
+    // After a failed try, the group looks like one that is being restarted, which few obstacles prevent.
+    const isStopping = run.stopTries > 0 && run.toRestart === undefined
+    if (isStopping && !c.lagging && mustStopPartialGroup(c, group)) return 'stop' // rule: failed-stop-is-no-restart
     const against = c.lagging ? undefined : obstacles(c, group)
     if (against?.length === 0) return mayStartByDisk(c, group) ? 'run' : 'keep' // rule: no-start-without-clearance
     // Another node has the newest data and must start the group. But it waits until this node reports the group as stopped, and

@@ -152,7 +152,8 @@ export function finish(run: Run, group: Group, outcome: Outcome): Run {
     case 'probe':
       return withStorage({ ...idle, known: true, toRestart: undefined, ...seen(group, outcome) }, group)
     case 'start': {
-      if (outcome.ok) return withStorage({ ...idle, up: job.last + 1, had: Math.max(run.had, job.last + 1) }, group)
+      const up = job.last + 1
+      if (outcome.ok) return withStorage({ ...idle, up, had: Math.max(run.had, up), stopTries: 0 }, group)
       const retry = { attempts: run.retry.attempts, startOf: name, killed: wasKilled(outcome.why) }
       return { ...idle, ...failedStart(run, job), failed: outcome.why, retry }
     }

@@ -355,6 +355,11 @@ export const mutants: readonly Mutant[] = [
     becomes: '',
   },
   {
+    name: 'a node that has promised to start nothing starts a group again whose stop has failed once',
+    rule: 'failed-stop-is-no-restart',
+    becomes: '',
+  },
+  {
     name: 'what still runs of a group stops for a node that cannot start it',
     rule: 'part-stops-only-for-ready-node',
     part: 'live > 0 && (claim?.unready || claim?.outdated)',

@@ -41,6 +41,16 @@ function runJobs(start: Run, group: Group, want: 'run' | 'stay' | 'stop'): { run
   return { run, jobs }
 }
 
+test('a stop gets a second try, also if an earlier one failed once and was no longer wanted', () => {
+  const failOnce = (run: Run) => {
+    const job = { ...nextJob(run, groupOf(), 'stop')!, id: 0, group: groupOf().name, holdUntilMs: undefined }
+    return finish(begin(run, job), groupOf(), { ok: false, why: 'busy' })
+  }
+  const { run } = runJobs(failOnce(running), groupOf(), 'run')
+  expect(failOnce(run).blocked).toBeUndefined()
+  expect(failOnce(failOnce(run)).blocked).toBe('busy')
+})
+
 describe('a resource that fails while it runs', () => {
   test('is stopped together with the resources after it, and all are started again', () => {
     const { run, jobs } = runJobs(afterFailure(running, groupOf(), 3, 'gone', 0), groupOf(), 'run')
