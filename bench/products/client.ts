@@ -31,3 +31,10 @@ export function outageMs(pages: readonly Page[], crashed: string): number | unde
   const [before, after] = [pages[last], pages[last + 1]]
   return before && after && after.atMs - before.atMs
 }
+
+/** The longest time without a page of any host, from the last page before `fromMs` until `untilMs`. */
+export function longestGapMs(pages: readonly Page[], fromMs: number, untilMs: number): number {
+  const first = pages.findLastIndex(({ atMs }) => atMs <= fromMs)
+  const times = [...pages.slice(Math.max(0, first)).map(({ atMs }) => atMs), untilMs]
+  return Math.max(0, ...times.slice(1).map((atMs, before) => atMs - times[before]!))
+}

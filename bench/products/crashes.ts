@@ -5,7 +5,7 @@ import { forget, healHeartbeatLink, hostNamed, type Lab, openLab, reboot } from 
 import { closeOnSignal } from '../../test/hosts/setup.ts'
 import { nowMs, peek, sleep, until } from '../../test/hosts/shell.ts'
 import { seeded } from '../../test/seed.ts'
-import { outageMs, startClient } from './client.ts'
+import { longestGapMs, outageMs, startClient } from './client.ts'
 import { address, type Contender } from './contender.ts'
 import { crashWithCable, type Fault, faults } from './faults.ts'
 
@@ -34,6 +34,8 @@ export interface Outages {
 const limitMs = 120_000
 const mostTries = 5
 const watchMs = 1000
+/** By then the address is back, or has moved. */
+const restartWatchMs = 3000
 /** The time between two rounds of `watchHolders`. */
 const askEveryMs = 5
 /** A host that has just joined must first hear the active one. */
@@ -57,7 +59,8 @@ type Round = Readonly<Record<'ms' | 'afterMs' | 'twiceMs', number>>
 
 /** Strikes the active host, and boots it again. Undefined if the address did not stay until the fault. */
 async function strikeOnce(plan: CrashPlan, contender: Contender, lab: Lab): Promise<Round | undefined> {
-  const { root, fault = faults.crash } = plan
+  const { root } = plan
+  const fault: Fault = plan.fault ?? faults.crash
   await waitUntilReady(contender, lab)
   const { holders, holdings } = lab.observer
   const [holder] = holders(address)
@@ -71,21 +74,27 @@ async function strikeOnce(plan: CrashPlan, contender: Contender, lab: Lab): Prom
     await sleep(settleMs + random() * phaseMs)
     if (isDisturbed()) return undefined
     const active = hostNamed(lab, holder)
-    contender.release?.(active)
+    if (!fault.isRestarted) contender.release?.(active)
     const struckMs = nowMs()
     await fault.strike({ root, lab, active, contender })
+    const twiceMs = async (): Promise<number> => withTwoHolders(await asked.since(struckMs)).length * askEveryMs
+    if (fault.isRestarted) {
+      await sleep(restartWatchMs)
+      const ms = longestGapMs(client.pages, struckMs, nowMs())
+      return { ms, afterMs: ms, twiceMs: await twiceMs() }
+    }
     await until('a page of the other host', limitMs, () => outageMs(client.pages, active.name) !== undefined)
     const ms = outageMs(client.pages, active.name)!
     const afterMs = client.pages.find(({ host }) => host !== active.name)!.atMs - struckMs
     await sleep(watchMs)
-    const twiceMs = withTwoHolders(await asked.since(struckMs)).length * askEveryMs
+    const round = { ms, afterMs, twiceMs: await twiceMs() }
     await Promise.all([client.close(), asked.close()])
     if (active.power) await crashWithCable(lab, active)
     await reboot(lab, active)
     await healHeartbeatLink(lab, active)
     await contender.start(active, lab.hosts)
     await waitUntilReady(contender, lab)
-    return { ms, afterMs, twiceMs }
+    return round
   } finally {
     await Promise.all([client.close(), asked.close()])
   }

@@ -11,11 +11,19 @@ const columns = ['Tandem', 'keepalived', 'keepalived, advert_int 0.3', 'Pacemake
 type Column = (typeof columns)[number]
 export type FaultResults = Partial<Record<FaultName, Partial<Record<Column, Outages>>>>
 
+const withVrrp: readonly Column[] = ['Tandem', 'keepalived', 'keepalived, advert_int 0.3']
+/** keepalived has no order for a move, and its unit in Debian does not start it again. */
+const playersOf: Partial<Record<FaultName, readonly Column[]>> = {
+  move: ['Tandem', 'Pacemaker'],
+  restarted: ['Tandem'],
+}
+
 /** The most that Tandem's median of `figure` may be, divided by that of another cell. */
 const limits: readonly (readonly [FaultName, figure: 'ms' | 'afterMs', most: number, FaultName, Column])[] = [
   ['crash', 'ms', 0.4, 'crash', 'keepalived'],
   ['cable', 'ms', 0.3, 'crash', 'keepalived'],
   ['killed', 'ms', 1.5, 'crash', 'Tandem'],
+  ['restarted', 'ms', 0.5, 'crash', 'Tandem'],
   ['allKilled', 'ms', 1.5, 'crash', 'Tandem'],
   ['frozen', 'ms', 1.5, 'crash', 'Tandem'],
   ['move', 'afterMs', 0.8, 'move', 'Pacemaker'],
@@ -38,8 +46,7 @@ export async function playFaults(names: readonly FaultName[], plan: CrashPlan): 
   }
   const results: FaultResults = {}
   for (const name of names) {
-    // keepalived has no order for a move, and Pacemaker is only here for that.
-    const players = able.filter(one => (name === 'move' ? contenders[one].moveTo : one !== 'Pacemaker'))
+    const players = able.filter(one => (playersOf[name] ?? withVrrp).includes(one))
     plan.say(faults[name].what)
     const found = await crashInTurns(
       players.map(one => contenders[one]),

@@ -12,6 +12,8 @@ interface Scene {
 
 export interface Fault {
   readonly what: string
+  /** The service manager starts the daemon again, so the address need not move. */
+  readonly isRestarted?: true
   strike(scene: Scene): Promise<unknown>
 }
 
@@ -34,6 +36,11 @@ export const faults = {
   crash: { what: 'the host crashes', strike: ({ lab, active }) => crashWithCable(lab, active) },
   cable: { what: "the clients' cable is pulled", strike: ({ lab, active }) => unplug(lab, active) },
   killed: { what: 'the manager is killed for good', strike: scene => signal(scene, 'main', 'SIGKILL') },
+  restarted: {
+    what: 'the manager is killed, and started again after 100 ms',
+    isRestarted: true,
+    strike: scene => signal(scene, 'main', 'SIGKILL'),
+  },
   allKilled: { what: 'all daemons are killed', strike: scene => signal(scene, 'all', 'SIGKILL') },
   frozen: { what: 'the manager is frozen', strike: scene => signal(scene, 'deciding', 'SIGSTOP') },
   check: { what: 'the check fails', strike: ({ root, active }) => runIn(active, [webServer(root), 'stop']) },

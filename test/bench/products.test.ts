@@ -1,6 +1,6 @@
 /** The pure parts of `npm run bench -- --peers`. */
 import { describe, expect, test } from 'vitest'
-import { outageMs } from '../../bench/products/client.ts'
+import { longestGapMs, outageMs } from '../../bench/products/client.ts'
 import { toInstall } from '../../bench/products/contender.ts'
 import { faultTable } from '../../bench/products/faultTable.ts'
 import { vrrpState } from '../../bench/products/keepalived.ts'
@@ -12,6 +12,12 @@ describe('the outage', () => {
 
   test('lasts from the last page of the crashed host to the first one of the other', () => {
     expect(outageMs(pages('a0 a5000 a5006 b6010 b6015'), 'a')).toBe(1004)
+  })
+
+  test('after a restart is the longest gap since the fault, whichever host ends it', () => {
+    expect(longestGapMs(pages('a0 a900 a1000 a1300 a1305'), 950, 1310)).toBe(300)
+    expect(longestGapMs(pages('a0 a900 a1000 b2100'), 950, 2110)).toBe(1100)
+    expect(longestGapMs(pages('a0 a900 a1000'), 950, 4000)).toBe(3000)
   })
 
   test('is unknown until both hosts have sent a page', () => {
