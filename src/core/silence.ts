@@ -234,6 +234,12 @@ function delayMs({ tookMs = 0 }: Inquiry): number {
  */
 export const answerAgeMs = ({ keepaliveMs }: Timing): number => 2 * keepaliveMs + 1_000
 
+/** The lowest time limit for a round of probes. */
+export const shortestRoundMs = 500
+
+/** ping and arping are interrupted before the time limit of a round, so that they can print their results and exit. */
+export const listenMs = (limitMs: number): number => 0.75 * limitMs
+
 /** On a busy host the probe programs start late, and are repeated. After this time the round of probes has failed. */
 export const longestRoundMs = 6_000
 

@@ -3,7 +3,7 @@
  * The code calls such a probe a question.
  */
 import { type Interface, interfaceNamed, isMine } from '../../common/hostNetwork.ts'
-import { longestRoundMs } from '../../core/silence.ts'
+import { listenMs, longestRoundMs } from '../../core/silence.ts'
 import type { Clock } from '../../system/clock.ts'
 import { type StartProbe, sshPort, type TryConnect } from '../../system/probe.ts'
 import { isRunning, listNetwork } from './interfaces.ts'
@@ -27,8 +27,6 @@ export interface QuestionTools {
   readonly activeInterfaces: () => readonly Interface[]
 }
 
-/** ping and arping are interrupted before the time limit of a check, so that they can print their results and exit. */
-const listenMs = (limitMs: number): number => 0.75 * limitMs
 /** A program that has given no result after this many times the limit, or after `lastTryMs`, gets a second one beside it. */
 const lateFactor = 1.5
 const lastTryMs = 3_500

@@ -8,7 +8,7 @@ import { type HostNetwork, interfaceOf, isLinkLocal, isMine } from '../../common
 import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { AskOutcome } from '../../core/events.ts'
-import { longestRoundMs } from '../../core/silence.ts'
+import { longestRoundMs, shortestRoundMs } from '../../core/silence.ts'
 import { type Clock, monotonicClock } from '../../system/clock.ts'
 import { type Probe, realProbe, type StartProbe, sparingly, tryConnect } from '../../system/probe.ts'
 import {
@@ -95,8 +95,6 @@ export interface PeerCheck {
 }
 
 const longestMs = 1_000
-/** The lowest time limit for the check of a silent node. */
-const leastMs = 500
 /** While a node is being checked, the interfaces are listed this often. */
 const listEveryMs = 5_000
 
@@ -105,7 +103,7 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
   const given = options.tools ?? realTools
   const { clock, startProbe, activeInterfaces } = given
   const tools = { ...given, tryConnect: sparingly(given.tryConnect, clock) }
-  const limitMs = Math.min(Math.max(settings.timing.keepaliveMs, leastMs), longestMs)
+  const limitMs = Math.min(Math.max(settings.timing.keepaliveMs, shortestRoundMs), longestMs)
   const peers = settings.nodes.filter(node => node !== settings.self)
   /** A `ucast` line does not name its node, so these lines are used only if there is just one peer. */
   const ucasts = peers.length === 1 ? settings.links.filter(link => link.kind === 'ucast') : []

@@ -4,7 +4,7 @@
  */
 import type { GroupName, NodeId } from '../../common/types.ts'
 import type { AskOutcome } from '../../core/events.ts'
-import { longestRoundMs } from '../../core/silence.ts'
+import { listenMs, longestRoundMs, shortestRoundMs } from '../../core/silence.ts'
 import { isLive } from './machine.ts'
 import { between, chance, type Random, randomFor } from './random.ts'
 import type { Host, World } from './types.ts'
@@ -151,7 +151,7 @@ export class ServiceNetwork {
 
   /**
    * Checks with ARP and ICMP whether a peer that sends no heartbeats is alive. Its host answers even if its daemons have ended. The
-   * result is `silent` if no answer arrives within one heartbeat interval (keepalive), or one second if that is shorter.
+   * result is `silent` if no answer arrives within a keepalive, but at least as long as the daemon listens, and at most a second.
    */
   ask(host: Host, node: NodeId, groups: readonly GroupName[]): void {
     const { questions, random, world } = this
@@ -174,7 +174,7 @@ export class ServiceNetwork {
       if (this.foreignAnswers(host, groups) || (isReached() && this.holdsAddress(host, node, groups)))
         world.after(between(random, 0.5, 50), answerForAddress)
       else
-        world.after(Math.min(host.files.timing.keepaliveMs, 1_000), () => {
+        world.after(Math.min(Math.max(host.files.timing.keepaliveMs, listenMs(shortestRoundMs)), 1_000), () => {
           if (!isReached()) answer('silent', '')
           else if (this.holdsAddress(host, node, groups)) answerForAddress()
           else answer('alive', `${node} answered ICMP`)
