@@ -18,6 +18,7 @@ import type { Note } from './note.ts'
 import {
   answerAgeMs,
   decidesAlone,
+  hasStoppedAnswering,
   isGone,
   isSilent,
   isUnproven,
@@ -162,7 +163,8 @@ function forbidsStarts(c: Cluster, peer: Peer): boolean {
   const { outcome, sentAtMs } = outside.inquiries.get(peer.node) ?? neverAsked
   if (members.turnAtMs - sentAtMs > answerAgeMs(config.timing)) return false
   if (outcome === 'unable') return !takeoverGoesOn(c, peer) // rule: failed-probe-causes-no-promise
-  return outcome === 'answered' || (outcome === 'alive' && !hasAddressOnlyGroup(c, peer))
+  if (outcome === 'answered') return !hasStoppedAnswering(c, peer) // rule: promise-ends-with-the-answers
+  return outcome === 'alive' && !hasAddressOnlyGroup(c, peer)
 }
 
 /** True if all groups that this node could take from that peer have data, and "unfenced_takeover no" forbids taking those. */

@@ -210,7 +210,9 @@ export function betterThere(c: Cluster, group: Group, node: NodeId): Better | un
   if (is !== 'better') return undefined
   const orderedSinceMs = c.connectivity.ordered.get(group.name)?.hereSinceMs ?? nowhere
   if (assignment.by === 'operator' && changedAtMs <= orderedSinceMs) return undefined // rule: order-outlives-older-differences
-  const again = assignment.because === because
+  // Without carrier, leased addresses serve nobody here, so one more move costs nothing.
+  const isCheap = because === 'carrier-lost' && endsWithLease(group, c.config.timing) // rule: leased-addresses-leave-again
+  const again = assignment.because === because && !isCheap
   return { because, is: age === 'old' ? 'old' : age === 'sure' && !again ? 'sure' : 'new' } // rule: hand-over-only-when-certain
 }
 

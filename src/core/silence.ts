@@ -5,7 +5,7 @@
  * majority, so a ping node shows which of them is cut off. If both still reach a ping node, each might take over from the other. So
  * with `split_policy ask`, a node first checks on the service network whether the silent node is alive.
  */
-import { silentAfterMs } from '../common/lease.ts'
+import { hasOnlyLeases, leaseMs, silentAfterMs } from '../common/lease.ts'
 import { confirmAdvice, silentAlive } from '../common/reasons.ts'
 import { type Group, type NodeId, type Report, type SplitPolicy, splitPolicies, type Timing } from '../common/types.ts'
 import { deadtimeOf, type Heard, hasOtherVersion, type Peer, warntimeOf } from '../membership/membership.ts'
@@ -13,7 +13,7 @@ import { hasData, safetyClass } from '../resources/safetyClass.ts'
 import { holdingTimes } from './changedFiles.ts'
 import type { Risk } from './events.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
-import type { Cluster, Inquiry, Silence } from './state.ts'
+import { type Cluster, type Inquiry, neverAsked, type Silence } from './state.ts'
 import { isProtected, mayRun } from './suspension.ts'
 import { disarmedText } from './suspensionOrders.ts'
 import { byMajority, isExempt, isPair, majorityOf, pingedAtMs, votesAgainst } from './votes.ts'
@@ -183,7 +183,7 @@ const reachesNoPing = (c: Cluster): boolean =>
 
 /**
  * Whether a silent peer is alive, judging by the probes (ARP, ping) on the service network. After an answer it counts as alive for
- * a deadtime. It counts as dead only if a recent probe got no answer.
+ * a deadtime, or for its lease. It counts as dead only if a recent probe got no answer.
  */
 function answerOf(c: Cluster, peer: Peer): Silence {
   const { node, gen } = peer
@@ -192,7 +192,8 @@ function answerOf(c: Cluster, peer: Peer): Silence {
   const deadtimeMs = deadtimeOf(c.members, peer)
   const { turnAtMs, bornAtMs } = c.members
   if (inquiry?.outcome === undefined) return 'asking'
-  if (turnAtMs - inquiry.answeredAtMs < deadtimeMs) return 'answers' // rule: answer-proves-life
+  const answerEndsMs = inquiry.answeredAtMs + (isLastLease(c, peer) ? leaseOf(c, peer) : deadtimeMs) // rule: last-answer-counts-for-a-lease
+  if (turnAtMs < answerEndsMs) return 'answers' // rule: answer-proves-life
   if (takeoverGoesOn(c, peer)) return 'free' // rule: failed-probe-pauses-no-takeover
   if (inquiry.outcome === 'unable') return isAsking(c, inquiry) ? 'unable-to-ask' : 'asking' // rule: unable-to-ask-proves-nothing
   // The peer may have answered a probe just before this manager started. So probe for a whole deadtime before it counts as off.
@@ -200,10 +201,34 @@ function answerOf(c: Cluster, peer: Peer): Silence {
   if (turnAtMs - inquiry.sentAtMs > answerAgeMs(c.config.timing) + delayMs(inquiry)) return 'asking' // rule: inquiry-expires
   if (turnAtMs - inquiry.aliveAtMs < deadtimeMs) {
     if (gen === 0) return 'answers' // its host is up but was never heard, so it may be about to start the groups too
-    const lastSignMs = Math.max(inquiry.answeredAtMs, c.members.traces.get(node)!.heardAtMs)
-    return turnAtMs - lastSignMs < deadtimeMs + 3 * keepaliveMs ? 'alive' : 'deserted'
+    const homeTakesMs = Math.max(answerEndsMs, c.members.traces.get(node)!.heardAtMs + deadtimeMs)
+    return turnAtMs < homeTakesMs + 3 * keepaliveMs ? 'alive' : 'deserted'
   }
   return 'free'
+}
+
+/** The exact lease for the deadtime that the peer has announced. */
+const leaseOf = (c: Cluster, peer: Peer): number =>
+  leaseMs({ ...c.config.timing, deadtimeMs: deadtimeOf(c.members, peer) })
+
+/**
+ * Whether the silent peer has only leased addresses, and these have answered no longer than they do without a manager. A later answer
+ * shows a manager that renews them, or addresses without a lease.
+ */
+function isLastLease(c: Cluster, peer: Peer): boolean {
+  const { groups, timing, fencing } = c.config
+  const { answeredAtMs } = c.outside.inquiries.get(peer.node) ?? neverAsked
+  const isRenewed = answeredAtMs - c.members.traces.get(peer.node)!.heardAtMs > deadtimeOf(c.members, peer) // rule: late-answer-shows-a-manager
+  return !isRenewed && hasOnlyLeases(groups, timing, fencing)
+}
+
+/**
+ * Whether that last lease seems to be over: the probe after its last answer has had none for half a keepalive. That allows no take-over. It
+ * only ends the promise to start nothing, which binds for a deadtime more.
+ */
+export function hasStoppedAnswering(c: Cluster, peer: Peer): boolean {
+  const { answeredAtMs } = c.outside.inquiries.get(peer.node) ?? neverAsked
+  return c.members.turnAtMs - answeredAtMs > 1.5 * c.config.timing.keepaliveMs && isLastLease(c, peer)
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Sends heartbeats: composes them from the state, and limits how many are sent between the regular ones. */
-import { leaseFor, leaseMs } from '../common/lease.ts'
+import { leaseFor, leaseMs, renewEveryMs } from '../common/lease.ts'
 import type { Report } from '../common/types.ts'
 import type { BeatConfig, BeatPeer, News, Step } from './beatState.ts'
 import { ageMs, bootTag, type Datagram, type Echo, managerAgeMs, versionToSend, wire } from './datagram.ts'
@@ -36,12 +36,13 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
 
 /**
  * How long heartbeats go on without a manager. A node that serves only leased addresses serves nothing after their lease, so its peers
- * should not wait for it. One that serves nothing keeps nobody waiting, and one that has announced a restart has a longer lease.
+ * should not wait for it. That lease may have been due for renewal at the last sign of the manager. A node that serves nothing keeps nobody
+ * waiting, and one that has announced a restart has a longer lease.
  */
 function patienceMs({ timing, hasOnlyLeases }: BeatConfig, { claims }: Report): number {
   if (!hasOnlyLeases || leaseFor(timing, false) !== 'none') return ownGraceMs(timing)
   const serves = [...claims.values()].some(({ state }) => state === 'running')
-  return serves ? leaseMs(timing) : ownGraceMs(timing) // rule: grace-ends-with-lease
+  return serves ? leaseMs(timing) - renewEveryMs(timing) : ownGraceMs(timing) // rule: grace-ends-with-lease
 }
 
 /** Replaces the end times of `tandem disarm` and `tandem maintenance` by remaining times, because hosts have different clocks. */

@@ -731,7 +731,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'heartbeats outlast the lease of a node without a manager',
     rule: 'grace-ends-with-lease',
-    part: '? leaseMs(timing)',
+    part: '? leaseMs(timing) - renewEveryMs(timing)',
     becomes: '? ownGraceMs(timing)',
   },
   {
@@ -739,6 +739,28 @@ export const mutants: readonly Mutant[] = [
     rule: 'service-keeps-the-grace',
     part: 'groups.every',
     becomes: 'groups.some',
+  },
+  {
+    name: 'leased addresses wait for a deadtime at the second lost carrier',
+    rule: 'leased-addresses-leave-again',
+    becomes: 'const isCheap = false',
+  },
+  {
+    name: 'the last answer of leased addresses counts for a deadtime',
+    rule: 'last-answer-counts-for-a-lease',
+    part: 'isLastLease(c, peer)',
+    becomes: 'false',
+  },
+  {
+    name: 'the answers of renewed leased addresses count as those of a last lease',
+    rule: 'late-answer-shows-a-manager',
+    becomes: 'const isRenewed = false',
+  },
+  {
+    name: 'the promise to start nothing outlasts the answers of leased addresses',
+    rule: 'promise-ends-with-the-answers',
+    part: '!hasStoppedAnswering(c, peer)',
+    becomes: 'true',
   },
   { name: 'an answer on the service network is no sign of life', rule: 'answer-proves-life', becomes: '' },
   {
