@@ -2,14 +2,14 @@
 import { basename } from 'node:path'
 import { clStatus } from '../cli/clStatus.ts'
 import { ask, defaultRunDir } from '../cli/frame/client.ts'
-import { orderCommand } from '../cli/orders/sendOrder.ts'
+import { orderCommand, usualOrder } from '../cli/orders/sendOrder.ts'
 import { pluginCommand } from '../cli/status/plugin.ts'
 import { statusCommand } from '../cli/status/statusCommand.ts'
 import { exit } from '../common/exitCodes.ts'
 import { type Order, type Scope, scopes } from '../core/events.ts'
 import type { Terminal } from '../system/terminal.ts'
 import { isOrder } from './orderNames.ts'
-import { readPlainStatus } from './plainStatus.ts'
+import { readPlainMove, readPlainStatus } from './plainCalls.ts'
 
 /** Runs the program `called` with these arguments and returns its exit code. */
 export async function run(called: string, args: readonly string[], terminal: Terminal): Promise<number> {
@@ -26,6 +26,8 @@ export async function run(called: string, args: readonly string[], terminal: Ter
 }
 
 async function tandem(args: readonly string[], terminal: Terminal): Promise<number> {
+  const move = readPlainMove(args)
+  if (move !== undefined) return orderCommand(move.order, { ...usualOrder, runDir: move.runDir }, terminal)
   if (isOrder(args)) return (await import('./orders.ts')).order(args, terminal)
   const call = readPlainStatus(args)
   if (call === undefined) return (await import('./commands.ts')).tandem(args, terminal)
@@ -67,7 +69,7 @@ async function moveGroups(
   if (!isScope(scope)) return usage(called, `${called}: wrong resources(${scope}).`, terminal)
   if (name === 'hb_standby') terminal.err(`Going standby [${scope}].\n`)
   const order: Order = { verb: orders[name], scope }
-  if (options.wait) return orderCommand(order, { ...options, timeoutS: 60, quiet: false }, terminal)
+  if (options.wait) return orderCommand(order, { ...usualOrder, ...options }, terminal)
   const reply = await ask(options.runDir, { verb: 'order', order, wait: false, timeoutMs: 0 })
   if (!reply.ok) {
     terminal.err(`${called}: ${reply.why}\n`)

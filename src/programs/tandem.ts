@@ -19,7 +19,10 @@ const terminal: Terminal = {
     process.once('SIGINT', then)
     process.once('SIGTERM', then)
   },
-  question: process.stdin.isTTY ? question : undefined,
+  // Node.js loads several modules at the first use of stdin.
+  get question() {
+    return process.stdin.isTTY ? question : undefined
+  },
 }
 
 async function question(text: string, how?: { readonly hidden: boolean }): Promise<string> {

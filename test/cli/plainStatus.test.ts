@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 import { expect, test } from 'vitest'
 import { tandem } from '../../src/programs/commands.ts'
-import { readPlainStatus } from '../../src/programs/plainStatus.ts'
+import { readPlainStatus } from '../../src/programs/plainCalls.ts'
 import { run } from '../../src/programs/run.ts'
 import { newTerminal, says, withDaemon } from './fake.ts'
 

@@ -6,6 +6,7 @@ import { commandTree } from '../../src/cli/frame/program.ts'
 import { tandem } from '../../src/programs/commands.ts'
 import { isOrder, orderNames } from '../../src/programs/orderNames.ts'
 import { orders } from '../../src/programs/orders.ts'
+import { readPlainMove } from '../../src/programs/plainCalls.ts'
 import { run } from '../../src/programs/run.ts'
 import { newTerminal, says, withDaemon } from './fake.ts'
 
@@ -39,6 +40,31 @@ test.each<[string, boolean]>([
     }
     expect(isOrder(words)).toBe(isShort)
     expect(await shownBy((args, terminal) => run('tandem', args, terminal))).toEqual(await shownBy(tandem))
+  }),
+)
+
+test.each([
+  ['move web --to Beta', true],
+  ['takeover', true],
+  ['takeover foreign --no-color', true],
+  ['standby', true],
+  ['standby all', true],
+  ['standby local', false],
+  ['takeover web', false],
+  ['takeover all local', false],
+  ['takeover --dry-run', false],
+  ['move web --to beta --dry-run', false],
+  ['move --dry-run --to beta', false],
+  ['move web --to --quiet', false],
+  ['move web --to', false],
+])('tandem %s sends the request that commander would; without it: %s', (line, isPlain) =>
+  withDaemon(says({ done: true, code: 0, text: 'done' }), async ({ runDir, asked }) => {
+    const words = ['--run-dir', runDir, ...line.split(' ')]
+    const sentBy = async (program: typeof tandem) => [await program(words, newTerminal().terminal), ...asked.splice(0)]
+    const sent = await sentBy((args, terminal) => run('tandem', args, terminal))
+    expect(readPlainMove(words) !== undefined).toBe(isPlain)
+    expect(sent).toEqual(await sentBy(tandem))
+    if (isPlain) expect(sent).toMatchObject([0, { verb: 'order' }])
   }),
 )
 

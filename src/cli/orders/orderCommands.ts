@@ -6,7 +6,7 @@ import { damages, type Order, type Risk, type Scope, scopes } from '../../core/e
 import type { Terminal } from '../../system/terminal.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
 import { seconds } from '../frame/optionValues.ts'
-import { orderCommand } from './sendOrder.ts'
+import { orderCommand, usualOrder } from './sendOrder.ts'
 
 const aboutTakeover = `
 SCOPE selects the groups that move to this node:
@@ -84,7 +84,7 @@ export const withOrderOptions = (command: Command): Command =>
   command
     .option('--dry-run', 'print what would happen, and change nothing', false)
     .option('--no-wait', 'return as soon as the order is accepted')
-    .option('--timeout <seconds>', 'how long to wait for the result', seconds, 60)
+    .option('--timeout <seconds>', 'how long to wait for the result', seconds, usualOrder.timeoutS)
     .option('-q, --quiet', 'print only failures', false)
 
 /** Returns a function that sends an order to the daemon, and ends the command with the result as exit code. */

@@ -19,6 +19,8 @@ export interface OrderOptions {
   readonly dryRun?: boolean
 }
 
+export const usualOrder: Omit<OrderOptions, 'runDir'> = { wait: true, timeoutS: 60, quiet: false }
+
 /** Sends an order to the daemon, prints its progress and result, and returns the exit code: done, failed, refused or timed out. */
 export function orderCommand(order: Order, options: OrderOptions, terminal: Terminal): Promise<number> {
   const timeoutMs = Math.round(options.timeoutS * 1000)
