@@ -145,7 +145,7 @@ describe('nothing imports in a circle', () => {
 })
 
 test('only src/system starts programs', () => {
-  const starts = /^import (?!type )[^']* from '(node:child_process|execa)'/m
+  const starts = /^import (?!type )[^']* from '(node:child_process|execa)'|import\('(node:child_process|execa)'/m
   const starters = [...sources].filter(([, source]) => starts.test(source)).map(([path]) => path)
   expect(starters.sort()).toEqual(['src/system/program.ts', 'src/system/runner.ts'])
 })

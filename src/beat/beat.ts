@@ -48,7 +48,14 @@ interface Active {
   readonly keys: SigningKeys
   readonly reportCache: ReportCache
   /** The last datagram sent. A broadcast comes back to its sender, and is recognised by these bytes without being parsed. */
-  lastSent?: { readonly bytes: Buffer; readonly datagram: Datagram }
+  lastSent?: KnownBytes
+  /** The last signed datagram that has arrived. The other links bring the same bytes, which need no second check. */
+  lastRead?: KnownBytes
+}
+
+interface KnownBytes {
+  readonly bytes: Buffer
+  readonly datagram: Datagram
 }
 
 const statsEveryMs = 5_000
@@ -148,14 +155,14 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   function receive(link: LinkName, datagram: Buffer, { address }: { readonly address: string }): void {
     if (active === undefined || ending) return
     if (realtime) limitLoad()
-    const { lastSent } = active
+    const { lastSent, lastRead } = active
     if (lastSent?.bytes.equals(datagram)) return post({ type: 'datagram', datagram: lastSent.datagram, link })
+    if (lastRead?.bytes.equals(datagram)) return accept(lastRead.datagram, link, address)
     const bytes = verified(active.keys, datagram)
     const result = 'refused' in bytes ? bytes : decode(active.book, bytes, active.reportCache)
     if (!('refused' in result)) {
-      strangers.heard(result, address)
-      post({ type: 'datagram', datagram: result, link })
-      return noteSource(result, link, address)
+      active.lastRead = { bytes: datagram, datagram: result }
+      return accept(result, link, address)
     }
     if (!('refused' in bytes)) tellUnreadable(saidSender(active.book, bytes))
     const hasOtherKey = result.refused === 'wrong-key' || result.refused === 'unknown-key'
@@ -165,6 +172,12 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     const port = active.settings.links.find(({ name }) => name === link)?.port
     const header = { keyId: keyIdOf(datagram), version: saidVersions(datagram).version, isStranger, port }
     tell({ type: 'trouble', code: mistake, text: refusalText(mistake, address, link, header), link, source: address })
+  }
+
+  function accept(datagram: Datagram, link: LinkName, address: string): void {
+    strangers.heard(datagram, address)
+    post({ type: 'datagram', datagram, link })
+    noteSource(datagram, link, address)
   }
 
   function tellUnreadable(sender: SaidSender | undefined): void {

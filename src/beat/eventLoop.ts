@@ -33,8 +33,8 @@ export function startAlarm(nowMs: () => number, ring: () => void): Alarm {
   }
 
   function ringIfDue(): void {
-    reading = false
     if (atMs <= nowMs()) ring() // timers of Node.js may fire a little early
+    reading = false
     arm()
   }
 

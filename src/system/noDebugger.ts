@@ -2,6 +2,7 @@
  * On SIGUSR1, Node.js opens its debugger on 127.0.0.1:9229 without a password: every local user could then run commands as this
  * process. A handler for the signal prevents that. So each program imports this file before all others.
  */
+import { createRequire } from 'node:module'
 import { basename } from 'node:path'
 
 const name = basename(process.argv[1] ?? 'tandem', '.cjs')
@@ -17,10 +18,11 @@ process.on('SIGUSR1', () => {
  */
 const settledMs = 1_000
 
-setTimeout(async () => {
-  // Fails in a Node that was built without a debugger.
-  const inspector = await import('node:inspector').catch(() => undefined)
-  if (inspector?.url() === undefined || process.execArgv.some(word => word.startsWith('--inspect'))) return
+setTimeout(() => {
+  if (!process.features.inspector) return
+  // `import()` would keep the loader for ES modules in memory.
+  const inspector: typeof import('node:inspector') = createRequire(process.execPath)('node:inspector')
+  if (inspector.url() === undefined || process.execArgv.some(word => word.startsWith('--inspect'))) return
   process.stderr.write(`${name}: the debugger of Node.js is open to all users of this host, so this process exits\n`)
   process.exit(1)
 }, settledMs).unref()

@@ -3,7 +3,6 @@ import { randomUUID } from 'node:crypto'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { execa } from 'execa'
 import type { Package } from '../common/packages.ts'
 import { writableByOthers } from '../config/permissions.ts'
 import { type Clock, ownTurn, pause } from './clock.ts'
@@ -100,6 +99,8 @@ async function untilEnd(
 ): Promise<End> {
   const isCheck = onlyLook.has(request.action)
   const [program, args] = withDefaultLimits(...asUser(request.user, file, request.args), isCheck)
+  // A node with only addresses never needs it, and its restart costs clients time.
+  const { execa } = await import('execa')
   const child = execa(program, args, {
     detached: true,
     cwd: '/',

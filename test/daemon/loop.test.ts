@@ -32,7 +32,7 @@ function start(perform: (effect: Effect, loop: () => Loop) => void = () => {}) {
   return { loop, wakes, rounds, performed, time, afterInput }
 }
 
-test('there is one timer, and it is moved only to an earlier time', () => {
+test('there is one timer, and a distant one is moved only to an earlier time', () => {
   const { loop, wakes } = start()
   loop.post({ type: 'tick' })
   const [first] = wakes
@@ -42,6 +42,17 @@ test('there is one timer, and it is moved only to an earlier time', () => {
   loop.post({ type: 'not-saved', why: 'the disk is full' }) // tried again soon
   expect(wakes.map(({ cancelled }) => cancelled)).toEqual([true, false])
   expect(wakes[1]!.atMs).toBeLessThan(first!.atMs)
+})
+
+test('a timer that is about to fire for nothing is moved to the later time', () => {
+  const { loop, wakes, time } = start()
+  loop.post({ type: 'tick' })
+  loop.post({ type: 'not-saved', why: 'the disk is full' })
+  const near = wakes.at(-1)!
+  time.nowMs = near.atMs
+  loop.post({ type: 'tick' })
+  expect(near.cancelled).toBe(true)
+  expect(wakes.at(-1)!.atMs).toBeGreaterThan(near.atMs)
 })
 
 test('a timer that fires too early is set again, without an event', () => {

@@ -20,7 +20,8 @@ export async function inTime<T extends object>(
   async function attempt(): Promise<T | Failure> {
     if (cancel?.aborted) return cancelled
     const ended = new AbortController()
-    const end = (): void => ended.abort()
+    // Without a reason, Node.js would build an error with its stack for each check.
+    const end = (): void => ended.abort(cancelled)
     const givenUp = new Promise<Failure>(resolve => ended.signal.addEventListener('abort', () => resolve(cancelled)))
     cancel?.addEventListener('abort', end)
     try {

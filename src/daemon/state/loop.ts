@@ -34,6 +34,9 @@ export function takeNext(queue: Event[]): readonly Event[] {
   return queue.splice(0, alone < 0 ? queue.length : Math.max(1, alone))
 }
 
+/** No other event is likely to come before a timer that is this near, and to move it costs less than to wake for nothing. */
+const soonMs = 100
+
 export interface Loop {
   post(event: Event): void
   state(): Cluster
@@ -79,7 +82,7 @@ export function startLoop(
    */
   function plan(): void {
     const atMs = nextStepMs(state)
-    if (atMs >= wakesAtMs) return
+    if (atMs === wakesAtMs || (atMs > wakesAtMs && wakesAtMs - clock.nowMs() > soonMs)) return
     cancel()
     wakesAtMs = atMs
     cancel = clock.wakeAt(atMs, wake)
