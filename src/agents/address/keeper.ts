@@ -39,6 +39,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
   const { inTurn } = state.ip
   const watching = watchAddresses(state)
   const addInTurn = addTogether(state, inTurn)
+  const adoptInTurn = adoptTogether(state)
   gate?.serve({
     silent: (addresses, sinceMs) => reportSilent(state, addresses, sinceMs),
     inKernel(key) {
@@ -131,13 +132,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
     remove: async wanted => outcomeOf(await persist(timeouts.stopMs, () => inTurn(() => removeNow(state, wanted)))),
     async adopt(wanted) {
       options.monitor.wake()
-      const around = await persist(timeouts.monitorMs, () =>
-        inTurn(async () => {
-          const now = await aroundNow(state, wanted)
-          if (!('noAnswer' in now)) for (const one of wanted) adoptOne(state, one, now.of(one))
-          return now
-        }),
-      )
+      const around = await persist(timeouts.monitorMs, () => adoptInTurn(wanted))
       watching.upkeepSoon()
       return judgeAll(wanted, around)
     },
@@ -248,6 +243,27 @@ async function aroundNow(state: KeeperState, wanted: readonly ServiceAddress[]):
   const interfaces = state.remember(shown.interfaces)
   const isService = state.isService(interfaces, new Set(wanted.map(({ address }) => address)))
   return { interfaces, of: ({ address }) => ({ interfaces, routes: shown.routesTo.get(address) ?? [], isService }) }
+}
+
+/**
+ * Returns a function that adopts addresses, with one question to `ip` for all calls that wait. A new manager checks all groups at
+ * once. If the results came one by one, each would cost a decision here, a heartbeat, and a decision on every other node.
+ */
+function adoptTogether(state: KeeperState): (wanted: readonly ServiceAddress[]) => Promise<Around | NoAnswer> {
+  const waiting: (readonly ServiceAddress[])[] = []
+  let next: Promise<Around | NoAnswer> | undefined
+  async function adoptAll(): Promise<Around | NoAnswer> {
+    const wanted = waiting.splice(0).flat()
+    next = undefined
+    const now = await aroundNow(state, wanted)
+    if (!('noAnswer' in now)) for (const one of wanted) adoptOne(state, one, now.of(one))
+    return now
+  }
+  return wanted => {
+    waiting.push(wanted)
+    next ??= state.ip.inTurn(adoptAll)
+    return next
+  }
 }
 
 function adoptOne(state: KeeperState, wanted: ServiceAddress, around: Surroundings): void {
