@@ -276,7 +276,7 @@ export type Effect =
   | {
       readonly type: 'hold'
       readonly untilMs: number
-      readonly restore: readonly GroupName[]
+      readonly restore: readonly GroupName[] // computed each time it is read
       /** Groups in maintenance. This node may keep their addresses until this later time. */
       readonly longer?: { readonly untilMs: number; readonly groups: readonly GroupName[] }
     }

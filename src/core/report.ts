@@ -125,8 +125,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
   return { ...c, lastReport: report }
 }
 
-function hold(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
-  if (nowMs < nextHoldAtMs(c)) return c
+function groupsToRestore(c: Cluster): readonly GroupName[] {
   const hasRival = [...c.members.peers.values()].some(peer => isRival(c, peer))
   const restore = c.config.groups.filter(group => {
     const { run } = c.groups.get(group.name)!
@@ -141,12 +140,20 @@ function hold(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     // In maintenance, do not add a missing address again: an operator may have removed it by hand.
     return keeps && run.job?.op !== 'stop' && !isInMaintenance(c, group.name) // rule: no-lease-renewal-while-stopping
   })
+  return restore.map(group => group.name)
+}
+
+function hold(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
+  if (nowMs < nextHoldAtMs(c)) return c
   const longer = heldLonger(c)
   const untilMs = heldUntilMs(c)
   effects.push({
     type: 'hold',
     untilMs,
-    restore: restore.map(group => group.name),
+    // This asks every rule of a start for every group and peer, and matters only when an address needs repair.
+    get restore() {
+      return groupsToRestore(c)
+    },
     ...(longer === undefined ? {} : { longer }),
   })
   return { ...c, heldAtMs: nowMs, isLeaseShort: isShortLease(c, untilMs - nowMs) }

@@ -30,6 +30,30 @@ test('an operation is ended after the time limit in agents.ini', async () => {
   }
 })
 
+test('the way to stop a script is reused on request, until its own group has a job', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'tandem-machine-'))
+  mkdirSync(join(dir, 'resource.d'))
+  const [one, other] = ['one', 'other'] as [GroupName, GroupName]
+  for (const name of [one, other]) writeFileSync(join(dir, 'resource.d', name), '#!/bin/sh\n', { mode: 0o755 })
+  const settings = settingsOf({ haResources: 'alpha one\nalpha other\n' })
+  const machine = openLocalResources(settings, { configDir: dir, runDir: join(dir, 'run') }, () => undefined)
+  const start = (group: GroupName) =>
+    machine.perform({ id: 1, group, op: 'start', first: 0, last: 0, holdUntilMs: undefined })
+  try {
+    const [first] = machine.lastStops(one, true)
+    await start(other)
+    expect(machine.lastStops(one, true)[0]).toBe(first)
+    const started = start(one)
+    const [during] = machine.lastStops(one, true)
+    await started
+    const later = [...machine.lastStops(one, true), ...machine.lastStops(one)]
+    expect(new Set([first, during, ...later]).size).toBe(4)
+  } finally {
+    machine.close()
+    rmSync(dir, { recursive: true, force: true })
+  }
+})
+
 const broken = (why: string): string => `broken: ${why}`
 
 test.each([

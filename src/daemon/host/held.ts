@@ -28,7 +28,8 @@ export interface HeldGroups {
   readonly untouched: readonly GroupName[]
   /** Changes after each status check, start and stop of a held group. Agents may then know better how to stop their resources. */
   readonly progress?: string
-  lastStops(group: GroupName): readonly LastStop[]
+  /** See `LocalResources`. */
+  lastStops(group: GroupName, mayReuse?: boolean): readonly LastStop[]
 }
 
 /** Each write of the file `held` is delayed this long, so that several moves of groups cause only one write. */
@@ -56,11 +57,11 @@ export function watchHeldGroups(
     seenTiming = timing
     seen = c
     seenPid = beatPid
-    const held = [...c.groups].flatMap(([name, { run }]) => (holds(run) ? name : []))
+    const held = [...c.groups.keys()].filter(name => holds(c.groups.get(name)!.run))
     const groups = held.filter(name => !isInMaintenance(c, name))
     const runs = groups.map(name => c.groups.get(name)!.run)
     const progress = runs.map(({ known, up }) => (known ? up : '?')).join()
-    tell({ timing, beatPid, groups, untouched: held.filter(name => !groups.includes(name)), progress, lastStops })
+    tell({ timing, beatPid, groups, untouched: held.filter(name => isInMaintenance(c, name)), progress, lastStops })
   }
 }
 
@@ -89,12 +90,12 @@ export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; cl
   let latest: HeldGroups | undefined
   let timer: NodeJS.Timeout | undefined
 
-  function write(): void {
+  function write(mayReuse = true): void {
     timer = undefined
     if (latest === undefined) return
     try {
       if (latest.groups.length + latest.untouched.length === 0) return rmSync(path, { force: true })
-      replaceNow(path, heldFileText(latest, startTimeOf), 0o600)
+      replaceNow(path, heldFileText(latest, startTimeOf, mayReuse), 0o600)
     } catch {
       timer = setTimeout(write, againMs).unref()
     }
@@ -113,7 +114,7 @@ export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; cl
     },
     close() {
       clearTimeout(timer)
-      write()
+      write(false)
     },
   }
 }
@@ -126,6 +127,7 @@ export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; cl
 export function heldFileText(
   { timing, beatPid, groups, untouched, lastStops }: HeldGroups,
   startTimeOf: (pid: number) => string,
+  mayReuse = false,
 ): string {
   // How long the peers wait for a dead manager to come back before they take over. Without address leases they wait for ever.
   const graceMs = ownGraceMs(timing)
@@ -133,9 +135,20 @@ export function heldFileText(
     ['timing', timing.keepaliveMs, timing.deadtimeMs, ...(Number.isFinite(graceMs) ? [graceMs] : [])],
     ...(beatPid === undefined ? [] : [['beat', beatPid, startTimeOf(beatPid)]]),
     ...untouched.map(group => ['untouched', group]),
-    ...groups.flatMap(group => [['group', group], ...lastStops(group).map(wordsOf)]),
   ]
-  return lines.map(words => `${words.map(word => encodeURIComponent(word)).join(' ')}\n`).join('')
+  const stops = groups.map(group => lineOf(['group', group]) + lastStops(group, mayReuse).map(stopLine).join(''))
+  return lines.map(lineOf).join('') + stops.join('')
+}
+
+const lineOf = (words: readonly (string | number)[]): string => `${words.map(encodeURIComponent).join(' ')}\n`
+
+/** The line of a program has its whole environment, and is needed again whenever another group changes. */
+const stopLines = new WeakMap<LastStop, string>()
+
+function stopLine(stop: LastStop): string {
+  const line = stopLines.get(stop) ?? lineOf(wordsOf(stop))
+  stopLines.set(stop, line)
+  return line
 }
 
 function wordsOf(stop: LastStop): readonly (string | number)[] {

@@ -60,8 +60,11 @@ export interface LocalResources {
   lowestLeaseS(): number | undefined
   /** This node's copies of the replicated devices that the resources use. */
   readonly copies: Copies
-  /** How to stop the resources of a group without tandemd, the last one first. Resources without an agent are left out. */
-  lastStops(group: GroupName): readonly LastStop[]
+  /**
+   * How to stop the resources of a group without tandemd, the last one first. Resources without an agent are left out.
+   * @param mayReuse what was found since the last job of the group will do. To find the agent of a script reads several files.
+   */
+  lastStops(group: GroupName, mayReuse?: boolean): readonly LastStop[]
   /** Whether this host has too little disk space or memory to take over more groups. */
   shortages(): Promise<readonly Shortage[]>
   /** Problems found by the monitors that are not failures of a resource. */
@@ -178,7 +181,9 @@ export function openLocalResources(
   }
 
   async function perform(job: Job): Promise<Outcome> {
+    foundStops.delete(job.group)
     const outcome = await performJob(job, bounds.get(job.group) ?? [], host)
+    foundStops.delete(job.group)
     keepAdvice(job, outcome)
     tellLapsed(job.group) // the job might have restored a missing address, and `passOn` is not called for that
     tellHandicapped(job.group)
@@ -195,8 +200,17 @@ export function openLocalResources(
       return found === undefined ? [] : { resource, ...found }
     })
 
-  const lastStops = (group: GroupName): readonly LastStop[] =>
-    (bounds.get(group) ?? []).flatMap(bound => bound.lastStop?.(host) ?? []).reverse()
+  const foundStops = new Map<GroupName, readonly (LastStop | undefined)[]>()
+
+  function lastStops(group: GroupName, mayReuse = false): readonly LastStop[] {
+    const known = mayReuse ? foundStops.get(group) : undefined
+    // The job of any group can show that an address is the host's own.
+    const stops = (bounds.get(group) ?? []).map(
+      (bound, at) => (!bound.address && known?.[at]) || bound.lastStop?.(host),
+    )
+    foundStops.set(group, stops)
+    return stops.filter(stop => stop !== undefined).reverse()
+  }
 
   function unitOf(bound: Bound): string | undefined {
     const stop = bound.kind === 'systemd' ? bound.lastStop?.(host) : undefined
@@ -249,14 +263,18 @@ export function openLocalResources(
               },
         ),
       ),
-    renew({ untilMs, restore, longer }) {
+    renew(effect) {
+      const { untilMs, longer } = effect
       const addresses = (groups: readonly GroupName[]) =>
         new Set(groups.flatMap(group => addressesOf(bounds.get(group))))
-      const back = addresses(restore)
+      let back: ReadonlySet<string> | undefined
       const kept = longer && addresses(longer.groups)
       void host.addresses.renew(
         untilMs,
-        address => back.has(address),
+        address => {
+          back ??= addresses(effect.restore)
+          return back.has(address)
+        },
         longer && { untilMs: longer.untilMs, covers: address => kept!.has(address) },
       )
     },
@@ -302,7 +320,8 @@ export function openLocalResources(
       const unit = unitOf(boundAt(group, at))
       return unit !== undefined && all.filter(bound => unitOf(bound) === unit).length === 1
     },
-    systemdUnits: () => [...bounds.keys()].flatMap(lastStops).flatMap(stop => (stop.by === 'unit' ? stop.unit : [])),
+    systemdUnits: () =>
+      [...bounds.keys()].flatMap(group => lastStops(group)).flatMap(stop => (stop.by === 'unit' ? stop.unit : [])),
     setCutOff(is) {
       if (is) cutOff.abort()
       else if (cutOff.signal.aborted) cutOff = new AbortController()
