@@ -31,14 +31,9 @@ export function replaceLine(placed: Omit<PlacedAddress, 'key'>, leaseSeconds: nu
   if (family === 6) return `addr replace ${address}/${prefix} dev ${device} nodad valid_lft ${valid} preferred_lft 0\n`
   const broadcast =
     placed.broadcast ?? (isBroadcastKnown(placed) ? undefined : edgesOf(address, writtenPrefix)?.broadcast)
-  const words = [
-    `addr replace ${address}/${prefix}`,
-    ...(broadcast === undefined ? [] : [`brd ${broadcast}`]),
-    `dev ${device}`,
-    ...(placed.label === undefined ? [] : [`label ${placed.label}`]),
-    `valid_lft ${valid} preferred_lft 0`,
-  ]
-  return `${words.join(' ')}\n`
+  const brd = broadcast === undefined ? '' : ` brd ${broadcast}`
+  const label = placed.label === undefined ? '' : ` label ${placed.label}`
+  return `addr replace ${address}/${prefix}${brd} dev ${device}${label} valid_lft ${valid} preferred_lft 0\n`
 }
 
 /**
@@ -154,15 +149,28 @@ export async function changeAndShow(ip: Ip, lines: string): Promise<ShownInterfa
   return { interfaces: readInterfaces(answer.lines.at(-1) ?? ''), complaints: answer.complaints }
 }
 
+/** Returns a reader that parses an answer of `ip` only if it differs from the last one. After a renewal it rarely does. */
+export function interfaceReader(): (lines: readonly string[]) => readonly Interface[] {
+  let last: readonly string[] = []
+  let interfaces: readonly Interface[] = []
+  return lines => {
+    if (lines.length === last.length && lines.every((line, at) => line === last[at])) return interfaces
+    last = lines
+    interfaces = lines.flatMap(readInterfaces)
+    return interfaces
+  }
+}
+
 /** Sends the commands in `lines` to `ip`, and returns only the given interfaces: listing all is slow if a host has thousands. */
 export async function changeAndShowOnly(
   ip: Ip,
   lines: string,
   devices: Iterable<string>,
+  read: ReturnType<typeof interfaceReader>,
 ): Promise<ShownInterfaces | NoAnswer> {
   const answer = await ip.ask(lines + showLines(devices), isLoopback)
   if ('noAnswer' in answer) return answer
-  return { interfaces: answer.lines.flatMap(readInterfaces), complaints: answer.complaints }
+  return { interfaces: read(answer.lines), complaints: answer.complaints }
 }
 
 /** Asks `ip` for all interfaces and for the routes to each wanted address. */

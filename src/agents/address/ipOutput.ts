@@ -18,10 +18,10 @@ export const isAboutInterface = (line: string): boolean => /^(Deleted )?\d+: /.t
 
 /** Parses a line of `ip monitor`. Returns undefined for other events, such as the frequent additions and renewals of service addresses. */
 export function readEvent(line: string): NetworkEvent | undefined {
+  if (line.includes(' deprecated ') && !line.startsWith('Deleted ')) return undefined
   if (!isAboutInterface(line)) return readRouteEvent(line)
   const deleted = /^Deleted \d+: (\S+)\s+inet6? ([0-9a-fA-F.:]+)/.exec(line)
   if (deleted) return { type: 'deleted', device: deleted[1]!, address: deleted[2]! }
-  if (line.includes(' deprecated ')) return undefined
   const link = /^(Deleted )?(\d+): ([^\s:@]+)(?:@[^\s:]+)?: <([^>]*)>/.exec(line)
   if (link) {
     // A bridge reports a port that leaves it as deleted. Only the messages about the interface itself name its qdisc.

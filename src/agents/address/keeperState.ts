@@ -10,7 +10,7 @@ import type { LongerHold, ServiceAddress } from '../base/addresses.ts'
 import type { Announcer } from './announcer.ts'
 import type { Footing } from './footing.ts'
 import type { Gate } from './gate.ts'
-import { changeAndShow, type Ip, replaceLine, type ShownInterfaces } from './ipBatch.ts'
+import { changeAndShow, type Ip, interfaceReader, replaceLine, type ShownInterfaces } from './ipBatch.ts'
 import { type PatientIp, patientIp } from './patientIp.ts'
 import { find, type PlacedAddress } from './serviceAddress.ts'
 
@@ -74,6 +74,7 @@ export const isHere = (one: Held | undefined): boolean => one !== undefined && o
 export interface KeeperState
   extends Pick<KeeperOptions, 'clock' | 'leaseSeconds' | 'gate' | 'sysctl' | 'report' | 'isManaged' | 'onHandicap'> {
   readonly ip: PatientIp
+  readonly readRenewed: ReturnType<typeof interfaceReader>
   readonly handicaps: Map<string, Handicap & { readonly of: Held }>
   /** For a service address, the host's own address that it was last added anew for. */
   readonly steppedBehind: Map<string, string>
@@ -134,6 +135,7 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
   const state: KeeperState = {
     clock,
     ip: patientIp(options.ip, clock),
+    readRenewed: interfaceReader(),
     isManaged,
     onHandicap,
     handicaps,

@@ -33,6 +33,7 @@ export async function renewNow(state: KeeperState): Promise<void> {
       ip,
       lines.join(''),
       placed.map(({ device }) => device),
+      state.readRenewed,
     )
   })
   if ('noAnswer' in answer) {
