@@ -75,7 +75,7 @@ export type IsService = (address: string) => boolean
 
 /** The interface with this name, alternative name or label (`eth0:1`). */
 export function interfaceNamed(name: string, interfaces: Iterable<Interface>): Interface | undefined {
-  const [bare = ''] = name.split(':')
+  const bare = name.includes(':') ? name.slice(0, name.indexOf(':')) : name
   for (const one of interfaces) if (one.device === bare || one.altNames?.includes(bare)) return one
   return undefined
 }
@@ -90,7 +90,7 @@ export function isMine(written: string, interfaces: readonly Interface[], device
   const address = canonical(bare)
   if (address.startsWith('127.')) return true
   const places = isLinkLocal(address) && scope !== undefined ? [interfaceNamed(scope, interfaces)] : interfaces
-  return places.some(place => place?.addresses.some(one => one.address === address))
+  return places.some(place => place !== undefined && addressesOn(place, address).length > 0)
 }
 
 /**
@@ -175,7 +175,8 @@ export const scoped = ({ address, device }: Pick<WrittenAddress, 'address' | 'de
   device !== undefined && isLinkLocal(address) ? `${address}%${device}` : address
 export const unscoped = (key: string): string => key.split('%')[0]!
 
-const canonical = (address: string): string => (address.includes(':') && canonicalIpv6(address)) || address
+/** The address in the kernel's notation. */
+export const canonical = (address: string): string => (address.includes(':') && canonicalIpv6(address)) || address
 
 interface AddressIndex {
   readonly byAddress: ReadonlyMap<string, readonly ShownAddress[]>

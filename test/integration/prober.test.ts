@@ -67,6 +67,17 @@ describe('the prober', needs('root'), () => {
     expect(await ask(probe)).toMatchObject({ hardware, isByOther: false })
   })
 
+  test('gets all answers of a full round, also if one of its probes cannot be sent', async () => {
+    const addresses = Array.from({ length: 64 }, (_, n) => `10.9.0.${100 + n}`)
+    await run(inNetwork(there, ['sh', '-ec', addresses.map(one => `ip addr add ${one}/32 dev eth0`).join(';')]))
+    const unsent = ask({ address: '10.9.0.2' }, 'eth9')
+    const links = addresses.map(address => ask({ address }))
+    const echoes = addresses.map(address => new Promise(resolve => prober.echo(address, resolve)))
+    expect(await unsent).toBe('No such device')
+    expect(await Promise.all(links)).toMatchObject(addresses.map(() => ({ hardware })))
+    expect(await Promise.all(echoes)).toMatchObject(addresses.map(() => ({ ttl: 64 })))
+  })
+
   test('knows the answer of a proxy for neighbour discovery', async () => {
     expect(await ask({ address: 'fd09::7' })).toMatchObject({ isByOther: true })
   })

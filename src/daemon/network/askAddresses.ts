@@ -2,6 +2,7 @@
 import * as v from 'valibot'
 import { type HostNetwork, interfaceOf, isMine, scoped } from '../../common/hostNetwork.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
+import { holdersChanged } from '../../core/claims.ts'
 import type { Answers, Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
 import { sameEpoch } from '../../resources/epoch.ts'
@@ -34,6 +35,7 @@ export interface AskOptions {
   readonly state: () => Cluster
   readonly post: (event: Extract<Event, { type: 'answers' }>) => void
   readonly say: (text: string) => void
+  /** Returns the same object while nothing changes. */
   readonly network: () => HostNetwork
   /** The known addresses of the node itself. */
   readonly addressesOf: (node: NodeId) => readonly string[]
@@ -57,6 +59,7 @@ export interface AddressClient {
 
 /** One address, while one node runs its group without a break. */
 interface Target {
+  readonly group: GroupName
   readonly key: string
   readonly address: string
   readonly device: string
@@ -106,8 +109,29 @@ export function askAddresses(options: AskOptions): AddressClient {
     isUnsaved = false
   }
 
-  function targetsOf(c: Cluster, group: Group, network: () => HostNetwork): readonly Target[] {
-    const owner = ownerToAsk(c, group)
+  const owners = new Map<GroupName, NodeId | undefined>()
+  let seen: Cluster | undefined
+  /** The network for which `targets` were made; undefined: an owner has changed since. */
+  let placedIn: HostNetwork | undefined
+
+  /** Returns true if there is a new owner to ask. */
+  function learnOwners(c: Cluster): boolean {
+    const hasChanged = seen === undefined ? () => true : holdersChanged(seen, c)
+    seen = c
+    if (hasChanged === undefined) return false
+    let hasStarted = false
+    for (const group of groups.filter(({ name }) => hasChanged(name))) {
+      const owner = ownerToAsk(c, group)
+      if (owner === owners.get(group.name)) continue
+      owners.set(group.name, owner)
+      placedIn = undefined
+      hasStarted ||= owner !== undefined
+    }
+    return hasStarted
+  }
+
+  function targetsOf(group: Group, network: () => HostNetwork): readonly Target[] {
+    const owner = owners.get(group.name)
     if (owner === undefined) return []
     const before = targets.get(group.name) ?? []
     return services.get(group.name)!.flatMap(wanted => {
@@ -121,6 +145,7 @@ export function askAddresses(options: AskOptions): AddressClient {
       const known = before.find(one => one.key === key && one.owner === owner && one.from === from)
       return (
         known ?? {
+          group: group.name,
           key,
           address,
           device,
@@ -135,7 +160,7 @@ export function askAddresses(options: AskOptions): AddressClient {
     })
   }
 
-  function caseOf(c: Cluster, group: GroupName, { key, misses, owner }: Target): Case {
+  function caseOf(c: Cluster, { group, key, misses, owner }: Target): Case {
     const ownerGotAnswers = c.members.peers.get(owner)?.report?.claims.get(group)?.answered === true
     return { memory: memoryOf(key), misses, owner, ownerGotAnswers }
   }
@@ -185,19 +210,22 @@ export function askAddresses(options: AskOptions): AddressClient {
       })
   }
 
-  function count(target: Target): void {
-    const { key, owner, returns } = target
+  /** Returns false if the address answers as it did before. */
+  function count(target: Target): boolean {
+    const { key, owner, returns, misses } = target
     target.hangUp()
     target.returns = undefined
-    if (returns === undefined) return
-    remember(key, remembered(memoryOf(key), owner, returns))
-    target.misses = counted(target.misses, returns)
+    if (returns === undefined) return misses !== noMisses
+    const memory = memoryOf(key)
+    remember(key, remembered(memory, owner, returns))
+    target.misses = returns.link && returns.packet ? noMisses : counted(misses, returns)
+    return misses !== noMisses || target.misses !== noMisses || memory !== memoryOf(key)
   }
 
   function tell(c: Cluster, { name }: Group): void {
     const asked = targets.get(name)!
     for (const one of asked) {
-      const way = silenceOf(caseOf(c, name, one))
+      const way = silenceOf(caseOf(c, one))
       if (way !== undefined && !one.isSilent)
         options.say(
           `${one.address} of ${name} does not answer ${wayText(way, one)}, although ${one.owner} runs the group`,
@@ -210,6 +238,7 @@ export function askAddresses(options: AskOptions): AddressClient {
         asked.map(({ key }) => key),
       )
     const known = keys.get(name) ?? [...memories.keys()].filter(key => isOf(services.get(name)!, key))
+    keys.set(name, known)
     const answered = known.length > 0 && known.every(key => memoryOf(key).link === 'yes')
     const silentIn = asked.some(one => one.isSilent) ? c.groups.get(name)!.assignment.epoch : undefined
     if (!isSame(c.answers.get(name), { answered, silentIn }))
@@ -221,15 +250,18 @@ export function askAddresses(options: AskOptions): AddressClient {
     const c = options.state()
     let listed: HostNetwork | undefined
     const network = (): HostNetwork => (listed ??= options.network())
-    for (const group of groups) {
-      for (const one of targets.get(group.name) ?? []) count(one)
-      targets.set(group.name, targetsOf(c, group, network))
-      tell(c, group)
-    }
+    const isPlaced = placedIn !== undefined && placedIn === network()
+    const toTell = groups.filter(group => {
+      const hasNews = targets.get(group.name)?.map(count).includes(true)
+      if (!isPlaced) targets.set(group.name, targetsOf(group, network))
+      return hasNews || !isPlaced
+    })
+    placedIn = listed
+    for (const group of toTell) tell(c, group)
     save()
-    const all = [...targets].flatMap(([name, some]) =>
-      some.map(one => ({ one, isDoubted: isInDoubt(caseOf(c, name, one)) })),
-    )
+    const all = [...targets.values()]
+      .flat()
+      .map(one => ({ one, isDoubted: one.misses !== noMisses && isInDoubt(caseOf(c, one)) }))
     const doubted = all.filter(({ isDoubted }) => isDoubted).slice(0, mostAtOnce)
     const isDue = clock.nowMs() >= calmAtMs
     const calm = isDue ? inTurn(all.filter(({ isDoubted }) => !isDoubted)) : []
@@ -250,14 +282,9 @@ export function askAddresses(options: AskOptions): AddressClient {
   }
 
   if (groups.length > 0) cancel = clock.after(doubtEveryMs, round)
-  let last: { readonly groups: unknown; readonly peers: unknown; readonly owners: readonly unknown[] } | undefined
   return {
     look(c) {
-      if (last?.groups === c.groups && last.peers === c.members.peers) return
-      const owners = groups.map(group => ownerToAsk(c, group))
-      const hasStarted = owners.some((owner, at) => owner !== undefined && owner !== last?.owners[at])
-      last = { groups: c.groups, peers: c.members.peers, owners }
-      if (!hasStarted) return
+      if (!learnOwners(c)) return
       // An address that falls silent before its first answer would raise no alarm.
       calmAtMs = Number.NEGATIVE_INFINITY
       cancel()

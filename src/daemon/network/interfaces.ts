@@ -85,6 +85,24 @@ export function updated(listed: HostNetwork, active: readonly Interface[]): Host
   return { interfaces: [...kept, ...added], routes: listed.routes }
 }
 
+/** Like `updated` with the interfaces that are active now, but returns the same object while nothing changes. */
+export function networkUpdater(
+  read: typeof networkInterfaces = networkInterfaces,
+): (listed: HostNetwork) => HostNetwork {
+  let last: { readonly listed: HostNetwork; readonly text: string; readonly network: HostNetwork } | undefined
+  return listed => {
+    try {
+      const active = read()
+      const text = JSON.stringify(active)
+      if (last?.listed !== listed || last.text !== text)
+        last = { listed, text, network: updated(listed, fromActiveInterfaces(active)) }
+      return last.network
+    } catch {
+      return updated(listed, [])
+    }
+  }
+}
+
 /** The service addresses of a group, as written in haresources. */
 export function serviceAddresses({ resources }: Group): readonly ServiceAddress[] {
   return resources

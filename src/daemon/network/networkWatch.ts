@@ -13,11 +13,11 @@ import { type AddressClient, askAddresses } from './askAddresses.ts'
 import { learnHardwareAddresses } from './hardware.ts'
 import {
   activeInterfaces,
+  networkUpdater,
   noNetwork,
   serviceAddresses,
   serviceTest,
   sourceAddress,
-  updated,
   watchCarrier,
 } from './interfaces.ts'
 import { lookAtOwnAddresses } from './ownLook.ts'
@@ -134,7 +134,8 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
   const duplicates = watchDuplicates({ groups, post, hardwareOn, routers, onForeignHost })
   const isService = serviceTest(groups)
   let members: Cluster['members'] | undefined
-  const network = () => updated(listed, activeInterfaces())
+  const update = networkUpdater()
+  const network = () => update(listed)
   const prober = openProber()
   const pings = openPingNodes({
     prober,
@@ -211,8 +212,9 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
 
   function monitorLine(line: string | undefined): void {
     carrier.line(line)
-    const [, device, address] = addressLine.exec(line ?? '') ?? []
-    if (address !== undefined) peerCheck?.touched(scoped({ address, device }))
+    const found = addressLine.exec(line ?? '')
+    const address = found?.[2]
+    if (address !== undefined) peerCheck?.touched(scoped({ address, device: found?.[1] }))
     if (address === undefined || !isService(address)) rehearsals?.changed()
   }
 

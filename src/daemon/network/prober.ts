@@ -2,7 +2,7 @@
  * Sends single probes without a process for each: echo requests, ARP requests and neighbour solicitations. `ping` cannot change its
  * pace, `arping` asks only once a second, and Node.js has no raw sockets. So one small Perl program runs while probes are needed.
  */
-import { canonicalIpv6 } from '../../common/addresses.ts'
+import { canonical } from '../../common/hostNetwork.ts'
 import { type Clock, monotonicClock } from '../../system/clock.ts'
 import { type Child, realChild, type SpawnChild } from '../../system/longLived.ts'
 
@@ -42,12 +42,15 @@ export interface Prober {
 /**
  * Reads `KEY TIME echo ADDRESS` and `KEY TIME link ADDRESS DEVICE FROM TO`. Prints `KEY TIME echo TTL`, `KEY TIME link HARDWARE
  * OTHER` and `KEY TIME unsent WHY`. It reads all answers before it sends, so one that has waited does not count for a later request.
+ * An echo carries its own time. Answers that are there together are written together, because each write wakes the manager.
+ * A socket filter keeps the ARP requests of other hosts from waking the program.
  * It loads only the compiled part of the module Socket: the rest would double its memory, and it runs on every waiting node.
  */
 const program = String.raw`
-use strict; package Socket; BEGIN { require XSLoader; XSLoader::load('Socket') } $| = 1;
+use strict; package Socket; BEGIN { require XSLoader; XSLoader::load('Socket') }
 my $mark = pack 'N2', rand 2**32, rand 2**32;
-my (%places, $count, $input);
+my $onlyReplies = pack '(S C2 L)*', 0x28, 0, 0, 6, 0x15, 0, 1, 2, 6, 0, 0, 200, 6, 0, 0, 0;
+my (%places, %interfaces, $count, $input);
 sub must { $_[0] or die "$!\n" }
 sub echo {
   my ($place, $asked, $address) = @_;
@@ -83,9 +86,13 @@ sub found {
 sub arp {
   my ($place, $asked, $address, $device, $from, $to) = @_;
   my ($target, $source, $isNew) = (inet_aton($address), inet_aton($from || '0.0.0.0'), !$place->{socket});
-  must socket $place->{socket}, 17, SOCK_DGRAM, 0 if $isNew;
-  my ($index, $own) = interface($place, $device);
-  must bind $place->{socket}, pack 'S n i x12', 17, 0x806, $index;
+  if ($isNew) {
+    must socket $place->{socket}, 17, SOCK_DGRAM, 0;
+    setsockopt $place->{socket}, SOL_SOCKET, 26, pack 'S x![P] P', 4, $onlyReplies;
+  }
+  my $isBound = !$isNew && $interfaces{$place};
+  my ($index, $own) = @{ $interfaces{$place} = $isBound || [interface($place, $device)] };
+  must bind $place->{socket}, pack 'S n i x12', 17, 0x806, $index if !$isBound;
   $place->{read} //= sub {
     my ($operation, $hardware, $sender, $receiver) = unpack 'x6 n a6 a4 x6 a4', $_[0];
     found($place, $sender, $hardware, 0) if $operation == 2 && $receiver eq $source && unpack('x10 C', $_[1]) < 2;
@@ -118,27 +125,32 @@ sub answers {
   for my $place (@_) {
     while ($place->{read} && defined(my $sender = recv $place->{socket}, my $packet, 200, MSG_DONTWAIT)) {
       $place->{read}($packet . "\0" x 28, $sender);
+      last if !$place->{asked};
     }
   }
 }
+my ($watched, $hasSent) = "\1";
 while (1) {
-  my $ready = '';
-  vec($ready, fileno $_, 1) = 1 for \*STDIN, map { $_->{socket} } values %places;
-  select($ready, undef, undef, undef) > 0 or next;
-  answers(values %places);
-  vec $ready, 0, 1 or next;
+  my $found = select my $ready = $watched, undef, undef, $hasSent ? 0 : undef;
+  answers(grep { vec $ready, fileno $_->{socket}, 1 } values %places) if $found > 0;
+  $| = 1; $| = 0;
+  $hasSent = $found > 0 && vec $ready, 0, 1 or next;
   sysread STDIN, $input, 65536, length($input // '') or exit;
-  my %newest;
-  while ($input =~ s/^(\d+) (.*)\n//) { $newest{$1} = $2 }
+  my %newest = substr($input, 0, rindex($input, "\n") + 1, '') =~ /^(\d+) (.*)/mg;
+  my %sent;
+  %interfaces = ();
   for my $key (keys %newest) {
     my ($time, $how, $address, $device, $from, $to) = split / /, $newest{$key}, -1;
     my $send = $how eq 'echo' ? \&echo : $address =~ /:/ ? \&solicit : \&arp;
     my $name = $how eq 'echo' ? $address : "$send $device $from";
-    answers($places{$name} //= {});
-    next if eval { $send->($places{$name}, "$key $time", $address, $device, $from, $to) };
+    my $place = $places{$name} //= {};
+    answers($place) if $how ne 'echo' && $sent{$name}++ % 8 == 0;
+    next if eval { $send->($place, "$key $time", $address, $device, $from, $to) };
     print "$key $time unsent $@";
     delete $places{$name};
   }
+  $watched = "\1";
+  vec($watched, fileno $_->{socket}, 1) = 1 for values %places;
 }`
 
 /** The program ends after so long without a probe. */
@@ -155,12 +167,17 @@ export function openProber(clock: Clock = monotonicClock, spawnChild: SpawnChild
   let failure = { atMs: Number.NEGATIVE_INFINITY, why: '' }
   let cancelEnd = (): void => {}
   let isClosed = false
+  let unwritten = ''
+  /** When the first of the latest probes was asked for. */
+  let time = 0
 
   function start(): Child {
     const mine = spawnChild('perl', ['-e', program], {
       line(text) {
-        const [, key, time, how = '', rest = ''] = /^(\d+) (\d+) (\w+) (.*)$/.exec(text) ?? []
-        if (child === mine && Number(time) <= clock.nowMs()) listeners[Number(key)]?.(how, Number(time), rest)
+        const words = /^(\d+) (\d+) (\w+) (.*)$/.exec(text)
+        if (words === null || child !== mine) return
+        const sentAtMs = Number(words[2])
+        if (sentAtMs <= time) listeners[Number(words[1])]?.(words[3]!, sentAtMs, words[4]!)
       },
       complaint() {},
       ended(why) {
@@ -183,13 +200,22 @@ export function openProber(clock: Clock = monotonicClock, spawnChild: SpawnChild
   function send(probe: string, more: string, listener: Listener): void {
     if (isClosed) return
     // The time is taken before the probe leaves, so it is never too late.
-    const time = Math.floor(clock.nowMs())
+    if (unwritten === '') time = Math.floor(clock.nowMs())
     if (time - failure.atMs < restartMs) return listener('unsent', time, failure.why)
     const key = keys.get(probe) ?? keys.size
     keys.set(probe, key)
     listeners[key] = listener
+    if (unwritten === '') queueMicrotask(write)
+    unwritten += `${key} ${time} ${probe} ${more}\n`
+  }
+
+  /** A round has up to 128 probes. One write for all wakes the program once. */
+  function write(): void {
+    const text = unwritten
+    unwritten = ''
+    if (isClosed) return
     child ??= start()
-    child.write(`${key} ${time} ${probe} ${more}\n`)
+    child.write(text)
     cancelEnd()
     cancelEnd = clock.after(idleMs, end)
   }
@@ -198,10 +224,9 @@ export function openProber(clock: Clock = monotonicClock, spawnChild: SpawnChild
     echo: (address, answered) =>
       send(`echo ${address}`, '', (how, sentAtMs, ttl) => how === 'echo' && answered({ sentAtMs, ttl: Number(ttl) })),
     link: ({ address, device, from = '', to = '' }, answered, unsent) =>
-      send(`link ${canonicalIpv6(address) ?? address} ${device} ${from}`, to, (how, sentAtMs, rest) => {
+      send(`link ${canonical(address)} ${device} ${from}`, to, (how, sentAtMs, rest) => {
         if (how === 'unsent') return unsent?.(rest)
-        const [hardware = '', other] = rest.split(' ')
-        answered({ sentAtMs, hardware, isByOther: other === '1' })
+        answered({ sentAtMs, hardware: rest.slice(0, -2), isByOther: rest.endsWith('1') })
       }),
     close() {
       isClosed = true

@@ -1,0 +1,78 @@
+/** The rounds of the waiting node. They skip what has not changed, and must still notice all that has. */
+import { expect, test } from 'vitest'
+import { askAddresses } from '../../../src/daemon/network/askAddresses.ts'
+import { networkUpdater, noNetwork } from '../../../src/daemon/network/interfaces.ts'
+import { openProber } from '../../../src/daemon/network/prober.ts'
+import { fakeChildren, fakeClock } from '../../agents/fakes.ts'
+import { db, groups, wellCore } from '../cores.ts'
+import { ownHardware } from './fakeProbes.ts'
+
+/** beta runs db, whose address has answered for some rounds. */
+async function asking() {
+  const [core, clock] = [wellCore(), fakeClock()]
+  const world = { answers: true, own: '10.0.0.1' }
+  const perl = fakeChildren((text, events) => {
+    for (const [head, how] of world.answers ? text.matchAll(/^\d+ \d+ (\w+)/gm) : [])
+      events.line(`${head} ${how === 'echo' ? 64 : '02:00:00:00:00:02 0'}`)
+  })
+  const update = networkUpdater(() => ({
+    eth0: [
+      { address: world.own, cidr: `${world.own}/24`, mac: ownHardware, family: 'IPv4', netmask: '', internal: false },
+    ],
+  }))
+  const client = askAddresses({
+    groups: [{ ...groups[1]!, resources: [{ name: 'ip', agent: 'IPaddr2', args: ['10.0.0.9'], address: true }] }],
+    clock,
+    prober: openProber(clock, perl.spawn),
+    tryConnect: () => () => {},
+    state: core.cluster,
+    post: core.post,
+    say() {},
+    network: () => update(noNetwork),
+    addressesOf: () => [],
+    hardwareOf: () => undefined,
+    routers: () => [],
+    onForeignHost() {},
+    notes: { read: () => undefined, write: async () => {} },
+  })
+  client.look(core.cluster())
+  await clock.advance(10_000)
+  perl.written.length = 0
+  return { core, clock, world, perl, client, told: () => core.cluster().answers.get(db) }
+}
+
+test('the probes of a round are one write', async () => {
+  const { clock, perl } = await asking()
+  await clock.advance(2_000)
+  expect(perl.written).toEqual([expect.stringMatching(/ link 10.0.0.9 eth0 10.0.0.1 \n.* echo 10.0.0.9 \n$/)])
+})
+
+test('the core learns of the first answer, of a silence, and of its end', async () => {
+  const { clock, world, told } = await asking()
+  expect(told()).toEqual({ answered: true })
+  world.answers = false
+  await clock.advance(8_000)
+  expect(told()?.silentIn).toBeDefined()
+  world.answers = true
+  await clock.advance(600)
+  expect(told()).toEqual({ answered: true })
+})
+
+test('the next round asks from a new address of this host', async () => {
+  const { clock, world, perl } = await asking()
+  world.own = '10.0.0.3'
+  await clock.advance(2_000)
+  expect(perl.written).toEqual([expect.stringContaining('eth0 10.0.0.3')])
+})
+
+test('an address is asked only while its group runs', async () => {
+  const { core, clock, client, perl } = await asking()
+  core.hear({ db: { state: 'stopping' } })
+  client.look(core.cluster())
+  await clock.advance(4_000)
+  expect(perl.written).toEqual([])
+  core.hear()
+  client.look(core.cluster())
+  await clock.advance(300)
+  expect(perl.written).toHaveLength(1)
+})
