@@ -169,7 +169,8 @@ function sameGroups(a: Report['claims'], b: Report['claims']): boolean {
 /** Compares claims by identity, which is enough: unchanged claims keep their object, see `fromWire`. */
 function changedClaims(was: Report['claims'], now: Report['claims']): WireClaims {
   const changed: (readonly [GroupName, Claim])[] = []
-  if (was !== now) for (const [group, claim] of now) if (was.get(group) !== claim) changed.push([group, claim])
+  if (was === now) return changed
+  for (const group of now.keys()) if (was.get(group) !== now.get(group)) changed.push([group, now.get(group)!])
   return changed
 }
 

@@ -110,7 +110,7 @@ export function holdersChanged(was: Cluster, now: Cluster): ((group: GroupName) 
   }
   if (was.groups === now.groups && words.length === 0) return undefined
   return group =>
-    was.groups.get(group) !== now.groups.get(group) || words.some(([a, b]) => a?.get(group) !== b?.get(group))
+    was.groups.get(group) !== now.groups.get(group) || words.some(pair => pair[0]?.get(group) !== pair[1]?.get(group))
 }
 
 type Claims = Report['claims']

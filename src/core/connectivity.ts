@@ -84,10 +84,7 @@ function sameViews({ members: was }: Cluster, { members: now }: Cluster): boolea
 
 function sameCarrier(was: Report['claims'], now: Report['claims']): boolean {
   if (was === now) return true
-  for (const [group, claim] of now) {
-    const before = was.get(group)
-    if (before !== claim && before?.noCarrier !== claim.noCarrier) return false
-  }
+  for (const group of now.keys()) if (was.get(group)?.noCarrier !== now.get(group)!.noCarrier) return false
   return true
 }
 
@@ -109,8 +106,8 @@ function count(c: Cluster): Pick<Connectivity, 'pings' | 'mostPings'> {
 function orderedTo(c: Cluster, nowMs: number): Connectivity['ordered'] {
   const before = c.connectivity.ordered
   const ordered = new Map<GroupName, { readonly epoch: Epoch; readonly hereSinceMs: number }>()
-  for (const [name, { assignment }] of c.groups) {
-    const { by, owner, epoch } = assignment
+  for (const name of c.groups.keys()) {
+    const { by, owner, epoch } = c.groups.get(name)!.assignment
     if (by !== 'operator' || owner !== c.config.self) continue
     const known = before.get(name)
     ordered.set(name, known !== undefined && sameEpoch(known.epoch, epoch) ? known : { epoch, hereSinceMs: nowMs })
@@ -141,6 +138,7 @@ function differencesOf(
     // A ping node that answers seldom seems dead now and then, to one node and not to the other.
     const isSteady = !c.flags.has('poorPings') && !report.poorPings
     put(node, comparable && isSteady ? compare(report.pings, mine) : 'level', pingWaitMs(timing))
+    if (before.size + noCarrier.size === 0 && ![...report.claims.values()].some(claim => claim.noCarrier)) continue
     for (const [name, claim] of report.claims) {
       const here = noCarrier.has(name)
       const is = here === claim.noCarrier ? 'level' : here ? 'better' : 'worse' // rule: hand-over-only-to-node-with-carrier

@@ -71,8 +71,11 @@ function healthRemarks(c: Cluster, group: Group, node: NodeId): readonly string[
   return isHealthy(c, group, node) ? ['passes its health checks'] : []
 }
 
-const onlyTrue = (flags: { readonly [Name in keyof NodeView]?: boolean | undefined }): Partial<NodeView> =>
-  Object.fromEntries(Object.entries(flags).filter(([, is]) => is))
+function onlyTrue(flags: { readonly [Name in keyof NodeView]?: boolean | undefined }): Partial<NodeView> {
+  const set: Record<string, true> = {}
+  for (const name in flags) if (flags[name as keyof NodeView]) set[name] = true
+  return set
+}
 
 function peerView(c: Cluster, group: Group, peer: Peer, against: readonly string[]): NodeView {
   const { node, health, report } = peer

@@ -146,7 +146,9 @@ const shortages: Readonly<Partial<Record<NodeFlag, string>>> = {
 }
 
 export const shortagesOf = (flags: NodeFlags): readonly string[] =>
-  Object.entries(shortages).flatMap(([flag, says]) => (flags[flag as NodeFlag] ? [says] : []))
+  shortageFlags.filter(flag => flags[flag]).map(flag => shortages[flag]!)
+
+const shortageFlags = Object.keys(shortages) as readonly (keyof typeof shortages)[]
 
 export const lacksCapacity = (c: Cluster, node: NodeId): boolean =>
   shortagesOf(node === c.config.self ? flagsHere(c) : (c.members.peers.get(node)?.report ?? noNodeFlags)).length > 0
@@ -170,7 +172,8 @@ export function candidates(c: Cluster, group: Group, except?: NodeId): readonly 
     const sick = claim?.unhealthy ? 8 : isUnchecked(c, group, node) ? 0.5 : 0 // rule: sick-node-is-last-choice
     return sick + short + (claim?.unready ? 2 : claim?.noCarrier || claim?.mute ? 1 : 0) // rule: prefer-home-with-carrier
   }
-  return able.toSorted((a, b) => penalty(a) - penalty(b) || failing(a) - failing(b))
+  const penalties = new Map(able.map(node => [node, penalty(node)]))
+  return able.toSorted((a, b) => penalties.get(a)! - penalties.get(b)! || failing(a) - failing(b))
 }
 
 const bitCount = (bits: number): number => (bits === 0 ? 0 : (bits & 1) + bitCount(bits >> 1))

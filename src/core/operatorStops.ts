@@ -64,6 +64,7 @@ export const mayStartByDisk = ({ disk, groups }: Cluster, { name }: Group): bool
 /** The `tandem stop` and `tandem start` orders to save. Returns the map that is on disk if nothing has changed. */
 export function stopsToSave({ disk, groups }: Cluster): Saved['halts'] {
   const { halts } = disk.saved
+  if (halts.size === 0 && [...groups.values()].every(({ halt }) => halt.count === 0)) return halts
   const wanted = [...groups].filter(([, { halt }]) => halt.count > 0)
   const same = wanted.length === halts.size && wanted.every(([name, { halt }]) => halts.get(name) === halt)
   return same ? halts : new Map(wanted.map(([name, { halt }]) => [name, halt]))

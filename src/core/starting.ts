@@ -33,6 +33,8 @@ interface Case {
   readonly silence: Silence
   /** The peer has stopped the group and promised to start nothing, so this node may start it before the peer confirms the move. */
   readonly isReleased: boolean
+  /** `supportedAtMs`, which is the same for all peers. */
+  readonly supportedMs: number
 }
 
 /** The state of a peer. `unseen`: not heard yet. `gone`: shut down or fenced. */
@@ -108,6 +110,7 @@ const constraints: readonly Constraint[] = [
   ...Object.entries(silences).map(([code, text]) => ({
     ...text,
     code,
+    of: 'dead' as const,
     when: ({ silence }: Case) => silence === code, // rule: silent-peer-forbids-start
   })),
   {
@@ -184,7 +187,7 @@ const constraints: readonly Constraint[] = [
   {
     code: 'deaf',
     of: 'alive',
-    when: ({ c, peer, isReleased }) => !isReleased && !isSafeFromTakeover(c, peer),
+    when: x => !x.isReleased && !isSafeFromTakeover(x),
     says: (_, node) => `waits until ${node} hears this node again: until then ${node} might start the group too`,
     passes: true,
   },
@@ -235,28 +238,26 @@ function obstaclesThrough(c: Cluster, sharer: Group): readonly Obstacle[] {
 
 function ownObstacles(c: Cluster, group: Group, goesOn: boolean): readonly Obstacle[] {
   const found: Obstacle[] = []
+  const supportedMs = supportedAtMs(c)
   for (const peer of c.members.peers.values()) {
-    const constraint = against(caseOf(c, group, peer, goesOn), goesOn)
+    const constraint = against(caseOf(c, group, peer, goesOn, supportedMs), goesOn)
     if (constraint !== undefined) found.push({ ...constraint, node: peer.node })
   }
   return found
 }
 
-function caseOf(c: Cluster, group: Group, peer: Peer, goesOn: boolean): Case {
+function caseOf(c: Cluster, group: Group, peer: Peer, goesOn: boolean, supportedMs: number): Case {
   const { health } = peer
   const kind = peer.left || peer.fenced ? 'gone' : health === 'late' || health === 'up' ? 'alive' : health
   const silence = kind === 'dead' && !goesOn ? silenceFor(c, group, peer) : 'free'
   const claim = peer.report?.claims.get(group.name)
-  return { c, group, peer, claim, kind, silence, isReleased: isReleasedBy(c, group, peer) }
+  return { c, group, peer, claim, kind, silence, isReleased: isReleasedBy(c, group, peer), supportedMs }
 }
 
-function against(x: Case, goesOn: boolean): Constraint | undefined {
-  for (const constraint of constraintsOf[x.kind]) {
-    const { always, override, when } = constraint
-    if ((always || !goesOn) && when(x) && !(override && isAccepted(x, override))) return constraint
-  }
-  return undefined
-}
+const against = (x: Case, goesOn: boolean): Constraint | undefined =>
+  constraintsOf[x.kind].find(
+    one => (!goesOn || one.always) && one.when(x) && !(one.override && isAccepted(x, one.override)),
+  )
 
 const isAccepted = ({ c, group, peer }: Case, damage: Risk): boolean =>
   c.accepted.has(acceptanceOf(damage, group.name, peer))
@@ -331,9 +332,9 @@ function mayTakeOurs(c: Cluster, peer: Peer): boolean {
 /**
  * True if our heartbeats were acknowledged so recently that no other node can declare this node dead within the next keepalive.
  */
-function isSafeFromTakeover(c: Cluster, peer: Peer): boolean {
+function isSafeFromTakeover({ c, peer, supportedMs }: Case): boolean {
   const { keepaliveMs, deadtimeMs } = c.config.timing
-  const untilMs = byMajority(c) ? supportedAtMs(c) + deadtimeMs : safeUntilMs(c, peer)
+  const untilMs = byMajority(c) ? supportedMs + deadtimeMs : safeUntilMs(c, peer)
   return untilMs > c.members.beatAtMs + keepaliveMs
 }
 

@@ -118,7 +118,7 @@ function learnOnly(before: Cluster, event: Event, nowMs: number): Next<Cluster, 
  * their own: a `turn` judges silence, an order is answered by the state that it finds, and a lapse counts even if it ends at once.
  */
 export const mayWait = (event: Event): boolean =>
-  event.type === 'lapsed' ? !event.is : ['heard', 'done', 'answers'].includes(event.type)
+  event.type === 'lapsed' ? !event.is : ['heard', 'link', 'done', 'answers'].includes(event.type)
 
 /** One step for several events of which `mayWait` is true: learns and assesses each, then decides and reports once. */
 export function stepAll(before: Cluster, events: readonly Event[], nowMs: number): Next<Cluster, Effect> {

@@ -12,17 +12,7 @@ import {
   mostNamedChecks,
   type NodeId,
 } from '../common/types.ts'
-import {
-  bitsOf,
-  flagsIn,
-  type Reader,
-  readByte,
-  readUint,
-  readVarint,
-  type Writer,
-  writeUint,
-  writeVarint,
-} from './bytes.ts'
+import { flagsIn, type Reader, readByte, readUint, readVarint, type Writer, writeUint, writeVarint } from './bytes.ts'
 import { type Codebook, groupAt, nodeAt } from './codebook.ts'
 
 /**
@@ -57,8 +47,11 @@ function flagsOf(claim: Claim): number {
   const known = knownFlags.get(claim)
   if (known !== undefined) return known
   const { assignment, halts, contents } = claim
-  const more = { operator: assignment.by === 'operator', halts: halts > 0, contents: contents !== undefined }
-  const bits = bitsOf(flags, { ...claim, ...more, maintained: false })
+  const bits =
+    claimFlags.reduce((sum, flag) => sum + (claim[flag] ? flagValue[flag] : 0), 0) +
+    (assignment.by === 'operator' ? flagValue.operator : 0) +
+    (halts > 0 ? flagValue.halts : 0) +
+    (contents === undefined ? 0 : flagValue.contents)
   knownFlags.set(claim, bits)
   return bits
 }
@@ -128,13 +121,17 @@ export function readClaims(
   if (count > mostGroups) from.fault ??= 'malformed'
   const claims = new Map<GroupName, Claim>()
   const inMaintenance: GroupName[] = []
+  let isSame = true
   for (let index = 0; index < count && from.fault === undefined; index += 1) {
     const group = groupAt(book, readUint(from, 4))
-    const { claim, maintained } = readClaim(from, nodes, before?.get(group))
+    const was = before?.get(group)
+    const { claim, maintained } = readClaim(from, nodes, was)
+    isSame &&= claim === was
     claims.set(group, claim)
     if (maintained) inMaintenance.push(group)
   }
-  return { claims, maintained: inMaintenance }
+  // A vote changes no claim. With the same map, nobody needs to compare the claims again.
+  return { claims: isSame && claims.size === before?.size ? before : claims, maintained: inMaintenance }
 }
 
 /** Returns the old object if both are equal, so that later code can compare objects by identity. */

@@ -57,6 +57,7 @@ export function startLoop(
   let state = first
   let cancel = (): void => {}
   let wakesAtMs = Number.POSITIVE_INFINITY
+  let dueAtMs = Number.POSITIVE_INFINITY
   let stopped = false
   let isDraining = false
   let drainedAtMs = Number.NEGATIVE_INFINITY
@@ -72,6 +73,7 @@ export function startLoop(
     }
     isDraining = false
     settled(state)
+    dueAtMs = nextStepMs(state)
     if (!stopped) plan()
     drainedAtMs = clock.nowMs()
   }
@@ -81,16 +83,15 @@ export function startLoop(
    * and `wake` sets it again when it fires. That avoids restarting the timer at each heartbeat.
    */
   function plan(): void {
-    const atMs = nextStepMs(state)
-    if (atMs === wakesAtMs || (atMs > wakesAtMs && wakesAtMs - clock.nowMs() > soonMs)) return
+    if (dueAtMs === wakesAtMs || (dueAtMs > wakesAtMs && wakesAtMs - clock.nowMs() > soonMs)) return
     cancel()
-    wakesAtMs = atMs
-    cancel = clock.wakeAt(atMs, wake)
+    wakesAtMs = dueAtMs
+    cancel = clock.wakeAt(dueAtMs, wake)
   }
 
   function wake(): void {
     wakesAtMs = Number.POSITIVE_INFINITY
-    if (nextStepMs(state) <= clock.nowMs()) post({ type: 'tick' })
+    if (dueAtMs <= clock.nowMs()) post({ type: 'tick' })
     else plan()
   }
 

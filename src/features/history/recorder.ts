@@ -2,7 +2,7 @@
 import type { AddressReport } from '../../agents/address/keeperState.ts'
 import { becauseOf, ruleOf } from '../../common/reasons.ts'
 import type { Group, GroupName, Job, NodeId, Report } from '../../common/types.ts'
-import { holders, holdersChanged } from '../../core/claims.ts'
+import { claimOf, holders, holdersChanged } from '../../core/claims.ts'
 import { eventId, type Move, type Note } from '../../core/note.ts'
 import { goes, textOf } from '../../core/noteText.ts'
 import { obstacles, obstacleText } from '../../core/starting.ts'
@@ -218,9 +218,9 @@ function newStateRecords(): (c: Cluster, nowMs: number) => readonly RecordDraft[
 
 function claimDrafts(c: Cluster, node: NodeId, was: Report, now: Report): readonly RecordDraft[] {
   if (was.claims === now.claims) return []
-  return [...now.claims].flatMap(([name, claim]) => {
-    if (was.claims.get(name) === claim) return []
-    const { state } = claim
+  const changed = [...now.claims.keys()].filter(name => was.claims.get(name) !== now.claims.get(name))
+  return changed.flatMap(name => {
+    const { state } = now.claims.get(name)!
     const before = was.claims.get(name)?.state
     const words = recordedStates[state]
     if (before === state || before === undefined || before === 'unknown' || words === undefined) return []
@@ -235,8 +235,11 @@ function claimDrafts(c: Cluster, node: NodeId, was: Report, now: Report): readon
 /** Records why a group is not started, if that lasts for two keepalives or longer. Also records the end of the wait. */
 function waitDraft(c: Cluster, group: Group, waits: Map<GroupName, Wait>, nowMs: number): readonly RecordDraft[] {
   const { name } = group
-  const why = whyWaiting(c, group, nowMs)
   const wait = waits.get(name)
+  const sinceMs = wait?.sinceMs ?? nowMs
+  const isLong = nowMs - sinceMs >= 2 * c.config.timing.keepaliveMs
+  const why = whyWaiting(c, group, nowMs, isLong)
+  if (why === undefined && wait === undefined) return []
   const event = eventId(name, c.groups.get(name)!.assignment.epoch)
   const draft = (text: string, level: RecordDraft['level']): RecordDraft => ({
     code: 'waits',
@@ -251,19 +254,20 @@ function waitDraft(c: Cluster, group: Group, waits: Map<GroupName, Wait>, nowMs:
     const seconds = ((nowMs - wait.sinceMs) / 1000).toFixed(1)
     return [{ ...draft(`the wait for the start of ${name} ended after ${seconds} s`, 'info'), code: 'waits-no-longer' }]
   }
-  const sinceMs = wait?.sinceMs ?? nowMs
-  const isLong = nowMs - sinceMs >= 2 * c.config.timing.keepaliveMs
   waits.set(name, { sinceMs, told: isLong ? why : wait?.told })
   return isLong && why !== wait?.told ? [{ ...draft(`${name} is not started: ${why}`, 'WARN'), why }] : []
 }
 
 /** Why the group is not started; undefined: it runs, is being started, or has failed. Failures have records of their own. */
-function whyWaiting(c: Cluster, group: Group, nowMs: number): string | undefined {
+function whyWaiting(c: Cluster, group: Group, nowMs: number, needsText: boolean): string | undefined {
   const { run, assignment } = c.groups.get(group.name)!
   if (c.leaving !== undefined || !run.known || run.job !== undefined || run.live > 0) return undefined
   if (run.failed !== undefined || run.blocked !== undefined) return undefined
-  if (holders(c, group).length === 0)
+  if (holders(c, group).length === 0) {
+    // Each fail-over has a short wait, and must not be delayed by a text that is never recorded.
+    if (!needsText && !group.homes.some(node => claimOf(c, group, node)?.failed)) return ''
     return groupStatus(c, group, { nowMs, leaseS: nothing, sinceMs: nothing, formerOwner: nothing }).why
+  }
   if (assignment.owner !== c.config.self || c.standby) return undefined
   const [first] = obstacles(c, group)
   return first && obstacleText(c, group, first)
