@@ -3,7 +3,7 @@ import { type Lab, openLab } from '../test/hosts/lab.ts'
 import { tandem, writeFiles } from '../test/hosts/product.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { sleep, until } from '../test/hosts/shell.ts'
-import { clusterOf, settleMs } from './scale.ts'
+import { addressOf, clusterOf, settleMs } from './scale.ts'
 import type { Study } from './studies.ts'
 import { processorSeconds } from './usage.ts'
 
@@ -26,8 +26,9 @@ export async function manyGroups(root: string, seconds: number): Promise<Study> 
     for (const host of lab.hosts) writeFiles(host, `${root}/etc-examples/demo`, { ...files, haresources })
     const before = usedBy(lab)
     for (const host of lab.hosts) tandem(root).start(host)
-    const held = (): number => new Set(lab.observer.holdings.map(({ address }) => address)).size
-    await until(`${groups} addresses`, 120_000, () => held() >= groups)
+    // The observer also lists the hosts' own addresses.
+    const isHeld = (group: number): boolean => lab.observer.holdings.some(({ address }) => address === addressOf(group))
+    await until(`${groups} addresses`, 120_000, () => [...Array(groups).keys()].every(isHeld))
     await sleep(afterStartMs)
     return usedBy(lab) - before
   }
