@@ -147,7 +147,9 @@ export function startPeer(
   const names = links.map(({ name }) => name)
   const beatConfig = { self, nodes, timing, links: names, gen, genGuessed: false, realtime: true }
   toBeat({ type: 'settings', config: beatConfig, boot: bootId })
-  post({ type: 'tick' })
+  // At once, as in tandemd: the node has a warntime to find a majority, and sends no heartbeat before its first report.
+  inbox.push({ type: 'tick' })
+  round()
 
   return {
     name: self,

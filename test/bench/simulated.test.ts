@@ -66,6 +66,10 @@ describe('three peers', () => {
     expect(world.peer('n02').pendingWork()).toBeUndefined()
   })
 
+  test('send their first heartbeat without waiting for the managers of the others', () => {
+    expect([...newWorld(3, 6).said.keys()]).toEqual(['n01', 'n02', 'n03'])
+  })
+
   test('report a problem if their files differ', () => {
     const world = newWorld(3, 6, settings => (settings.self === 'n03' ? { ...settings, configDigest: 1 } : settings))
     world.runMs(4_000)
