@@ -186,7 +186,7 @@ export const lastResorts = (c: Cluster, group: Group): readonly NodeId[] =>
 export const successors = (c: Cluster, group: Group): readonly NodeId[] =>
   candidates(c, group, c.config.self).filter(node => isHeardThere(c, node))
 
-function isHeardThere({ members, config: { timing } }: Cluster, node: NodeId): boolean {
+export function isHeardThere({ members, config: { timing } }: Cluster, node: NodeId): boolean {
   const { echoedSentAtMs = Number.NEGATIVE_INFINITY } = members.traces.get(node)!
   const warntimeMs = warntimeOf({ timing }, members.peers.get(node)!)
   return members.beatAtMs - echoedSentAtMs < Math.max(warntimeMs, voteAgeMs(timing))

@@ -6,11 +6,13 @@
  * do better. So it does if its lease keeps lapsing. The mark outlasts the move, so that the group does not simply come back.
  */
 import type { Group, GroupName, Next, NodeId } from '../common/types.ts'
+import type { Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import { holds } from '../resources/run.ts'
 import { claimOf } from './claims.ts'
 import { pingsReachedBy } from './connectivity.ts'
 import type { Effect, Event } from './events.ts'
+import { isHeardThere } from './hosting.ts'
 import { silence } from './silence.ts'
 import { type Cluster, type Mute, note } from './state.ts'
 
@@ -122,8 +124,11 @@ export function withoutSilence(c: Cluster, name: GroupName): Cluster {
  */
 export function groupWithoutUseOfLease(c: Cluster): GroupName | undefined {
   if (c.mutes.size === 0 || !c.config.timing.exactLease || c.lagging || c.standing.isolated) return undefined
+  // Just after a stall, the peer may not have heard this node again. That only puts the move off.
+  const isInTouch = ({ node, health, doubtful, hearsUs, report }: Peer): boolean =>
+    health === 'up' && !doubtful && hearsUs && isHeardThere(c, node) && !report?.startsNothing
   const isClear = [...c.members.peers.values()].every(peer =>
-    peer.health === 'dead' ? silence(c, peer) === 'free' : peer.health === 'up' && !peer.doubtful && peer.hearsUs,
+    peer.health === 'dead' ? silence(c, peer) === 'free' : isInTouch(peer),
   )
   const stays = ({ name }: Group): boolean =>
     muteOf(c, name).cause === 'lapses' && muteOf(c, name).untilMs === undefined

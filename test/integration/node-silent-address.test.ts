@@ -61,7 +61,7 @@ async function lapse(node: TestNode): Promise<void> {
   const lapses = (): number => log(node).split('has stopped answering').length
   const [before, pid] = [lapses(), pidOf(node, 'tandemd')!]
   signal(pid, 'SIGSTOP')
-  await sleep(1_200)
+  await sleep(1_000) // longer than the lease; after more than a deadtime the peer may take over
   wake(pid)
   await until('the lapse', patienceMs, () => lapses() > before)
 }
