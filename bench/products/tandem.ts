@@ -30,7 +30,8 @@ function writeSetupFiles(root: string, host: Host, all: readonly Host[], choices
 }
 
 function contender(root: string, name: string, choices: Choices, packages: Record<string, string>): Contender {
-  const product = tandem(root)
+  // systemd passes on no variable of a shell, and with this one Node.js reads all certificates before it starts.
+  const product = tandem(root, ['env', '-u', 'NODE_EXTRA_CA_CERTS'])
   const { keepaliveMs, deadtimeMs } = timesOf[choices.pace]
   return {
     name,

@@ -79,6 +79,8 @@ export function settingsAtStart(
   const present = settings && ({ settings, problems, from: 'new', presentKeys: settings.keys } as const)
   const kept = copy.read()
   if (kept === undefined) return present
+  if (present !== undefined && kept.keys === keysHash(present.presentKeys) && sameFiles(files, kept.files))
+    return present
   const hasBadKeys = problems.some(({ file, level }) => file === files.authKeys.name && level === 'error')
   // The stored files were valid when they took effect. Do not check again that their interfaces, scripts and password files exist:
   // some might be gone by now, and tandemd must start nevertheless.
@@ -95,7 +97,6 @@ export function settingsAtStart(
   const { keys } = older.settings
   const hasSameKeys = !hasBadKeys && kept.keys === keysHash(keys)
   const isSame = hasSameKeys && sameFiles(files, kept.files)
-  if (isSame && present !== undefined) return present
   return {
     settings: hasSameKeys ? older.settings : { ...older.settings, keys: keysAsBefore },
     // If the files are unchanged since they were valid, their errors come from a change of this host, such as a missing interface.

@@ -61,6 +61,8 @@ export function startRehearsals(options: RehearsalsOptions): Rehearsals {
   const saved = readRehearsal(notes.read(page))
   let knowledge: Knowledge = saved?.knowledge ?? nothingKnown
   let verdict = saved?.verdict
+  // A restarted manager has a result already. Its addresses must not wait while it starts the programs of the next rehearsal.
+  const firstAtMs = clock.nowMs() + (saved === undefined ? 0 : 2 * soonMs)
   let peer: Peer | undefined
   /** What the peer was and ran at the last look. */
   let situation = ''
@@ -154,7 +156,7 @@ export function startRehearsals(options: RehearsalsOptions): Rehearsals {
         // The warning ends when such a group leaves the peer, so the group must be seen again when it comes back.
         for (const [name, hasAnswered] of seen) if (!hasAnswered && !running.includes(name)) seen.delete(name)
         const next = peer?.health === 'up' ? `${peer.boot} ${running.join(' ')}` : ''
-        if (next !== situation && next !== '') plan(situation === '' ? 0 : soonMs)
+        if (next !== situation && next !== '') plan(situation === '' ? Math.max(0, firstAtMs - clock.nowMs()) : soonMs)
         situation = next
         if (present() !== before) onVerdict()
       }
