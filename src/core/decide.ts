@@ -2,6 +2,7 @@
  * Third phase of a step: turns what this node knows into actions. The event that caused the step does not matter any more. The
  * phase is left out if nothing has changed that a decision depends on.
  */
+
 import { leaseSeconds, shortestLeaseMs } from '../common/lease.ts'
 import type { Group, GroupName, Job, Next, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
@@ -12,7 +13,7 @@ import type { Effect, Event, Saved } from './events.ts'
 import { expireFailures, failuresToSave, successorAfterFailures } from './failures.ts'
 import { fence } from './fencing.ts'
 import { heldUntilMs, lookForDuplicates } from './heldAddresses.ts'
-import { leavesToOthers, successors } from './hosting.ts'
+import { isHeardThere, leavesToOthers, successors } from './hosting.ts'
 import { updateMarks } from './lastNode.ts'
 import { forgetReadiness, namesOf } from './learn.ts'
 import { marksToSave } from './marks.ts'
@@ -43,7 +44,11 @@ import { everReleased, isReleased, updateYields } from './yielding.ts'
 
 export function decide(c: Cluster, nowMs: number, restTest: RestTest = atRest): Next<Cluster, Effect> {
   const effects: Effect[] = []
-  let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat: false } // rule: no-decision-on-old-tick
+  // A move may wait for nothing but an acknowledgement, which changes no report.
+  const awaitsHeartbeat = [...c.members.peers.values()].some(
+    ({ node, health }) => health === 'up' && !isHeardThere(c, node),
+  )
+  let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat } // rule: no-decision-on-old-tick
   next = updateExempt(updateMarks(updateNewest(updateNoData(next))), nowMs)
   next = updateMutes(updateYields(next, nowMs, effects), nowMs)
   const isAtRest = restTest(next)
