@@ -134,3 +134,14 @@ test('a group that may still run on a silent peer is unknown, not stopped; a che
   }
   expect(standingProblems(all, near.nowMs())).toEqual([])
 })
+
+test('a ping node is judged when the core judges it: the answers since then may still wait', () => {
+  const core = newCore([], { pings: ['router'] })
+  const { warntimeMs } = core.cluster().config.timing
+  core.hear()
+  core.post({ type: 'ping', name: 'router', atMs: core.nowMs() - warntimeMs + 100 })
+  const stateAfter = (ms: number): string => pingStatus(core.cluster(), core.nowMs() + ms)[0]!.state
+  expect([300, warntimeMs].map(stateAfter)).toEqual(['up', 'dead'])
+  core.hear()
+  expect(stateAfter(0)).toBe('dead')
+})

@@ -9,13 +9,16 @@ import type { PingStatus, StatusProblem } from '../../protocol/status.ts'
 
 /** A ping node is up if it has answered within warntime: the core uses the same limit. */
 export function pingStatus(c: Cluster, nowMs: number): readonly PingStatus[] {
+  const { warntimeMs } = c.config.timing
+  // A manager that rests has not read the answers since the core last judged them.
+  const judgedAtMs = nowMs - c.members.turnAtMs < warntimeMs ? c.members.turnAtMs : nowMs
   return c.config.pings.map(name => {
     const atMs = c.outside.pings.get(name)
     if (atMs === undefined) return { name, state: 'unseen' }
     const silentMs = nowMs - atMs
     return {
       name,
-      state: silentMs < c.config.timing.warntimeMs ? 'up' : 'dead',
+      state: judgedAtMs - atMs < warntimeMs ? 'up' : 'dead',
       lastS: Math.round(silentMs / 100) / 10,
     }
   })
