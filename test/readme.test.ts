@@ -33,14 +33,14 @@ function block(text: string, first: RegExp): string {
     .join('\n')
 }
 
-describe('the example files of docs/install.md, with agents.ini of docs/configure.md', () => {
-  const page = read('docs/install.md')
+describe('the example files of docs/tasks/install.md, with agents.ini of docs/reference/configuration.md', () => {
+  const page = read('docs/tasks/install.md')
   const { settings, problems } = readSettings(
     {
       haCf: { name: 'ha.cf', text: block(page, /^ {4}node alpha beta/) },
       haResources: { name: 'haresources', text: block(page, /^ {4}alpha name=/) },
       authKeys: { name: 'authkeys', text: `auth 1\n1 sha256 ${'5c'.repeat(32)}\n`, mode: 0o600, uid: 0 },
-      agentsIni: { name: 'agents.ini', text: block(read('docs/configure.md'), /^ {4}\[default\]/) },
+      agentsIni: { name: 'agents.ini', text: block(read('docs/reference/configuration.md'), /^ {4}\[default\]/) },
     },
     { nodeName: 'alpha', hasScript: () => true, factsOf: agentFacts.factsOf },
   )

@@ -39,7 +39,7 @@ describe('versions', () => {
     expect(files.filter(name => /\.(tsx?|mjs|spec)$/.test(name) && written.test(read(name)))).toEqual([])
   })
 
-  test.each(['README.md', 'docs/install.md', 'etc-examples/ansible/inventory.yml'])(
+  test.each(['README.md', 'docs/tasks/install.md', 'etc-examples/ansible/inventory.yml'])(
     '%s names the packages of this version',
     page => {
       const named = [...read(page).matchAll(/\btandem[a-z-]*[-_](\d+\.\d+\.\d+)\S*\.(?:deb|rpm|tgz)/g)]
@@ -62,7 +62,7 @@ describe('versions', () => {
 
   test('the README, the manual and the packages ask for the same Node.js on the servers', () => {
     const oldest = about.engines.node.slice(2)
-    for (const page of ['README.md', 'docs/install.md']) expect(read(page)).toContain(`Node.js ${oldest}`)
+    for (const page of ['README.md', 'docs/tasks/install.md']) expect(read(page)).toContain(`Node.js ${oldest}`)
     expect(read('debian/control')).toContain(`nodejs (>= ${oldest}`)
   })
 })

@@ -38,21 +38,27 @@ export async function page(guests, scene) {
     figures.set('memory of tandem-page', memory)
     await until('the end of the server', async () => (await state('service')) === 'inactive' || state('service'))
   })
-  await check('the web page gets another address as docs/page.md says, and survives a restart of tandemd', async () => {
-    const edit = (unit, text) =>
-      sh(
-        'alpha',
-        `d=/run/systemd/system/tandem-page.${unit}.d; mkdir $d; printf '${text}' >$d/override.conf; systemctl daemon-reload`,
+  await check(
+    'the web page gets another address as docs/tasks/watch.md says, and survives a restart of tandemd',
+    async () => {
+      const edit = (unit, text) =>
+        sh(
+          'alpha',
+          `d=/run/systemd/system/tandem-page.${unit}.d; mkdir $d; printf '${text}' >$d/override.conf; systemctl daemon-reload`,
+        )
+      await edit('socket', '[Socket]\\nListenStream=10.77.0.1:8694\\n')
+      await edit('service', '[Service]\\nEnvironment="OPTIONS=--allow-host alpha.example.com"\\n')
+      await sh('alpha', 'systemctl restart tandem-page.socket')
+      must(
+        /^HTTP\/1.1 421/.test(await get('beta', '10.77.0.1', '/metrics', 'other.example.com')),
+        'any name is accepted',
       )
-    await edit('socket', '[Socket]\\nListenStream=10.77.0.1:8694\\n')
-    await edit('service', '[Service]\\nEnvironment="OPTIONS=--allow-host alpha.example.com"\\n')
-    await sh('alpha', 'systemctl restart tandem-page.socket')
-    must(/^HTTP\/1.1 421/.test(await get('beta', '10.77.0.1', '/metrics', 'other.example.com')), 'any name is accepted')
-    await sh('alpha', 'systemctl restart tandemd')
-    await until('the metrics', async () => {
-      const metrics = await get('beta', '10.77.0.1', '/metrics', 'alpha.example.com')
-      return /^tandem_up 1$/m.test(metrics) || metrics
-    })
-    await until('both nodes up', bothUp('alpha'))
-  })
+      await sh('alpha', 'systemctl restart tandemd')
+      await until('the metrics', async () => {
+        const metrics = await get('beta', '10.77.0.1', '/metrics', 'alpha.example.com')
+        return /^tandem_up 1$/m.test(metrics) || metrics
+      })
+      await until('both nodes up', bothUp('alpha'))
+    },
+  )
 }

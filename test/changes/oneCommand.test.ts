@@ -22,14 +22,14 @@ async function type(node: string, command: string, code = 0): Promise<string> {
   return typed.output
 }
 
-/** The same, and the page must show the command with exactly this output. Only push.md has a line for each finished step. */
-async function typeAsIn(page: string, node: string, command: string, code = 0): Promise<void> {
+/** The same, and the page must show the command with exactly this output. Only a push has a line for each finished step. */
+async function typeAsShown(node: string, command: string, code = 0): Promise<void> {
   const output = await type(node, command, code)
   const allSteps = /^Step 1 of (\d+) is done\.\n(?:Step .*\n)*Step \1 of \1 is done\.$/m
-  const shown = page === 'push.md' ? output : output.replace(allSteps, '...')
+  const shown = command.startsWith('tandem push') ? output : output.replace(allSteps, '...')
   const block = `${node}# ${command}\n${shown}`.replace(/^(?=.)/gm, '    ')
-  const text = readFileSync(`docs/${page}`, 'utf8')
-  expect.soft(text.includes(`\n${block}\n`), `docs/${page} must show:\n${block}`).toBe(true)
+  const text = readFileSync('docs/tasks/change.md', 'utf8')
+  expect.soft(text.includes(`\n${block}\n`), `the page must show:\n${block}`).toBe(true)
 }
 
 async function expectNoOutage(what: string, ...nodes: string[]): Promise<void> {
@@ -51,26 +51,26 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
 
   test('push changes deadtime', async () => {
     cluster.edit('alpha', 'ha.cf', longerDeadtime)
-    await typeAsIn('push.md', 'alpha', 'tandem push --yes')
+    await typeAsShown('alpha', 'tandem push --yes')
     for (const node of ['alpha', 'beta']) expect((await statusOf(node)).timing.deadtimeS).toBe(5)
     await expectNoOutage('change deadtime', 'alpha', 'beta')
   })
 
   test('key rotate', async () => {
-    await typeAsIn('rotate-key.md', 'beta', 'tandem key rotate --yes')
+    await typeAsShown('beta', 'tandem key rotate --yes')
     expect(cluster.read('alpha', 'authkeys')).toMatch(/^auth 2\n2 sha256 (?!5{64})[0-9a-f]{64}\n$/)
     expect(cluster.read('beta', 'authkeys')).toBe(cluster.read('alpha', 'authkeys'))
     await expectNoOutage('rotate the key', 'alpha', 'beta')
   })
 
   test('node add', async () => {
-    await typeAsIn('nodes.md', 'alpha', 'tandem node add gamma --yes')
+    await typeAsShown('alpha', 'tandem node add gamma --yes')
     for (const node of ['alpha', 'beta', 'gamma']) expect(cluster.read(node, 'ha.cf')).toBe(longerDeadtime(three))
     await expectNoOutage('add a node', 'alpha', 'beta', 'gamma')
   })
 
   test('node remove', async () => {
-    await typeAsIn('nodes.md', 'alpha', 'tandem node remove gamma --yes')
+    await typeAsShown('alpha', 'tandem node remove gamma --yes')
     for (const node of ['alpha', 'beta']) expect(cluster.read(node, 'ha.cf')).toBe(longerDeadtime(pair))
     expect(await status(cluster.lab.node('gamma'))).toBeUndefined()
     expect(existsSync(join(cluster.lab.node('gamma').configDir, 'authkeys'))).toBe(false)
@@ -80,7 +80,7 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
   test('node replace', async () => {
     await cluster.exchange('beta')
     await untilStatus(cluster.lab.node('alpha'), 'the death', now => peer(now, 'beta').state === 'dead', 30_000)
-    await typeAsIn('nodes.md', 'alpha', 'tandem node replace beta --yes')
+    await typeAsShown('alpha', 'tandem node replace beta --yes')
     await expectNoOutage('replace a node', 'alpha', 'beta')
   })
 
@@ -93,7 +93,7 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
       expect(await type('alpha', 'tandem push --dry-run')).toContain('+ deadtime 5s')
       expect(await type('beta', 'tandem push --yes', 4)).toContain('ha.cf on alpha was changed')
       cluster.edit('beta', 'ha.cf', text => `${text}logfacility local3\n`)
-      await typeAsIn('push.md', 'alpha', 'tandem push', 4)
+      await typeAsShown('alpha', 'tandem push', 4)
       expect(cluster.read('beta', 'ha.cf')).toContain('deadtime 4s')
       await type('alpha', 'tandem push --yes --overwrite')
       expect(cluster.read('beta', 'ha.cf')).toBe(longerDeadtime(pair))

@@ -1,4 +1,4 @@
-/** `tandem simulate`: the output in docs/simulate.md, the examples, mistakes, and where the model comes from. */
+/** `tandem simulate`: the output in docs/tasks/rehearse.md, the examples, mistakes, and where the model comes from. */
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -12,7 +12,7 @@ import { says, type, withDaemon } from './fake.ts'
 
 installed({})
 
-const page = readFileSync('docs/simulate.md', 'utf8')
+const page = readFileSync('docs/tasks/rehearse.md', 'utf8')
 const blockAfter = (words: string): string =>
   RegExp(`${words}:\n\n((?: {4}.*\n)+)`).exec(page)![1]!.replace(/^ {4}/gm, '')
 const [haCf, haResources] = [blockAfter('this `ha.cf`'), blockAfter('this `haresources`')]
@@ -34,7 +34,7 @@ const simulate = (words: string, configDir = pair, runDir = root) =>
 const json = async (...args: Parameters<typeof simulate>) =>
   JSON.parse((await simulate(`${args[0]} --json`, args[1], args[2])).out)
 
-test('docs/simulate.md shows the real output; RETELL=1 writes it', async () => {
+test('docs/tasks/rehearse.md shows the real output; RETELL=1 writes it', async () => {
   const blocks = [...page.matchAll(/^ {4}\$ tandem simulate (.*)\n(?:\n* {4}.*\n)*/gm)]
   expect(blocks.length).toBeGreaterThan(3)
   // The name of the folder is in the output. It must be as long as /etc/ha.d, or the lines would break elsewhere.
@@ -46,7 +46,7 @@ test('docs/simulate.md shows the real output; RETELL=1 writes it', async () => {
     const shown = (await simulate(words!, likeEtc)).out.replace(likeEtc, '/etc/ha.d')
     written = written.replace(block, () => `$ tandem simulate ${words}\n${shown}`.replace(/^(?=.)/gm, '    '))
   }
-  if (process.env['RETELL']) writeFileSync('docs/simulate.md', written)
+  if (process.env['RETELL']) writeFileSync('docs/tasks/rehearse.md', written)
   else expect(page).toBe(written)
 })
 

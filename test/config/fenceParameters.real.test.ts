@@ -23,7 +23,7 @@ describe('the fence agents of Debian', needs('fence-agents'), () => {
     expect(messages('fence_redfish ipaddr=b login=u ssl-insecure=Yes ipport=@/port')).toEqual([]))
 
   test('the lines in the documentation are valid', () => {
-    const lines = [...readFileSync('docs/fencing.md', 'utf8').matchAll(/^ {4}fence \w+ +(.*)/gm)]
+    const lines = [...readFileSync('docs/tasks/fencing.md', 'utf8').matchAll(/^ {4}fence \w+ +(.*)/gm)]
     expect(lines.length).toBeGreaterThan(5)
     expect(lines.flatMap(([, device]) => messages(device!))).toEqual([])
   })

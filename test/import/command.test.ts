@@ -40,7 +40,7 @@ async function run(text: string, ...more: string[]) {
 }
 
 test('the example of the page is what the command does, and tandem check accepts it', async () => {
-  const page = readFileSync(new URL('../../docs/from-keepalived.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/getting-started/from-keepalived.md', import.meta.url), 'utf8')
   const blocks = page.match(/(?<=\n\n)(?: {4}.*\n|\n(?= {4}))+/g)!.map(block => block.replace(/^ {4}/gm, ''))
   const blockWith = (start: string): string => blocks.find(block => block.startsWith(start))!
   const { code, out } = await run(blockWith('vrrp_script'), '--ping', '10.0.0.254')

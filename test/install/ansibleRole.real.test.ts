@@ -24,7 +24,7 @@ test('the role installs all that the packages recommend, as apt and dnf do for t
 
 test('the role, tandem setup and the manual name the same Node.js', () => {
   const [, module] = /^tandem_nodejs_module: (\S+)$/m.exec(ofRole('defaults/main.yml')) ?? []
-  for (const path of ['src/tools/setup/install.ts', 'docs/install.md'])
+  for (const path of ['src/tools/setup/install.ts', 'docs/tasks/install.md'])
     expect(read(path)).toContain(`dnf module enable ${module}`)
   expect(ofRole('vars/main.yml')).toContain(`_tandem_oldest_node: "${/nodejs \(>= ([\d.]+)/.exec(control)![1]}"`)
 })

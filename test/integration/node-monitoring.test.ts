@@ -76,8 +76,8 @@ test('without its daemon the node is CRITICAL', async () => {
   expect(plugin()).toEqual({ code: 2, out: expect.stringMatching(/^TANDEM CRITICAL - the daemon is not running/) })
 })
 
-test('Nagios accepts the definitions of docs/monitoring.md', needs('nagios4-core'), () => {
-  const text = readFileSync(new URL('../../docs/monitoring.md', import.meta.url), 'utf8')
+test('Nagios accepts the definitions of docs/tasks/watch.md', needs('nagios4-core'), () => {
+  const text = readFileSync(new URL('../../docs/tasks/watch.md', import.meta.url), 'utf8')
   const [definitions] = /^ {4}define command[\s\S]*?(?=^\S)/m.exec(text)!
   const always = 'check_period 24x7\nnotification_period 24x7\nmax_check_attempts 3\ncontacts me\n'
   const objects = `define timeperiod {\ntimeperiod_name 24x7\nalias always\nmonday 00:00-24:00\n}

@@ -92,7 +92,7 @@ async function expectFiles(home: string): Promise<void> {
   expect(wanted.filter(file => !existsSync(join(home, file)))).toEqual([])
   expect(await run(home, 'find', 'bin', '-type', 'f', '!', '-perm', '-555')).toBe('')
   const all = (await run(home, 'find', '.', '-name', 'node_modules', '-prune', '-o', '-print')).split('\n')
-  expect(all).toEqual(expect.arrayContaining(['./docs/install.md', './LICENSE', './dist/pages/copyright']))
+  expect(all).toEqual(expect.arrayContaining(['./docs/tasks/install.md', './LICENSE', './dist/pages/copyright']))
   expect(all.filter(file => /^\.\/(test|src|bench|scripts)\b|\.(ts|map)$/.test(file))).toEqual([])
 }
 

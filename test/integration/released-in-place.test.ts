@@ -1,4 +1,4 @@
-/** The upgrade of a running pair from the latest release, with the steps of docs/install.md. */
+/** The upgrade of a running pair from the latest release, with the steps of docs/tasks/upgrade.md. */
 import { describe, expect, test } from 'vitest'
 import { needs } from '../needs.ts'
 import { pair, runsOnlyOn } from '../released/pair.ts'

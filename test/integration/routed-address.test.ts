@@ -168,7 +168,7 @@ describe('a pair in a routed network', inOrder, () => {
   }
 
   test('starts the group on alpha, although the route was left at beta', async () => {
-    const page = readFileSync('docs/routed-address.md', 'utf8')
+    const page = readFileSync('docs/tasks/routed-address.md', 'utf8')
     const haresources = `${/^ {4}(alpha name=web .*)/m.exec(page)![1]!.replace('nginx', 'svc::web')}\n`
     const haCf = `node alpha beta\nkeepalive 500ms\nwarntime 5\ndeadtime 10\ninitdead 60\nauto_failback off
 ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nping 10.77.0.254\n`

@@ -11,7 +11,7 @@ const restMs = 6_000
 
 let turnS: number | undefined
 
-/** Proves fencing of both nodes, and writes the longer advice into ha.cf, as docs/fencing.md says. */
+/** Proves fencing of both nodes, and writes the longer advice into ha.cf, as docs/tasks/fencing.md says. */
 async function followAdvice(pair: Pair): Promise<void> {
   if (turnS !== undefined) return
   const { lab, root } = pair

@@ -43,7 +43,7 @@ export function writePassword({ node }: Member, old: string, now: string): void 
 
 /** The steps of the manual. */
 export async function changePassword(pair: WholePair, old: string, now: string): Promise<void> {
-  const manual = readFileSync('docs/databases.md', 'utf8').split('\n')
+  const manual = readFileSync('docs/tasks/databases.md', 'utf8').split('\n')
   const [both, only] = manual
     .filter(line => line.startsWith(`   | ${isMysql() ? 'MySQL' : 'MariaDB'} | \`ALTER USER`))
     .map(line => /`(.*)`/.exec(line)![1]!.replace("'OLD'", `'${old}'`).replace("'NEW'", `'${now}'`))

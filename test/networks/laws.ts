@@ -44,7 +44,7 @@ export interface Mishap {
 
 export type Scene = PowerLoss | Cut | Mishap
 
-/** The time in which `status` notices an address that does not answer, by docs/addresses.md. */
+/** The time in which `status` notices an address that does not answer, by docs/reference/addresses.md. */
 export const detectionS = (deadtimeS: number): number => 3 * deadtimeS + 5
 
 /** Holds at every moment, because no order stops a group in these networks. One sentence for each node and address. */

@@ -32,7 +32,7 @@ const deadtimeMs = (network: Network): number => 1000 * deadtimeS(network)
 /** Whether `status` must say "all well" and promise the take-over. */
 const mustPromise = (network: Network): boolean => isOrdinary(network) && !hasPoorPing(network)
 
-/** A limit of docs/addresses.md: Tandem does not know over which cable an address on `lo` is reached. */
+/** A limit of docs/reference/addresses.md: Tandem does not know over which cable an address on `lo` is reached. */
 const hasCable = ({ addresses }: Group): boolean => addresses.some(({ kind }) => kind !== 'lo' && kind !== 'wan')
 
 export interface Played {

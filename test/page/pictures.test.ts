@@ -18,7 +18,7 @@ const phone = { theme: 'dark', width: 390 } as const
 test('the documentation shows each picture, and each has its record', needs(chosen(!redraws)), () => {
   const pictures = readdirSync('docs/pictures').sort()
   expect(readdirSync('test/page/pictures').sort()).toEqual(pictures.map(name => `${name}.txt`).sort())
-  const pages = readdirSync('docs').filter(name => name.endsWith('.md'))
+  const pages = readdirSync('docs', { recursive: true, encoding: 'utf8' }).filter(name => name.endsWith('.md'))
   const text = ['README.md', ...pages.map(name => `docs/${name}`)].map(path => readFileSync(path, 'utf8')).join('')
   expect(pictures.filter(name => !text.includes(`pictures/${name})`))).toEqual([])
 })

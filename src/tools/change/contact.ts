@@ -16,7 +16,7 @@ export function whyNotHeard(was: Contact, next: Contact): string | undefined {
   if (!accepts(was.keys, next.keys) || !accepts(next.keys, was.keys))
     return 'the old and the new authkeys do not accept the key of each other; put the old file back, then type: tandem key rotate'
   if (was.clusterName !== next.clusterName)
-    return 'the name of the cluster differs, which needs a stop of tandemd; see "Change the files" in docs/operate.md'
+    return 'the name of the cluster differs, which needs a stop of tandemd; see "Change the files" in docs/tasks/change.md'
   if (!was.links.some(link => next.links.some(other => isSame(link, other))))
     return 'the old and the new ha.cf have no link with the same port in common; push a file with both links first, and remove the old link afterwards'
   return undefined

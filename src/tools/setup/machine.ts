@@ -89,7 +89,7 @@ export async function inspect(remote: Remote): Promise<Machine | string> {
 /** Why the machine cannot join any cluster. */
 export function whyNotFree({ name, isSupported, managers, nodes }: Machine): Problem {
   if (!isSupported)
-    return `${name} is not a Debian with systemd, nor of the RHEL family; install Tandem there by hand, as docs/install.md describes`
+    return `${name} is not a Debian with systemd, nor of the RHEL family; install Tandem there by hand, as docs/tasks/install.md describes`
   const other = managers.find(unit => unit !== 'tandemd')
   if (other === 'heartbeat') return `Heartbeat runs on ${name}; to replace it by Tandem, type there: tandem migrate`
   if (other !== undefined)

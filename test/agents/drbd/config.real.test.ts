@@ -83,7 +83,8 @@ describe('the configuration of DRBD 9', needsDrbdadm(), () => {
   ])('%s', async (_what, resource, texts) => expect(await advice(resource)).toEqual(matching(...texts, protects)))
 
   test('the example of the manual', async () => {
-    const [, body = ''] = /resource r0 \{\n.*\n([\s\S]*?)\n {4}\}/.exec(readFileSync('docs/data.md', 'utf8')) ?? []
+    const [, body = ''] =
+      /resource r0 \{\n.*\n([\s\S]*?)\n {4}\}/.exec(readFileSync('docs/tasks/drbd.md', 'utf8')) ?? []
     expect(await advice(body.replaceAll('10.9.0.', '127.0.0.'), '')).toEqual(matching(protects))
   })
 
