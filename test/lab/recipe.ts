@@ -1,4 +1,4 @@
-/** The recipe `etc-examples/nagios-drbd`, unchanged except for names, addresses and the second network. */
+/** The recipe `etc-examples/nagios-drbd`, unchanged except for names, addresses, fencing and the second network. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { apacheConf, mountPoint } from './files.ts'
@@ -13,7 +13,7 @@ const files = ['ha.cf', 'haresources', 'agents.ini']
 
 /**
  * The changes that every reader of the recipe has to make: other host names and addresses.
- * Here there is also only one network, another mount point and no mail queue.
+ * Here there is also only one network, another mount point, no mail queue and no management board.
  */
 const adapted = (text: string): string =>
   text
@@ -23,6 +23,7 @@ const adapted = (text: string): string =>
     .replaceAll('/srv/mon', mountPoint)
     .replace(' nullmailer nagios ', ' nagios ')
     .replace('bcast eth0 eth1', 'bcast eth0')
+    .replace(/^fence .*\n/gm, '')
 
 /** A unit like that of the Debian package, with a configuration for one page. */
 const apache = `[Service]

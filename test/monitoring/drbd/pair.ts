@@ -14,7 +14,7 @@ const recipe = join(checkout, 'etc-examples/nagios-drbd')
 
 export const forPair = [...forMachines, 'nagios4-core', 'apache2', 'bsd-mailx']
 
-/** The changes that the README asks for: names, addresses, disk and relays. */
+/** The changes that the README asks for: names, addresses, disk and relays. These guests have no management boards. */
 const adapted = (text: string): string =>
   text
     .replace(/\bnag([12])\b/g, 'n$1')
@@ -22,6 +22,7 @@ const adapted = (text: string): string =>
     .replaceAll('10.1.0.', '10.77.1.')
     .replace('/dev/vg0/shared', '/dev/ubdb')
     .replace(/^\S+ smtp\b.*$/gm, `${relayAddress} smtp`)
+    .replace(/^fence .*\n/gm, '')
 
 /** The numbered steps of the README that have a block of commands. */
 function commandSteps(): readonly { readonly on: readonly GuestName[]; readonly commands: readonly string[] }[] {
