@@ -84,7 +84,7 @@ tandem_files_equal{cluster="shop"} 1
   })
 
   test('are all listed in the manual', () => {
-    const manual = readFileSync(new URL('../../docs/tasks/watch.md', import.meta.url), 'utf8')
+    const manual = readFileSync(new URL('../../docs/reference/metrics.md', import.meta.url), 'utf8')
     expect(manual.match(/(?<=^\| `)tandem_\w+/gm)).toEqual(metrics.map(({ name }) => name))
   })
 
