@@ -190,9 +190,9 @@ function withFencing(x: Case): Outlook {
   const turn = byMajority(c) || to === self ? ours : ours ^ 1
   const deadtimeMs = decidedAfterMs(x)
   const afterS = Math.round((deadtimeMs + turnBeginsMs(c, peer, turn) + askMs + offMs) / 1000)
-  // The answer of a board counts as soon as the node is late: see `foundOff`.
+  // The answer of a board counts as soon as the node is late, unless a majority must call it dead first: see `foundOff`.
   const earlyMs = Math.max(warntimeOf(c.members, peer), askAfterMs(timing) + askMs)
-  const offS = Math.ceil((fences.isBoard?.(from) ? earlyMs : deadtimeMs + askMs) / 1000)
+  const offS = Math.ceil((fences.isBoard?.(from) && !byMajority(c) ? earlyMs : deadtimeMs + askMs) / 1000)
   const sooner = offS < afterS ? `; ${offS} s or less if the power switch finds it off` : ''
   return { afterS, remark: ` (with fencing${sooner})` }
 }

@@ -87,6 +87,17 @@ describe('with fencing', () => {
     )
   })
 
+  test('with a witness, the answer of a board counts only after deadtime', () => {
+    const witness = 'gamma' as typeof alpha
+    const nodes = [alpha, beta, witness]
+    const c = coreWith({ fencing: true, nodes, witness }, [], { nodes }).cluster()
+    const peers = new Map(c.members.peers).set(witness, { ...c.members.peers.get(beta)!, node: witness })
+    const boards = { ...fences, isBoard: () => true }
+    expect(outlookOf({ ...c, members: { ...c.members, peers } }, db, beta, alpha, boards).remark).toContain(
+      '; 11 s or less',
+    )
+  })
+
   test('after a reload, the last test stands for the same fence lines until the next one is over', () => {
     const pages = new Map<string, string>()
     const notes = {
