@@ -24,22 +24,12 @@ import { addMigrate } from '../tools/migrate/commands.ts'
 import { addSetup } from '../tools/setup/command.ts'
 
 const list: CommandList = {
+  'Getting started': [addSetup, addMigrate, addImport],
   Status: [addStatus, addHistory, addPage],
   Groups: [addOrders],
+  'Fencing (STONITH)': [addFence],
   'Planned work': [addSuspensions, addSimulate, addDrill],
-  Configuration: [
-    addSetup,
-    addCheck,
-    addTiming,
-    addReload,
-    addChanges,
-    addAlerts,
-    addFence,
-    addAgents,
-    addImport,
-    addMigrate,
-    addExport,
-  ],
+  Configuration: [addCheck, addTiming, addReload, addChanges, addAlerts, addAgents, addExport],
   'Kept folders': [addKeep],
   'Replicated databases': [addMysql],
 }

@@ -19,6 +19,11 @@ export interface GlobalFlags {
   readonly color: boolean
 }
 
+const firstSteps = `To make a pair of this server and another one:  tandem setup NODE
+To replace keepalived or Heartbeat:             tandem migrate
+To see what runs where, and what is wrong:      tandem status
+`
+
 /** Command names of other cluster managers, each with the Tandem command that is suggested to an operator who types it. */
 const otherNames: Readonly<Record<string, string>> = {
   failover: 'tandem takeover (on the node that gets the groups)',
@@ -111,6 +116,7 @@ export function commandTree(list: CommandList, terminal: Terminal, finish: (code
     .helpOption('-h, --help', 'print this help')
     .helpCommand('help [command]', 'Print the help of a command')
     .configureHelp({ showGlobalOptions: true, optionDescription })
+    .addHelpText('before', firstSteps)
     .addHelpText('after', exitCodes)
     .exitOverride()
     .showHelpAfterError('All commands: tandem --help')
