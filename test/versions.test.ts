@@ -39,13 +39,15 @@ describe('versions', () => {
     expect(files.filter(name => /\.(tsx?|mjs|spec)$/.test(name) && written.test(read(name)))).toEqual([])
   })
 
-  test.each(['README.md', 'docs/tasks/install.md', 'etc-examples/ansible/inventory.yml'])(
-    '%s names the packages of this version',
-    page => {
-      const named = [...read(page).matchAll(/\btandem[a-z-]*[-_](\d+\.\d+\.\d+)\S*\.(?:deb|rpm|tgz)/g)]
-      expect(new Set(named.map(([, version]) => version))).toEqual(new Set([about.version]))
-    },
-  )
+  test.each([
+    'docs/getting-started/new-pair.md',
+    'docs/tasks/install.md',
+    'docs/tasks/upgrade.md',
+    'etc-examples/ansible/inventory.yml',
+  ])('%s names the packages of this version', page => {
+    const named = [...read(page).matchAll(/\btandem[a-z-]*[-_](\d+\.\d+\.\d+)\S*\.(?:deb|rpm|tgz)/g)]
+    expect(new Set(named.map(([, version]) => version))).toEqual(new Set([about.version]))
+  })
 
   test('every dependency is pinned exactly, and the lock file holds that version', () => {
     const wanted = { ...about.dependencies, ...about.devDependencies }

@@ -121,7 +121,7 @@ describe('the page of beta', needs(forPages), () => {
     await page.context().close()
     if (!isLong) return
 
-    // The figures of docs/reference/reliability.md.
+    // The figures of test/RESULTS.md.
     const paints: number[] = []
     const plain: number[] = []
     for (let round = rounds({ short: 0, long: 21 }); round > 0; round--) {

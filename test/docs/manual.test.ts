@@ -1,0 +1,45 @@
+/** What holds for the manual as a whole. test/readme.test.ts checks the links and commands of each page. */
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { type } from '../cli/fake.ts'
+import { releases } from '../released/releases.ts'
+
+const read = (path: string): string => readFileSync(path, 'utf8')
+const filesIn = (...folders: string[]): string[] =>
+  folders
+    .flatMap(folder => readdirSync(folder, { recursive: true, encoding: 'utf8' }).map(name => `${folder}/${name}`))
+    .filter(path => statSync(path).isFile())
+const pages = ['README.md', 'CHANGELOG.md', ...filesIn('docs', 'etc-examples').filter(path => path.endsWith('.md'))]
+
+test('beside the index, the top of the manual has just the pages that released programs name', () => {
+  const named = ['data.md', 'fencing.md', 'install.md', 'keep.md', 'operate.md', 'page.md']
+  expect(readdirSync('docs').filter(name => name.endsWith('.md'))).toEqual(['README.md', ...named])
+})
+
+test('each page that a program, unit or example names is there', () => {
+  const texts = filesIn('src', 'bin', 'debian', 'etc-examples').map(read)
+  const named = texts.flatMap(text => text.match(/(?<=docs\/|doc\/tandem\/)[a-z][\w/-]*\.md/g) ?? [])
+  expect(named).toContain('tasks/install.md')
+  expect(named.filter(path => !path.startsWith('examples/') && !existsSync(`docs/${path}`))).toEqual([])
+})
+
+test('the index leads to each page, and the packages have each folder', () => {
+  const inFolders = pages.flatMap(path => /^docs\/(?!runbook)(.*\/.*)/.exec(path)?.[1] ?? [])
+  expect(inFolders.filter(path => !read('docs/README.md').includes(`](${path})`))).toEqual([])
+  for (const path of inFolders) expect(read('debian/tandem.docs')).toContain(`docs/${path.split('/')[0]}\n`)
+})
+
+test('only one page names the commits of the releases', () => {
+  const naming = pages.filter(path => releases.some(commit => read(path).includes(commit)))
+  expect(naming).toEqual(['docs/reference/compatibility.md'])
+})
+
+test.each(['VIP', 'STONITH', 'quorum', 'split brain'])('the glossary leads from %s to a page', word => {
+  expect(read('docs/reference/words.md')).toMatch(RegExp(String.raw`^\| \[.*\.md.*\| ${word}\b`, 'm'))
+})
+
+test('tandem --help begins with setup', async () => {
+  const { out } = await type(['tandem', '--help'])
+  expect(out.split('\n')[0]).toContain('tandem setup')
+  expect(/^ {2}([a-z]+) /m.exec(out)![1]).toBe('setup')
+})
