@@ -19,11 +19,13 @@ esac
 /** If `tandemd --version` takes longer than this, the deadtime of 10 s in the example files is too short for the machines. */
 const slowFromMs = 1_000
 
+/** These machines lack what the package only recommends, such as `ping`. So they take the setting that ha.cf has as a comment. */
 export async function configure(sh, node) {
   const examples = '/usr/share/doc/tandem/examples'
   await sh(
     node,
     `cd ${examples} && for f in ha.cf haresources authkeys agents.ini; do sed 's/\\b10\\.0\\.0\\./10.77.0./g' $f >/etc/ha.d/$f; done
+     sed -i 's/^ping /#&/; s/^#split_policy/split_policy/' /etc/ha.d/ha.cf
      chmod 600 /etc/ha.d/authkeys; cp /lab/share/web /etc/ha.d/resource.d/web; chmod 755 /etc/ha.d/resource.d/web; sync`,
   )
 }
