@@ -131,7 +131,11 @@ export const suites = {
     files: ['pictures'],
     env: { REDRAW: '1', TANDEM_FORM: 'short' },
   },
-  recipes: { about: 'PostgreSQL, NFS, HAProxy and Ansible on machines with the package', needs: 'root', options: form },
+  recipes: {
+    about: 'getting started, PostgreSQL, NFS, HAProxy and Ansible on machines with the package',
+    needs: 'root',
+    options: form,
+  },
   systemd: { about: 'units as resources, in a virtual machine', needs: 'root', options: form },
   chaos: {
     about: 'random faults on real processes',
@@ -216,7 +220,7 @@ export const suites = {
     },
   },
   firsthour: {
-    about: '"Your first pair" of the README on fresh virtual machines',
+    about: 'docs/getting-started/new-pair.md on fresh virtual machines',
     skipsBuild: true,
     options: { '--only readme|unfenced|mistakes': 'only this part', ...keep },
   },

@@ -2,6 +2,7 @@
 import { group, mountPoint } from './files.ts'
 import { type GuestName, guests, other } from './laboratory.ts'
 import { ensure, groupIn, type Pair, sleep, statusOf, tandem, until, untilWell } from './pair.ts'
+import { resolveByManual, splitBrain } from './splitBrain.ts'
 
 export interface Scenario {
   readonly name: string
@@ -142,6 +143,7 @@ export const diskScenarios: readonly Scenario[] = [
       )
     },
   },
+  { name: 'troubleshooting: after a split brain, the commands of the page keep either copy', run: resolveByManual },
   {
     name: 'fsck leaves errors: the start fails on both nodes, and the displayed commands repair the file system',
     programs: ['debugfs'],
@@ -170,35 +172,6 @@ export const diskScenarios: readonly Scenario[] = [
     },
   },
 ]
-
-/** Creates a split brain: both nodes are primary and write while they are disconnected. Returns when the group runs on one of them again. */
-async function splitBrain(pair: Pair): Promise<{ readonly holder: GuestName; readonly victim: GuestName }> {
-  const { lab } = pair
-  const cutOff = other(await untilWell(pair))
-  await lab.control('cut', cutOff)
-  await until('the group on both nodes', 60_000, async () => {
-    const both = await Promise.all(guests.map(guest => statusOf(pair, guest)))
-    return both.every((status, nth) => groupIn(status)?.on[0] === guests[nth] && groupIn(status)?.state === 'alone')
-  })
-  await Promise.all(guests.map(guest => lab.sh(guest, `date >/mnt/shared/only-${guest} && sync`)))
-  await lab.control('heal', cutOff)
-  await until('the split brain in the status of both nodes', 60_000, async () => {
-    const both = await Promise.all(guests.map(guest => statusOf(pair, guest)))
-    return both.every(status =>
-      status?.problems.some(({ code, fix }) => code === 'SPLIT-BRAIN' && fix?.includes('--discard-my-data r0')),
-    )
-  })
-  const holder = await until('the group on one node', 60_000, async () => {
-    const on = groupIn(await statusOf(pair, 'n1'))?.on ?? []
-    return on.length === 1 && (on[0] as GuestName)
-  })
-  const words = await Promise.all(guests.map(guest => lab.sh(guest, 'drbdadm cstate r0')))
-  ensure(
-    words.every(word => word === 'StandAlone'),
-    `DRBD is ${words.join(' and ')}`,
-  )
-  return { holder, victim: other(holder) }
-}
 
 const mounted = async ({ lab }: Pair, guest: GuestName): Promise<boolean> =>
   (await lab.exec(guest, ['mountpoint', '-q', mountPoint])).code === 0

@@ -1,5 +1,7 @@
 /** The recipe mysql-pair on two whole nodes: first copy, switchovers, power losses, and a promotion with accepted loss of data. */
 import { readFileSync } from 'node:fs'
+import type { Page, TypeOn } from '../docs/page.ts'
+import { playSection } from '../docs/troubleshooting.ts'
 import { runIn } from '../hosts/host.ts'
 import {
   group,
@@ -23,6 +25,7 @@ import {
 } from './member.ts'
 import { isMysql, product, programOf } from './products.ts'
 import { runTandem } from './typed.ts'
+import { typeOn } from './wholePair.ts'
 
 /** The service address in haresources, which the clients use. */
 const address = '10.77.0.50'
@@ -81,7 +84,9 @@ async function runTest(cluster: TestCluster, times: number): Promise<Nodes> {
     record(`${i + 1} of ${times}: a switchover and a power loss; the next row was written after ${outageMs.at(-1)} ms`)
   }
   if (times > 1) record(await returnOfPrimary(cluster))
-  record(...(await acceptLoss(cluster)))
+  record(
+    ...(await playSection('A database has diverged', asOnPage(cluster), page => acceptLoss(cluster, page), { varies })),
+  )
   const servers = [cluster.primary, cluster.replica].map(({ server }) => server)
   const counts = await Promise.all(servers.map(server => server.value('SELECT COUNT(*) FROM app.t')))
   const lost = Math.max(...counts.map(count => Math.abs(cluster.rows - Number(count))))
@@ -205,27 +210,36 @@ async function returnOfPrimary(cluster: TestCluster): Promise<string> {
   return `${primary.node.name} came back with all rows and is primary again`
 }
 
+/** GTIDs, also in the name of a file, and the size of a copy. */
+const varies = [/errant-\S+/g, /\b\d-\d-\d+\b|[0-9a-f-]{36}:[\d-]+/g, /[\d.]+ MB/g]
+
+const asOnPage =
+  (cluster: TestCluster): TypeOn =>
+  async (host, command) => {
+    const { stateDir } = cluster.lab.node(host)
+    const { code, out } = await typeOn(cluster, host, command)
+    return { code, output: out.replaceAll(stateDir, '/var/lib/tandem') }
+  }
+
 /** After a refusal, an operator accepts the loss of data. */
-async function acceptLoss(cluster: TestCluster): Promise<string[]> {
+async function acceptLoss(cluster: TestCluster, page: Page): Promise<string[]> {
   const { lab, replica } = cluster
   const refusal = await causeRefusal(cluster, 1_000_000)
   const words = ['mysql', 'promote', '--accept-data-loss']
   const without = await runTandem(lab, replica.node, ...words)
   if (without.code === 0) throw new Error(`promoted without a reason: ${without.out}`)
-  const promoted = await runTandem(lab, replica.node, ...words, '--reason', 'its disk is gone')
-  if (promoted.code !== 0 || !/ accepts writes on /.test(promoted.out))
-    throw new Error(`mysql promote: ${promoted.code} ${promoted.out}`)
+  const promoted = await page.play('db2# tandem mysql promote')
   swapRoles(cluster)
   await untilStatus(cluster.primary.node, 'the reason in status', seen =>
-    /although .*may be missing on \w+ \(accepted by an operator: its disk is gone\)/.test(problemsOf(seen)),
+    /although .*may be missing on \w+ \(accepted by an operator: db1 does not boot\)/.test(problemsOf(seen)),
   )
   await write(cluster, 3)
-  return [refusal, without.out.split('\n')[0]!, lastLine(promoted.out), ...(await rebuild(cluster))]
+  return [refusal, without.out.split('\n')[0]!, lastLine(promoted), ...(await rebuild(cluster, page))]
 }
 
 /** The old primary has a row that the new one lacks: it must not replicate until it is rebuilt, and the row is saved in a file. */
-async function rebuild(cluster: TestCluster): Promise<string[]> {
-  const { lab, replica } = cluster
+async function rebuild(cluster: TestCluster, page: Page): Promise<string[]> {
+  const { replica } = cluster
   await rejoin(cluster, [])
   const status = await untilStatus(
     replica.node,
@@ -235,8 +249,9 @@ async function rebuild(cluster: TestCluster): Promise<string[]> {
   )
   const [sentence = '', file = ''] = /They are saved in (\S+)\. /.exec(problemsOf(status)) ?? []
   if (!readFileSync(file, 'utf8').includes('seen by one only')) throw new Error(`the row is not in "${file}"`)
-  const { code, out } = await runTandem(lab, replica.node, 'mysql', 'reseed')
-  if (code !== 0) throw new Error(`reseed of the old primary: ${code} ${out}`)
+  await page.play('db1# tandem mysql forget')
+  const out = await page.play('db1# tandem mysql reseed')
+  if (!readFileSync(file, 'utf8').includes('seen by one only')) throw new Error(`the new copy has changed "${file}"`)
   await untilReplicated(cluster.primary, cluster.replica)
   return [sentence, lastLine(out)]
 }

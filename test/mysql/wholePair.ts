@@ -123,7 +123,7 @@ export async function lostRows({ confirmed, primary }: WholePair): Promise<numbe
 let count = 0
 
 /** Types a line into a shell on that node. There, `tandem` knows the folders of the test. */
-export async function typeOn({ lab }: WholePair, nodeName: string, line: string): Promise<Typed> {
+export async function typeOn({ lab }: Pick<WholePair, 'lab'>, nodeName: string, line: string): Promise<Typed> {
   const { runDir, configDir, stateDir, host } = lab.node(nodeName)
   const program = `'${process.execPath}' '${join(lab.dist, 'tandem.cjs')}' --run-dir '${runDir}' "$@"`
   const folders = `--config-dir '${configDir}' --state-dir '${stateDir}'`
