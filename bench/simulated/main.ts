@@ -18,7 +18,7 @@ import { codebook } from '../../src/membership/codebook.ts'
 import type { Datagram } from '../../src/membership/datagram.ts'
 import { decode, encode } from '../../src/membership/packet.ts'
 import { type ReportCache, sameReport } from '../../src/membership/report.ts'
-import { ownTurn } from '../../src/system/clock.ts'
+import { ownRound } from '../../src/system/clock.ts'
 import { nowMs } from '../../test/hosts/shell.ts'
 import { seeded } from '../../test/seed.ts'
 import { newHold } from './hold.ts'
@@ -138,7 +138,7 @@ async function main({ configDir, broadcast, peers }: PeersOptions): Promise<void
       },
       // On a real node, heartbeats do not wait for the manager. Here they must at least not wait for fifteen managers in a row.
       afterInput(call: () => void): void {
-        void ownTurn().then(() => {
+        void ownRound().then(() => {
           call()
           plan()
         })

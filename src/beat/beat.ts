@@ -257,10 +257,10 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
    * has died. All later heartbeats repeat it, so a lost heartbeat does no harm.
    */
   function leaveForManager(): void {
-    const { report, managerTurnMs } = state
+    const { report, managerSeenAtMs } = state
     if (report === undefined) return
     const claims = new Map([...report.claims].map(([group, claim]) => [group, { ...claim, state: 'stopped' as const }]))
-    post({ type: 'report', report: { ...report, leaving: true, left: true, claims }, turnMs: managerTurnMs })
+    post({ type: 'report', report: { ...report, leaving: true, left: true, claims }, turnMs: managerSeenAtMs })
   }
 
   function configure(settings: BeatSettings): void {

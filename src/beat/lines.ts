@@ -16,7 +16,7 @@ export type ToBeat =
   /** What the next heartbeats say about this node and its groups. `turnMs`: when the manager wrote this report. */
   | { readonly type: 'report'; readonly report: WireReport; readonly turnMs: number }
   /**
-   * Shows that the manager is alive. The manager answers `turn` lines with it, and `calm` and `restUntilMs` say which lines
+   * Shows that the manager is alive. The manager answers read marks with it, and `calm` and `restUntilMs` say which lines
    * it can do without for now; see `LineQueue`.
    */
   | ({
@@ -256,7 +256,7 @@ export function newHeard(): (line: WireHeard) => Heard | undefined {
  * keepalive. The manager of a large cluster then wakes up once for each keepalive, not once for each peer: waking up costs more
  * than reading the lines.
  *
- * The manager of a pair may also *rest*: it then gets no punctual turn at which its peer was heard, and only the last heartbeat.
+ * The manager of a pair may also *rest*: it then gets no punctual read mark at which its peer was heard, and only the last heartbeat.
  * Any news ends the rest, and so does a missing heartbeat.
  */
 export interface LineQueue {
@@ -288,14 +288,18 @@ export function newLineQueue(): LineQueue {
   function absorb(line: FromBeat, { untilMs, keepaliveMs }: RestOrder): boolean {
     const last = waiting[0]
     if (last?.type !== 'heard' || waiting.length > 1) return false
-    const { from, atMs, turnAtMs, earlierAtMs = [] } = last.heard
+    const { from, atMs, readMarkAtMs, earlierAtMs = [] } = last.heard
     if (line.type === 'turn') {
       if (line.atMs >= untilMs || line.lateMs > keepaliveMs / 4 || line.atMs - atMs > 1.25 * keepaliveMs) return false
-      waiting[0] = { type: 'heard', heard: { ...last.heard, turnAtMs: line.atMs } }
+      waiting[0] = { type: 'heard', heard: { ...last.heard, readMarkAtMs: line.atMs } }
       return true
     }
     if (line.type !== 'heard' || line.heard.from !== from || earlierAtMs.length >= mostAbsorbed) return false
-    const heard = { ...line.heard, earlierAtMs: [...earlierAtMs, atMs], ...(turnAtMs !== undefined && { turnAtMs }) }
+    const heard = {
+      ...line.heard,
+      earlierAtMs: [...earlierAtMs, atMs],
+      ...(readMarkAtMs !== undefined && { readMarkAtMs }),
+    }
     waiting[0] = { type: 'heard', heard }
     return true
   }

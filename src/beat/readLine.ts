@@ -150,7 +150,7 @@ const heardChecks: FieldChecks<WireHeard> = {
   report: isMissingOr(hasFields(reportChecks)),
   sameReport: isMissingOr(isOneOf([true])),
   earlierAtMs: isMissingOr(isList(isInstant, 1_000)),
-  turnAtMs: isMissingOr(isInstant),
+  readMarkAtMs: isMissingOr(isInstant),
 }
 
 const isPathStats = hasFields<PathStats>({

@@ -11,16 +11,16 @@ import { bind, remove } from './managerSocket.ts'
 
 export interface LastSigns extends HoldLimit {
   /** When the manager of this node was last active. */
-  readonly managerTurnMs: number
+  readonly managerSeenAtMs: number
   readonly peers?: readonly { readonly lastHeard: Pick<Heard, 'echoedSentAtMs'> | undefined }[]
 }
 
 /** The time from `sentMs` until another node may start the groups of this node, if no heartbeat sent after `sentMs` arrives. */
 export function takenInMs(signs: LastSigns, timing: Timing, sentMs: number): number {
-  const { managerTurnMs, takenAtMs = Number.POSITIVE_INFINITY } = signs
+  const { managerSeenAtMs, takenAtMs = Number.POSITIVE_INFINITY } = signs
   // If our manager hangs, the peers count our heartbeats as signs of life only for `ownGraceMs`. The last heartbeat that they
   // count might be sent up to a keepalive before that time is over.
-  const lastSignMs = Math.min(sentMs, managerTurnMs + ownGraceMs(timing) - timing.keepaliveMs)
+  const lastSignMs = Math.min(sentMs, managerSeenAtMs + ownGraceMs(timing) - timing.keepaliveMs)
   return Math.min(lastSignMs + timing.deadtimeMs, Math.max(takenAtMs, supportEndMs(signs))) - sentMs
 }
 

@@ -111,13 +111,13 @@ export function standingAtStart(config: ClusterConfig, known: Known, nowMs: numb
 /**
  * Judges whether this node is cut off, and whether it may take groups from dead peers.
  *
- * The silence of a peer is measured up to `turnAtMs`, when the heartbeat process last read all its sockets. Heartbeats that came
+ * The silence of a peer is measured up to `readMarkAtMs`, when the heartbeat process last read all its sockets. Heartbeats that came
  * later may still be unread, so measuring up to `nowMs` could make a living peer seem dead.
  */
 export function judge(c: Cluster, nowMs: number): Standing {
   const { standing, members } = c
   // A manager that has fallen behind has unread heartbeats, and could wrongly think that it is cut off. It keeps its last result.
-  const isolated = c.turnWasLate ? standing.isolated : isolationOf(c)
+  const isolated = c.readMarkWasLate ? standing.isolated : isolationOf(c)
   const startsNothing = isolated !== false || [...members.peers.values()].some(peer => forbidsStarts(c, peer))
   const promiseEndedMs = standing.startsNothing && !startsNothing ? nowMs : standing.promiseEndedMs
   const isIdle = startsNothing || c.standby || !c.disk.writable
@@ -161,7 +161,7 @@ function forbidsStarts(c: Cluster, peer: Peer): boolean {
   const policy = policyTowards(c, peer)
   if (policy !== 'ask') return policy === 'wait'
   const { outcome, sentAtMs } = outside.inquiries.get(peer.node) ?? neverAsked
-  if (members.turnAtMs - sentAtMs > answerAgeMs(config.timing)) return false
+  if (members.readMarkAtMs - sentAtMs > answerAgeMs(config.timing)) return false
   if (outcome === 'unable') return !takeoverGoesOn(c, peer) // rule: failed-probe-causes-no-promise
   if (outcome === 'answered') return !hasStoppedAnswering(c, peer) // rule: promise-ends-with-the-answers
   return outcome === 'alive' && !hasAddressOnlyGroup(c, peer)
@@ -180,17 +180,17 @@ function hasOnlyDataToTake(c: Cluster, { node }: Peer): boolean {
  */
 function isHeardByMost(c: Cluster, peer: Peer): boolean {
   const { members, config } = c
-  const { turnAtMs, bornAtMs } = members
+  const { readMarkAtMs, bornAtMs } = members
   if (peer.health !== 'dead' || isExempt(c, peer.node)) return false
   const sinceStartMs = config.timing.initdeadMs + voteAgeMs(config.timing)
   const isNew = ({ node, health, upSinceMs }: Peer): boolean =>
-    node !== peer.node && health !== 'dead' && turnAtMs - upSinceMs < sinceStartMs
-  const silentMs = turnAtMs - members.traces.get(peer.node)!.heardAtMs
-  if (silentMs < deadtimeOf(members, peer) + voteAgeMs(config.timing) || turnAtMs - bornAtMs < sinceStartMs)
+    node !== peer.node && health !== 'dead' && readMarkAtMs - upSinceMs < sinceStartMs
+  const silentMs = readMarkAtMs - members.traces.get(peer.node)!.heardAtMs
+  if (silentMs < deadtimeOf(members, peer) + voteAgeMs(config.timing) || readMarkAtMs - bornAtMs < sinceStartMs)
     return false
   const undecided = [...members.peers.values()].filter(isNew).length
   // Count reports that the peer is dead for a whole deadtime, longer than usual: their senders may send heartbeats less often.
-  const votes = votesAgainst(c, peer.node, turnAtMs, config.timing.deadtimeMs)
+  const votes = votesAgainst(c, peer.node, readMarkAtMs, config.timing.deadtimeMs)
   return votes + undecided < majorityOf(config.nodes.length)
 }
 
@@ -203,10 +203,10 @@ const hasAddressOnlyGroup = (c: Cluster, { node }: Peer): boolean =>
 
 function isolationOf(c: Cluster): Isolation | false {
   const { members, config } = c
-  if (members.turnAtMs - members.twinAtMs < config.timing.deadtimeMs) return 'copy'
+  if (members.readMarkAtMs - members.twinAtMs < config.timing.deadtimeMs) return 'copy'
   if (otherVersions(c).length > 0) return 'version' // rule: give-way-to-other-version
   const runsGroups = config.self !== config.witness
-  return runsGroups && members.turnAtMs >= mayHoldOnUntilMs(c) && cutOff(c)
+  return runsGroups && members.readMarkAtMs >= mayHoldOnUntilMs(c) && cutOff(c)
 }
 
 /** Why this node is cut off; false if it is not. After a start or a pause, it waits for heartbeats for a warntime first. */
@@ -215,7 +215,7 @@ function cutOff(c: Cluster): Isolation | false {
   const { warntimeMs } = holdingTimes(c)
   const listeningMs = Math.max(members.bornAtMs, members.wokeAtMs) // rule: listen-before-isolation
   const lost = (sinceMs: number): boolean => {
-    const lostMs = members.turnAtMs - Math.max(sinceMs, listeningMs)
+    const lostMs = members.readMarkAtMs - Math.max(sinceMs, listeningMs)
     return lostMs >= warntimeMs && lostMs >= isolationMs(c)
   }
   // A peer acknowledges our heartbeat only in its own next one, so allow one keepalive more before the contact counts as lost.
@@ -252,7 +252,7 @@ function isPeerTakingOver(c: Cluster, peer: Peer, listeningMs: number): boolean 
   if (heardAtMs - countedAtMs < 1.5 * config.timing.keepaliveMs) return false // rule: silent-peer-is-not-deaf
   // A peer that has paused counts our silence anew, and needs a moment before it acknowledges our heartbeats again.
   const metMs = Math.max(peer.upSinceMs, members.traces.get(peer.node)!.wokeAtMs, listeningMs) + voteAgeMs(timing)
-  return members.turnAtMs >= Math.max(safeUntilMs(c, peer) - addressReleaseMs(timing), metMs)
+  return members.readMarkAtMs >= Math.max(safeUntilMs(c, peer) - addressReleaseMs(timing), metMs)
 }
 
 /**

@@ -2,7 +2,7 @@
 import { leaseSeconds, renewEveryMs } from '../common/lease.ts'
 import type { Timing } from '../common/types.ts'
 import { laggingAfterMs } from '../membership/membership.ts'
-import { holdsAddress, renewingTurnFromMs } from './heldAddresses.ts'
+import { holdsAddress, renewingReadMarkFromMs } from './heldAddresses.ts'
 import type { Cluster } from './state.ts'
 import { byMajority } from './votes.ts'
 
@@ -11,7 +11,7 @@ const shortestLease = 5
 
 /**
  * True if nothing is going on in the cluster, so that the heartbeat process may collect unchanged heartbeats and pass them on with
- * its next turn. An exact lease loses nothing by that, because it is renewed at a turn.
+ * its next read mark. An exact lease loses nothing by that, because it is renewed at a read mark.
  */
 export function isCalm(c: Cluster): boolean {
   const { timing } = c.config
@@ -22,24 +22,27 @@ export function isCalm(c: Cluster): boolean {
   if (isLeaseShort || !(byMajority(c) || timing.exactLease)) return false
   if (c.leaving !== undefined || c.lagging || c.awaitsHeartbeat || c.standing.isolated) return false
   if (c.connectivity.differences.size > 0) return false
-  for (const { health, doubtful, sick, hearsUs } of c.members.peers.values())
-    if (health !== 'up' || doubtful || sick || !hearsUs) return false
+  for (const { health, isReportOld, unresponsive, hearsUs } of c.members.peers.values())
+    if (health !== 'up' || isReportOld || unresponsive || !hearsUs) return false
   for (const { run } of c.groups.values()) if (!run.known || run.job !== undefined) return false
   return true
 }
 
-/** The longest time between two turns that a manager gets. Neither it nor its peer may take that for a delay. */
+/** The longest time between two read marks that a manager gets. Neither it nor its peer may take that for a delay. */
 const longestRestMs = (timing: Timing): number =>
   Math.min(0.6 * timing.warntimeMs, laggingAfterMs(timing) - 50, renewEveryMs(timing) + 25)
 
 /**
- * A calm pair with an exact lease needs no turn before this time, as long as the peer is heard: none of them could renew the lease
+ * A calm pair with an exact lease needs no read mark before this time, as long as the peer is heard: none of them could renew the lease
  * or find a ping node silent.
  */
 export function restUntilMs(c: Cluster): number {
   const { timing, pings, deadpingMs } = c.config
   if (byMajority(c) || !timing.exactLease) return 0
-  let untilMs = Math.min(c.members.turnAtMs + longestRestMs(timing) - 0.75 * timing.keepaliveMs, renewingTurnFromMs(c))
+  let untilMs = Math.min(
+    c.members.readMarkAtMs + longestRestMs(timing) - 0.75 * timing.keepaliveMs,
+    renewingReadMarkFromMs(c),
+  )
   const silentMs = Math.min(timing.warntimeMs, deadpingMs)
   for (const name of pings) untilMs = Math.min(untilMs, (c.outside.pings.get(name) ?? -silentMs) + silentMs)
   return untilMs

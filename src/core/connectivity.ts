@@ -94,12 +94,12 @@ function sameCarrier(was: Report['claims'], now: Report['claims']): boolean {
  */
 function count(c: Cluster): Pick<Connectivity, 'pings' | 'mostPings'> {
   const { pings, deadpingMs } = c.config
-  const { turnAtMs, bornAtMs, wokeAtMs } = c.members
-  if (c.turnWasLate) return { pings: c.connectivity.pings, mostPings: c.connectivity.mostPings }
+  const { readMarkAtMs, bornAtMs, wokeAtMs } = c.members
+  if (c.readMarkWasLate) return { pings: c.connectivity.pings, mostPings: c.connectivity.mostPings }
   const answering = pings.filter(
-    name => turnAtMs - (c.outside.pings.get(name) ?? Number.NEGATIVE_INFINITY) < deadpingMs,
+    name => readMarkAtMs - (c.outside.pings.get(name) ?? Number.NEGATIVE_INFINITY) < deadpingMs,
   )
-  const listening = turnAtMs - Math.max(bornAtMs, wokeAtMs) >= deadpingMs
+  const listening = readMarkAtMs - Math.max(bornAtMs, wokeAtMs) >= deadpingMs
   return { pings: answering.length, mostPings: listening ? answering.length : pings.length } // rule: new-manager-waits-for-ping-answers
 }
 

@@ -236,7 +236,7 @@ const ignored: ReadonlySet<string> = new Set<keyof Cluster>([
   'fencing',
   'watch',
   'decidedAtMs',
-  'turnWasLate',
+  'readMarkWasLate',
   'lagging',
   'awaitsHeartbeat',
 ])

@@ -80,7 +80,7 @@ function onlyTrue(flags: { readonly [Name in keyof NodeView]?: boolean | undefin
 function peerView(c: Cluster, group: Group, peer: Peer, against: readonly string[]): NodeView {
   const { node, health, report } = peer
   const claim = report?.claims.get(group.name)
-  const silentMs = Math.max(0, Math.round(c.members.turnAtMs - c.members.traces.get(node)!.arrivedAtMs))
+  const silentMs = Math.max(0, Math.round(c.members.readMarkAtMs - c.members.traces.get(node)!.arrivedAtMs))
   const silence =
     health === 'dead' ? (silenceText(c, node, silenceOf(c, peer)) ?? 'its groups may be taken') : undefined
   const remarks = [
@@ -88,7 +88,7 @@ function peerView(c: Cluster, group: Group, peer: Peer, against: readonly string
     ...(silence === undefined || peer.left ? [] : [silence]),
     ...(peer.left ? ['has been shut down'] : []),
     ...(peer.fenced ? [`was ${fencedText(peer.fenced)}`] : []),
-    ...(peer.doubtful ? ['has not been heard since this node was paused, restarted or cut off'] : []),
+    ...(peer.isReportOld ? ['has not been heard since this node was paused, restarted or cut off'] : []),
     ...(health === 'up' && !peer.hearsUs ? ['does not hear this node'] : []),
   ]
   return {
@@ -106,8 +106,8 @@ function peerView(c: Cluster, group: Group, peer: Peer, against: readonly string
       leaving: report?.leaving,
       left: peer.left,
       fenced: Boolean(peer.fenced),
-      sick: peer.sick,
-      doubtful: peer.doubtful,
+      sick: peer.unresponsive,
+      doubtful: peer.isReportOld,
       deaf: health === 'up' && !peer.hearsUs,
       unwritable: report?.unwritable,
       dark: lacksCarrier(c, group, node),
@@ -117,7 +117,7 @@ function peerView(c: Cluster, group: Group, peer: Peer, against: readonly string
 
 /** `pingMs` is missing if no ping node has ever answered. */
 function pingView(c: Cluster): Pick<NodeView, 'pingMs'> {
-  const ms = c.members.turnAtMs - pingedAtMs(c)
+  const ms = c.members.readMarkAtMs - pingedAtMs(c)
   return Number.isFinite(ms) ? { pingMs: Math.max(0, Math.round(ms)) } : {}
 }
 
@@ -147,7 +147,7 @@ function whyNotStay(c: Cluster, group: Group, was: NodeId, { owner, because }: A
 function deathOf({ config, members }: Cluster, node: NodeId): string {
   const { gen, fenced } = members.peers.get(node)!
   const { initdeadMs, deadtimeMs } = config.timing
-  const silent = `silent for ${seconds(members.turnAtMs - members.traces.get(node)!.arrivedAtMs)}`
+  const silent = `silent for ${seconds(members.readMarkAtMs - members.traces.get(node)!.arrivedAtMs)}`
   const limit = gen === 0 ? `initdead is ${seconds(initdeadMs)}` : `deadtime is ${seconds(deadtimeMs)}`
   return `${silent}, ${limit}${fenced ? `; it was ${fencedText(fenced)}` : ''}`
 }

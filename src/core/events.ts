@@ -169,6 +169,7 @@ export type Event =
    * The heartbeat process has read all its sockets. It reports that at least once per keepalive. `atMs`: when it had read them;
    * `lateMs`: how much later than planned it woke up.
    */
+  // A read mark. The lines between the daemons of all releases call it so.
   | { readonly type: 'turn'; readonly atMs: number; readonly lateMs: number }
   | { readonly type: 'heard'; readonly heard: Heard }
   /** Heartbeats of `peer` arrive, but show that `peer` does not hear this node. `nodes`: the nodes in the ha.cf of `peer`. */

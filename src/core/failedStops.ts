@@ -28,10 +28,10 @@ export function nodeToFence(
   // Do nothing if stops have failed on two nodes, because each would switch off the other.
   const [node, another] = config.nodes.filter(one => blockedOn(c, one).length > 0)
   if (node === undefined || node === config.self || another !== undefined) return undefined
-  const agrees = ({ health, doubtful, sick, report }: Peer): boolean =>
+  const agrees = ({ health, isReportOld, unresponsive, report }: Peer): boolean =>
     health === 'up' &&
-    !doubtful &&
-    !sick &&
+    !isReportOld &&
+    !unresponsive &&
     report?.configDigest === config.configDigest &&
     report.groupsDigest === config.groupsDigest
   if (![...members.peers.values()].every(agrees) || standing.isolated || standing.maintained.size > 0) return undefined

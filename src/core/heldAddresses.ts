@@ -76,7 +76,7 @@ function byContact(c: Cluster): number {
   const contacts: Contact[] = []
   for (const peer of c.members.peers.values()) {
     const { heartbeatAtMs } = c.members.traces.get(peer.node)!
-    const away = peer.boot === '' || (peer.left && !peer.doubtful) // never heard, or shut down: it takes nothing
+    const away = peer.boot === '' || (peer.left && !peer.isReportOld) // never heard, or shut down: it takes nothing
     const heardAtMs = away ? Number.NEGATIVE_INFINITY : heartbeatAtMs // rule: lease-without-peer-needs-ping-node
     contacts.push({ heardAtMs, safeUntilMs: safeUntilMs(c, peer) })
   }
@@ -99,8 +99,8 @@ export const isShortLease = ({ config: { timing } }: Cluster, allowedMs: number)
 const renewSoonMs = (timing: Timing): number =>
   Math.min(renewEveryMs(timing), Math.max(timing.exactLease ? 50 : 100, timing.keepaliveMs / 2))
 
-/** An exact lease waits this long for a turn. */
-const turnWaitMs = 25
+/** An exact lease waits this long for a read mark. */
+const readMarkWaitMs = 25
 
 /** When a renewal needs a step of its own. Infinity if this node has no leases, or the heartbeat process has not reported yet. */
 export function nextHoldTickMs(c: Cluster): number {
@@ -108,18 +108,20 @@ export function nextHoldTickMs(c: Cluster): number {
   if (leaseSeconds(timing) === 0 || !holdsAddress(c) || !Number.isFinite(c.members.beatAtMs))
     return Number.POSITIVE_INFINITY
   return (
-    c.heldAtMs + (c.isLeaseShort ? renewSoonMs(timing) : renewEveryMs(timing) + (timing.exactLease ? turnWaitMs : 0))
+    c.heldAtMs +
+    (c.isLeaseShort ? renewSoonMs(timing) : renewEveryMs(timing) + (timing.exactLease ? readMarkWaitMs : 0))
   )
 }
 
-/** An exact lease is renewed at the last turn before that step: the manager is awake then, and knows of all heartbeats. */
-export const renewingTurnFromMs = (c: Cluster): number => nextHoldTickMs(c) - c.config.timing.keepaliveMs
+/** An exact lease is renewed at the last read mark before that step: the manager is awake then, and knows of all heartbeats. */
+export const renewingReadMarkFromMs = (c: Cluster): number => nextHoldTickMs(c) - c.config.timing.keepaliveMs
 
 /** When to renew the address leases next. */
 export function nextHoldAtMs(c: Cluster): number {
-  const { turnAtMs } = c.members
-  const isAtTurn = c.config.timing.exactLease && turnAtMs > c.heldAtMs && turnAtMs > renewingTurnFromMs(c)
-  return isAtTurn && !c.isLeaseShort ? turnAtMs : nextHoldTickMs(c)
+  const { readMarkAtMs } = c.members
+  const isAtReadMark =
+    c.config.timing.exactLease && readMarkAtMs > c.heldAtMs && readMarkAtMs > renewingReadMarkFromMs(c)
+  return isAtReadMark && !c.isLeaseShort ? readMarkAtMs : nextHoldTickMs(c)
 }
 
 /** How many groups are checked for duplicate addresses at once. The number is small because each check starts a process. */

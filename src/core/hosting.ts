@@ -29,7 +29,7 @@ import { voteAgeMs } from './votes.ts'
 interface Host {
   readonly health: Health
   readonly left: boolean
-  readonly sick: boolean
+  readonly unresponsive: boolean
   /** Missing: the node has not reported yet. */
   readonly flags: NodeFlags | undefined
   readonly claim: Claim | undefined
@@ -67,7 +67,7 @@ const reasons: readonly Reason[] = [
     says: 'uses an older copy of its configuration files, because the current ones have errors',
     yieldsToOrder: true,
   },
-  { when: host => host.sick, says: 'does not respond: tandemd hangs or is down there' },
+  { when: host => host.unresponsive, says: 'does not respond: tandemd hangs or is down there' },
   { when: host => host.claim === undefined, says: 'does not list this group in its haresources' },
   { when: host => host.claim?.state === 'blocked', says: 'could not stop the group, so it may still run there' },
   {
@@ -84,10 +84,19 @@ function hostOf(c: Cluster, group: Group, node: NodeId, isOrder: boolean): Host 
     // This node's own promise to start no groups does not rule it out here: `starting.ts` checks that for each group.
     const flags = { ...flagsHere(c), startsNothing: false, oldFiles: leavesToOthers(c, group) }
     const isLast = flags.unwritable && (isOrder ? servedBy(c, group) === undefined : takesUnsaved(c, group, node))
-    return { health: 'up', left: false, sick: false, flags, claim, isLast }
+    return { health: 'up', left: false, unresponsive: false, flags, claim, isLast }
   }
   const peer = c.members.peers.get(node)
-  return peer && { health: peer.health, left: peer.left, sick: peer.sick, flags: peer.report, claim, isLast: false }
+  return (
+    peer && {
+      health: peer.health,
+      left: peer.left,
+      unresponsive: peer.unresponsive,
+      flags: peer.report,
+      claim,
+      isLast: false,
+    }
+  )
 }
 
 /** The other node that runs the group, or will start it by itself. No order takes it from there to a node that cannot write. */

@@ -1,6 +1,6 @@
 /** First phase of a step: the event changes what this node knows. Only operators' orders are decided here. */
 import type { Claim, GroupName, Job, Next, NodeId, Outcome, Report } from '../common/types.ts'
-import { hasWaited, turn } from '../membership/judgement.ts'
+import { hasWaited, readMark } from '../membership/judgement.ts'
 import { type Change, type Heard, hear, hearUnproven, hearUnreadable, type Peer } from '../membership/membership.ts'
 import { sameReport } from '../membership/report.ts'
 import { isPlausible, newer } from '../resources/epoch.ts'
@@ -28,9 +28,9 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
     case 'tick':
       return [c, []]
     case 'turn': {
-      const [members, changes] = turn(c.members, event.atMs, event.lateMs, nowMs)
+      const [members, changes] = readMark(c.members, event.atMs, event.lateMs, nowMs)
       return [
-        members === c.members ? c : { ...c, members, turnWasLate: hasWaited(members, event.atMs, nowMs) },
+        members === c.members ? c : { ...c, members, readMarkWasLate: hasWaited(members, event.atMs, nowMs) },
         notes(changes),
       ]
     }

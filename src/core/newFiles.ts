@@ -51,9 +51,9 @@ export function whyRefused(c: Cluster, next: NewFiles, atMs: number, gone: reado
  * True if that peer is the witness or in standby, and neither runs nor owns a group. It may be dropped from ha.cf while it runs: it
  * starts nothing, and the nodes that still list it need it for their majority.
  */
-const standsAside = ({ groups, config }: Cluster, { node, health, doubtful, report }: Peer): boolean =>
+const standsAside = ({ groups, config }: Cluster, { node, health, isReportOld, report }: Peer): boolean =>
   health === 'up' &&
-  !doubtful &&
+  !isReportOld &&
   report !== undefined &&
   (report.standby || node === config.witness) &&
   [...report.claims.values()].every(({ state }) => state === 'stopped') &&

@@ -91,7 +91,7 @@ export function updateNewest(c: Cluster): Cluster {
 }
 
 /** Is the peer alive, and was it heard after the last pause, restart or isolation of this node? */
-export const isInContact = ({ gen, health, doubtful }: Peer): boolean => gen > 0 && health !== 'dead' && !doubtful // rule: isolated-node-has-met-no-peer
+export const isInContact = ({ gen, health, isReportOld }: Peer): boolean => gen > 0 && health !== 'dead' && !isReportOld // rule: isolated-node-has-met-no-peer
 
 /** Does another node claim the newest data of the group? */
 const isNewestThere = ({ members }: Cluster, { name }: Group): boolean =>
@@ -124,8 +124,8 @@ export function mayTakeNewest(c: Cluster, group: Group): boolean {
   const { run } = c.groups.get(group.name)!
   if (!startsHereFirst(c, group) || isOrdered(c, group) || !run.known || run.live > 0) return false
   return partners(c).every(
-    ({ health, doubtful, report }) =>
-      (health === 'up' || health === 'late') && !doubtful && report?.claims.get(group.name)?.state === 'stopped',
+    ({ health, isReportOld, report }) =>
+      (health === 'up' || health === 'late') && !isReportOld && report?.claims.get(group.name)?.state === 'stopped',
   )
 }
 

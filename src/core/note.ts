@@ -120,6 +120,7 @@ export interface NodeView {
   readonly leaving?: true
   readonly left?: true
   readonly fenced?: true
+  /** Stored records have this name for `unresponsive`, and the next one for `isReportOld`. */
   readonly sick?: true
   readonly doubtful?: true
   readonly deaf?: true

@@ -161,7 +161,7 @@ function hold(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
 
 /** Does the last report of each living peer still show what runs there? */
 const areReportsFresh = ({ members }: Cluster): boolean =>
-  [...members.peers.values()].every(({ health, doubtful }) => health === 'dead' || (health === 'up' && !doubtful)) // rule: no-address-back-by-old-report
+  [...members.peers.values()].every(({ health, isReportOld }) => health === 'dead' || (health === 'up' && !isReportOld)) // rule: no-address-back-by-old-report
 
 /**
  * Orderly shutdown: when everything is stopped, report that, and end the daemon as soon as all living peers know it. If they do

@@ -127,7 +127,7 @@ const verdictOn = (c: Cluster, peer: Peer, nowMs: number): Silence =>
  */
 export function isUnproven({ members }: Cluster, peer: Peer): boolean {
   const { unprovenAtMs, heardAtMs } = members.traces.get(peer.node)!
-  const isRecent = unprovenAtMs > heardAtMs && members.turnAtMs - unprovenAtMs < deadtimeOf(members, peer)
+  const isRecent = unprovenAtMs > heardAtMs && members.readMarkAtMs - unprovenAtMs < deadtimeOf(members, peer)
   return isRecent || hasOtherVersion(members, peer)
 }
 
@@ -139,7 +139,7 @@ export const otherVersions = ({ members, config }: Cluster): readonly NodeId[] =
 
 export const hasPromised = ({ members, standing }: Cluster, peer: Peer): boolean =>
   standing.startsNothing ||
-  members.turnAtMs - Math.max(standing.idleUntilMs, standing.promiseEndedMs) < deadtimeOf(members, peer)
+  members.readMarkAtMs - Math.max(standing.idleUntilMs, standing.promiseEndedMs) < deadtimeOf(members, peer)
 
 export const isOtherList = ({ config }: Cluster, nodes: readonly NodeId[]): boolean =>
   nodes.length !== config.nodes.length || nodes.some((node, at) => node !== config.nodes[at])
@@ -179,7 +179,7 @@ export function policyTowards(c: Cluster, peer: Peer): SplitPolicy {
 }
 
 const reachesNoPing = (c: Cluster): boolean =>
-  c.config.pings.length > 0 && c.members.turnAtMs - pingedAtMs(c) >= c.config.timing.warntimeMs
+  c.config.pings.length > 0 && c.members.readMarkAtMs - pingedAtMs(c) >= c.config.timing.warntimeMs
 
 /**
  * Whether a silent peer is alive, judging by the probes (ARP, ping) on the service network. After an answer it counts as alive for
@@ -190,19 +190,19 @@ function answerOf(c: Cluster, peer: Peer): Silence {
   const inquiry = c.outside.inquiries.get(node)
   const { keepaliveMs } = c.config.timing
   const deadtimeMs = deadtimeOf(c.members, peer)
-  const { turnAtMs, bornAtMs } = c.members
+  const { readMarkAtMs, bornAtMs } = c.members
   if (inquiry?.outcome === undefined) return 'asking'
   const answerEndsMs = inquiry.answeredAtMs + (isLastLease(c, peer) ? leaseOf(c, peer) : deadtimeMs) // rule: last-answer-counts-for-a-lease
-  if (turnAtMs < answerEndsMs) return 'answers' // rule: answer-proves-life
+  if (readMarkAtMs < answerEndsMs) return 'answers' // rule: answer-proves-life
   if (takeoverGoesOn(c, peer)) return 'free' // rule: failed-probe-pauses-no-takeover
   if (inquiry.outcome === 'unable') return isAsking(c, inquiry) ? 'unable-to-ask' : 'asking' // rule: unable-to-ask-proves-nothing
   // The peer may have answered a probe just before this manager started. So probe for a whole deadtime before it counts as off.
-  if (turnAtMs - bornAtMs < deadtimeMs) return 'asking' // rule: new-manager-waits-for-answers
-  if (turnAtMs - inquiry.sentAtMs > answerAgeMs(c.config.timing) + delayMs(inquiry)) return 'asking' // rule: inquiry-expires
-  if (turnAtMs - inquiry.aliveAtMs < deadtimeMs) {
+  if (readMarkAtMs - bornAtMs < deadtimeMs) return 'asking' // rule: new-manager-waits-for-answers
+  if (readMarkAtMs - inquiry.sentAtMs > answerAgeMs(c.config.timing) + delayMs(inquiry)) return 'asking' // rule: inquiry-expires
+  if (readMarkAtMs - inquiry.aliveAtMs < deadtimeMs) {
     if (gen === 0) return 'answers' // its host is up but was never heard, so it may be about to start the groups too
     const homeTakesMs = Math.max(answerEndsMs, c.members.traces.get(node)!.heardAtMs + deadtimeMs)
-    return turnAtMs < homeTakesMs + 3 * keepaliveMs ? 'alive' : 'deserted'
+    return readMarkAtMs < homeTakesMs + 3 * keepaliveMs ? 'alive' : 'deserted'
   }
   return 'free'
 }
@@ -228,7 +228,7 @@ function isLastLease(c: Cluster, peer: Peer): boolean {
  */
 export function hasStoppedAnswering(c: Cluster, peer: Peer): boolean {
   const { answeredAtMs } = c.outside.inquiries.get(peer.node) ?? neverAsked
-  return c.members.turnAtMs - answeredAtMs > 1.5 * c.config.timing.keepaliveMs && isLastLease(c, peer)
+  return c.members.readMarkAtMs - answeredAtMs > 1.5 * c.config.timing.keepaliveMs && isLastLease(c, peer)
 }
 
 /**
@@ -246,7 +246,7 @@ export function takeoverGoesOn(c: Cluster, { node }: Peer): boolean {
 }
 
 const isAsking = ({ members, config }: Cluster, { askedAtMs }: Inquiry): boolean =>
-  members.turnAtMs - askedAtMs <= answerAgeMs(config.timing)
+  members.readMarkAtMs - askedAtMs <= answerAgeMs(config.timing)
 
 /** Programs that start late send their probes late. So the result of a slow round is newer than the beginning of that round. */
 function delayMs({ tookMs = 0 }: Inquiry): number {
@@ -273,7 +273,8 @@ export const longestRoundMs = 6_000
  * alive, this node promises not to take over, and the peer must get that promise before its addresses expire.
  */
 export const isSilent = (c: Cluster, peer: Peer): boolean =>
-  c.members.turnAtMs - c.members.traces.get(peer.node)!.heardAtMs >= silentAfterMs(holdingTimes(c)) + slowerMs(c, peer)
+  c.members.readMarkAtMs - c.members.traces.get(peer.node)!.heardAtMs >=
+  silentAfterMs(holdingTimes(c)) + slowerMs(c, peer)
 
 /** How much longer than our own warntime that peer may be silent, because it sends heartbeats less often than this node. */
 function slowerMs(c: Cluster, peer: Peer): number {

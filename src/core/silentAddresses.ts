@@ -125,8 +125,8 @@ export function withoutSilence(c: Cluster, name: GroupName): Cluster {
 export function groupWithoutUseOfLease(c: Cluster): GroupName | undefined {
   if (c.mutes.size === 0 || !c.config.timing.exactLease || c.lagging || c.standing.isolated) return undefined
   // Just after a stall, the peer may not have heard this node again. That only puts the move off.
-  const isInTouch = ({ node, health, doubtful, hearsUs, report }: Peer): boolean =>
-    health === 'up' && !doubtful && hearsUs && isHeardThere(c, node) && !report?.startsNothing
+  const isInTouch = ({ node, health, isReportOld, hearsUs, report }: Peer): boolean =>
+    health === 'up' && !isReportOld && hearsUs && isHeardThere(c, node) && !report?.startsNothing
   const isClear = [...c.members.peers.values()].every(peer =>
     peer.health === 'dead' ? silence(c, peer) === 'free' : isInTouch(peer),
   )

@@ -86,7 +86,7 @@ const constraints: readonly Constraint[] = [
   {
     code: 'doubtful',
     always: true,
-    when: ({ peer, isReleased }) => peer.doubtful && !isReleased, // rule: no-start-on-doubtful-report
+    when: ({ peer, isReleased }) => peer.isReportOld && !isReleased, // rule: no-start-on-old-report
     says: (_, node) => `this node was paused, restarted or cut off; it waits for the next heartbeat of ${node}`,
     passes: true,
   },
@@ -287,7 +287,7 @@ function awaitsVerdict(c: Cluster, group: Group, peer: Peer): boolean {
   if (!hasChecks(group) || c.groups.get(group.name)!.run.live > 0) return false
   if (!group.homes.includes(peer.node) || !canRun(c, group, peer.node)) return false
   if (isUnchecked(c, group, self)) return true // rule: start-waits-for-verdict
-  const isNew = c.members.turnAtMs - peer.upSinceMs < timing.deadtimeMs
+  const isNew = c.members.readMarkAtMs - peer.upSinceMs < timing.deadtimeMs
   const isOpen = (node: NodeId): boolean => claimOf(c, group, node)?.wavering === true && isUnhealthy(c, group, node) // rule: start-waits-for-all-checks
   const isUndecided = isUnchecked(c, group, peer.node) || isOpen(peer.node) || isOpen(self)
   return isNew && isUnhealthy(c, group, self) && isUndecided // rule: sick-node-waits-for-peer
@@ -326,7 +326,9 @@ export function isReleasedBy({ members, config }: Cluster, { name }: Group, { no
  */
 function mayTakeOurs(c: Cluster, peer: Peer): boolean {
   const { startsNothing, promiseEndedMs } = c.standing
-  return startsNothing || (!knowsWeStart(c, peer) && c.members.turnAtMs - promiseEndedMs < deadtimeOf(c.members, peer))
+  return (
+    startsNothing || (!knowsWeStart(c, peer) && c.members.readMarkAtMs - promiseEndedMs < deadtimeOf(c.members, peer))
+  )
 }
 
 /**

@@ -102,7 +102,7 @@ export interface Cluster {
   readonly watch: { readonly atMs: number; readonly round: number }
   readonly decidedAtMs: number
   /** This manager has fallen behind in reading the messages of the heartbeat process, so newer heartbeats may still be unread. */
-  readonly turnWasLate: boolean
+  readonly readMarkWasLate: boolean
   /** True if the last news from the heartbeat process was too old at the last decision, so that no group was moved or started. */
   readonly lagging: boolean
   /** Something waits until a peer acknowledges a heartbeat of this node, such as a start. So `decide` runs at every heartbeat. */
@@ -325,11 +325,11 @@ export const isSameSet = (set: ReadonlySet<GroupName>, names: readonly GroupName
 export const groupOf = (c: Cluster, name: GroupName): Group => c.config.groups.find(group => group.name === name)!
 
 /**
- * The heartbeat process reports every keepalive that it has read all its sockets (event `turn`). Is the newest of these reports
+ * The heartbeat process reports every keepalive that it has read all its sockets (a read mark). Is the newest of these reports
  * so old that this node must not take or start anything?
  */
 export const isLagging = (c: Cluster, nowMs: number): boolean =>
-  c.turnWasLate || nowMs - c.members.turnAtMs > laggingAfterMs(c.config.timing)
+  c.readMarkWasLate || nowMs - c.members.readMarkAtMs > laggingAfterMs(c.config.timing)
 
 /**
  * The key for what an operator has declared about a group on a dead node. It contains `boot`, a random number that changes at

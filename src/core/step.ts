@@ -89,7 +89,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     duplicateAddresses: new Set(),
     watch: { atMs: Number.NEGATIVE_INFINITY, round: 0 },
     decidedAtMs: Number.NEGATIVE_INFINITY,
-    turnWasLate: false,
+    readMarkWasLate: false,
     lagging: false,
     awaitsHeartbeat: false,
   }
@@ -115,7 +115,7 @@ function learnOnly(before: Cluster, event: Event, nowMs: number): Next<Cluster, 
 
 /**
  * Events that only bring facts. To decide once after several of them is like getting them a little later. All others get a step of
- * their own: a `turn` judges silence, an order is answered by the state that it finds, and a lapse counts even if it ends at once.
+ * their own: a read mark judges silence, an order is answered by the state that it finds, and a lapse counts even if it ends at once.
  */
 export const mayWait = (event: Event): boolean =>
   event.type === 'lapsed' ? !event.is : ['heard', 'link', 'done', 'answers'].includes(event.type)

@@ -71,10 +71,10 @@ function shortened(ours: Suspension, reported: Suspension, atMs: number): Suspen
  * last read its sockets.
  */
 export const isDisarmed = ({ suspension, members }: Cluster): boolean =>
-  (suspension?.disarmedEndMs ?? 0) > members.turnAtMs
+  (suspension?.disarmedEndMs ?? 0) > members.readMarkAtMs
 
 export function maintainedNow({ suspension, members }: Cluster): readonly GroupName[] {
-  return suspension !== undefined && suspension.maintainedEndMs > members.turnAtMs ? suspension.groups : []
+  return suspension !== undefined && suspension.maintainedEndMs > members.readMarkAtMs ? suspension.groups : []
 }
 
 /**
@@ -83,7 +83,9 @@ export function maintainedNow({ suspension, members }: Cluster): readonly GroupN
  */
 export function isProtected(c: Cluster, peer: Peer): boolean {
   if (isDisarmed(c)) return true // rule: no-takeover-while-disarmed
-  return c.suspension !== undefined && c.suspension.boundEndMs > c.members.turnAtMs && !hasConfirmed(c.suspension, peer) // rule: promise-lasts-until-peer-confirms
+  return (
+    c.suspension !== undefined && c.suspension.boundEndMs > c.members.readMarkAtMs && !hasConfirmed(c.suspension, peer)
+  ) // rule: promise-lasts-until-peer-confirms
 }
 
 function hasConfirmed(own: OwnSuspension, peer: Peer): boolean {
@@ -154,7 +156,7 @@ function promiseOf(peer: Peer, own: OwnSuspension, endOf: (suspension: Suspensio
 
 /** Has that silent peer confirmed a `tandem disarm` that is still in effect? Then it takes over no groups. */
 const takesNothing = ({ suspension, members }: Cluster, peer: Peer): boolean =>
-  suspension !== undefined && promiseOf(peer, suspension, reported => reported.disarmedEndMs) > members.turnAtMs
+  suspension !== undefined && promiseOf(peer, suspension, reported => reported.disarmedEndMs) > members.readMarkAtMs
 
 /** The time that this node allows for stopping all its resources, and for the kernel to remove its expired addresses. */
 export const releaseMs = (timing: Timing): number => timing.deadtimeMs + lateEndMs(timing)
@@ -167,7 +169,7 @@ export const releaseMs = (timing: Timing): number => timing.deadtimeMs + lateEnd
 export function isInMaintenance(c: Cluster, group: GroupName): boolean {
   const { standing, members, runningTwice } = c
   if (!standing.maintained.has(group)) return false
-  if (standing.isolated && members.turnAtMs >= mayKeepUntilMs(c, group)) return false // rule: isolation-ends-maintenance
+  if (standing.isolated && members.readMarkAtMs >= mayKeepUntilMs(c, group)) return false // rule: isolation-ends-maintenance
   const isHolder = ({ node, health }: Peer): boolean => health !== 'dead' && runningTwice.has(`${group}/${node}`)
   return ![...members.peers.values()].some(isHolder) // rule: second-holder-ends-maintenance
 }
@@ -194,7 +196,7 @@ export function updateSilentHolders(was: Cluster, c: Cluster): Cluster {
   if (c.suspension === undefined || (was.suspension !== undefined && unmoved(was, c))) return c
   const silentHolders = new Set(c.silentHolders)
   for (const peer of c.members.peers.values()) {
-    const news = was.members.peers.get(peer.node)?.report !== peer.report && !peer.doubtful
+    const news = was.members.peers.get(peer.node)?.report !== peer.report && !peer.isReportOld
     for (const { name } of c.config.groups) {
       if (isOwnedBy(c, name, peer) || (was.suspension === undefined && peer.health !== 'dead'))
         silentHolders.add(keyOf(name, peer))
@@ -231,7 +233,7 @@ function disarmNotes(was: Cluster, c: Cluster, ordered: boolean): Note[] {
   if (!c.standing.disarmed)
     return was.standing.disarmed ? [{ code: 'armed', ...(ordered ? { by: epoch.minter } : {}) }] : []
   if (was.standing.disarmed && !(ordered && isOther(c, was.suspension?.disarmedEndMs, disarmedEndMs))) return []
-  const forMs = disarmedEndMs - c.members.turnAtMs
+  const forMs = disarmedEndMs - c.members.readMarkAtMs
   return [{ code: 'disarmed', by: epoch.minter, forMs, ...(reason === undefined ? {} : { reason }) }]
 }
 
@@ -243,7 +245,7 @@ function maintenanceNotes(was: Cluster, c: Cluster, ordered: boolean): Note[] {
   if (over.length > 0) notes.push({ code: 'maintenance-over', groups: over, ...(ordered ? { by: epoch.minter } : {}) })
   const another = ordered && isOther(c, was.suspension?.maintainedEndMs, maintainedEndMs)
   if (now.size > 0 && (another || [...now].some(group => !before.has(group)))) {
-    const forMs = maintainedEndMs - c.members.turnAtMs
+    const forMs = maintainedEndMs - c.members.readMarkAtMs
     const why = reason === undefined ? {} : { reason }
     notes.push({ code: 'maintenance', by: epoch.minter, groups: [...now], forMs, ...why })
   }

@@ -142,14 +142,14 @@ export function maintainedText(c: Cluster, groups: readonly GroupName[]): string
 export function maintenanceText({ suspension, members }: Cluster): string {
   const { epoch, maintainedEndMs, maintainedWhy: why } = suspension!
   const reason = why === undefined ? '' : `: ${why}`
-  return `is in maintenance for another ${longSpan(maintainedEndMs - members.turnAtMs)} (ordered on ${epoch.minter}${reason})`
+  return `is in maintenance for another ${longSpan(maintainedEndMs - members.readMarkAtMs)} (ordered on ${epoch.minter}${reason})`
 }
 
 /** Says how long fail-over stays disarmed and where that was ordered. The caller puts the word "fail-over" in front. */
 export function disarmText({ suspension, members }: Cluster): string {
   const { epoch, disarmedEndMs, disarmedWhy: why } = suspension!
   const reason = why === undefined ? '' : `: ${why}`
-  return `is disarmed for another ${longSpan(disarmedEndMs - members.turnAtMs)} (ordered on ${epoch.minter}${reason})`
+  return `is disarmed for another ${longSpan(disarmedEndMs - members.readMarkAtMs)} (ordered on ${epoch.minter}${reason})`
 }
 
 const force = 'tandem arm --accept-two-holders --reason WHY'
@@ -158,6 +158,6 @@ const force = 'tandem arm --accept-two-holders --reason WHY'
 export function disarmedText(c: Cluster, node: NodeId): string {
   const what = c.standing.disarmed
     ? `${node} is silent, and fail-over ${disarmText(c)}`
-    : `${node} is silent, and might not know that "tandem disarm" or "tandem maintenance" has ended: it might keep its groups for another ${longSpan((c.suspension?.boundEndMs ?? 0) - c.members.turnAtMs)}`
+    : `${node} is silent, and might not know that "tandem disarm" or "tandem maintenance" has ended: it might keep its groups for another ${longSpan((c.suspension?.boundEndMs ?? 0) - c.members.readMarkAtMs)}`
   return `${what}; once you have checked that ${node} is off, or has stopped everything, type: ${force}`
 }

@@ -113,7 +113,7 @@ export function takerAmong(c: Cluster, group: Group, [first, ...others]: readonl
 export function isLongSilent({ members }: Cluster, node: NodeId): boolean {
   const peer = members.peers.get(node)
   if (peer?.health !== 'late') return false
-  return members.turnAtMs - members.traces.get(node)!.arrivedAtMs >= deadtimeOf(members, peer) // rule: silence-counts-from-last-heartbeat
+  return members.readMarkAtMs - members.traces.get(node)!.arrivedAtMs >= deadtimeOf(members, peer) // rule: silence-counts-from-last-heartbeat
 }
 
 const votersOn = (c: Cluster, from: NodeId): readonly NodeId[] =>

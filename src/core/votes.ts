@@ -31,8 +31,8 @@ export function votesAgainst(c: Cluster, node: NodeId, nowMs: number, mostMs = v
   const { members } = c
   let votes = 1
   for (const peer of members.peers.values()) {
-    if (peer.node === node || peer.doubtful || (peer.health !== 'up' && peer.health !== 'late')) continue
-    const ageMs = Math.max(nowMs, members.turnAtMs) - members.traces.get(peer.node)!.saidAtMs // rule: vote-needs-live-manager
+    if (peer.node === node || peer.isReportOld || (peer.health !== 'up' && peer.health !== 'late')) continue
+    const ageMs = Math.max(nowMs, members.readMarkAtMs) - members.traces.get(peer.node)!.saidAtMs // rule: vote-needs-live-manager
     if (ageMs < mostMs && peer.report?.dead.has(node) === true) votes++ // rule: vote-is-recent-and-explicit
   }
   return votes
@@ -93,10 +93,10 @@ const isAway = ({ health, report }: Peer): boolean => health === 'dead' || repor
  * Used by the witness: true if that node writes to DRBD without replication, and either calls its partner dead or already has the
  * promise of the witness not to be declared dead.
  */
-function writesAlone({ config, exempt }: Cluster, { node, health, doubtful, report }: Peer): boolean {
+function writesAlone({ config, exempt }: Cluster, { node, health, isReportOld, report }: Peer): boolean {
   if (config.self !== config.witness || report?.unreplicated !== true) return false
   if (exempt.has(node)) return true // rule: exemption-lasts-until-replication
-  return health === 'up' && !doubtful && [...report.dead].some(one => one !== config.self)
+  return health === 'up' && !isReportOld && [...report.dead].some(one => one !== config.self)
 }
 
 /** Makes and withdraws this node's promises not to declare a peer dead. Such a promise lets the peer keep its groups alone. */
@@ -106,12 +106,12 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
   const exempt = new Map(c.exempt)
   const peers = [...members.peers.values()]
   for (const peer of peers) {
-    const { node, health, doubtful, left } = peer
+    const { node, health, isReportOld, left } = peer
     const others = peers.filter(one => one !== peer)
     const endedAtMs = exempt.get(node)
     const isLast = config.witness !== undefined && node !== config.witness && others.every(isAway)
     if (left) exempt.delete(node)
-    else if (isLast && health === 'up' && !doubtful && !isAway(peer)) exempt.set(node, Number.POSITIVE_INFINITY)
+    else if (isLast && health === 'up' && !isReportOld && !isAway(peer)) exempt.set(node, Number.POSITIVE_INFINITY)
     else if (writesAlone(c, peer))
       exempt.set(node, Number.POSITIVE_INFINITY) // rule: witness-exempts-sole-writer
     else if (endedAtMs === undefined || isLast) continue

@@ -108,7 +108,7 @@ export const everReleased = ({ yields }: Cluster): readonly GroupName[] =>
 export const isRival = (c: Cluster, peer: Peer): boolean => ['alive', 'deserted'].includes(silence(c, peer))
 
 /**
- * Whether it is the turn of the silent peer to start the group. That is so after a lapse of the lease, a move away, a start, a
+ * Whether the silent peer may start the group first. That is so after a lapse of the lease, a move away, a start, a
  * pause or an isolation of this node which the peer has not heard of. If both have been away, the home comes first.
  */
 export function letsPeerGoFirst(c: Cluster, group: Group, peer: Peer): boolean {
@@ -118,9 +118,9 @@ export function letsPeerGoFirst(c: Cluster, group: Group, peer: Peer): boolean {
   const awayAtMs = away === undefined || away.cause === 'carrier' ? never : away.sinceMs
   const backAtMs = Math.max(awayAtMs, members.bornAtMs, members.wokeAtMs) // rule: absent-node-goes-second
   if (backAtMs <= members.traces.get(peer.node)!.saidAtMs) return false
-  const hadTurn = (c.outside.inquiries.get(peer.node)?.answeredAtMs ?? never) > backAtMs + config.timing.deadtimeMs
+  const hasGoneFirst = (c.outside.inquiries.get(peer.node)?.answeredAtMs ?? never) > backAtMs + config.timing.deadtimeMs
   const behindHomeMs = group.homes[0] === config.self ? 0 : 2 * answerAgeMs(config.timing) // rule: home-goes-first-after-absence
-  return !hadTurn && members.turnAtMs < backAtMs + peerNeedsMs(c, peer) + behindHomeMs
+  return !hasGoneFirst && members.readMarkAtMs < backAtMs + peerNeedsMs(c, peer) + behindHomeMs
 }
 
 /** When a release begins or ends. */

@@ -1,7 +1,7 @@
 /** Answers the requests on the control sockets: some itself, the others through the features. */
 import { withGroupName } from '../config/groupNames.ts'
 import { type Answers, answerWith, type FenceRequest, type Tell } from '../protocol/requests.ts'
-import { ownTurn } from '../system/clock.ts'
+import { ownRound } from '../system/clock.ts'
 import type { Responder } from './control/sockets.ts'
 import type { Daemon, Feature } from './feature.ts'
 import { type Present, warningsAgeMs } from './present.ts'
@@ -32,7 +32,7 @@ export function responder(present: Present, own: Partial<Answers>, features: rea
   const answers: Answers = Object.assign({}, own, ...features.map(feature => feature.answers))
   return async (request, tell) => {
     if (present.node === undefined) throw new Error('tandemd is still starting; try again')
-    await ownTurn()
+    await ownRound()
     return answerWith(answers, request, tell)
   }
 }

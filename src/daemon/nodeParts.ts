@@ -25,7 +25,7 @@ import { withCheckedStarts } from './resources/checkedStarts.ts'
 import { clusterView } from './resources/clusterView.ts'
 import { type LocalResources, openLocalResources } from './resources/localResources.ts'
 import type { Startup } from './startup.ts'
-import { type Loop, turnsLast } from './state/loop.ts'
+import { type Loop, readMarksLast } from './state/loop.ts'
 import { storedOf } from './state/savedState.ts'
 import type { StateFile } from './state/stateFile.ts'
 import { fenceFactsOf } from './status/fenceFacts.ts'
@@ -180,7 +180,7 @@ function openHeartbeat(
     journal,
     runDir: dirs.heartbeatDir,
     program: beatProgram,
-    post: turnsLast(take),
+    post: readMarksLast(take),
     presentKeys: initial.presentKeys,
     leasesFit: resources.shortenLeases(saved.known?.deadtimeMs),
     onNoKeys() {

@@ -3,7 +3,7 @@ import { createHash, type Hash } from 'node:crypto'
 import { createReadStream, existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { mkdir, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { ownTurn } from '../system/clock.ts'
+import { ownRound } from '../system/clock.ts'
 import { writeDurably } from '../system/durableFiles.ts'
 import { editableText, savedLike } from './editing.ts'
 
@@ -66,7 +66,7 @@ export async function presentVersions(configDir: string): Promise<Versions> {
     const hash = hashFor(facts.mode)
     for await (const piece of pieces) hash.update(piece)
     versions[name] = hash.digest('hex')
-    await ownTurn()
+    await ownRound()
   }
   return versions
 }

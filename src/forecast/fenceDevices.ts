@@ -175,7 +175,7 @@ export class FenceDevices {
     const peer = members.peers.get(node)
     if (peer === undefined || by.node === this.world.model.witness) return
     const key = `${by.node} ${node}`
-    const silentMs = members.turnAtMs - members.traces.get(node)!.heardAtMs
+    const silentMs = members.readMarkAtMs - members.traces.get(node)!.heardAtMs
     if (peer.health !== 'late' && (peer.health !== 'up' || silentMs < askAfterMs(members.timing)))
       return void this.questions.delete(key)
     const known = this.questions.get(key)

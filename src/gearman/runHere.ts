@@ -1,6 +1,6 @@
 /** Runs a job of Nagios on this host, as Nagios' own workers do. */
 import { constants } from 'node:os'
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as nextRound } from 'node:timers/promises'
 import { signalGroup } from '../system/processes.ts'
 import { startProcess } from '../system/program.ts'
 import { fieldsOf, type Job, mostOutputLength, type Result } from './querySocket.ts'
@@ -12,8 +12,8 @@ let lastStart: Promise<void> = Promise.resolve()
 
 /** The time limit starts with the command. At the limit, or on `cancel`, the whole process group is killed. Never rejects. */
 export function runHere(job: Job, cancel: AbortSignal): Promise<Result> {
-  // `spawn` blocks until the child runs. With one start in each turn of the event loop, results still pass during a burst.
-  lastStart = lastStart.then(() => nextTurn())
+  // `spawn` blocks until the child runs. With one start in each round of the event loop, results still pass during a burst.
+  lastStart = lastStart.then(() => nextRound())
   return lastStart
     .then(() => run(job, cancel))
     .catch((error: Error) => ({

@@ -82,10 +82,10 @@ export interface BeatPeer {
    */
   readonly silentSinceMs: number | undefined
   /**
-   * When the silence of the peer reaches warntime or deadtime. Then the manager gets a `turn` message, and decides whether the
+   * When the silence of the peer reaches warntime or deadtime. Then the manager gets a read mark, and decides whether the
    * peer is late or dead.
    */
-  readonly turnAtMs: number
+  readonly readMarkAtMs: number
   readonly answers: Answers
   readonly paths: readonly Path[]
   readonly lastHeard: Heard | undefined
@@ -158,7 +158,7 @@ export interface BeatState {
   /** A peer has accepted the heartbeats of this process, so its generation (`gen`) must not be corrected any more. */
   readonly trusted: boolean
   readonly report: Report | undefined
-  readonly managerTurnMs: number
+  readonly managerSeenAtMs: number
   /** When the next regular heartbeat is due. */
   readonly nextSendMs: number
   /** Limits the extra heartbeats that are sent when `report` changes. */
@@ -186,7 +186,7 @@ export const newBeat: BeatState = {
   raised: false,
   trusted: false,
   report: undefined,
-  managerTurnMs: 0,
+  managerSeenAtMs: 0,
   nextSendMs: Number.POSITIVE_INFINITY,
   news: noNews,
   sent: nothingSent,

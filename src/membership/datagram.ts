@@ -53,8 +53,8 @@ const longestManagerAgeMs = 65_535
 /** The time since `sinceMs`. It is rounded, because heartbeats contain whole numbers. */
 export const ageMs = (sinceMs: number, nowMs: number): number => Math.max(0, Math.round(nowMs - sinceMs))
 
-export const managerAgeMs = (turnMs: number, nowMs: number): number =>
-  Math.min(longestManagerAgeMs, ageMs(turnMs, nowMs))
+export const managerAgeMs = (seenAtMs: number, nowMs: number): number =>
+  Math.min(longestManagerAgeMs, ageMs(seenAtMs, nowMs))
 
 /**
  * The protocol versions that a build reads and writes, from 1 to 15.

@@ -4,7 +4,7 @@
  *
  * - It sends a heartbeat at each keepalive. It sends an extra one if a peer needs an answer, or if the report (the state of this
  *   node and its groups) changes. After many changes, the extra heartbeat is delayed a little.
- * - It sends a `turn` message to the manager at each keepalive, and when the silence of a peer reaches warntime or deadtime. The
+ * - It sends a read mark to the manager at each keepalive, and when the silence of a peer reaches warntime or deadtime. The
  *   message says that all sockets have been read. So the manager notices a dead peer as early as possible, and never too early.
  * - If a timer is late by more than a quarter of deadtime, this process was paused, and the datagrams in its sockets are old.
  */
@@ -33,28 +33,28 @@ export function beatStep(before: BeatState, event: BeatEvent, nowMs: number): Ne
   if (event.type === 'settings') return configure(before, event.config, event.boot, nowMs)
   const { config } = before
   if (config === undefined) return [before, event.type === 'end' ? [{ type: 'exit' }] : nothing]
-  const lateMs = nowMs - nextTurnMs(before)
+  const lateMs = nowMs - nextReadMarkMs(before)
   if (event.type === 'timer' && nowMs < nextBeatMs(before)) return [before, nothing]
   const step: Step = { state: { ...before }, config, effects: [], nowMs }
   if (lateMs > config.timing.deadtimeMs / 4) resume(step, lateMs)
-  else if (event.type === 'timer' && lateMs >= 0) turn(step, lateMs, false)
+  else if (event.type === 'timer' && lateMs >= 0) readMark(step, lateMs, false)
   if (event.type === 'timer' && nowMs >= step.state.news.dueMs) sendHeartbeat(step)
   handle(step, event)
   return [step.state, step.effects]
 }
 
 /** When the next `timer` event is due; infinity before the first settings. */
-export const nextBeatMs = (state: BeatState): number => Math.min(nextTurnMs(state), state.news.dueMs)
+export const nextBeatMs = (state: BeatState): number => Math.min(nextReadMarkMs(state), state.news.dueMs)
 
-function nextTurnMs(state: BeatState): number {
+function nextReadMarkMs(state: BeatState): number {
   let next = state.nextSendMs
-  for (const peer of state.peers) if (peer.turnAtMs < next) next = peer.turnAtMs
+  for (const peer of state.peers) if (peer.readMarkAtMs < next) next = peer.readMarkAtMs
   return next
 }
 
 function handle(step: Step, event: Exclude<BeatEvent, { type: 'settings' }>): void {
   const { state } = step
-  if (event.type === 'alive' || event.type === 'report') state.managerTurnMs = event.turnMs
+  if (event.type === 'alive' || event.type === 'report') state.managerSeenAtMs = event.turnMs
   if (event.type === 'datagram') receive(step, event.datagram, event.link)
   else if (event.type === 'report') useReport(step, event.report)
   else if (event.type === 'attach') informManager(step)
@@ -110,11 +110,11 @@ const isOld = ({ pause }: BeatState, heardAtMs: number): boolean => pause !== un
  */
 function resume(step: Step, lateMs: number): void {
   step.state.pause = { wokeAtMs: step.nowMs, freshSeq: step.state.sent.seq + 1 }
-  turn(step, lateMs, true)
+  readMark(step, lateMs, true)
   if (step.state.sent.seq < step.state.pause.freshSeq) sendHeartbeat(step)
 }
 
-function turn(step: Step, lateMs: number, paused: boolean): void {
+function readMark(step: Step, lateMs: number, paused: boolean): void {
   const { state, config, nowMs } = step
   const { keepaliveMs } = config.timing
   state.counts = withDelay(state.counts, lateMs, paused, nowMs)
@@ -126,8 +126,8 @@ function turn(step: Step, lateMs: number, paused: boolean): void {
   }
   tell(step, { type: 'turn', atMs: nowMs, lateMs })
   const delayMs = paused ? Number.POSITIVE_INFINITY : lateMs > keepaliveMs ? lateMs : 0
-  if (delayMs > 0 || state.peers.some(peer => peer.turnAtMs <= nowMs)) {
-    state.peers = state.peers.map(peer => withNextTurn(peer, delayMs, config.timing, nowMs))
+  if (delayMs > 0 || state.peers.some(peer => peer.readMarkAtMs <= nowMs)) {
+    state.peers = state.peers.map(peer => withNextReadMark(peer, delayMs, config.timing, nowMs))
   }
 }
 
@@ -141,12 +141,12 @@ function withDelay(before: BeatCounts, lateMs: number, paused: boolean, nowMs: n
 }
 
 /** Computes when the silence of the peer reaches warntime or deadtime. A delay of this process does not count as silence. */
-function withNextTurn(peer: BeatPeer, delayMs: number, timing: Timing, nowMs: number): BeatPeer {
+function withNextReadMark(peer: BeatPeer, delayMs: number, timing: Timing, nowMs: number): BeatPeer {
   if (peer.silentSinceMs === undefined) return peer
   const silentSinceMs = Math.min(nowMs, peer.silentSinceMs + delayMs)
   const { warntimeMs, deadtimeMs } = timing
   const next = [warntimeMs, deadtimeMs].map(ms => silentSinceMs + ms).find(atMs => atMs > nowMs)
-  return { ...peer, silentSinceMs, turnAtMs: next ?? Number.POSITIVE_INFINITY }
+  return { ...peer, silentSinceMs, readMarkAtMs: next ?? Number.POSITIVE_INFINITY }
 }
 
 function reportSilentLinks(step: Step): void {
@@ -189,7 +189,7 @@ function newPeer(name: NodeId, reads: number): BeatPeer {
     countedSeq: 0,
     countedSentAtMs: undefined,
     silentSinceMs: undefined,
-    turnAtMs: Number.POSITIVE_INFINITY,
+    readMarkAtMs: Number.POSITIVE_INFINITY,
     answers: { sinceMs: Number.NEGATIVE_INFINITY, count: 0 },
     paths: [],
     lastHeard: undefined,

@@ -1,8 +1,8 @@
 /**
  * Decides when a silent peer is late or dead, and corrects for pauses of this node.
  *
- * At each keepalive the heartbeat process reads all its sockets, and then reports the time: this event is called a turn. The
- * silence of a peer is the time from its latest heartbeat to the latest turn, not to the present. So a peer does not seem dead
+ * At each keepalive the heartbeat process reads all its sockets, and then reports the time: this event is called a read mark. The
+ * silence of a peer is the time from its latest heartbeat to the latest read mark, not to the present. So a peer does not seem dead
  * because the manager or the heartbeat process of this node is slow.
  */
 import type { NodeId, Timing } from '../common/types.ts'
@@ -19,43 +19,43 @@ import {
 } from './membership.ts'
 
 /**
- * Applies a turn: the heartbeat process reports that it had read all its sockets at `atMs`, and that it was `wokeLateMs` late.
+ * Applies a read mark: the heartbeat process reports that it had read all its sockets at `atMs`, and that it was `wokeLateMs` late.
  *
  * - A delay of this node does not count as silence of the peers. After a long delay (a pause of this node, or a restart of the
  *   heartbeat process), each peer again has a full deadtime to send a heartbeat.
- * - If the turn has waited in the event queue of the manager, no peer is declared dead: newer heartbeats might be queued too.
- * - If the turn has waited for a warntime, the manager was paused, and the peers might have declared this node dead. So this node
+ * - If the read mark has waited in the event queue of the manager, no peer is declared dead: newer heartbeats might be queued too.
+ * - If the read mark has waited for a warntime, the manager was paused, and the peers might have declared this node dead. So this node
  *   listens to them for a while before it can conclude that it is cut off.
  */
-export function turn(
+export function readMark(
   m: Membership,
   atMs: number,
   wokeLateMs: number,
   nowMs: number,
 ): readonly [Membership, readonly Change[]] {
-  if (atMs < m.turnAtMs) return [m, []]
-  const lateMs = Math.max(wokeLateMs, atMs - m.turnAtMs - m.timing.keepaliveMs) // rule: restart-counts-as-pause
+  if (atMs < m.readMarkAtMs) return [m, []]
+  const lateMs = Math.max(wokeLateMs, atMs - m.readMarkAtMs - m.timing.keepaliveMs) // rule: restart-counts-as-pause
   const paused = lateMs > m.timing.deadtimeMs / 4
   const listening = nowMs - atMs >= m.timing.warntimeMs ? { ...m, wokeAtMs: nowMs } : m
   const excused = lateMs > m.timing.keepaliveMs || paused ? excuse(listening, atMs, lateMs, paused) : listening // rule: own-pause-excuses-peers
   const changes: Change[] = paused ? [{ code: 'paused', lateMs }] : []
   let peers: Map<NodeId, Peer> | undefined = excused.peers === m.peers ? undefined : new Map(excused.peers)
   const beatAtMs = Math.max(m.beatAtMs, atMs)
-  if (hasWaited(m, atMs, nowMs)) return [{ ...excused, turnAtMs: atMs, beatAtMs }, changes]
+  if (hasWaited(m, atMs, nowMs)) return [{ ...excused, readMarkAtMs: atMs, beatAtMs }, changes]
   for (const peer of excused.peers.values()) {
     const silentMs = atMs - excused.traces.get(peer.node)!.heardAtMs
     const notice = noticeOf(peer, silentMs, m.timing)
     const health = notice === undefined ? peer.health : healthAfter[peer.health][notice]
     if (health === peer.health) continue
     peers ??= new Map(m.peers)
-    peers.set(peer.node, { ...peer, health, doubtful: health !== 'dead' && peer.doubtful })
+    peers.set(peer.node, { ...peer, health, isReportOld: health !== 'dead' && peer.isReportOld })
     changes.push(
       health === 'late'
         ? { code: 'node-late', node: peer.node, silentMs }
         : { code: 'node-dead', node: peer.node, silentMs, neverSeen: peer.health === 'unseen' },
     )
   }
-  return [{ ...excused, turnAtMs: atMs, beatAtMs, peers: peers ?? excused.peers }, changes]
+  return [{ ...excused, readMarkAtMs: atMs, beatAtMs, peers: peers ?? excused.peers }, changes]
 }
 
 /** Whether a message of the heartbeat process from `atMs` was queued so long that newer heartbeats might be queued behind it. */
@@ -74,7 +74,7 @@ function excuse(m: Membership, atMs: number, lateMs: number, paused: boolean): M
   return {
     ...m,
     traces,
-    peers: paused ? doubt(m, atMs) : m.peers,
+    peers: paused ? ageReports(m, atMs) : m.peers,
     wokeAtMs: paused ? Math.max(atMs, m.wokeAtMs) : m.wokeAtMs,
   }
 }
@@ -84,24 +84,26 @@ function excuse(m: Membership, atMs: number, lateMs: number, paused: boolean): M
  * to send a heartbeat.
  */
 export function afterIsolation(m: Membership): Membership {
-  const { turnAtMs } = m
-  const give = (trace: Trace): Trace => (isUnheard(m, trace, turnAtMs) ? { ...trace, heardAtMs: turnAtMs } : trace)
+  const { readMarkAtMs } = m
+  const give = (trace: Trace): Trace =>
+    isUnheard(m, trace, readMarkAtMs) ? { ...trace, heardAtMs: readMarkAtMs } : trace
   const traces = new Map([...m.traces].map(([node, trace]) => [node, give(trace)]))
-  return { ...m, traces, peers: doubt(m, turnAtMs), wokeAtMs: turnAtMs }
+  return { ...m, traces, peers: ageReports(m, readMarkAtMs), wokeAtMs: readMarkAtMs }
 }
 
 /**
- * After a pause of this node, marks the last report of each silent peer as doubtful, until the peer sends a heartbeat or a deadtime
+ * After a pause of this node, marks the last report of each silent peer as old, until the peer sends a heartbeat or a deadtime
  * has passed. During the pause the peer might have taken over groups of this node, even if it was dead or shut down before. If the
  * peer was fenced by its power switch, it must be fenced again: it might have been switched on meanwhile.
  */
-function doubt(m: Membership, atMs: number): Membership['peers'] {
-  const doubted = ({ node, health }: Peer): boolean => health !== 'unseen' && isUnheard(m, m.traces.get(node)!, atMs)
+function ageReports(m: Membership, atMs: number): Membership['peers'] {
+  const isUnheardPeer = ({ node, health }: Peer): boolean =>
+    health !== 'unseen' && isUnheard(m, m.traces.get(node)!, atMs)
   const again = (peer: Peer): Peer => {
     const fenced = peer.fenced?.by === 'switch' ? undefined : peer.fenced // rule: off-must-be-confirmed-again
-    return { ...peer, health: 'late', doubtful: true, left: false, fenced }
+    return { ...peer, health: 'late', isReportOld: true, left: false, fenced }
   }
-  return new Map([...m.peers].map(([node, peer]) => [node, doubted(peer) ? again(peer) : peer]))
+  return new Map([...m.peers].map(([node, peer]) => [node, isUnheardPeer(peer) ? again(peer) : peer]))
 }
 
 const isUnheard = ({ timing }: Membership, { heardAtMs }: Trace, atMs: number): boolean =>

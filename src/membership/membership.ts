@@ -27,8 +27,8 @@ export interface Heard {
   readonly report: Report
   /** While the manager rests: when the unchanged heartbeats arrived that this one stands for. */
   readonly earlierAtMs?: readonly number[]
-  /** While the manager rests: the latest turn that was left out. It was punctual, and this peer was heard. */
-  readonly turnAtMs?: number
+  /** While the manager rests: the latest read mark that was left out. It was punctual, and this peer was heard. */
+  readonly readMarkAtMs?: number
 }
 
 /** The facts about a peer on which decisions depend. The object is replaced only if a field changes. */
@@ -46,9 +46,9 @@ export interface Peer {
   readonly upSinceMs: number
   readonly realtime: boolean
   /** The manager of the peer has been inactive for at least warntime. */
-  readonly sick: boolean
+  readonly unresponsive: boolean
   /** The last report of the peer might be outdated: the peer might have sent it before this node paused or restarted. */
-  readonly doubtful: boolean
+  readonly isReportOld: boolean
   /** The peer has recently received a heartbeat of this node, and counted it as a sign of life. */
   readonly hearsUs: boolean
   /** The deadtime in the ha.cf of the peer. No node may declare the peer dead after a shorter silence. */
@@ -102,7 +102,7 @@ export interface Trace {
 export interface Membership {
   readonly timing: Timing
   /** The latest time at which the heartbeat process had read all its sockets. */
-  readonly turnAtMs: number
+  readonly readMarkAtMs: number
   /** When the heartbeat process of this node was last active. */
   readonly beatAtMs: number
   /** When this manager started. A peer that has received no heartbeat sent since then might act on outdated information. */
@@ -140,8 +140,8 @@ export function join(timing: Timing, others: readonly NodeId[], nowMs: number): 
     report: undefined,
     upSinceMs: nowMs,
     realtime: false,
-    sick: false,
-    doubtful: false,
+    unresponsive: false,
+    isReportOld: false,
     hearsUs: false,
     deadtimeMs: 0,
     keepaliveMs: 0,
@@ -162,7 +162,7 @@ export function join(timing: Timing, others: readonly NodeId[], nowMs: number): 
   }
   return {
     timing,
-    turnAtMs: nowMs,
+    readMarkAtMs: nowMs,
     beatAtMs: Number.NEGATIVE_INFINITY,
     bornAtMs: nowMs,
     wokeAtMs: Number.NEGATIVE_INFINITY,
@@ -200,9 +200,9 @@ export function hear(m: Membership, heard: Heard): readonly [Membership, readonl
     heard.atMs - (next.echoedSentAtMs ?? Number.NEGATIVE_INFINITY) < m.timing.deadtimeMs - m.timing.keepaliveMs
   const [after, changes] = meet(peer, heard, managerLives, hearsUs, m)
   const beatAtMs = Math.max(m.beatAtMs, heard.atMs)
-  const turnAtMs = Math.max(m.turnAtMs, heard.turnAtMs ?? m.turnAtMs)
+  const readMarkAtMs = Math.max(m.readMarkAtMs, heard.readMarkAtMs ?? m.readMarkAtMs)
   const peers = after === peer ? m.peers : new Map(m.peers).set(peer.node, after)
-  return [{ ...m, traces, beatAtMs, turnAtMs, peers }, changes]
+  return [{ ...m, traces, beatAtMs, readMarkAtMs, peers }, changes]
 }
 
 /** A peer that was paused has sent too few heartbeats for the time that has passed. Lost ones leave a gap in the numbers. */
@@ -224,33 +224,33 @@ function meet(
   heard: Heard,
   managerLives: boolean,
   hearsUs: boolean,
-  { timing, bornAtMs, turnAtMs }: Membership,
+  { timing, bornAtMs, readMarkAtMs }: Membership,
 ): readonly [Peer, readonly Change[]] {
   const restarted = heard.boot !== peer.boot
   const saysLeft = heard.report.left
   // Ignore a shutdown notice that arrived before this manager started: the peer might have started again since.
   const left = saysLeft && heard.atMs >= bornAtMs // rule: old-shutdown-notice-does-not-count
   // A new manager also gets old heartbeats that the heartbeat process has stored. They do not show that the peer is still up. The
-  // next `turn` event decides whether the peer is dead.
-  const isOld = turnAtMs - heard.atMs >= timing.warntimeMs
+  // next read mark decides whether the peer is dead.
+  const isOld = readMarkAtMs - heard.atMs >= timing.warntimeMs
   const heardOf = isOld ? (peer.health === 'unseen' ? 'late' : peer.health) : healthAfter[peer.health].heard
   const health = saysLeft ? (left ? 'dead' : 'late') : managerLives ? heardOf : peer.health
   // Until the peer has acknowledged a heartbeat sent after our restart, it may still act on what we reported before the restart.
-  const doubtful = health !== 'dead' && (heard.echoedSentAtMs ?? Number.NEGATIVE_INFINITY) < bornAtMs // rule: report-must-know-this-manager
-  const sick = heard.managerAgeMs >= timing.warntimeMs
+  const isReportOld = health !== 'dead' && (heard.echoedSentAtMs ?? Number.NEGATIVE_INFINITY) < bornAtMs // rule: report-must-know-this-manager
+  const unresponsive = heard.managerAgeMs >= timing.warntimeMs
   const { node } = peer
   const same =
     !restarted &&
     peer.fenced === undefined &&
     health === peer.health &&
     left === peer.left &&
-    sick === peer.sick &&
+    unresponsive === peer.unresponsive &&
     heard.realtime === peer.realtime &&
     heard.report === peer.report &&
     hearsUs === peer.hearsUs &&
     heard.deadtimeMs === peer.deadtimeMs &&
     heard.keepaliveMs === peer.keepaliveMs &&
-    doubtful === peer.doubtful
+    isReportOld === peer.isReportOld
   if (same) return [peer, []]
   const rose = health === 'up' && (peer.health === 'unseen' || peer.health === 'dead' || restarted)
   const after: Peer = {
@@ -262,8 +262,8 @@ function meet(
     fenced: undefined,
     report: heard.report,
     realtime: heard.realtime,
-    sick,
-    doubtful,
+    unresponsive,
+    isReportOld,
     hearsUs,
     deadtimeMs: heard.deadtimeMs,
     keepaliveMs: heard.keepaliveMs,
@@ -297,16 +297,16 @@ export function hearUnreadable(m: Membership, node: NodeId, atMs: number): Membe
  */
 export function hasOtherVersion(m: Membership, peer: Peer): boolean {
   const { unreadableAtMs, heartbeatAtMs } = m.traces.get(peer.node)!
-  if (m.turnAtMs - unreadableAtMs >= deadtimeOf(m, peer)) return false // rule: other-version-ends-after-deadtime
-  return m.turnAtMs - heartbeatAtMs >= (peer.gen > 0 ? warntimeOf(m, peer) : m.timing.keepaliveMs) // rule: recording-stops-no-heard-pair
+  if (m.readMarkAtMs - unreadableAtMs >= deadtimeOf(m, peer)) return false // rule: other-version-ends-after-deadtime
+  return m.readMarkAtMs - heartbeatAtMs >= (peer.gen > 0 ? warntimeOf(m, peer) : m.timing.keepaliveMs) // rule: recording-stops-no-heard-pair
 }
 
 /** Marks a silent peer as fenced and dead. If the only evidence is the word of an operator, a later heartbeat undoes this. */
 export function markFenced(m: Membership, node: NodeId, fenced: Fenced): Membership {
   const peer = m.peers.get(node)
   if (peer?.health !== 'dead' && peer?.health !== 'late') return m
-  const doubtful = peer.health === 'dead' && peer.doubtful
-  return { ...m, peers: new Map(m.peers).set(node, { ...peer, health: 'dead', doubtful, fenced }) }
+  const isReportOld = peer.health === 'dead' && peer.isReportOld
+  return { ...m, peers: new Map(m.peers).set(node, { ...peer, health: 'dead', isReportOld, fenced }) }
 }
 
 /** What has happened to a peer. As in Heartbeat, a silent peer is late after warntime and dead after deadtime. */

@@ -152,7 +152,7 @@ export const noRoundTrip: RoundTrip = {
 }
 
 /** For this many keepalives, late heartbeats of a peer might be caused by a pause of that peer, and not by the network. */
-const doubtfulKeepalives = 2.5
+const pauseKeepalives = 2.5
 
 /** NTP changes the speed of a clock by at most 500 ppm (adjtimex(2)), so the speeds of two clocks differ by at most 1000 ppm. */
 const clockDrift = 0.001
@@ -160,7 +160,7 @@ const clockDrift = 0.001
 interface Delay {
   readonly trip: RoundTrip
   /** True if the heartbeat seems delayed, but the cause may be a pause of its sender and not the network. */
-  readonly isDoubtful: boolean
+  readonly mayBePause: boolean
 }
 
 export function delayOf(before: RoundTrip, echo: Echo, sent: Sent, timing: Timing, nowMs: number): Delay {
@@ -177,8 +177,8 @@ export function delayOf(before: RoundTrip, echo: Echo, sent: Sent, timing: Timin
   const driftMs = Math.min(mostDriftMs, tookMs)
   const delayMs = tookMs - driftMs
   const lateSinceMs = delayMs > timing.deadtimeMs / 2 ? (before.lateSinceMs ?? nowMs) : undefined
-  const isDoubtful = lateSinceMs !== undefined && nowMs - lateSinceMs < doubtfulKeepalives * timing.keepaliveMs
-  return { trip: { receivedSeq, sentAtMs: mineAtMs, atMs: nowMs, delayMs, driftMs, lateSinceMs }, isDoubtful }
+  const mayBePause = lateSinceMs !== undefined && nowMs - lateSinceMs < pauseKeepalives * timing.keepaliveMs
+  return { trip: { receivedSeq, sentAtMs: mineAtMs, atMs: nowMs, delayMs, driftMs, lateSinceMs }, mayBePause }
 }
 
 /** When this node sent its last 128 to 256 heartbeats. */

@@ -146,14 +146,14 @@ function withoutSession({ state }: Step, peer: BeatPeer): BeatPeer {
 function receiveNews(step: Step, index: number, peer: BeatPeer, datagram: Datagram, link: LinkName, echo: Echo): void {
   const { state, config, nowMs } = step
   const { boot, gen, seq, reads } = datagram
-  const { trip, isDoubtful } = delayOf(peer.trip, echo, state.sent, config.timing, nowMs)
+  const { trip, mayBePause } = delayOf(peer.trip, echo, state.sent, config.timing, nowMs)
   const stale = isStale(step, trip.receivedSeq)
   const counted = trip.lateSinceMs === undefined && !stale
   const session = { boot, gen, newest: seq, newestAtMs: nowMs, counted }
   if (!counted) {
     count(step, 'stale')
     setPeer(step, index, { ...peer, reads, session, trip })
-    if (isDoubtful && !stale)
+    if (mayBePause && !stale)
       tell(step, { type: 'unproven', peer: peer.name, atMs: nowMs, nodes: datagram.report.nodes })
   } else {
     const sentMs = echo.counted && echo.seq > peer.countedSeq ? provedAtMs(state.sent, echo.seq) : undefined // rule: lease-needs-echo-of-manager
@@ -168,7 +168,7 @@ function receiveNews(step: Step, index: number, peer: BeatPeer, datagram: Datagr
       countedSeq,
       countedSentAtMs,
       silentSinceMs: nowMs,
-      turnAtMs: nowMs + config.timing.warntimeMs,
+      readMarkAtMs: nowMs + config.timing.warntimeMs,
       paths: updatePaths(step, peer, seq, link),
       lastHeard: heard,
       lastEchoes: echoesAfter(peer.lastEchoes, datagram, true, config.timing.warntimeMs, nowMs),

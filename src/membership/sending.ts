@@ -13,7 +13,7 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
   const { state, config, nowMs } = step
   if (state.report === undefined) return
   if (state.news.dueMs !== Number.POSITIVE_INFINITY) state.news = { ...state.news, dueMs: Number.POSITIVE_INFINITY }
-  const proves = nowMs - state.managerTurnMs < patienceMs(config, state.report)
+  const proves = nowMs - state.managerSeenAtMs < patienceMs(config, state.report)
   if (!proves && config.timing.exactLease && !state.report.left) return // rule: silent-without-manager
   state.sent = send(state.sent, nowMs, proves)
   const known = config.wire ?? wire
@@ -24,7 +24,7 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
     gen: state.gen,
     boot: state.boot,
     seq: state.sent.seq,
-    managerAgeMs: managerAgeMs(state.managerTurnMs, nowMs),
+    managerAgeMs: managerAgeMs(state.managerSeenAtMs, nowMs),
     realtime: config.realtime,
     deadtimeMs: config.timing.deadtimeMs,
     keepaliveMs: config.timing.keepaliveMs,

@@ -49,15 +49,15 @@ export function withTimeLimit<T>(work: Promise<T>, limitMs: number, why: string)
   })
 }
 
-let lastTurn: Promise<void> = Promise.resolve()
+let lastRound: Promise<void> = Promise.resolve()
 
 /**
  * Resolves in a round of the event loop in which it resolves for no other caller. Await it before work that many callers may want
  * at once: timers and heartbeats are then handled between any two of them.
  */
-export function ownTurn(): Promise<void> {
-  lastTurn = lastTurn.then(() => nextRound())
-  return lastTurn
+export function ownRound(): Promise<void> {
+  lastRound = lastRound.then(() => nextRound())
+  return lastRound
 }
 
 /** Monotonic time in milliseconds, and timers. Tests replace both. */

@@ -4,7 +4,7 @@
  */
 import { statSync } from 'node:fs'
 import { isIP, type LookupFunction, type Socket } from 'node:net'
-import { nowMs, ownTurn } from './clock.ts'
+import { nowMs, ownRound } from './clock.ts'
 import { readText } from './optionalFiles.ts'
 import { fixedEnvironment, startProcess } from './program.ts'
 
@@ -95,7 +95,7 @@ print "unknown\\n" if $error && $error != EAI_AGAIN && $error != EAI_SYSTEM && !
 print +(getnameinfo($_->{addr}, NI_NUMERICHOST, NIx_NOSERV))[1], "\\n" for @found;`
 
 async function askSystem(host: string): Promise<Found> {
-  await ownTurn()
+  await ownRound()
   const child = startProcess('perl', ['-mPOSIX', '-e', program], {
     stdio: ['pipe', 'pipe', 'ignore'],
     cwd: '/',

@@ -4,12 +4,12 @@
 export function oneAtATime(): <T>(name: string, work: () => Promise<T>) => Promise<T> {
   const last = new Map<string, Promise<unknown>>()
   return (name, work) => {
-    const turn = (last.get(name) ?? Promise.resolve()).then(work)
-    const settled = turn.catch(() => {})
+    const result = (last.get(name) ?? Promise.resolve()).then(work)
+    const settled = result.catch(() => {})
     last.set(name, settled)
     void settled.then(() => {
       if (last.get(name) === settled) last.delete(name)
     })
-    return turn
+    return result
   }
 }

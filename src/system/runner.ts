@@ -5,7 +5,7 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Package } from '../common/packages.ts'
 import { writableByOthers } from '../config/permissions.ts'
-import { type Clock, ownTurn, pause } from './clock.ts'
+import { type Clock, ownRound, pause } from './clock.ts'
 import { fileName, logName, type OutputLog, openLog } from './logs.ts'
 import { readText } from './optionalFiles.ts'
 import { ownedOf } from './owners.ts'
@@ -38,7 +38,7 @@ export function runner(logDir: string, clock: Clock, isCommand = false): RunProg
    */
   const running = new Set<string>()
   return async request => {
-    await ownTurn() // to start a process takes milliseconds, and a reload checks all resources at once
+    await ownRound() // to start a process takes milliseconds, and a reload checks all resources at once
     const command = [request.file, ...request.args].join(' ')
     const refused = (why: string): Ran => ({ command, ok: false, end: { by: 'refused', why }, output: '' })
     const file = findProgram(request.file)

@@ -76,8 +76,8 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
   const { afterS = c.config.timing.deadtimeMs / 1000, remark = '' } = outlook
   const unsure =
     outlook.isUnsure && outlook.why && `might NOT start elsewhere (${outlook.why}, but the settings on ${able} differ)`
-  const doubtful = unproven && !outlook.why ? `would start on ${able}, but might NOT work (${unproven})` : unsure
-  const start = taker === undefined ? doubtful : `starts on ${taker} about ${afterS} s later${remark}`
+  const unpromised = unproven && !outlook.why ? `would start on ${able}, but might NOT work (${unproven})` : unsure
+  const start = taker === undefined ? unpromised : `starts on ${taker} about ${afterS} s later${remark}`
   const fate = ifDies(c, group, on, start, lacking ?? outlook.why)
   const takeover =
     taker !== undefined && state !== 'blocked' && !isStoppedByOperator(c, group.name)
@@ -236,9 +236,9 @@ function whyStopped(c: Cluster, group: Group, successor: NodeId | undefined): st
     if (c.standing.isolated) return isolatedText(c.standing.isolated)
     if (isLongSilent(c, owner))
       return `${owner} is silent; this node was cut off or paused, so it listens for another deadtime before it may take over`
-    const doubt =
+    const objection =
       peer?.health === 'dead' ? (whyNotTaken(c, group, undefined) ?? whyOnlyByOrder(c, group, owner)) : undefined
-    if (doubt !== undefined) return doubt
+    if (objection !== undefined) return objection
     const why = whyUnable(c, group, owner)
     if (why === undefined)
       return `it should run on ${owner}; to see why ${owner} has not started it yet, type there: tandem status`

@@ -19,7 +19,7 @@ function isCurrent(c: Cluster, node: NodeId): boolean {
   const peer = members.peers.get(node)
   return (
     node === config.self ||
-    (peer !== undefined && peer.health !== 'dead' && !peer.sick && !peer.left && !isLongSilent(c, node))
+    (peer !== undefined && peer.health !== 'dead' && !peer.unresponsive && !peer.left && !isLongSilent(c, node))
   )
 }
 

@@ -113,7 +113,7 @@ function presentLines(c: Cluster, { verb }: SuspensionOrder): readonly string[] 
  * fail-over is still suspended, so it might keep its groups running until the planned end of the suspension.
  */
 function uninformedText(c: Cluster): string {
-  const leftMs = (c.suspension?.boundEndMs ?? 0) - c.members.turnAtMs
+  const leftMs = (c.suspension?.boundEndMs ?? 0) - c.members.readMarkAtMs
   const nodes = unconfirmed(c).join(', ')
   return leftMs <= 0
     ? `${nodes} has not received this change yet; the next heartbeat brings it`

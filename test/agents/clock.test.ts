@@ -1,7 +1,7 @@
 /** Time limits and turns of the event loop. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { ownTurn, withTimeLimit } from '../../src/system/clock.ts'
+import { ownRound, withTimeLimit } from '../../src/system/clock.ts'
 
 const pause = (ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
 
@@ -24,7 +24,7 @@ test('work that hangs reaches its time limit, even if this process is late all t
 test('timers run between the turns of many callers', async () => {
   const order: string[] = []
   const work = async (): Promise<void> => {
-    await ownTurn()
+    await ownRound()
     order.push('work')
     setTimeout(() => order.push('timer'), 1)
     pause(5)

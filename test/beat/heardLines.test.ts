@@ -163,12 +163,12 @@ describe('a manager that rests', () => {
     expect([heardAt(30), turnAt(100), heardAt(130)].flatMap(queue.add)).toEqual([])
     return queue
   }
-  const collected = heardAt(130, { earlierAtMs: [30], turnAtMs: 100 })
+  const collected = heardAt(130, { earlierAtMs: [30], readMarkAtMs: 100 })
 
   test('gets two lines at once for three keepalives, and then each turn until it asks for a rest again', () => {
     const queue = resting()
     expect([turnAt(200), heardAt(230)].flatMap(queue.add)).toEqual([])
-    expect(queue.add(turnAt(300))).toEqual([heardAt(230, { earlierAtMs: [30, 130], turnAtMs: 200 }), turnAt(300)])
+    expect(queue.add(turnAt(300))).toEqual([heardAt(230, { earlierAtMs: [30, 130], readMarkAtMs: 200 }), turnAt(300)])
     expect([heardAt(330), turnAt(400)].flatMap(queue.add)).toHaveLength(2)
   })
 
@@ -177,7 +177,7 @@ describe('a manager that rests', () => {
     queue.add(heardAt(0))
     queue.allowWaiting(warntimeMs, { untilMs: 1_000, keepaliveMs: 100 })
     expect([heardAt(30), turnAt(100)].flatMap(queue.add)).toEqual([])
-    expect(queue.add(turnAt(200))).toEqual([heardAt(30, { turnAtMs: 100 }), turnAt(200)])
+    expect(queue.add(turnAt(200))).toEqual([heardAt(30, { readMarkAtMs: 100 }), turnAt(200)])
   })
 
   test.each([

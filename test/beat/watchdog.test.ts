@@ -22,7 +22,7 @@ describe('how long this node may hold its groups, counted from a heartbeat', () 
   ])('%s', (_what, times, { managerAgeS, ...more }, seconds) => {
     const nowMs = 1_000_000
     const takenAtMs = 'takenInS' in more ? nowMs + more.takenInS * 1_000 : undefined
-    expect(takenInMs({ managerTurnMs: nowMs - managerAgeS * 1_000, takenAtMs }, times, nowMs)).toBe(seconds * 1_000)
+    expect(takenInMs({ managerSeenAtMs: nowMs - managerAgeS * 1_000, takenAtMs }, times, nowMs)).toBe(seconds * 1_000)
   })
 })
 
@@ -35,6 +35,6 @@ test.each([
 ])('while the manager is away, answers extend its last limit: %s', (_what, agesS, seconds) => {
   const nowMs = 1_000_000
   const peers = agesS.map(ageS => ({ lastHeard: { echoedSentAtMs: ageS && nowMs - ageS * 1_000 } }))
-  const signs = { managerTurnMs: nowMs - 7_000, takenAtMs: nowMs + 2_000, supportMs: 10_000, peers }
+  const signs = { managerSeenAtMs: nowMs - 7_000, takenAtMs: nowMs + 2_000, supportMs: 10_000, peers }
   expect(takenInMs(signs, timing, nowMs)).toBe(seconds * 1_000)
 })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Effect, Event } from '../../src/core/events.ts'
-import { type Loop, startLoop, turnsLast } from '../../src/daemon/state/loop.ts'
+import { type Loop, readMarksLast, startLoop } from '../../src/daemon/state/loop.ts'
 import { newCore, web } from './cores.ts'
 
 function start(perform: (effect: Effect, loop: () => Loop) => void = () => {}) {
@@ -126,7 +126,7 @@ test('after stop nothing happens', () => {
 
 test('turns are delivered after the other events that arrive with them, and keep their order', async () => {
   const seen: string[] = []
-  const post = turnsLast((event: Event) => seen.push('atMs' in event ? `${event.type} ${event.atMs}` : event.type))
+  const post = readMarksLast((event: Event) => seen.push('atMs' in event ? `${event.type} ${event.atMs}` : event.type))
   await new Promise<void>(done => {
     // Two pipes that can be read in the same round.
     setImmediate(() => {

@@ -62,10 +62,10 @@ export function unheard(world: World, at: At): boolean {
 
 /** The other node has acknowledged no recent datagram, and has not just begun to count the silence anew after a pause. */
 function isUnacknowledged({ timing }: Setting, world: World, at: At): boolean {
-  const { turnAtMs, traces } = world.sides[at].cluster!.members
+  const { readMarkAtMs, traces } = world.sides[at].cluster!.members
   const ackedMs = traces.get(nodes[other(at)])!.echoedSentAtMs ?? Number.NEGATIVE_INFINITY
   const hasWoken = world.sides[other(at)].beat?.pause?.wokeAtMs === world.nowMs
-  return !hasWoken && turnAtMs - ackedMs >= timing.deadtimeMs - 2 * timing.keepaliveMs
+  return !hasWoken && readMarkAtMs - ackedMs >= timing.deadtimeMs - 2 * timing.keepaliveMs
 }
 
 /** S2, S3, S4, S10, S13, S14: checks that a job may begin. */

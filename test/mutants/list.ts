@@ -196,19 +196,19 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'a report from before a pause counts',
-    rule: 'no-start-on-doubtful-report',
-    part: 'peer.doubtful && !isReleased',
+    rule: 'no-start-on-old-report',
+    part: 'peer.isReportOld && !isReleased',
     becomes: 'false',
   },
   {
     name: 'a report made for the previous manager counts',
     rule: 'report-must-know-this-manager',
-    becomes: 'const doubtful = false',
+    becomes: 'const isReportOld = false',
   },
   {
     name: 'a report that only echoes the previous manager allows a start',
     rule: 'report-must-know-this-manager',
-    becomes: "const doubtful = health !== 'dead' && heard.atMs < bornAtMs",
+    becomes: "const isReportOld = health !== 'dead' && heard.atMs < bornAtMs",
   },
 
   // Decisions.
@@ -650,7 +650,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'an isolated node loses its newest-data claim',
     rule: 'isolated-node-has-met-no-peer',
-    part: ' && !doubtful',
+    part: ' && !isReportOld',
     becomes: '',
   },
   {
@@ -1179,7 +1179,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a difference counts although the peer's report is old",
     rule: 'comparison-needs-recent-report',
-    becomes: 'const saidAtMs = c.members.turnAtMs',
+    becomes: 'const saidAtMs = c.members.readMarkAtMs',
   },
   {
     name: 'a report of a hanging manager confirms a difference',

@@ -135,7 +135,7 @@ export class Law extends OneHolderRule {
   stepped(host: Host, event: Event, before: Cluster, after: Cluster): void {
     // The end of an isolation gives the peers a new deadtime, and these rules learn of it only from the note after this step.
     const isBack = before.standing.isolated !== false && after.standing.isolated === false
-    if (event.type === 'turn' && !after.turnWasLate && !isBack) this.checkDeaths(host, after)
+    if (event.type === 'turn' && !after.readMarkWasLate && !isBack) this.checkDeaths(host, after)
     if (before.members.peers !== after.members.peers) this.checkDeadReported(host, after)
     this.noteMeeting(after)
     if (before.groups === after.groups) return
@@ -262,7 +262,7 @@ export class Law extends OneHolderRule {
     record.cutFrom.delete(node)
     if (this.isUnheardBy(this.world.host(node), host)) record.cutFrom.add(node)
     const silentMs = nowMs - (record.provenAliveMs.get(node) ?? Number.NEGATIVE_INFINITY)
-    const turnMs = host.manager!.cluster.members.turnAtMs + host.clockZeroMs
+    const turnMs = host.manager!.cluster.members.readMarkAtMs + host.clockZeroMs
     const behindMs = nowMs - turnMs
     // If a power switch says that the node is off, the node may be declared dead before it has been silent for deadtime.
     if (host.manager!.cluster.members.peers.get(node)!.fenced !== undefined) return

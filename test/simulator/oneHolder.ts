@@ -129,7 +129,7 @@ class ColdStartRules extends StopOrderRules {
     const [mine, theirs] = [this.recordOf(host), this.recordOf(other)]
     const { members, groups } = host.manager!.cluster
     const peer = members.peers.get(other.node)!
-    const heard = (peer.health === 'up' || peer.health === 'late') && !peer.doubtful && mine.newest.get(other.node)
+    const heard = (peer.health === 'up' || peer.health === 'late') && !peer.isReportOld && mine.newest.get(other.node)
     const ordered = groups.get(name)!.assignment.by === 'operator' || mine.acceptedRisks.has(`stale-disk/${name}`)
     const both =
       theirs.newestElsewhere.has(name) || mine.newestData.has(name) || host.disk.saved?.newestData.includes(name)
@@ -288,9 +288,9 @@ export class OneHolderRule extends UnsavedDataRules {
     const heard = (mine.accepted.get(newHolder.node)?.atMs ?? 0) >= nowMs - 2.5 * newHolder.files.timing.keepaliveMs
     const justResumed = nowMs - Math.max(mine.resumedMs, theirs.resumedMs) < 2 * files.timing.deadtimeMs
     // Two holders are allowed right after contact returns, because the new holder may already have begun to take over. Measure the
-    // time since then up to `turnAtMs`, when the heartbeat process of the old holder last read its sockets.
-    const { peers, turnAtMs } = manager.cluster.members
-    const justReturned = turnAtMs - (peers.get(newHolder.node)?.upSinceMs ?? 0) < voteAgeMs(files.timing)
+    // time since then up to `readMarkAtMs`, when the heartbeat process of the old holder last read its sockets.
+    const { peers, readMarkAtMs } = manager.cluster.members
+    const justReturned = readMarkAtMs - (peers.get(newHolder.node)?.upSinceMs ?? 0) < voteAgeMs(files.timing)
     if (
       !heard ||
       heardBefore === undefined ||

@@ -279,7 +279,7 @@ function views(world: SimulatedWorld, group: Group): string {
         run,
       } = state
       const peers = [...c.members.peers.values()].map(
-        peer => `${peer.node} ${peer.health}${peer.left ? ' left' : ''}${peer.sick ? ' sick' : ''}`,
+        peer => `${peer.node} ${peer.health}${peer.left ? ' left' : ''}${peer.unresponsive ? ' sick' : ''}`,
       )
       const flags = [
         c.standby && 'standby',

@@ -7,7 +7,7 @@ import { done, failed, isProblem, type ResourceProblem } from '../base/results.t
 import { type Footing, footingOf, hostAddresses, type Surroundings } from './footing.ts'
 import { changeAndShow, deleteLine, freeRouteLine, showWithRoutes } from './ipBatch.ts'
 import { type KeeperState, keepSecondaries, reasonOf, unguard, write } from './keeperState.ts'
-import type { InTurn } from './patientIp.ts'
+import type { Queued } from './patientIp.ts'
 import { find, findAnywhere, ownAddressText, type PlacedAddress, place } from './serviceAddress.ts'
 
 /** Adding this many addresses takes noticeable time. So each is announced to the network at once, not after the last one. */
@@ -108,7 +108,7 @@ interface Request {
  */
 export function addTogether(
   state: KeeperState,
-  inTurn: InTurn,
+  queued: Queued,
 ): (wanted: readonly ServiceAddress[], leased: boolean) => Promise<Outcome | NoAnswer> {
   let waiting: Request[] = []
   const work = async (): Promise<void> => {
@@ -123,7 +123,7 @@ export function addTogether(
   return (wanted, leased) =>
     new Promise((resolve, reject) => {
       waiting.push({ wanted, leased, resolve, reject })
-      if (waiting.length === 1) void inTurn(work)
+      if (waiting.length === 1) void queued(work)
     })
 }
 

@@ -6,7 +6,7 @@ import type { NoAnswer } from '../../system/longLived.ts'
 import type { ServiceAddress } from '../base/addresses.ts'
 import type { Gate } from './gate.ts'
 import { changeAndShow, deleteLine, replaceLine } from './ipBatch.ts'
-import { type Held, isHere, type KeeperState, keepSecondaries, syncInTurn, unguard, whereItIs } from './keeperState.ts'
+import { type Held, isHere, type KeeperState, keepSecondaries, syncQueued, unguard, whereItIs } from './keeperState.ts'
 import { findAnywhere } from './serviceAddress.ts'
 
 const leasedHere = ({ held }: KeeperState): readonly Held[] =>
@@ -24,7 +24,7 @@ export async function removeEnded(state: KeeperState, gate: Gate): Promise<boole
   if (fresh.length > 0 && gate.isAmple()) {
     gate.open(fresh)
     for (const address of fresh) state.longLeased.delete(address)
-    await syncInTurn(state, gate)
+    await syncQueued(state, gate)
   }
   const ended = here.filter(one => gate.isClosed(one.placed.key) || !(gate.knows(one.placed.key) || isNew(one)))
   if (ended.length === 0) return false

@@ -158,7 +158,7 @@ export function openGate({ clock, timing, nft, renewer, note }: GateOptions): Ga
   }
 
   async function syncUntil(isDone: () => boolean): Promise<NoAnswer | undefined> {
-    await Promise.resolve() // the changes of one turn share a build
+    await Promise.resolve() // the changes of one round share a build
     return new Promise(resolve => {
       waiters.add({ isDone, resolve })
       feed({ type: 'sync' })

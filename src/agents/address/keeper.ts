@@ -36,10 +36,10 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
   const state = newKeeperState(options)
   const { held } = state
   const { timeouts, gate } = options
-  const { inTurn } = state.ip
+  const { queued } = state.ip
   const watching = watchAddresses(state)
-  const addInTurn = addTogether(state, inTurn)
-  const adoptInTurn = adoptTogether(state)
+  const addQueued = addTogether(state, queued)
+  const adoptQueued = adoptTogether(state)
   gate?.serve({
     silent: (addresses, sinceMs) => reportSilent(state, addresses, sinceMs),
     inKernel(key) {
@@ -62,14 +62,14 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       state.note(`${why}; trying again`)
     })
   const lookAround = (wanted: readonly ServiceAddress[]): Promise<Around | NoAnswer> =>
-    persist(timeouts.monitorMs, () => inTurn(() => aroundNow(state, wanted)))
+    persist(timeouts.monitorMs, () => queued(() => aroundNow(state, wanted)))
 
   /** A slow host can use up the time that a start was given. That is no failure of the address, if a renewal gives more. */
   async function addInTime(wanted: readonly ServiceAddress[], leased: boolean): Promise<Outcome | NoAnswer> {
     const untilMs = state.clock.nowMs() + waitForRenewalMs
     for (;;) {
       const before = lastRenewal
-      const outcome = await persist(timeouts.startMs, () => addInTurn(wanted, leased))
+      const outcome = await persist(timeouts.startMs, () => addQueued(wanted, leased))
       if (outcome !== noTimeLeft) return outcome
       while (lastRenewal === before && !isClosed && state.clock.nowMs() < untilMs) await pause(state.clock, 20)
       const isAllowed = lastRenewal !== before && wanted.every(one => lastRenewal?.allows(scoped(one)))
@@ -77,10 +77,10 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
     }
   }
 
-  async function renewInTurn(): Promise<void> {
+  async function renewQueued(): Promise<void> {
     if (renewalWaits) return
     renewalWaits = true
-    await inTurn(async () => {
+    await queued(async () => {
       renewalWaits = false
       await renewNow(state)
     }, renewalLimitMs(state))
@@ -90,7 +90,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
   async function returnToExactLease(gate: Gate, wanted: readonly ServiceAddress[], limitMs: number): Promise<void> {
     const untilMs = state.clock.nowMs() + limitMs
     const adopt = (mostSeconds?: number) =>
-      persist(limitMs, () => inTurn(() => adoptLeases(state, gate, wanted, mostSeconds)))
+      persist(limitMs, () => queued(() => adoptLeases(state, gate, wanted, mostSeconds)))
     const isWaiting = (): boolean => !isClosed && hasLongerLease(state, gate, wanted)
     await adopt(state.leaseSeconds)
     while (isWaiting() && state.clock.nowMs() < untilMs) await pause(state.clock, 20)
@@ -120,7 +120,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       if (holdUntilMs !== undefined) state.allowUntil(holdUntilMs)
       const leased = state.leaseSeconds > 0 && holdUntilMs !== undefined
       const outcome = await addInTime(wanted, leased)
-      if (state.ip.lateMs() > 0) void renewInTurn() // the lease has paid for the long time limit
+      if (state.ip.lateMs() > 0) void renewQueued() // the lease has paid for the long time limit
       watching.upkeepSoon()
       return outcomeOf(outcome)
     },
@@ -129,17 +129,17 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       if (!state.isBridged && !coming.some(key => held.has(key) || state.longLeased.has(key)))
         await gate?.prepare(coming)
     },
-    remove: async wanted => outcomeOf(await persist(timeouts.stopMs, () => inTurn(() => removeNow(state, wanted)))),
+    remove: async wanted => outcomeOf(await persist(timeouts.stopMs, () => queued(() => removeNow(state, wanted)))),
     async adopt(wanted) {
       options.monitor.wake()
-      const around = await persist(timeouts.monitorMs, () => adoptInTurn(wanted))
+      const around = await persist(timeouts.monitorMs, () => adoptQueued(wanted))
       watching.upkeepSoon()
       return judgeAll(wanted, around)
     },
     async shorten(wanted, seconds, limitMs) {
       state.isBridged = false
       if (gate) await returnToExactLease(gate, wanted, limitMs)
-      if (!isClosed) await persist(limitMs, () => inTurn(() => shortenNow(state, wanted, seconds)))
+      if (!isClosed) await persist(limitMs, () => queued(() => shortenNow(state, wanted, seconds)))
     },
     async destination(wanted) {
       const around = await lookRecently(wanted)
@@ -162,15 +162,15 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       state.allowUntil(holdUntilMs, longer)
       state.mayRestore = mayRestore
       lastRenewal = { allows: mayRestore }
-      if (gate && !state.isBridged) await gate.renew() // not in turn: the exact lease must not wait for `ip`
+      if (gate && !state.isBridged) await gate.renew() // not queued: the exact lease must not wait for `ip`
       if (gate && isLifetimeFresh(state, gate)) return
-      await renewInTurn()
+      await renewQueued()
     },
     async bridge(goneByMs) {
-      if (gate) await inTurn(() => bridgeNow(state, gate, goneByMs))
+      if (gate) await queued(() => bridgeNow(state, gate, goneByMs))
     },
     async giveUpExactLease() {
-      if (gate) await inTurn(() => keepWithoutLease(state, gate))
+      if (gate) await queued(() => keepWithoutLease(state, gate))
     },
     whyLeaseFails: () => gate?.whyBroken(),
     look: async wanted => judgeAll(wanted, await lookAround([])),
@@ -261,7 +261,7 @@ function adoptTogether(state: KeeperState): (wanted: readonly ServiceAddress[]) 
   }
   return wanted => {
     waiting.push(wanted)
-    next ??= state.ip.inTurn(adoptAll)
+    next ??= state.ip.queued(adoptAll)
     return next
   }
 }

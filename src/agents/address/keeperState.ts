@@ -275,7 +275,7 @@ export async function write(
     const addresses = placed.flatMap(({ key, lasts }) => (lasts ? [] : key))
     for (const address of addresses.filter(gate.isClosed)) state.unannounced.add(address)
     gate.open(addresses)
-    const failure = await syncInTurn(state, gate)
+    const failure = await syncQueued(state, gate)
     if (failure !== undefined) return failure
   } else if (leased && gate) return { tooLate: true }
   return order<ShownInterfaces | { readonly tooLate: true }>(state, placed, leased, async (ip, lateMs) => {
@@ -284,8 +284,8 @@ export async function write(
   })
 }
 
-/** Waits for `gate.sync`. The caller has the turn of `ip`, so it must extend the lifetimes of the other addresses if `nft` is slow. */
-export async function syncInTurn(state: KeeperState, gate: Gate): Promise<NoAnswer | undefined> {
+/** Waits for `gate.sync`. The caller is first in the queue of `ip`, so it must extend the lifetimes of the other addresses if `nft` is slow. */
+export async function syncQueued(state: KeeperState, gate: Gate): Promise<NoAnswer | undefined> {
   const { clock, held, leaseSeconds } = state
   const done = gate.sync()
   for (;;) {

@@ -10,19 +10,19 @@ import type { Ip } from './ipBatch.ts'
  * Runs `work` when all earlier work is done: each first reads the state of the interfaces, which other work could change meanwhile.
  * `mostMs` caps the time limit of its questions.
  */
-export type InTurn = <T>(work: () => Promise<T>, mostMs?: number) => Promise<T>
+export type Queued = <T>(work: () => Promise<T>, mostMs?: number) => Promise<T>
 
 export interface PatientIp extends Ip {
-  readonly inTurn: InTurn
+  readonly queued: Queued
   /** By how much the present time limit exceeds the usual one. */
   lateMs(): number
   /** The same process, with a time limit that exceeds the usual one by this much. */
   lateBy(lateMs: number): Ip
-  /** Whether a question of the present turn got no answer. */
+  /** Whether a question of the present work got no answer. */
   hasMissed(): boolean
   /** When the latest question was sent. */
   askedAtMs(): number
-  /** Repeats an attempt until it is answered or `limitMs` is over. Other work, such as a renewal, gets its turn in between. */
+  /** Repeats an attempt until it is answered or `limitMs` is over. Other work, such as a renewal, runs in between. */
   persist<T extends object>(
     limitMs: number,
     attempt: () => Promise<T | NoAnswer>,
@@ -40,7 +40,7 @@ export function patientIp(ip: LongLived, clock: Clock): PatientIp {
   let last: Promise<unknown> = Promise.resolve()
   let withinMs = usualAnswerMs
   let lateAtMs = Number.NEGATIVE_INFINITY
-  let turn = { withinMs, hasMissed: false }
+  let present = { withinMs, hasMissed: false }
   let askedAtMs = clock.nowMs()
   let closed = false
 
@@ -51,21 +51,21 @@ export function patientIp(ip: LongLived, clock: Clock): PatientIp {
       const wasKilled = 'noAnswer' in answer && answer.ended !== undefined
       if (wasKilled || clock.nowMs() - askedAtMs > usualAnswerMs) lateAtMs = clock.nowMs()
       if (wasKilled) withinMs = Math.max(withinMs, longerAnswerMs(limitMs))
-      turn.hasMissed ||= 'noAnswer' in answer
+      present.hasMissed ||= 'noAnswer' in answer
       return answer
     },
   })
 
   return {
-    ask: (text, isLast) => within(turn.withinMs).ask(text, isLast),
-    lateMs: () => turn.withinMs - usualAnswerMs,
+    ask: (text, isLast) => within(present.withinMs).ask(text, isLast),
+    lateMs: () => present.withinMs - usualAnswerMs,
     lateBy: lateMs => within(usualAnswerMs + lateMs),
-    hasMissed: () => turn.hasMissed,
+    hasMissed: () => present.hasMissed,
     askedAtMs: () => askedAtMs,
-    inTurn(work, mostMs = Number.POSITIVE_INFINITY) {
+    queued(work, mostMs = Number.POSITIVE_INFINITY) {
       const done = last.then(() => {
         if (clock.nowMs() - lateAtMs > quickAgainMs) withinMs = usualAnswerMs
-        turn = { withinMs: Math.max(usualAnswerMs, Math.min(withinMs, mostMs)), hasMissed: false }
+        present = { withinMs: Math.max(usualAnswerMs, Math.min(withinMs, mostMs)), hasMissed: false }
         return work()
       })
       last = done.catch(() => {})

@@ -27,7 +27,7 @@ interface AddressWatch {
 
 export function watchAddresses(state: KeeperState): AddressWatch {
   const { clock, held, handicaps, interfaces, ownRemovals } = state
-  const inTurn = <T>(work: () => Promise<T>): Promise<T> => state.ip.inTurn(work, renewalLimitMs(state))
+  const queued = <T>(work: () => Promise<T>): Promise<T> => state.ip.queued(work, renewalLimitMs(state))
   const suspects = new Set<string>()
   const followers = new Set<{ readonly address: string; readonly changed: () => void }>()
   let isCheckDue = false
@@ -39,7 +39,7 @@ export function watchAddresses(state: KeeperState): AddressWatch {
     for (const address of addresses) suspects.add(address)
     if (isCheckDue || suspects.size === 0) return
     isCheckDue = true
-    clock.after(settleMs, () => void inTurn(check))
+    clock.after(settleMs, () => void queued(check))
   }
 
   async function check(): Promise<void> {
@@ -60,7 +60,7 @@ export function watchAddresses(state: KeeperState): AddressWatch {
     upkeep?.cancel()
     const cancel = clock.after(delayMs, async () => {
       upkeep = undefined
-      upkeepIn((await inTurn(() => upkeepNow(state))) ? upkeepEveryMs : againMs)
+      upkeepIn((await queued(() => upkeepNow(state))) ? upkeepEveryMs : againMs)
       suspectUnseen()
     })
     upkeep = { atMs, cancel }
@@ -77,7 +77,7 @@ export function watchAddresses(state: KeeperState): AddressWatch {
 
   // After the length of a lease, the one that a late order gave is over anyway.
   state.afterLateOrder = placed =>
-    void state.ip.persist(state.leaseSeconds * 1_000, () => inTurn(() => correctLateOrder(state, placed)))
+    void state.ip.persist(state.leaseSeconds * 1_000, () => queued(() => correctLateOrder(state, placed)))
 
   const heldOn = (device: string): readonly string[] =>
     [...held.keys()].filter(address => held.get(address)?.placed.device === device)

@@ -36,8 +36,8 @@ export async function inTime<T extends object>(
   const beganMs = nowMs()
   const answer = await attempt()
   // Only a stall lets an answer arrive after the limit. The server may then have given up waiting for the request.
-  const isDoubtful = 'failure' in answer && answer.failure !== late && nowMs() - beganMs > limitMs
-  return isDoubtful ? attempt() : answer
+  const isUnclear = 'failure' in answer && answer.failure !== late && nowMs() - beganMs > limitMs
+  return isUnclear ? attempt() : answer
 }
 
 const cancelled: Failure = { failure: 'the check was cancelled' }

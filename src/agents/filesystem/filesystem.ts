@@ -97,9 +97,9 @@ export function bindFilesystem(
   /**
    * True after a program such as fsck, mount or umount has timed out: it might still use the device. A successful stop resets this.
    */
-  let doubt = false
+  let hasTimedOut = false
   const hung = (): void => {
-    doubt = true
+    hasTimedOut = true
   }
   return {
     resource,
@@ -113,8 +113,8 @@ export function bindFilesystem(
     },
     async stop(host) {
       const untilMs = host.clock.nowMs() + limits.stopMs
-      const outcome = await stopFilesystem({ host, resource, spec, untilMs, hung }, doubt)
-      if (outcome.ok) doubt = false
+      const outcome = await stopFilesystem({ host, resource, spec, untilMs, hung }, hasTimedOut)
+      if (outcome.ok) hasTimedOut = false
       return outcome
     },
     async monitor(host) {

@@ -3,7 +3,7 @@
  * done what it may. Changes nothing. If a search fails, it finds nothing: the stop itself still proves that the device is free.
  */
 import { shellWord } from '../../common/shellWord.ts'
-import { ownTurn, pause } from '../../system/clock.ts'
+import { ownRound, pause } from '../../system/clock.ts'
 import type { Host } from '../base/host.ts'
 import { unescapeOctal } from '../base/mountPaths.ts'
 import type { PerlRequest } from '../base/perl.ts'
@@ -180,7 +180,7 @@ async function readNamespaces(
   const names = new Set([...processes.flatMap(({ namespace }) => namespace ?? []), ...files.map(({ root }) => root)])
   const found: Namespace[] = []
   for (const name of names) {
-    await ownTurn()
+    await ownRound()
     const members = processes.filter(({ namespace }) => namespace === name)
     const file = files.find(({ root }) => root === name)
     const seer = members.find(({ isChrooted }) => !isChrooted)

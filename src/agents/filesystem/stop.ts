@@ -22,9 +22,9 @@ const releaseWithinMs = 5_000
 /**
  * Unmounts in this order: the mounts inside the file system, the file system itself, and its bind mounts on other directories.
  * Succeeds only if the device is free afterwards.
- * @param doubt true if fsck, mount or umount timed out in an earlier start or stop, and might still use the device.
+ * @param hasTimedOut true if fsck, mount or umount timed out in an earlier start or stop, and might still use the device.
  */
-export async function stopFilesystem(operation: FilesystemOperation, doubt: boolean): Promise<Outcome> {
+export async function stopFilesystem(operation: FilesystemOperation, hasTimedOut: boolean): Promise<Outcome> {
   const { host, resource, spec } = operation
   const before = await readMountState(host, { resource, action: 'stop' }, spec)
   if ('unknown' in before) return failed(`cannot find out whether ${spec.directory} is mounted: ${before.unknown}`)
@@ -32,10 +32,10 @@ export async function stopFilesystem(operation: FilesystemOperation, doubt: bool
   const mustFree = device !== undefined && hasBlockDevice(spec) && before.siblings.length === 0
   if (before.ours.length === 0) {
     if (before.elsewhere.length > 0) return failed(mountedElsewhere(operation, before.elsewhere))
-    const suspect = doubt || before.paths?.source?.inUse
-    return suspect && mustFree ? waitUntilFree(operation, device, before, doubt) : done
+    const suspect = hasTimedOut || before.paths?.source?.inUse
+    return suspect && mustFree ? waitUntilFree(operation, device, before, hasTimedOut) : done
   }
-  let hangs = doubt
+  let hangs = hasTimedOut
   const watched: FilesystemOperation = {
     ...operation,
     hung() {

@@ -46,7 +46,7 @@ function bound(folder: Folder, limits: Timeouts): Bound {
   let isServing = false
   /** Set while the resource runs under the daemon. */
   let sender: Sender | undefined
-  /** What was doubtful at the start. `tandem status` shows it until all nodes have a copy from this node. */
+  /** What was unclear at the start. `tandem status` shows it until all nodes have a copy from this node. */
   let warnings: readonly string[] = []
 
   async function start(kept: Kept): Promise<Outcome> {

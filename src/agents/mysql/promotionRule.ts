@@ -245,13 +245,13 @@ function decideWithoutSource(situation: Situation, replica: Replica): Promotion 
   const errant = errantSince(own, sighting)
   if (errant !== undefined)
     return refuse('errant', `the replica has transactions that ${source} did not have: ${errant}`)
-  const doubt =
+  const objection =
     whyCommitsMayBeMissing(situation, sighting) ??
     whyRelayLogMayBeLost(situation, replica, sighting) ??
     // What is in those files shows only when they are applied. The promotion checks again after that.
     (needsRelayFiles(own, replica) || !replica.usesGtid ? undefined : whatIsMissing(own, sighting, replica.received)) ??
     whyAnotherMayHaveMore(situation, source)
-  return doubt === undefined ? { do: 'promote', applyFirst: 'received' } : refuse('not-in-sync', doubt)
+  return objection === undefined ? { do: 'promote', applyFirst: 'received' } : refuse('not-in-sync', objection)
 }
 
 const refuseLag = (lagMs: number, maxLagMs: number): Promotion =>

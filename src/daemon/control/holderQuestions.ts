@@ -74,7 +74,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   let onLook: (() => void) | undefined
   /** By the id of the question; undefined while the search runs, and after the answer has expired. */
   const answers = new Map<number, Answer | undefined>()
-  const [oneQuestion, oneSearch] = [inTurn(), inTurn()]
+  const [oneQuestion, oneSearch] = [newQueue(), newQueue()]
 
   function asideNow(): string | undefined {
     const ready = [...answers.values()].filter(answer => answer !== undefined)
@@ -238,7 +238,7 @@ function asideOf({ members }: Cluster, node: NodeId): Aside | undefined {
 }
 
 /** Returns a function that runs the work that it is given, one piece after the other. */
-function inTurn(): <T>(work: () => Promise<T>) => Promise<T> {
+function newQueue(): <T>(work: () => Promise<T>) => Promise<T> {
   let last: Promise<unknown> = Promise.resolve()
   return work => {
     const result = last.then(work)

@@ -186,7 +186,7 @@ export function watchLateNodes(
     look(members) {
       peers = members.peers
       for (const { node, boot, health } of peers.values()) {
-        const silentMs = members.turnAtMs - members.traces.get(node)!.heardAtMs
+        const silentMs = members.readMarkAtMs - members.traces.get(node)!.heardAtMs
         const isSilent = health === 'late' || (health === 'up' && silentMs >= askAfterMs(members.timing))
         const question = questions.get(node)
         if (!isSilent) {
@@ -230,8 +230,8 @@ export function watchReboots(proven: () => ProvenFile | undefined, clock: Clock)
   return {
     look(c) {
       state = c
-      for (const { node, boot, fenced, health, doubtful } of c.members.peers.values()) {
-        if (fenced === undefined && (health !== 'up' || doubtful)) continue
+      for (const { node, boot, fenced, health, isReportOld } of c.members.peers.values()) {
+        if (fenced === undefined && (health !== 'up' || isReportOld)) continue
         proven()?.saveOff(node, fenced && boot)
         sparedAtMs.delete(node)
       }

@@ -53,7 +53,7 @@ export interface HeartbeatClientOptions {
   /** Called after each connection to the heartbeat process. `isOpen`: the program that feeds the watchdog device runs. */
   readonly onWatchdog?: (isOpen: boolean) => void
   readonly holdLimit?: () => HoldLimit
-  /** See `restUntilMs` in core/calm.ts. Asked when the core has had a turn. */
+  /** See `restUntilMs` in core/calm.ts. Asked when the core has had a read mark. */
   readonly restUntilMs?: () => number
 }
 
@@ -61,7 +61,7 @@ export interface HeartbeatClient {
   publish(report: Report): void
   /** Sets whether the heartbeat process may delay passing on heartbeats of peers that contain no change. */
   calm(isCalm: boolean): void
-  /** The manager needs no turn at the moment. */
+  /** The manager needs no read mark at the moment. */
   isResting(): boolean
   /** The pid of the heartbeat process; undefined if none is connected. */
   pid(): number | undefined
@@ -79,7 +79,7 @@ export interface HeartbeatClient {
   refresh(): Promise<void>
   /**
    * Switches the heartbeat process to the keys, links and cluster name of these settings, as a trial. Resolves with the time at
-   * which they took effect. With `pause`, the core gets each `turn` event late. It then renews its leases as usual, but neither
+   * which they took effect. With `pause`, the core gets each read mark late. It then renews its leases as usual, but neither
    * calls a peer dead nor concludes that it is cut off.
    */
   tryOut(next: Settings, pause: boolean): Promise<number>
@@ -110,7 +110,7 @@ export interface RestartListener {
   after(): void
 }
 
-type Turn = Extract<Event, { type: 'turn' }>
+type ReadMark = Extract<Event, { type: 'turn' }>
 
 /** How long tandemd waits for the heartbeat process to send its last heartbeats and exit. */
 const endLimitMs = 1_000
@@ -137,10 +137,10 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   let calm = false
   const rest = newRest(nowMs)
   let heardOf = newHeard()
-  let turn: Turn | undefined
+  let readMark: ReadMark | undefined
   let refusedAtMs = Number.NEGATIVE_INFINITY
   const openedAtMs = nowMs()
-  let turnAtMs = Number.NEGATIVE_INFINITY
+  let readMarkAtMs = Number.NEGATIVE_INFINITY
   let delayToldAtMs = Number.NEGATIVE_INFINITY
   let ended: (() => void) | undefined
   /** The keys in use. If authkeys has errors when a new heartbeat process starts, that process gets these keys. */
@@ -207,28 +207,28 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   }
 
   /**
-   * A `turn` line says that the heartbeat process has read all its sockets, and lets tandemd declare silent peers dead. So the
+   * A read mark says that the heartbeat process has read all its sockets, and lets tandemd declare silent peers dead. So the
    * latest one is held back until the lines that arrived with it are processed: they might show that a peer is alive.
    */
-  function takeTurn(line: Turn): void {
+  function takeReadMark(line: ReadMark): void {
     noteDelay(Math.min(nowMs() - line.atMs, nowMs() - openedAtMs))
     if (nowMs() - line.atMs + line.lateMs > judgeWithinMs(settings.timing)) rest.delay()
-    turnAtMs = line.atMs
-    if (turn === undefined) queueMicrotask(passTurn)
-    else postTurn(turn)
-    turn = { type: 'turn', atMs: line.atMs, lateMs: line.lateMs }
+    readMarkAtMs = line.atMs
+    if (readMark === undefined) queueMicrotask(passReadMark)
+    else postReadMark(readMark)
+    readMark = { type: 'turn', atMs: line.atMs, lateMs: line.lateMs }
   }
 
-  function passTurn(): void {
-    const last = turn
-    turn = undefined
+  function passReadMark(): void {
+    const last = readMark
+    readMark = undefined
     if (last === undefined) return
-    postTurn(last)
-    // After the core, which gets its turns in the same way.
+    postReadMark(last)
+    // After the core, which gets its read marks in the same way.
     setImmediate(() => tellAlive(calm && !trial))
   }
 
-  function postTurn(one: Turn): void {
+  function postReadMark(one: ReadMark): void {
     if (trial?.pause) setTimeout(() => post(one), 1.2 * judgeWithinMs(settings.timing))
     else post(one)
   }
@@ -264,7 +264,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
         return saveGeneration(line.gen)
       case 'heard': {
         if (!line.heard.sameReport) rest.stir()
-        turnAtMs = line.heard.turnAtMs ?? turnAtMs
+        readMarkAtMs = line.heard.readMarkAtMs ?? readMarkAtMs
         const heard = heardOf(line.heard)
         if (heard !== undefined) readable.heard(heard.from, heard.gen)
         return heard && post({ type: 'heard', heard })
@@ -277,7 +277,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       case 'twin':
         return post(line)
       case 'turn':
-        return takeTurn(line)
+        return takeReadMark(line)
       case 'stats':
         stats = line.stats
         troubles.count(line.stats.refused)
@@ -353,7 +353,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     sources: peer => stats?.peers.find(({ node }) => node === peer)?.sources ?? [],
     listening: () => ({
       ...listeningOn(settings, stats),
-      isBehind: nowMs() - Math.max(turnAtMs, rest.untilMs()) > 2 * settings.timing.keepaliveMs,
+      isBehind: nowMs() - Math.max(readMarkAtMs, rest.untilMs()) > 2 * settings.timing.keepaliveMs,
     }),
     closedLinks: () => closedLinks(stats),
     troubles: troubles.problems,

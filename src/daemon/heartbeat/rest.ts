@@ -1,4 +1,4 @@
-/** Lets a calm manager sleep through some turns (see core/calm.ts), but not on a host that has just been slow. */
+/** Lets a calm manager sleep through some read marks (see core/calm.ts), but not on a host that has just been slow. */
 import type { Event } from '../../core/events.ts'
 
 /** News are often followed by more, and the peer may wait for a sign of this manager. */
@@ -9,9 +9,9 @@ const afterDelayMs = 10_000
 export interface Rest {
   /** A report has changed, or this node is not calm. */
   stir(): void
-  /** A turn has reached the manager too late. */
+  /** A read mark has reached the manager too late. */
   delay(): void
-  /** Returns the time before which the manager needs no turn, given the one that the core allows; undefined: it needs all. */
+  /** Returns the time before which the manager needs no read mark, given the one that the core allows; undefined: it needs all. */
   begin(allowedMs: number): number | undefined
   /** The latest result of `begin`, unless something has happened since. */
   untilMs(): number

@@ -7,7 +7,7 @@
 
 /** How often an address is asked while it answers, and after a missed answer. */
 export const calmEveryMs = 2_000
-export const doubtEveryMs = 300
+export const unclearEveryMs = 300
 /** So many questions in a row must stay unanswered. Even a network that loses half of them rarely does that. */
 export const mostMisses = 12
 
@@ -72,7 +72,7 @@ export function silenceOf(x: Case): 'link' | 'packet' | undefined {
 }
 
 /** Whether to ask at the quick pace. It goes on during a silence, because the owner looks for these questions. */
-export function isInDoubt(x: Case): boolean {
+export function isUnclear(x: Case): boolean {
   const { link, packet, hostAnswers } = x.misses
   const mayBeFiltered = packet >= mostMisses && hostAnswers === 0
   return (expectsLink(x) && link > 0) || (expectsPacket(x) && packet > 0 && !mayBeFiltered)

@@ -14,14 +14,14 @@ import {
   type Case,
   calmEveryMs,
   counted,
-  doubtEveryMs,
-  isInDoubt,
+  isUnclear,
   type Memory,
   type Misses,
   noMemory,
   noMisses,
   remembered,
   silenceOf,
+  unclearEveryMs,
 } from './addressAnswers.ts'
 import { isRunning, serviceAddresses, serviceTest, sourceAddress } from './interfaces.ts'
 import type { Prober } from './prober.ts'
@@ -92,7 +92,7 @@ export function askAddresses(options: AskOptions): AddressClient {
   const pinged = new Set<string>()
   let calmAtMs = Number.NEGATIVE_INFINITY
   let roundAtMs = clock.nowMs()
-  let turn = 0
+  let batchAt = 0
   let cancel = (): void => {}
 
   const memoryOf = (key: string): Memory => memories.get(key) ?? noMemory
@@ -165,7 +165,7 @@ export function askAddresses(options: AskOptions): AddressClient {
     return { memory: memoryOf(key), misses, owner, ownerGotAnswers }
   }
 
-  function ask(target: Target, isDoubted: boolean, network: HostNetwork): void {
+  function ask(target: Target, isUrgent: boolean, network: HostNetwork): void {
     const { key, address, device, from, owner } = target
     const returns = { link: false, packet: false, host: false }
     target.returns = returns
@@ -189,7 +189,7 @@ export function askAddresses(options: AskOptions): AddressClient {
       returns.packet = true
     }
     prober.echo(to, onPacket)
-    if (!isDoubted || target.misses.packet === 0) return
+    if (!isUrgent || target.misses.packet === 0) return
     target.hangUp = options.tryConnect(to, onPacket, discardPort)
     hosts.push({ address: hostAddress(target, network), returns })
   }
@@ -245,7 +245,7 @@ export function askAddresses(options: AskOptions): AddressClient {
       options.post({ type: 'answers', group: name, answered, silentIn })
   }
 
-  /** A round counts the answers to the last one, and asks again: all addresses in doubt, and at the calm pace the others too. */
+  /** A round counts the answers to the last one, and asks again: all unclear addresses, and at the calm pace the others too. */
   function round(): void {
     const c = options.state()
     let listed: HostNetwork | undefined
@@ -261,34 +261,34 @@ export function askAddresses(options: AskOptions): AddressClient {
     save()
     const all = [...targets.values()]
       .flat()
-      .map(one => ({ one, isDoubted: one.misses !== noMisses && isInDoubt(caseOf(c, one)) }))
-    const doubted = all.filter(({ isDoubted }) => isDoubted).slice(0, mostAtOnce)
+      .map(one => ({ one, isUrgent: one.misses !== noMisses && isUnclear(caseOf(c, one)) }))
+    const urgent = all.filter(({ isUrgent }) => isUrgent).slice(0, mostAtOnce)
     const isDue = clock.nowMs() >= calmAtMs
-    const calm = isDue ? inTurn(all.filter(({ isDoubted }) => !isDoubted)) : []
-    if (isDue) calmAtMs = clock.nowMs() + calmEveryMs - doubtEveryMs
-    for (const { one, isDoubted } of [...doubted, ...calm]) ask(one, isDoubted, network())
+    const calm = isDue ? nextBatch(all.filter(({ isUrgent }) => !isUrgent)) : []
+    if (isDue) calmAtMs = clock.nowMs() + calmEveryMs - unclearEveryMs
+    for (const { one, isUrgent } of [...urgent, ...calm]) ask(one, isUrgent, network())
     askHosts()
     // The first answer of an address is counted soon.
     const isNew = calm.some(({ one }) => memoryOf(one.key).link === undefined && one.misses.link === 0)
     roundAtMs = clock.nowMs()
-    cancel = clock.after(doubted.length > 0 || isNew ? doubtEveryMs : calmEveryMs, round)
+    cancel = clock.after(urgent.length > 0 || isNew ? unclearEveryMs : calmEveryMs, round)
   }
 
-  function inTurn<Item>(items: readonly Item[]): readonly Item[] {
-    turn = turn < items.length ? turn : 0
-    const from = turn
-    turn += mostAtOnce
-    return items.slice(from, turn)
+  function nextBatch<Item>(items: readonly Item[]): readonly Item[] {
+    batchAt = batchAt < items.length ? batchAt : 0
+    const from = batchAt
+    batchAt += mostAtOnce
+    return items.slice(from, batchAt)
   }
 
-  if (groups.length > 0) cancel = clock.after(doubtEveryMs, round)
+  if (groups.length > 0) cancel = clock.after(unclearEveryMs, round)
   return {
     look(c) {
       if (!learnOwners(c)) return
       // An address that falls silent before its first answer would raise no alarm.
       calmAtMs = Number.NEGATIVE_INFINITY
       cancel()
-      cancel = clock.after(Math.max(0, roundAtMs + doubtEveryMs - clock.nowMs()), round)
+      cancel = clock.after(Math.max(0, roundAtMs + unclearEveryMs - clock.nowMs()), round)
     },
     silent: group => (targets.get(group) ?? []).filter(one => one.isSilent).map(({ address }) => address),
     excuse(names) {

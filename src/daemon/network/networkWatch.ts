@@ -98,7 +98,7 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
     openPeerCheck({
       settings,
       post(event) {
-        if (event.outcome === 'alive' || event.outcome === 'answered') rehearsals?.doubt()
+        if (event.outcome === 'alive' || event.outcome === 'answered') rehearsals?.recheck()
         post(event)
       },
       hardwareOf: (...where) => hardware?.of(...where),

@@ -14,7 +14,7 @@ export interface Rehearsals {
   /** The interfaces or addresses of this host have changed. */
   changed(): void
   /** A probe of the silent peer was answered. The answer may be from a router that was not there at the last rehearsal. */
-  doubt(): void
+  recheck(): void
   knowledge(): Knowledge
   /** Undefined until a rehearsal with the living peer is over that holds for the groups which run there. */
   verdict(): Verdict | undefined
@@ -51,7 +51,7 @@ const badEveryMs = 10_000
 const soonMs = 250
 /** The least time between two rehearsals for changes of the interfaces. A host with containers has such changes all the time. */
 const leastPauseMs = 10_000
-const doubtEveryMs = 30_000
+const recheckEveryMs = 30_000
 const page = 'rehearsal'
 
 export function startRehearsals(options: RehearsalsOptions): Rehearsals {
@@ -168,8 +168,8 @@ export function startRehearsals(options: RehearsalsOptions): Rehearsals {
     changed() {
       if (peer?.health === 'up') plan(Math.max(4 * soonMs, beganAtMs + leastPauseMs - clock.nowMs()))
     },
-    doubt() {
-      if (clock.nowMs() - beganAtMs >= doubtEveryMs) plan(0)
+    recheck() {
+      if (clock.nowMs() - beganAtMs >= recheckEveryMs) plan(0)
     },
     knowledge: () => knowledge,
     verdict: present,

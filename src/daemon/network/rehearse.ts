@@ -78,9 +78,9 @@ export async function rehearse(options: RehearseOptions): Promise<Rehearsal> {
   const discarded = scene.addresses.flatMap((address, at) =>
     answerers[at] ? `${answerers[at]} answers for ${address}` : [],
   )
-  const doubt = await findDoubt(scene, knowledge, questions, findings)
+  const falseAnswer = await findFalseAnswer(scene, knowledge, questions, findings)
   const verdict: Verdict = {
-    ...(doubt === undefined ? afterDeath(scene, questions, findings, discarded) : doubt),
+    ...(falseAnswer === undefined ? afterDeath(scene, questions, findings, discarded) : falseAnswer),
     ...(questions.length > 0 && afterCut(scene, questions, findings)),
   }
   return { knowledge, verdict }
@@ -205,7 +205,7 @@ async function whoAnswers(
 }
 
 /** Looks for an answer that might go on after the death of the peer. Such an answer counts as life. */
-async function findDoubt(
+async function findFalseAnswer(
   scene: Scene,
   knowledge: Knowledge,
   questions: readonly PeerQuestion[],

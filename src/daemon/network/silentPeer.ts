@@ -158,7 +158,7 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
     released: readonly GroupName[] = [],
   ): readonly PeerQuestion[] {
     const around = { ...surroundings(), answersAcross: (address: string) => known.across.includes(address) }
-    const wanted = inTurn(
+    const wanted = interleaved(
       groups.map(name => {
         const all = services.get(name) ?? []
         return released.includes(name) ? withCarrier(all, around) : all
@@ -269,7 +269,7 @@ export const realTools: QuestionTools = {
  * Returns the first item of each list, then the second of each, and so on. It is used for the addresses of groups: only the first
  * few are probed, and they should belong to different groups.
  */
-function inTurn<Item>(lists: readonly (readonly Item[])[]): readonly Item[] {
+function interleaved<Item>(lists: readonly (readonly Item[])[]): readonly Item[] {
   const longest = Math.max(0, ...lists.map(({ length }) => length))
   return Array.from({ length: longest }, (_, at) => lists.flatMap(list => list.slice(at, at + 1))).flat()
 }

@@ -142,7 +142,7 @@ export async function untilSettled(node: Pick<ReloadableNode, 'state'>): Promise
 /** Whether this node knows which peers are up: each is heard or dead, or a deadtime has passed since the start or reload. */
 const knowsPeers = ({ members, config }: Cluster): boolean =>
   nowMs() >= members.bornAtMs + config.timing.deadtimeMs ||
-  [...members.peers.values()].every(({ health, doubtful }) => health === 'dead' || (health === 'up' && !doubtful))
+  [...members.peers.values()].every(({ health, isReportOld }) => health === 'dead' || (health === 'up' && !isReportOld))
 
 /** A restart or a reload waits at most this long for a slow disk. */
 const saveLimitMs = 2_000

@@ -36,7 +36,7 @@ const safeMs = (timing: Timing): number => timing.deadtimeMs - addressReleaseMs(
  */
 export function mustPause(c: Cluster): boolean {
   const timing = holdingTimes(c)
-  const lacksPing = obeysPings(c) && c.members.turnAtMs - pingedAtMs(c) >= timing.warntimeMs
+  const lacksPing = obeysPings(c) && c.members.readMarkAtMs - pingedAtMs(c) >= timing.warntimeMs
   return byMajority(c) || lacksPing || trialMs(timing) > safeMs(timing)
 }
 
@@ -54,15 +54,15 @@ export async function peersLostBy(
   while (hasSilentPeer(state())) await sleep(20)
   const { members } = state()
   const before = [...members.peers.values()].filter(
-    ({ node, health, doubtful }) => next.nodes.includes(node) && (health === 'up' || doubtful),
+    ({ node, health, isReportOld }) => next.nodes.includes(node) && (health === 'up' || isReportOld),
   )
   const endMs = nowMs() + trialMsOf(state())
   const sinceMs = await heartbeat.tryOut(next, mustPause(state()))
   const lostSince = (atMs: number): readonly NodeId[] =>
-    before.flatMap(({ node, hearsUs, doubtful }) => {
+    before.flatMap(({ node, hearsUs, isReportOld }) => {
       const { heartbeatAtMs, echoedSentAtMs = 0 } = state().members.traces.get(node)!
       // If a peer did not hear this node before the trial, it is enough that this node hears the peer.
-      return (hearsUs || doubtful ? echoedSentAtMs : heartbeatAtMs) > atMs ? [] : [node]
+      return (hearsUs || isReportOld ? echoedSentAtMs : heartbeatAtMs) > atMs ? [] : [node]
     })
   while (lostSince(sinceMs).length > 0 && nowMs() < endMs) await sleep(20)
   const gone = lostSince(sinceMs)
@@ -95,10 +95,10 @@ export async function untilRenewed(state: () => Cluster, sinceMs: number): Promi
 }
 
 /** Whether a peer that is not dead has missed a heartbeat. The silence of a trial would add to that, and could reach deadtime. */
-const hasSilentPeer = ({ members: { peers, traces, turnAtMs } }: Cluster): boolean =>
+const hasSilentPeer = ({ members: { peers, traces, readMarkAtMs } }: Cluster): boolean =>
   [...peers.values()].some(
     ({ node, health, keepaliveMs }) =>
-      health === 'late' || (health === 'up' && turnAtMs - traces.get(node)!.heartbeatAtMs > 1.5 * keepaliveMs),
+      health === 'late' || (health === 'up' && readMarkAtMs - traces.get(node)!.heartbeatAtMs > 1.5 * keepaliveMs),
   )
 
 /**

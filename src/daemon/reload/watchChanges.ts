@@ -47,7 +47,7 @@ const againMs = 30_000
 export function watchChanges({ configDir, stateDir, settings, state, reload, say }: Surroundings): ChangeWatch {
   let loaded: Versions = {}
   /** From when this node may catch up with the change of this id. Until then its command decides, and may still undo it. */
-  let turn = { id: readChange(stateDir)?.id, atMs: 0 }
+  let due = { id: readChange(stateDir)?.id, atMs: 0 }
   /** The start of the node with the command, when this node first saw the change. */
   let driverBoot: string | undefined
 
@@ -63,25 +63,25 @@ export function watchChanges({ configDir, stateDir, settings, state, reload, say
     )
   }
 
-  function isMyTurn({ id, by }: Change): boolean {
+  function isDueHere({ id, by }: Change): boolean {
     const now = performance.now()
     const driver = [...(state()?.members.peers.values() ?? [])].find(({ node }) => node === by)
-    if (turn.id !== id) [turn, driverBoot] = [{ id, atMs: now + abandonedMs }, undefined]
+    if (due.id !== id) [due, driverBoot] = [{ id, atMs: now + abandonedMs }, undefined]
     driverBoot ||= driver?.boot
     // A node that boots fast can be back before this one has seen it dead.
     const isDriverDead = driver !== undefined && (driver.health === 'dead' || ![driverBoot, ''].includes(driver.boot))
-    if (isDriverDead && turn.atMs > now + againMs) turn = { id, atMs: now }
-    return now >= turn.atMs
+    if (isDriverDead && due.atMs > now + againMs) due = { id, atMs: now }
+    return now >= due.atMs
   }
 
   async function catchUp(): Promise<void> {
     const change = readChange(stateDir)
-    if (change?.prepared === undefined || !isMyTurn(change)) return
+    if (change?.prepared === undefined || !isDueHere(change)) return
     const { files, from, digests } = change.prepared
     if (sameDigests({ ...settings(), nodeCount: settings().nodes.length }, digests)) return
     const [ahead] = [...peersUp()].find(([node, theirs]) => node !== change.node && sameDigests(theirs, digests)) ?? []
     if (ahead === undefined || editedSince(configDir, from, files) !== undefined) return
-    turn = { id: change.id, atMs: performance.now() + againMs }
+    due = { id: change.id, atMs: performance.now() + againMs }
     say('info', `${ahead} uses the files of the interrupted change "${change.name}"; this node installs them too`)
     const present = readNamed(configDir, Object.keys(files))
     await writeShared(configDir, files)

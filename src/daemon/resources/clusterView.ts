@@ -43,9 +43,9 @@ function holderAfter({ config, members, groups }: Cluster, group: GroupName, aft
   // Skip an owner that this node has never heard (`gen` is 0): it might have replicated all its data before it died.
   if (witness && owner?.health === 'dead' && owner.gen > 0 && witness.report?.exempt?.includes(owner.node))
     return owner.node
-  for (const { node, health, sick, report } of members.peers.values()) {
+  for (const { node, health, unresponsive, report } of members.peers.values()) {
     const trace = members.traces.get(node)!
-    if (health !== 'up' || sick || trace.saidAtMs <= afterMs) continue
+    if (health !== 'up' || unresponsive || trace.saidAtMs <= afterMs) continue
     if (report?.claims.get(group)?.state === 'running') return node
   }
   return undefined

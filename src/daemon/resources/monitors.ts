@@ -36,7 +36,7 @@ export interface MonitorOptions {
 }
 
 /** A resource counts as failed if this many checks in a row cannot tell its state. One such check might itself be at fault. */
-const doubtsMax = 2
+const mostUnclear = 2
 
 /** If an agent signals that its resource might have stopped, and the check is unclear, the next check follows after this time. */
 const secondLookMs = 500
@@ -81,7 +81,7 @@ export const refusalProblem = (what: string, { why, advice }: Refusal): StatusPr
 
 function watch(options: MonitorOptions, { group, at, everyMs }: Watched, firstMs: number, ended: AbortSignal): void {
   const { name } = group.resources[at]!
-  let doubts = 0
+  let unclearResults = 0
   /** Why the resource could not be checked; logged once. */
   let blindWhy: string | undefined
   let told = false
@@ -93,11 +93,11 @@ function watch(options: MonitorOptions, { group, at, everyMs }: Watched, firstMs
     told = false
     const before = running()
     if (before === undefined) {
-      doubts = 0
+      unclearResults = 0
       options.onRefusal?.(name, undefined)
     } else judge(before, await options.monitor(group, at))
     await lookForCopy?.()
-    told ||= wasTold && doubts > 0 && doubts < doubtsMax
+    told ||= wasTold && unclearResults > 0 && unclearResults < mostUnclear
     return told ? secondLookMs : everyMs
   }
 
@@ -115,15 +115,15 @@ function watch(options: MonitorOptions, { group, at, everyMs }: Watched, firstMs
       // Do not report a failure. The core would try to stop the resource, but whatever prevents the check often prevents a stop.
       if (why !== blindWhy)
         options.say(withFix({ text: `${name} of ${group.name} cannot be checked: ${why}`, ...advice }))
-      doubts = 0
+      unclearResults = 0
       blindWhy = why
       return
     }
     blindWhy = undefined
     const reason = why ?? (status === 'stopped' ? 'it does not run' : 'its status is unknown')
     const isUnclear = status === 'unknown' && !isBroken
-    doubts = isUnclear ? doubts + 1 : 0
-    if (isUnclear && doubts < doubtsMax)
+    unclearResults = isUnclear ? unclearResults + 1 : 0
+    if (isUnclear && unclearResults < mostUnclear)
       options.say(`${name} of ${group.name} might have failed: ${reason}; Tandem checks it again`)
     else if (status !== 'running')
       options.post({ type: 'resource-failed', group: group.name, at, why: reason, ...(isFinal && { isFinal }) })
@@ -136,7 +136,7 @@ function watch(options: MonitorOptions, { group, at, everyMs }: Watched, firstMs
 /** Returns a function that checks once whether the resource runs here although its group does not. */
 function copyFinder(options: MonitorOptions, group: Group, at: number, ended: AbortSignal): () => Promise<void> {
   const { name } = group.resources[at]!
-  let doubts = 0
+  let unclearResults = 0
   let isFound = false
   const idle = (): Run | undefined => {
     const state = options.state()
@@ -148,10 +148,10 @@ function copyFinder(options: MonitorOptions, group: Group, at: number, ended: Ab
     const seen = before && (await options.monitor(group, at))
     if (ended.aborted) return
     const mayRun = seen !== undefined && idle() === before && seen.status !== 'stopped' && !seen.blind
-    doubts = mayRun ? doubts + 1 : 0
+    unclearResults = mayRun ? unclearResults + 1 : 0
     const isSure = seen?.status === 'running' || seen?.isBroken === true
     const wasFound = isFound
-    isFound = mayRun && (isSure || doubts >= doubtsMax)
+    isFound = mayRun && (isSure || unclearResults >= mostUnclear)
     if (!isFound) return wasFound ? options.onCopy?.(name, undefined) : undefined
     const detail = seen?.why === undefined ? '' : ` (${seen.why})`
     const text = `${name} of ${group.name} ${isSure ? 'runs' : 'might run'} on this node, but Tandem has not started it${detail}`

@@ -117,11 +117,11 @@ export function startLoop(
 }
 
 /**
- * Delays each `turn` event until all other pending input has been read. With this event the heartbeat process says that it has read
+ * Delays each read mark until all other pending input has been read. With this event the heartbeat process says that it has read
  * all its sockets, and the core may then declare silent peers dead. That decision needs the newest facts, for example a ping reply
  * that is still waiting in a pipe.
  */
-export const turnsLast =
+export const readMarksLast =
   (post: (event: Event) => void): ((event: Event) => void) =>
   event => {
     if (event.type === 'turn') setImmediate(() => post(event))

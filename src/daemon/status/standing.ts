@@ -11,7 +11,7 @@ import type { PingStatus, StatusProblem } from '../../protocol/status.ts'
 export function pingStatus(c: Cluster, nowMs: number): readonly PingStatus[] {
   const { warntimeMs } = c.config.timing
   // A manager that rests has not read the answers since the core last judged them.
-  const judgedAtMs = nowMs - c.members.turnAtMs < warntimeMs ? c.members.turnAtMs : nowMs
+  const judgedAtMs = nowMs - c.members.readMarkAtMs < warntimeMs ? c.members.readMarkAtMs : nowMs
   return c.config.pings.map(name => {
     const atMs = c.outside.pings.get(name)
     if (atMs === undefined) return { name, state: 'unseen' }

@@ -244,11 +244,12 @@ function selfStatus(c: Cluster, around: Surroundings): NodeStatus {
 function peerStatus(c: Cluster, peer: Peer, around: Surroundings): NodeStatus {
   const trace = c.members.traces.get(peer.node)!
   const silentS = round((around.nowMs - trace.arrivedAtMs) / 1000)
-  const sick = peer.health === 'up' && (peer.sick || peer.report?.unwritable === true || peer.report?.oldFiles === true)
+  const isUnable =
+    peer.health === 'up' && (peer.unresponsive || peer.report?.unwritable === true || peer.report?.oldFiles === true)
   const why = whyOf(c, peer, silentS)
   return {
     name: peer.node,
-    state: sick ? 'sick' : peer.health,
+    state: isUnable ? 'sick' : peer.health,
     here: false,
     ...(why === undefined ? {} : { why }),
     ...(peer.health === 'dead' && { death: deathOf(c, peer) }),
@@ -282,7 +283,7 @@ function whyOf(c: Cluster, peer: Peer, silentS: number): string | undefined {
     return `no heartbeat for ${silentS} s, longer than warntime; it counts as dead after ${exactSeconds(timing.deadtimeMs)}`
   if (peer.health === 'unseen')
     return `no heartbeat since tandemd started on this node; it counts as dead after initdead (${exactSeconds(timing.initdeadMs)})`
-  if (peer.sick) return 'its heartbeats arrive, but its tandemd does not respond'
+  if (peer.unresponsive) return 'its heartbeats arrive, but its tandemd does not respond'
   if (peer.report?.unwritable === true)
     return 'cannot write its state folder, and takes over no groups from a node that may be alive'
   if (peer.report?.oldFiles === true) return `${oldFilesText}; to see the errors, type there: tandem check`

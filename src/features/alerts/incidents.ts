@@ -93,7 +93,7 @@ export function firstSender(c: Cluster): NodeId | undefined {
 export function canSend({ config, members }: Cluster, node: NodeId): boolean {
   const peer = members.peers.get(node)
   if (peer === undefined) return node === config.self
-  return (peer.health === 'up' || peer.health === 'late') && !peer.sick && peer.report?.leaving !== true
+  return (peer.health === 'up' || peer.health === 'late') && !peer.unresponsive && peer.report?.leaving !== true
 }
 
 type News = Pick<Message, 'type' | 'subject' | 'body' | 'about'> & {

@@ -2,7 +2,7 @@
 import type { Daemon, Feature } from '../../daemon/feature.ts'
 import { deviceFinder } from '../../daemon/network/interfaces.ts'
 import { newJobTimes } from '../../daemon/resources/jobTimes.ts'
-import { ownTurn } from '../../system/clock.ts'
+import { ownRound } from '../../system/clock.ts'
 import type { HistoryFeature } from '../history/daemon.ts'
 import { presentModel } from './presentModel.ts'
 
@@ -14,7 +14,7 @@ export function simulateFeature({ settings, node, status }: Daemon, history: His
       async model() {
         const measured = { jobMs: jobTimes.usualMs, fenceMs: node().fenceMs, deviceOf: deviceFinder() }
         await status() // fetches new figures of the links
-        await ownTurn()
+        await ownRound()
         return { model: presentModel(settings(), node().state(), node().quickStatus(), measured) }
       },
     },

@@ -96,7 +96,7 @@ export function openGapMeter(
       day.managerDelayMs = Math.max(day.managerDelayMs, Math.round(atMs - event.atMs))
       if (atMs - savedMs >= saveEveryMs) void save()
       if (atMs - linksMs < linksEveryMs) return
-      // Keep the average interval, although turns come at other times.
+      // Keep the average interval, although read marks come at other times.
       linksMs = Math.max(linksMs + linksEveryMs, atMs - linksEveryMs)
       samples.add([...last.keys()].map(node => [node, linksOf(node)]))
       for (const node of last.keys())

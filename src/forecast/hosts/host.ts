@@ -125,7 +125,7 @@ export class SimulatedHost implements Host {
     if (manager === undefined || !manager.paused) return
     manager.paused = false
     this.world.rules.managerResumed?.(this)
-    // A `turn` event says that the heartbeat process has read all its sockets, and lets the manager declare silent peers dead.
+    // A read mark says that the heartbeat process has read all its sockets, and lets the manager declare silent peers dead.
     // Deliver these events last, so that the manager first sees the heartbeats that arrived during its pause.
     const unread = manager.unread.splice(0)
     for (const event of unread) if (event.type !== 'turn') this.feed(event)

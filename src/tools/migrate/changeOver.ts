@@ -35,7 +35,7 @@ const heartbeatTexts: DoneTexts = {
 export interface Conductor {
   /** Returns whether the step has succeeded. A node that has not answered once gets no more orders. */
   step(node: Helper, order: Order): Promise<boolean>
-  inTurn(a: Helper, b: Helper, order: Order): Promise<boolean>
+  oneByOne(a: Helper, b: Helper, order: Order): Promise<boolean>
   onBoth(order: Order): Promise<boolean>
   /** Sends `prepare`, and returns whether the change may begin. */
   prepare(): Promise<boolean>
@@ -67,7 +67,7 @@ export function conduct(first: Helper, second: Helper, options: Options, doneTex
     return why === undefined
   }
 
-  const inTurn = async (a: Helper, b: Helper, order: Order) => (await step(a, order)) && (await step(b, order))
+  const oneByOne = async (a: Helper, b: Helper, order: Order) => (await step(a, order)) && (await step(b, order))
   const onBoth = async (order: Order) => (await Promise.all([step(first, order), step(second, order)])).every(Boolean)
 
   function isGivenUp(): boolean {
@@ -82,15 +82,15 @@ export function conduct(first: Helper, second: Helper, options: Options, doneTex
   }
 
   const prepare = async (): Promise<boolean> => (await onBoth({ step: 'prepare' })) && !isGivenUp()
-  return { step, inTurn, onBoth, prepare, isGivenUp, last, lost, outcome }
+  return { step, oneByOne, onBoth, prepare, isGivenUp, last, lost, outcome }
 }
 
 export async function changeOver(first: Helper, second: Helper, options: Options): Promise<Outcome> {
-  const { step, inTurn, onBoth, prepare, last, lost, outcome } = conduct(first, second, options, heartbeatTexts)
+  const { step, oneByOne, onBoth, prepare, last, lost, outcome } = conduct(first, second, options, heartbeatTexts)
 
   async function forward(): Promise<boolean> {
     return (
-      (await inTurn(first, second, { step: 'end-heartbeat' })) &&
+      (await oneByOne(first, second, { step: 'end-heartbeat' })) &&
       // At the same time: until a tandemd hears the other node, its addresses depend on the answers of the ping nodes.
       (await onBoth({ step: 'start-tandem' })) &&
       (await onBoth({ step: 'verify' }))
@@ -99,10 +99,10 @@ export async function changeOver(first: Helper, second: Helper, options: Options
 
   async function back(): Promise<void> {
     options.say('Going back to Heartbeat.')
-    if (!(await inTurn(first, second, { step: 'end-tandem' }))) return
+    if (!(await oneByOne(first, second, { step: 'end-tandem' }))) return
     // If Heartbeat starts on both nodes, it starts each group on its home. If it has kept running on one, it starts all groups there.
     const groups = last.get(second)?.manager === 'Heartbeat' ? 'all' : 'foreign'
-    if (await onBoth({ step: 'release', groups })) await inTurn(second, first, { step: 'start-heartbeat' })
+    if (await onBoth({ step: 'release', groups })) await oneByOne(second, first, { step: 'start-heartbeat' })
   }
 
   if ((await prepare()) && !(await forward()) && lost.size === 0) await back()

@@ -26,9 +26,9 @@ async function resume(first: Helper, second: Helper, { step, last, lost }: Condu
 
 export async function toTandem(first: Helper, second: Helper, options: Options): Promise<Outcome> {
   const conductor = conduct(first, second, options, forwardTexts)
-  const { inTurn, onBoth, prepare, last, lost } = conductor
+  const { oneByOne, onBoth, prepare, last, lost } = conductor
   const forward = async (): Promise<boolean> =>
-    (await inTurn(first, second, { step: 'end-keepalived' })) &&
+    (await oneByOne(first, second, { step: 'end-keepalived' })) &&
     (await onBoth({ step: 'start-tandem' })) &&
     (await onBoth({ step: 'verify' }))
   if (await prepare()) {

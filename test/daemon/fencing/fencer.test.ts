@@ -424,7 +424,7 @@ async function restartedWorld(isGroupWaiting: boolean): Promise<World> {
   const world = await newWorld()
   world.core.hear()
   world.view = c => {
-    const peers = new Map(c.members.peers).set(beta, { ...c.members.peers.get(beta)!, doubtful: true })
+    const peers = new Map(c.members.peers).set(beta, { ...c.members.peers.get(beta)!, isReportOld: true })
     return { ...c, members: { ...c.members, peers }, ...(!isGroupWaiting && { groups: before.core.cluster().groups }) }
   }
   return world

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import {
   type Case,
   counted,
-  isInDoubt,
+  isUnclear,
   mostMisses,
   noMemory,
   noMisses,
@@ -24,7 +24,7 @@ describe('the asking node', () => {
   const known = asked(fresh, all)
 
   test('calls an address silent after twelve misses in a row, and hurries from the first', () => {
-    expect([isInDoubt(known), isInDoubt(asked(known, nothing))]).toEqual([false, true])
+    expect([isUnclear(known), isUnclear(asked(known, nothing))]).toEqual([false, true])
     const nearly = asked(known, nothing, mostMisses - 1)
     expect([silenceOf(nearly), silenceOf(asked(nearly, nothing))]).toEqual([undefined, 'link'])
     expect(silenceOf(asked(asked(nearly, all), nothing, mostMisses - 1))).toBeUndefined()
@@ -44,7 +44,7 @@ describe('the asking node', () => {
   test('counts lost pings only while the owner answers pings to its own address', () => {
     expect(silenceOf(asked(known, { ...all, packet: false }, mostMisses))).toBe('packet')
     const filtered = asked(known, { ...nothing, link: true }, mostMisses)
-    expect([silenceOf(filtered), isInDoubt(filtered)]).toEqual([undefined, false])
+    expect([silenceOf(filtered), isUnclear(filtered)]).toEqual([undefined, false])
   })
 
   test('expects pings only from a node that has answered them', () => {
