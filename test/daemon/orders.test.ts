@@ -97,6 +97,12 @@ describe('takeover', () => {
     expect(given.result()).toMatchObject({ code: 0, text: 'nothing to move', moved: [] })
   })
 
+  test('says that an accepted risk counts, although nothing moves', async () => {
+    const given = give(wellCore(), { verb: 'takeover', scope: 'local', accept: 'stale-disk', reason: 'beta is lost' })
+    await given.look()
+    expect(given.result()).toMatchObject({ code: 0, text: expect.stringContaining('the risk is accepted') })
+  })
+
   test('has code 5 if it is not done in time', async () => {
     const given = give(wellCore(), { verb: 'takeover', scope: 'all' }, true, 1)
     await eventually(() =>

@@ -276,6 +276,8 @@ function summary(c: Cluster, order: Order, moved: Result['moved']): string {
   if (order.verb === 'unstandby') return `${self} is no longer in standby`
   if (moved.length === 0) {
     if (order.verb === 'clear') return `there was nothing to clear: no group had failed or was blocked on ${self}`
+    if ('accept' in order && order.accept !== undefined)
+      return 'nothing to move, but the risk is accepted; to see what starts now, type: tandem status'
     return order.verb === 'standby' ? `${self} is in standby` : 'nothing to move'
   }
   const list = moved.map(({ group, owner, ms }) =>
