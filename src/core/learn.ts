@@ -28,7 +28,7 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
     case 'tick':
       return [c, []]
     case 'turn': {
-      const [members, changes] = readMark(c.members, event.atMs, event.lateMs, nowMs)
+      const [members, changes] = readMark(c.members, event.atMs, event.lateMs, nowMs, c.config.timing)
       return [
         members === c.members ? c : { ...c, members, readMarkWasLate: hasWaited(members, event.atMs, nowMs) },
         notes(changes),

@@ -32,10 +32,12 @@ export function readMark(
   atMs: number,
   wokeLateMs: number,
   nowMs: number,
+  own: Timing,
 ): readonly [Membership, readonly Change[]] {
   if (atMs < m.readMarkAtMs) return [m, []]
   const lateMs = Math.max(wokeLateMs, atMs - m.readMarkAtMs - m.timing.keepaliveMs) // rule: restart-counts-as-pause
-  const paused = lateMs > m.timing.deadtimeMs / 4
+  // With an exact lease, `m` may still have the long times of a restart. But this node finds itself cut off by its own.
+  const paused = lateMs > (own.exactLease ? own : m.timing).deadtimeMs / 4
   const listening = nowMs - atMs >= m.timing.warntimeMs ? { ...m, wokeAtMs: nowMs } : m
   const excused = lateMs > m.timing.keepaliveMs || paused ? excuse(listening, atMs, lateMs, paused) : listening // rule: own-pause-excuses-peers
   const changes: Change[] = paused ? [{ code: 'paused', lateMs }] : []
