@@ -1,7 +1,7 @@
 /** Two fresh Debian machines as the installer leaves them, and a terminal on alpha at which the test types. */
-import { spawn } from 'node:child_process'
 import { cpSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { typeAtTerminal } from '../../test/docs/terminal.ts'
 import { debianTree, inTree, must } from '../debSystem.mjs'
 
 export const passwords = { anna: 'secret of anna', root: 'secret of root', board: 'secret' }
@@ -42,46 +42,10 @@ export async function traces({ sh }) {
   return (await Promise.all(nodes.map(node => sh(node, `(${look}) 2>/dev/null`, { allow: true })))).join('\n')
 }
 
-const controls = /\u001b\[[\d;?]*[a-zA-Z]|\u001b[78]|\r/g
+export const typeOnAlpha = ({ program }, command, answers = []) =>
+  typeAtTerminal([program, 'exec', 'alpha'], command, answers)
 
-/**
- * Types a command at a terminal of alpha, and answers its questions. `answers` has a pattern and a text for each question; a list
- * of texts gives one for each time that it is asked. Returns the exit code and all that the terminal has shown.
- */
-export function typeOnAlpha({ program }, command, answers = [], limitS = 900) {
-  const words = [
-    'exec',
-    'alpha',
-    'env',
-    'TERM=xterm',
-    'script',
-    '-qec',
-    `stty cols 100 rows 50; ${command}`,
-    '/dev/null',
-  ]
-  const child = spawn(program, words, { stdio: ['pipe', 'pipe', 'inherit'] })
-  const left = answers.map(([pattern, texts]) => ({ pattern, texts: [texts].flat() }))
-  let [raw, answeredAt] = ['', 0]
-  const shown = () => raw.replace(controls, '')
-  const limit = setTimeout(() => child.kill(), limitS * 1000)
-  child.stdout.setEncoding('utf8').on('data', text => {
-    raw += text
-    if (process.env.TANDEM_SHOW) process.stdout.write(text.replace(controls, ''))
-    const line = shown().slice(answeredAt).split('\n').at(-1)
-    const question = /(: |\] )$/.test(line) && left.find(({ pattern }) => pattern.test(line))
-    if (!question) return
-    answeredAt = shown().length
-    child.stdin.write(`${question.texts.length > 1 ? question.texts.shift() : question.texts[0]}\n`)
-  })
-  return new Promise(resolve =>
-    child.on('close', code => {
-      clearTimeout(limit)
-      resolve({ code, shown: shown() })
-    }),
-  )
-}
-
-export function mustShow({ code, shown }, wanted, ...patterns) {
+export function mustShow({ code, output: shown }, wanted, ...patterns) {
   must(code === wanted, `exit code ${code}, not ${wanted}:\n${shown.slice(-3000)}`)
   for (const pattern of patterns)
     must(pattern.test(shown), `the terminal does not show ${pattern}:\n${shown.slice(-3000)}`)

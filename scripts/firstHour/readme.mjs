@@ -1,8 +1,10 @@
-/** Follows "Your first pair" of the README on two fresh machines. */
+/** Follows docs/getting-started/new-pair.md on two fresh machines, and compares its samples. */
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { commandsIn } from '../../test/docs/page.ts'
+import { pageAtTerminal } from '../../test/docs/terminal.ts'
 import { must } from '../debSystem.mjs'
 import { root } from '../steps.mjs'
 import { loginAnswers, mustShow, nodes, passwords, traces, typeOnAlpha } from './machines.mjs'
@@ -11,14 +13,31 @@ import { cableAddress, interfaces, otherThan } from './network.mjs'
 const mostCommands = 5
 const mostSeconds = 600
 
-/** The first indented line after each numbered step. */
-export function commandsOfReadme() {
-  const [, section = ''] = /^## Your first pair\n(.*?)^## /ms.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? []
-  const steps = section.split(/^\*\*\d+\. /m).slice(1)
-  const blocks = steps.map(step => /^(?: {4}.*\n)+/m.exec(step)?.[0] ?? '')
-  const commands = blocks.flatMap(block => block.trim().split(/\n */))
-  must(commands.length <= mostCommands, `the README has ${commands.length} commands`)
+const path = join(root, 'docs/getting-started/new-pair.md')
+const sections = {
+  build: ['Build the package'],
+  fenced: ['Set up a pair', 'Read the status', 'Try a fail-over with power switches'],
+  unfenced: ['Set up a pair', 'Try a fail-over without power switches'],
+}
+
+/** What a reader with power switches must type, from the build on. `tandem status` is not among it: setup ends with that. */
+export function commandsOfPage() {
+  const all = commandsIn(readFileSync(path, 'utf8'))
+  for (const { section, host, command } of all)
+    must(host === 'alpha' && Object.values(sections).flat().includes(section), `no test plays ${host}# ${command}`)
+  const commands = all
+    .filter(({ section }) => [...sections.build, ...sections.fenced].includes(section))
+    .map(({ command }) => command)
+    .filter(command => command !== 'tandem status')
+  must(commands.length <= mostCommands, `the page has ${commands.length} commands`)
   return commands
+}
+
+function pageOn(guests, sections, answers) {
+  const page = pageAtTerminal(path, host => [guests.program, 'exec', host], answers, { sections })
+  const type = async (command, ...patterns) =>
+    mustShow({ code: 0, output: await page.play(`alpha# ${command}`) }, 0, ...patterns)
+  return { ...page, type }
 }
 
 const answers = [
@@ -102,14 +121,11 @@ async function losePower(guests, check) {
 
 /** The same without power switches. The take-over then depends on what the survivor finds out over the network. */
 export async function withoutFencing(guests, { check, commands: [install, setup] }) {
-  const unfenced = [[/^Power switch/, 'none'], ...answers]
-  await check(install, async () => mustShow(await typeOnAlpha(guests, install, unfenced), 0))
-  await check(`${setup}, without power switches`, async () =>
-    mustShow(await typeOnAlpha(guests, setup, unfenced), 0, /Without fencing/, ...afterSetup),
-  )
-  await check('tandem drill', async () =>
-    mustShow(await typeOnAlpha(guests, 'tandem drill', unfenced), 0, /drill passed/),
-  )
+  const page = pageOn(guests, sections.unfenced, [[/^Power switch/, 'none'], ...answers])
+  await check(install, () => page.type(install))
+  await check(`${setup}, without power switches`, () => page.type(setup, /Without fencing/, ...afterSetup))
+  await check('tandem drill', () => page.type('tandem drill', /drill passed/))
+  page.expectAllPlayed()
   await losePower(guests, check)
 }
 
@@ -119,16 +135,18 @@ export async function firstHour(guests, { check, commands, buildS }) {
   const boots = async () => (await control({ command: 'status' })).nodes.map(node => node.boots).join()
   const bootsBefore = await boots()
   const startedMs = performance.now()
+  const page = pageOn(guests, sections.fenced, answers)
   for (const command of commands)
     await check(command, async () => {
-      const typed = await typeOnAlpha(guests, command, answers)
-      mustShow(
-        typed,
-        0,
-        ...(command.includes(' setup ') ? afterSetup : []),
+      const isSetup = command.includes(' setup ')
+      await page.type(
+        command,
+        ...(isSetup ? afterSetup : []),
         ...(command.includes(' drill') ? [/drill passed: the fail-over after a power loss took/] : []),
       )
+      if (isSetup) await page.until('alpha# tandem status')
     })
+  page.expectAllPlayed()
   const tookS = buildS + (performance.now() - startedMs) / 1000
   await check('a client gets the page, and beta has really been switched off', async () => {
     await untilServed(guests, 3)

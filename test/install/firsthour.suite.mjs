@@ -1,5 +1,5 @@
 /**
- * Types the commands of "Your first pair" in the README on two fresh virtual machines, and answers their questions at a terminal. The
+ * Types the commands of docs/getting-started/new-pair.md on two fresh virtual machines, and answers their questions at a terminal. The
  * machines have a direct cable and different names for their interfaces, and each loses its power in turn. Two more machines do the same
  * without fencing, and on two more it makes the mistakes of a beginner. TANDEM_SHOW=1 prints all that the terminal shows.
  */
@@ -12,7 +12,7 @@ import { diskFolder, run } from '../../scripts/debSystem.mjs'
 import { freshDebian, nodes, personalize } from '../../scripts/firstHour/machines.mjs'
 import { plantMistakes } from '../../scripts/firstHour/mistakes.mjs'
 import { layCable } from '../../scripts/firstHour/network.mjs'
-import { commandsOfReadme, firstHour, withoutFencing } from '../../scripts/firstHour/readme.mjs'
+import { commandsOfPage, firstHour, withoutFencing } from '../../scripts/firstHour/readme.mjs'
 import { labFolder as lab } from '../machines/folder.mjs'
 import { forMachines } from '../machines/forMachines.ts'
 import { chosen, needs } from '../needs.ts'
@@ -54,7 +54,7 @@ async function onFreshMachines(deb, hasCable, work) {
 }
 
 describe('the first hour', needs(...forMachines, 'mmdebstrap'), () => {
-  const [build, ...commands] = commandsOfReadme()
+  const [build, ...commands] = commandsOfPage()
   const deb = join(root, commands[0].split(' ').at(-1))
   let buildS
   beforeAll(() => {

@@ -20,6 +20,8 @@ export interface Containers {
   readonly share: string
   /** Runs a shell command, and returns its output. Throws if it fails. */
   sh(host: GuestName, command: string): Promise<string>
+  /** The words that run the program after them on this host. */
+  enter(host: GuestName): string[]
   /** A power loss. */
   crash(host: GuestName): Promise<void>
   boot(host: GuestName): Promise<void>
@@ -39,18 +41,18 @@ const withCgroups = (script: string, ...args: string[]): string[] => [
   ...args,
 ]
 
-const bootScript = `name=$1 tree=$2 dir=$3 cgroup=/sys/fs/cgroup/$4 netns=$5
+const bootScript = `name=$1 tree=$2 dir=$3 cgroup=/sys/fs/cgroup/$4 netns=$5 hostname=$6
 mkdir "$cgroup"; echo $$ >"$cgroup/cgroup.procs"
 mount -t tmpfs tmpfs /run
 cd "$dir/$name"
 mount -t overlay overlay -o "lowerdir=$tree,upperdir=upper,workdir=work" root
-echo "$name" >root/etc/hostname
-grep -qsw "$name" root/etc/hosts || echo "127.0.1.1 $name" >>root/etc/hosts
-exec systemd-nspawn --quiet --boot --directory=root --machine="$name" --register=no --keep-unit --link-journal=no --resolv-conf=off \\
+echo "$hostname" >root/etc/hostname
+grep -qsw "$hostname" root/etc/hosts || echo "127.0.1.1 $hostname" >>root/etc/hosts
+exec systemd-nspawn --quiet --boot --directory=root --machine="$hostname" --register=no --keep-unit --link-journal=no --resolv-conf=off \\
   --console=passive --capability=CAP_NET_ADMIN --network-namespace-path="$netns" --bind-ro="$dir/share:/share"`
 
 /** @param tree the files of both hosts; it is not changed. */
-export async function openContainers(tree: string): Promise<Containers> {
+export async function openContainers(tree: string, hostnames = { n1: 'n1', n2: 'n2' }): Promise<Containers> {
   const dir = mkdtempSync(join(diskFolder(), 'tandem-containers-'))
   const lan = await newPlace()
   const places = { n1: await newPlace(), n2: await newPlace() }
@@ -67,10 +69,13 @@ export async function openContainers(tree: string): Promise<Containers> {
     lan,
     places,
     share: join(dir, 'share'),
+    enter: host => [
+      ...['env', '-i', 'PATH=/usr/sbin:/usr/bin', 'LC_ALL=C.UTF-8'],
+      ...['nsenter', '-t', String(initOf(host)), '-m', '-u', '-i', '-n', '-p', '-r', '-w'],
+    ],
     async sh(host, command) {
-      const words = ['-t', String(initOf(host)), '-m', '-u', '-i', '-n', '-p', '-r', '-w', 'sh', '-c', command]
-      const env = { PATH: '/usr/sbin:/usr/bin', LC_ALL: 'C.UTF-8' }
-      return (await execa('nsenter', words, { env, extendEnv: false, timeout: limitMs })).stdout.trim()
+      const [file, ...words] = containers.enter(host)
+      return (await execa(file!, [...words, 'sh', '-c', command], { timeout: limitMs })).stdout.trim()
     },
     async boot(host) {
       const place = places[host]
@@ -85,7 +90,7 @@ export async function openContainers(tree: string): Promise<Containers> {
         place,
         networks.flatMap(k => [`addr add 10.77.${k}.${host[1]}/24 dev eth${k}`, `link set eth${k} up`]),
       )
-      const [file, ...args] = withCgroups(bootScript, host, tree, dir, cgroupOf(host), place.netns)
+      const [file, ...args] = withCgroups(bootScript, host, tree, dir, cgroupOf(host), place.netns, hostnames[host])
       const env = {
         PATH: process.env['PATH'],
         SYSTEMD_NSPAWN_UNIFIED_HIERARCHY: '1',

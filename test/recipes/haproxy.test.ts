@@ -1,19 +1,22 @@
 /** The recipe haproxy-pair, typed from its README on two containers with systemd, the package, and the HAProxy of their Debian. */
-import { copyFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { commandsIn } from '../docs/page.ts'
+import { adapt } from '../docs/terminal.ts'
 import { type Holders, holdersIn, silences, unanswered, watchHolders, withTwoHolders } from '../hosts/holders.ts'
 import { nowMs, sleep } from '../hosts/shell.ts'
 import { servingProxy, startWebServers } from '../hosts/web.ts'
 import { type GuestName, guests, other } from '../lab/laboratory.ts'
 import { until } from '../lab/pair.ts'
 import { needs } from '../needs.ts'
-import { type Containers, openContainers } from './containers.ts'
-import { debianWith, forRecipes } from './debian.ts'
-import { readRecipe } from './recipe.ts'
+import type { Containers } from './containers.ts'
+import { forRecipes } from './debian.ts'
+import { hostnames, openServers, pageOn } from './servers.ts'
 import { numbers, patienceMs, report } from './site.ts'
 
-const recipe = readRecipe('haproxy-pair')
+const folder = 'etc-examples/haproxy-pair'
+const read = (name: string): string => readFileSync(join(folder, name), 'utf8')
 const asked = ['IPv4', 'ARP'] as const
 
 describe('the recipe haproxy-pair', { ...needs(...forRecipes, 'systemd-container'), timeout: patienceMs }, () => {
@@ -27,22 +30,19 @@ describe('the recipe haproxy-pair', { ...needs(...forRecipes, 'systemd-container
       const said = await Promise.all(guests.map(guest => lab.sh(guest, 'tandem status --json').catch(() => '{}')))
       const on = said.map(text => JSON.parse(text)).map(({ state, groups }) => state === 'ok' && groups[0].on.join())
       const serving = await servingProxy(lab.lan)
-      return guests.find(guest => on.every(name => name === guest) && serving === `10.77.0.${guest[1]}`)
+      return guests.find(guest => on.every(name => name === hostnames[guest]) && serving === `10.77.0.${guest[1]}`)
     }
     return until('"all well" on both nodes', 60_000, activeIfWell, 500)
   }
 
   beforeAll(async () => {
-    lab = await openContainers(debianWith(recipe.packages))
+    lab = await openServers(['haproxy'])
     const macs = await Promise.all(
       guests.map(async guest => [guest, await lab.sh(guest, 'cat /sys/class/net/eth0/address')]),
     )
     holders = await watchHolders(lab.lan, Object.fromEntries(macs))
     endWebServers = await startWebServers(lab.lan)
-    copyFileSync(inject('deb'), join(lab.share, 'tandem.deb'))
-    for (const [name, text] of recipe.files) writeFileSync(join(lab.share, name), text)
-    const hosts = `sed -i '/^127.0.1.1/d' /etc/hosts; printf '10.77.0.1 n1\\n10.77.0.2 n2\\n' >>/etc/hosts`
-    await Promise.all(guests.map(guest => lab.sh(guest, `${hosts}; dpkg --install /share/tandem.deb`)))
+    for (const name of ['60-haproxy.conf', 'haproxy.cfg']) writeFileSync(join(lab.share, name), adapt(read(name)))
     report(await lab.sh('n1', 'haproxy -v | head -n 1; nft -v; systemctl --version | head -n 1; node -v'))
   }, 3 * patienceMs)
 
@@ -60,11 +60,27 @@ describe('the recipe haproxy-pair', { ...needs(...forRecipes, 'systemd-container
     await lab?.close()
   })
 
-  test('its commands succeed, and then Tandem has no warning', async () => {
-    for (const { on, commands } of recipe.steps)
-      await Promise.all(on.map(guest => lab.sh(guest as GuestName, ['set -e', 'cd /share', ...commands].join('\n'))))
+  test('the frontend that it shows is that of its haproxy.cfg', () => {
+    const [frontend] = /^frontend health.*/ms.exec(read('haproxy.cfg'))!
+    expect(read('README.md')).toContain(frontend.replace(/^(?=.)/gm, '    '))
+  })
+
+  test('its commands print what it shows, and Tandem has no warning', async () => {
+    const page = pageOn(lab, join(folder, 'README.md'))
+    for (const { command } of commandsIn(read('README.md')).filter(({ section }) => section === 'Prepare HAProxy')) {
+      await page.play(`alpha# ${command}`)
+      await lab.sh('n2', `cd /share; ${command}`)
+    }
+    await page.play('alpha# apt install')
+    await page.play('alpha# tandem setup')
+    await page.until('alpha# tandem status')
     expect(await untilWell()).toBe('n1')
     for (const guest of guests) await lab.sh(guest, 'tandem check --live') // ends with 6 after a warning
+    await page.play('alpha# systemctl kill -s STOP')
+    await page.until('alpha# tandem status', 6)
+    await page.play('alpha# systemctl kill -s CONT')
+    expect(await untilWell()).toBe('n2')
+    page.expectAllPlayed()
   })
 
   test.each([

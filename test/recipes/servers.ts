@@ -1,0 +1,39 @@
+/** The servers alpha and beta of the manual as containers, and a reader who types a page on them. */
+import { copyFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { inject } from 'vitest'
+import type { Page } from '../docs/page.ts'
+import { type Answers, pageAtTerminal } from '../docs/terminal.ts'
+import { guests } from '../lab/laboratory.ts'
+import { type Containers, openContainers } from './containers.ts'
+import { debianWith } from './debian.ts'
+
+export const hostnames = { n1: 'alpha', n2: 'beta' }
+
+const prepare = `set -e
+sed -i '/^127.0.1.1/d' /etc/hosts; printf '10.77.0.1 alpha\\n10.77.0.2 beta\\n' >>/etc/hosts
+sed -i 's/^n1,n2/alpha,beta/' /root/.ssh/known_hosts
+ip route add default via 10.77.0.254`
+
+/** They know each other and have a router. The package of Tandem lies in /share, and is not installed. */
+export async function openServers(packages: readonly string[]): Promise<Containers> {
+  const lab = await openContainers(debianWith(packages), hostnames)
+  try {
+    copyFileSync(inject('deb'), join(lab.share, basename(inject('deb'))))
+    for (const guest of guests) await lab.sh(guest, prepare)
+    return lab
+  } catch (error) {
+    await lab.close()
+    throw error
+  }
+}
+
+const answers: Answers = [
+  [/\[y\/n\] $/i, 'y'],
+  [/^(Services \[none\]|Ping node \[10\.77\.0\.254\]|Power switch of alpha \[none\])/, ''],
+]
+
+export function pageOn(lab: Containers, path: string): Page {
+  const guestOf = (host: string) => guests.find(guest => hostnames[guest] === host)!
+  return pageAtTerminal(path, host => [...lab.enter(guestOf(host)), 'env', '--chdir=/share'], answers)
+}
