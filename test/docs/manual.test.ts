@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { type } from '../cli/fake.ts'
 import { releases } from '../released/releases.ts'
+import { commandsIn, matches } from './page.ts'
 
 const read = (path: string): string => readFileSync(path, 'utf8')
 const filesIn = (...folders: string[]): string[] =>
@@ -27,6 +28,14 @@ test('the index leads to each page, and the packages have each folder', () => {
   const inFolders = pages.flatMap(path => /^docs\/(?!runbook)(.*\/.*)/.exec(path)?.[1] ?? [])
   expect(inFolders.filter(path => !read('docs/README.md').includes(`](${path})`))).toEqual([])
   for (const path of inFolders) expect(read('debian/tandem.docs')).toContain(`docs/${path.split('/')[0]}\n`)
+})
+
+test('the README shows commands and output of the HAProxy recipe, which a test types', () => {
+  const typed = commandsIn(read('etc-examples/haproxy-pair/README.md'))
+  const isTyped = commandsIn(read('README.md')).map(({ command, sample }) =>
+    typed.some(one => one.command === command && matches(sample, one.sample)),
+  )
+  expect(isTyped).toEqual([true, true])
 })
 
 test('only one page names the commits of the releases', () => {
