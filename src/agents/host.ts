@@ -108,7 +108,7 @@ function createGate(timing: Timing, clock: Clock, spawnChild: SpawnChild, note: 
   // A complaint must arrive before the end of its answer, so both use one pipe. Without HOME, nft would save its history in `/`.
   const args = ['-c', 'HOME=/nonexistent exec nft --interactive 2>&1']
   const inShell: SpawnChild = (_file, _args, events) => spawnChild('sh', args, events)
-  const nft = longLived({ file: 'nft', args: [], clock, replaceAfter: 100, spawnChild: inShell })
+  const nft = longLived({ file: 'nft', args: [], clock, replaceAfter: 200, spawnChild: inShell })
   const perl = longLived({ file: 'perl', args: ['-e', renewer], clock, spawnChild })
   return openGate({ clock, timing, nft, renewer: perl, note })
 }
@@ -126,7 +126,7 @@ function createKeeper(
   clock: Clock,
   arping: (address: string, device: string) => void,
 ) {
-  const ip = longLived({ file: 'ip', args: ['-force', '-j', '-batch', '-'], clock, replaceAfter: 300, spawnChild })
+  const ip = longLived({ file: 'ip', args: ['-force', '-j', '-batch', '-'], clock, replaceAfter: 900, spawnChild })
   const sender = longLived({ file: 'perl', args: ['-e', frameSender], clock, spawnChild })
   // Start `ip` and the Perl program now, so that a take-over does not have to wait for their start.
   ip.wake()

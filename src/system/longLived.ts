@@ -60,7 +60,7 @@ export interface LongLivedOptions {
   readonly spawnChild?: SpawnChild
   /** A child that does not answer in time is killed, and the next question starts a new one. */
   readonly answerWithinMs?: number
-  /** Restart the child after this many answers. Needed for `ip -batch`, whose memory use grows with every command. */
+  /** Restart the child after this many lines of commands. `ip -batch` of iproute2 6.1 keeps 4 KiB for each change. */
   readonly replaceAfter?: number
   /** Called for each line that arrives while no question waits for its answer. */
   readonly onLine?: (line: string) => void
@@ -100,17 +100,21 @@ export function longLived(options: LongLivedOptions): LongLived {
   let queue: Promise<unknown> = Promise.resolve()
   let missing = false
   let closed = false
-  let answers = 0
+  let commands = 0
   let startsLeft = burst
   let refilledAtMs = clock.nowMs()
   let cancelRestart = (): void => {}
   /** For each child that was killed for being late: what to call when it has ended. */
   const dying = new Map<Child, () => void>()
 
-  function mayStart(): boolean {
+  function refill(): void {
     const gained = Math.floor((clock.nowMs() - refilledAtMs) / refillMs)
     startsLeft = Math.min(burst, startsLeft + gained)
     refilledAtMs += gained * refillMs
+  }
+
+  function mayStart(): boolean {
+    refill()
     if (startsLeft < 1) return false
     startsLeft -= 1
     return true
@@ -139,16 +143,19 @@ export function longLived(options: LongLivedOptions): LongLived {
       },
     })
     child = mine
-    answers = 0
+    commands = 0
     return mine
   }
 
   /**
-   * Restarts the child after `replaceAfter` answers. Called right after an answer, so that the next `ask` finds a running child.
+   * Restarts the child after `replaceAfter` commands. Called right after an answer, so that the next `ask` finds a running child.
    */
-  function replaceOld(): void {
-    answers += 1
-    if (options.replaceAfter === undefined || answers < options.replaceAfter) return
+  function replaceOld(asked: string): void {
+    if (options.replaceAfter === undefined) return
+    commands += asked.trimEnd().split('\n').length
+    if (commands < options.replaceAfter) return
+    refill()
+    if (startsLeft < burst - 1) return // the others are for a child that fails
     const old = child
     child = undefined
     old?.kill()
@@ -191,7 +198,7 @@ export function longLived(options: LongLivedOptions): LongLived {
           cancel()
           question = undefined
           resolve(answer)
-          if (!('noAnswer' in answer)) replaceOld()
+          if (!('noAnswer' in answer)) replaceOld(text)
         },
       }
       const mine = question

@@ -24,7 +24,7 @@ describe('ask', () => {
     expect(children.starts).toBe(1)
   })
 
-  test('the child is replaced after the given number of answers, before the next question', async () => {
+  test('the child is replaced after the given number of commands, before the next question', async () => {
     const children = fakeChildren((_, events) => events.line('end'))
     const child = longLived({ file: 'x', args: [], clock, spawnChild: children.spawn, replaceAfter: 3 })
     for (let i = 0; i < 3; i += 1) await child.ask('one', isEnd)
@@ -32,6 +32,19 @@ describe('ask', () => {
     expect(children.kills).toBe(1)
     expect(await child.ask('two', isEnd)).toEqual({ lines: ['end'], complaints: [] })
     expect(children.starts).toBe(2)
+  })
+
+  test('each line of a question counts as a command, and replacements never use up the starts', async () => {
+    const children = fakeChildren((_, events) => events.line('end'))
+    const child = longLived({ file: 'x', args: [], clock, spawnChild: children.spawn, replaceAfter: 900 })
+    const renewal = 'addr replace\n'.repeat(1000)
+    await child.ask(renewal, isEnd)
+    expect(children.kills).toBe(1)
+    for (let i = 0; i < 20; i += 1) expect(await child.ask(renewal, isEnd)).toEqual({ lines: ['end'], complaints: [] })
+    const { kills } = children
+    await clock.advance(1_000)
+    await child.ask(renewal, isEnd)
+    expect(children.kills).toBe(kills + 1)
   })
 
   test('a silent child is killed, and its late answer is ignored', async () => {
