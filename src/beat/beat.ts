@@ -4,13 +4,13 @@
  */
 import { randomBytes } from 'node:crypto'
 import { fnv1a } from '../common/digest.ts'
-import type { LinkName, Report, Timing } from '../common/types.ts'
+import type { LinkName, NodeId, Report, Timing } from '../common/types.ts'
 import { type BeatConfig, type BeatEffect, type BeatEvent, newBeat } from '../membership/beatState.ts'
 import { beatStats, type Hearing, hearing } from '../membership/beatStats.ts'
 import { type Codebook, codebook } from '../membership/codebook.ts'
 import type { Datagram } from '../membership/datagram.ts'
 import { beatStep, nextBeatMs } from '../membership/heartbeat.ts'
-import { decode, encode, keyIdOf, type SaidSender, saidSender, saidVersions } from '../membership/packet.ts'
+import { decode, encode, keyIdOf, newRoom, type SaidSender, saidSender, saidVersions } from '../membership/packet.ts'
 import type { ReportCache } from '../membership/report.ts'
 import { newLoadLimit, startAlarm } from './eventLoop.ts'
 import { readKeys, type SigningKeys, selfTest, selfTestDatagram, signed, verified } from './keys.ts'
@@ -58,6 +58,10 @@ interface KnownBytes {
   readonly datagram: Datagram
 }
 
+interface Source extends Pick<Datagram, 'boot' | 'seq'> {
+  readonly address: string
+}
+
 const statsEveryMs = 5_000
 const collectEveryMs = 60_000
 /** Garbage collection takes about 5 ms. It starts only if nothing is due within this time. */
@@ -75,7 +79,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   let active: Active | undefined
   let toldStatsMs = 0
   /** Where the heartbeats of each peer come from on each link. */
-  const sources = new Map<string, { readonly boot: string; readonly seq: number; readonly address: string }>()
+  const sources = new Map<NodeId, Map<LinkName, Source>>()
   let collectedMs = nowMs()
   let ending = false
   let lineOf = newLines()
@@ -85,6 +89,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   const refusals = newRefusals(nowMs)
   /** The senders of unreadable heartbeats in this keepalive. Each is reported once, so that a flood does not reach the manager. */
   const toldUnreadable = new Set<string>()
+  const unsigned = newRoom()
   const strangers = newStrangers()
   const limitLoad = newLoadLimit()
   const links = newLinks({
@@ -117,7 +122,10 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     else if (effect.type === 'exit') shutDown()
     else if (active !== undefined) {
       const { datagram } = effect
-      active.lastSent = { datagram, bytes: signed(active.keys, encode(active.book, active.keys.send, datagram)) }
+      active.lastSent = {
+        datagram,
+        bytes: signed(active.keys, encode(active.book, active.keys.send, datagram, unsigned)),
+      }
       links.send(active.lastSent.bytes)
     }
   }
@@ -129,7 +137,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     const { timing } = active.settings
     onActive?.(timing)
     if (state.nextSendMs === dueMs) return
-    toldUnreadable.clear()
+    if (toldUnreadable.size > 0) toldUnreadable.clear()
     tellWatchdog()
     links.watch(timing.exactLease)
     collectGarbage()
@@ -191,8 +199,10 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   /** Only a new heartbeat of the present run of a peer counts: any host could send an old one again. */
   function noteSource({ from, boot, seq }: Datagram, link: LinkName, address: string): void {
     if (state.peers.find(({ name }) => name === from)?.session?.boot !== boot) return
-    const before = sources.get(`${from} ${link}`)
-    if (before?.boot !== boot || seq > before.seq) sources.set(`${from} ${link}`, { boot, seq, address })
+    if (!sources.has(from)) sources.set(from, new Map())
+    const its = sources.get(from)!
+    const before = its.get(link)
+    if (before?.boot !== boot || seq > before.seq) its.set(link, { boot, seq, address })
   }
 
   function greetManager(): void {
@@ -293,7 +303,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
       refused,
       peers: peers.map(peer => ({
         ...peer,
-        sources: peer.paths.flatMap(({ link }) => sources.get(`${peer.node} ${link}`)?.address ?? []),
+        sources: peer.paths.flatMap(({ link }) => sources.get(peer.node)?.get(link)?.address ?? []),
       })),
       links: links.stats(),
       watchdog: watchdog.isOpen(),

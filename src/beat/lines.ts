@@ -109,10 +109,10 @@ export interface WireReport extends Omit<Report, 'claims' | 'dead' | 'idle'> {
 export type WireClaims = readonly (readonly [GroupName, Claim])[]
 
 export interface WireHeard extends Omit<Heard, 'report' | 'echoedSentAtMs'> {
-  readonly report?: WireReport
+  readonly report?: WireReport | undefined
   /** Sent in place of `report` if the report equals the previous one of the same node over this connection. */
-  readonly sameReport?: true
-  readonly echoedSentAtMs?: number
+  readonly sameReport?: true | undefined
+  readonly echoedSentAtMs?: number | undefined
 }
 
 export interface BeatStats {
@@ -215,6 +215,27 @@ export interface HoldLimit {
   readonly supportMs?: number | undefined
 }
 
+/** Names each field: a spread that adds or drops one makes V8 build a new class for each heartbeat, which slows all its readers. */
+const withReport = <R>(heard: Omit<WireHeard, 'report'>, report: R) =>
+  ({
+    from: heard.from,
+    gen: heard.gen,
+    boot: heard.boot,
+    seq: heard.seq,
+    atMs: heard.atMs,
+    saidAtMs: heard.saidAtMs,
+    link: heard.link,
+    echoedSentAtMs: heard.echoedSentAtMs,
+    managerAgeMs: heard.managerAgeMs,
+    realtime: heard.realtime,
+    deadtimeMs: heard.deadtimeMs,
+    keepaliveMs: heard.keepaliveMs,
+    earlierAtMs: heard.earlierAtMs,
+    readMarkAtMs: heard.readMarkAtMs,
+    report,
+    sameReport: report === undefined || undefined,
+  }) satisfies Record<keyof WireHeard, unknown>
+
 /**
  * Returns a function that prepares lines for one connection to the manager. It leaves out reports that it has already sent, because
  * a report (the whole state of a node) rarely changes, and has 15 kB with 16 nodes and 100 groups. Each connection needs its own
@@ -224,15 +245,11 @@ export function newLines(): (line: BeatLine) => FromBeat {
   const sent = new Map<NodeId, Report>()
   return line => {
     if (line.type !== 'heard') return line
-    const { report, echoedSentAtMs, ...rest } = line.heard
-    const echoed = echoedSentAtMs === undefined ? {} : { echoedSentAtMs }
-    const before = sent.get(rest.from)
-    sent.set(rest.from, report)
-    const news =
-      before !== undefined && sameReport(before, report)
-        ? { sameReport: true as const }
-        : { report: toWire(report, before) }
-    return { type: 'heard', heard: { ...rest, ...echoed, ...news } }
+    const { from, report } = line.heard
+    const before = sent.get(from)
+    sent.set(from, report)
+    const isSame = before !== undefined && sameReport(before, report)
+    return { type: 'heard', heard: withReport(line.heard, isSame ? undefined : toWire(report, before)) }
   }
 }
 
@@ -242,12 +259,12 @@ export function newLines(): (line: BeatLine) => FromBeat {
  */
 export function newHeard(): (line: WireHeard) => Heard | undefined {
   const known = new Map<NodeId, Report>()
-  return ({ report, sameReport: isSame, echoedSentAtMs, ...rest }) => {
-    const before = known.get(rest.from)
-    const current = isSame ? before : report && fromWire(report, before)
+  return heard => {
+    const before = known.get(heard.from)
+    const current = heard.sameReport ? before : heard.report && fromWire(heard.report, before)
     if (current === undefined) return undefined
-    known.set(rest.from, current)
-    return { ...rest, echoedSentAtMs, report: current }
+    known.set(heard.from, current)
+    return withReport(heard, current)
   }
 }
 
@@ -295,12 +312,7 @@ export function newLineQueue(): LineQueue {
       return true
     }
     if (line.type !== 'heard' || line.heard.from !== from || earlierAtMs.length >= mostAbsorbed) return false
-    const heard = {
-      ...line.heard,
-      earlierAtMs: [...earlierAtMs, atMs],
-      ...(readMarkAtMs !== undefined && { readMarkAtMs }),
-    }
-    waiting[0] = { type: 'heard', heard }
+    waiting[0] = { type: 'heard', heard: { ...line.heard, earlierAtMs: [...earlierAtMs, atMs], readMarkAtMs } }
     return true
   }
 

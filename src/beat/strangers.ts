@@ -33,6 +33,7 @@ export function newStrangers(): Strangers {
       return false
     },
     heard({ from, boot }, source) {
+      if (namesakes.size === 0) return
       namesakes.delete(source)
       for (const one of namesakes.values()) if (one.from === from && one.boot !== boot) one.isStranger = true
     },

@@ -26,9 +26,9 @@ export interface Heard {
   readonly keepaliveMs: number
   readonly report: Report
   /** While the manager rests: when the unchanged heartbeats arrived that this one stands for. */
-  readonly earlierAtMs?: readonly number[]
+  readonly earlierAtMs?: readonly number[] | undefined
   /** While the manager rests: the latest read mark that was left out. It was punctual, and this peer was heard. */
-  readonly readMarkAtMs?: number
+  readonly readMarkAtMs?: number | undefined
 }
 
 /** The facts about a peer on which decisions depend. The object is replaced only if a field changes. */

@@ -105,9 +105,11 @@ export interface SaidSender extends Pick<Datagram, 'from' | 'gen' | 'boot'> {
   readonly isOurCluster: boolean
 }
 
-/** Returns the bytes to sign and send. */
-export function encode(book: Codebook, keyId: number, datagram: Datagram): Uint8Array {
-  const to = writer(longestBytes - tagBytes)
+export const newRoom = (): Writer => writer(longestBytes - tagBytes)
+
+/** Returns the bytes to sign and send. They are valid until `to` is used again. */
+export function encode(book: Codebook, keyId: number, datagram: Datagram, to = newRoom()): Uint8Array {
+  to.at = 0
   for (const byte of magic) writeUint(to, 1, byte)
   writeUint(to, 1, versionByte(datagram.reads, datagram.version))
   writeUint(to, 4, book.clusterId)

@@ -10,7 +10,7 @@ import { explain, type Ran } from '../../system/ran.ts'
 import type { Bound } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed, type Refusal } from '../base/results.ts'
-import { type Failure, inTime } from './inTime.ts'
+import { type AtEnd, type Failure, inTime } from './inTime.ts'
 import { askPort } from './network.ts'
 import { askPage, letInAdvice, notLetIn } from './page.ts'
 
@@ -48,7 +48,9 @@ async function ask(check: Check, resource: string, host: Host, cancel?: AbortSig
       (await askPage(host, { ...request, name: check.host }, { status, below: 400, text, refusals: notLetIn })) ?? {}
     )
   }
-  const run = async (ended: AbortSignal): Promise<object> => {
+  const run = async (atEnd: AtEnd): Promise<object> => {
+    const ended = new AbortController()
+    atEnd(() => ended.abort())
     const ran = await host.run({
       resource: `${resource}.check`, // the monitor of the agent may run at the same time, and has an output of its own
       action: 'monitor',
@@ -56,7 +58,7 @@ async function ask(check: Check, resource: string, host: Host, cancel?: AbortSig
       args: target.args,
       timeoutMs: noLimitMs,
       graceMs: 0,
-      cancel: ended,
+      cancel: ended.signal,
       mustBelongToRoot: true,
       leavesNothing: true,
       user,

@@ -5,32 +5,39 @@ export interface Failure {
   readonly failure: string
 }
 
+/** Takes the function that releases the socket or kills the program. An AbortSignal would cost as much as a connection. */
+export type AtEnd = (release: () => void) => void
+
 /**
  * Returns the answer of `ask`, or a failure. Never rejects.
  *
- * @param ask must release its socket or kill its program when `ended` is aborted.
  * @param late the failure if the time is up.
  */
 export async function inTime<T extends object>(
-  ask: (ended: AbortSignal) => Promise<T | Failure>,
+  ask: (atEnd: AtEnd) => Promise<T | Failure>,
   limitMs: number,
   late: string,
   cancel?: AbortSignal,
 ): Promise<T | Failure> {
   async function attempt(): Promise<T | Failure> {
     if (cancel?.aborted) return cancelled
-    const ended = new AbortController()
-    // Without a reason, Node.js would build an error with its stack for each check.
-    const end = (): void => ended.abort(cancelled)
-    const givenUp = new Promise<Failure>(resolve => ended.signal.addEventListener('abort', () => resolve(cancelled)))
-    cancel?.addEventListener('abort', end)
+    let release: (() => void) | undefined
+    let giveUp = (): void => {}
+    const answer = new Promise<T | Failure>((resolve, reject) => {
+      giveUp = () => {
+        resolve(cancelled)
+        release?.()
+      }
+      ask(its => (release = its)).then(resolve, reject)
+    })
+    cancel?.addEventListener('abort', giveUp)
     try {
-      return await withTimeLimit(Promise.race([givenUp, ask(ended.signal)]), limitMs, late)
+      return await withTimeLimit(answer, limitMs, late)
     } catch (error) {
       return { failure: (error as Error).message }
     } finally {
-      cancel?.removeEventListener('abort', end)
-      end()
+      cancel?.removeEventListener('abort', giveUp)
+      release?.()
     }
   }
   const beganMs = nowMs()

@@ -6,7 +6,7 @@ import { exactSeconds } from '../../common/duration.ts'
 import { lookUp, lookUpState } from '../../system/hostNames.ts'
 import type { Tool } from '../base/host.ts'
 import { answerReader } from './httpAnswer.ts'
-import { type Failure, inTime } from './inTime.ts'
+import { type AtEnd, type Failure, inTime } from './inTime.ts'
 
 interface Asking {
   readonly timeoutMs: number
@@ -44,19 +44,19 @@ const withoutBrackets = (host: string): string => host.replace(/[[\]]/g, '')
 /** Sends one request, with one time limit for the look-up and the answer. */
 export const askWeb: AskWeb = async request => {
   let enough: WebAnswer | undefined
-  const ask = (ended: AbortSignal): Promise<WebAnswer> => exchange(request, ended, answer => (enough = answer))
+  const ask = (atEnd: AtEnd): Promise<WebAnswer> => exchange(request, atEnd, answer => (enough = answer))
   const answer = await askHost(withoutBrackets(request.url.hostname), ask, request)
   return enough ?? answer
 }
 
 /** @param decided is called when the rest of the answer can change nothing. */
-const exchange = (request: WebRequest, ended: AbortSignal, decided: (answer: WebAnswer) => void): Promise<WebAnswer> =>
+const exchange = (request: WebRequest, atEnd: AtEnd, decided: (answer: WebAnswer) => void): Promise<WebAnswer> =>
   new Promise(resolve => {
     const socket = open(request).setEncoding('latin1')
     const [soFar, add] = answerReader()
     const answer = (): WebAnswer => ({ status: soFar.status!, text: Buffer.from(soFar.page, 'latin1').toString() })
     let rest: NodeJS.Timeout | undefined
-    ended.addEventListener('abort', () => {
+    atEnd(() => {
       clearTimeout(rest)
       socket.destroy()
     })
@@ -104,11 +104,11 @@ function requestText({ url, name = url.host }: WebRequest): string {
 
 /** Opens a connection, and closes it without a word. */
 export function askPort(host: string, port: number, asking: Asking): Promise<object | Failure> {
-  const ask = (ended: AbortSignal): Promise<object> =>
+  const ask = (atEnd: AtEnd): Promise<object> =>
     new Promise(resolve => {
-      const socket = connect({ ...connecting, host, port }, () => resolve({}))
+      const socket = connect({ host, port, ...connecting }, () => resolve({}))
       socket.on('error', error => resolve({ failure: explainError(error) }))
-      ended.addEventListener('abort', () => socket.destroy())
+      atEnd(() => socket.destroy())
     })
   return askHost(host, ask, asking)
 }
@@ -116,7 +116,7 @@ export function askPort(host: string, port: number, asking: Asking): Promise<obj
 /** Like `inTime`, but says if the name server is to blame. */
 async function askHost<T extends object>(
   host: string,
-  ask: (ended: AbortSignal) => Promise<T | Failure>,
+  ask: (atEnd: AtEnd) => Promise<T | Failure>,
   { timeoutMs, cancel }: Asking,
 ): Promise<T | Failure> {
   const limit = exactSeconds(timeoutMs)

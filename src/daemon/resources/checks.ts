@@ -64,6 +64,7 @@ const passing: Verdict = { passes: true, against: 0 }
 
 /** The verdict after one more result. One pass is enough for the first verdict: `rise` is for a service that has failed. */
 function judged({ rise, fall }: Check, before: Verdict, why: string | undefined): Verdict {
+  if (why === undefined && before.passes && before.streak === rise) return before
   const against = before.against + 1
   const streak = Math.min(rise, (before.streak ?? 0) + 1)
   if (why === undefined)
@@ -215,7 +216,7 @@ function watchHealth(
       const aim = aims.get(key)!()
       if (aim && !said.has(aim.problem.text)) options.say(`${aim.problem.text}; ${aim.problem.fix}`)
       if (aim) said.add(aim.problem.text)
-      const before = verdictOf(one)
+      const before = memory.get(key) ?? noVerdict
       let next = judged(one.check, before, why)
       if (aimBefore?.counts === false || aim?.counts === false) next = unmeasured(one.check, before, why, clock.nowMs())
       else if (aim?.problem.level === 'error' && next.passes === false)
