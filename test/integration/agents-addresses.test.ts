@@ -28,14 +28,20 @@ let reports: AddressReport[]
 const runIn = (...args: string[]): string => execFileSync('ip', ['netns', 'exec', here, ...args], { encoding: 'utf8' })
 const ip = (...args: string[]): string => runIn('ip', ...args)
 
-function openHost(leaseSeconds: number): void {
+/** With `isDeaf`, no event of `ip monitor` arrives, as while that program starts. */
+function openHost(leaseSeconds: number, isDeaf = false): void {
   reports = []
   host?.close()
   host = createHost({
     runDir: dir,
     leaseSeconds,
     report: report => void reports.push(report),
-    spawnChild: (file, args, events) => realChild('nsenter', [`--net=/run/netns/${here}`, file, ...args], events),
+    spawnChild: (file, args, events) =>
+      realChild(
+        'nsenter',
+        [`--net=/run/netns/${here}`, file, ...args],
+        isDeaf && args.includes('monitor') ? { ...events, line() {} } : events,
+      ),
     sysctl: {
       read: path => runIn('cat', `/proc/sys/net/${path}`),
       write: (path, value) => void runIn('sh', '-c', `echo ${value} >/proc/sys/net/${path}`),
@@ -201,8 +207,12 @@ describe('a service address in the subnet of an address of the host', () => {
   })
 
   // The test blocks its own keeper while `ip` runs, and a rename waits for other namespaces. So the lease is long.
-  test.each([0, 30])('is found and removed if its interface was renamed; lease %i s', async leaseSeconds => {
-    openHost(leaseSeconds)
+  test.each([
+    [0, false],
+    [30, false],
+    [0, true],
+  ])('is found and removed if its interface was renamed; lease %i s, unnoticed: %s', async (leaseSeconds, isDeaf) => {
+    openHost(leaseSeconds, isDeaf)
     const bounds = [vip('10.9.0.9/24/eth0')]
     await job('start', bounds, 60_000)
     ip('link', 'set', 'eth0', 'down')

@@ -40,6 +40,9 @@ async function lookAround(state: KeeperState): Promise<Around | undefined> {
   const shown = await showWithRoutes(state.ip, placed)
   if ('noAnswer' in shown) return undefined
   const interfaces = state.remember(shown.interfaces)
+  // `ip monitor` may have missed that an interface was renamed or deleted.
+  const names = new Set(interfaces.map(({ device }) => device))
+  for (const device of state.interfaces.keys()) if (!names.has(device)) state.interfaces.delete(device)
   const isService = state.isService(interfaces)
   return one => ({ interfaces, routes: shown.routesTo.get(one.placed.address) ?? [], isService })
 }
