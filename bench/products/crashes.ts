@@ -2,6 +2,7 @@
 import { watchHolders, withTwoHolders } from '../../test/hosts/holders.ts'
 import { powerOff } from '../../test/hosts/host.ts'
 import { forget, healHeartbeatLink, hostNamed, type Lab, openLab, reboot } from '../../test/hosts/lab.ts'
+import { overlapMs } from '../../test/hosts/observer.ts'
 import { closeOnSignal } from '../../test/hosts/setup.ts'
 import { nowMs, peek, sleep, until } from '../../test/hosts/shell.ts'
 import { seeded } from '../../test/seed.ts'
@@ -38,6 +39,7 @@ const watchMs = 1000
 const restartWatchMs = 3000
 /** The time between two rounds of `watchHolders`. */
 const askEveryMs = 5
+const echoEveryMs = 2
 /** A host that has just joined must first hear the active one. */
 const settleMs = 1500
 /** A multiple of the heartbeat intervals of keepalived and Tandem, so that each phase is equally likely. */
@@ -100,10 +102,37 @@ async function strikeOnce(plan: CrashPlan, contender: Contender, lab: Lab): Prom
   }
 }
 
+/**
+ * Orders a move. Its outage is about as long as the fetch of a page, so the client is the observer's echo over UDP. Undefined if the
+ * address did not stay until the order.
+ */
+async function moveOnce({ root, fault }: CrashPlan, contender: Contender, lab: Lab): Promise<Round | undefined> {
+  await waitUntilReady(contender, lab)
+  const { answers, holders, holdings, probe } = lab.observer
+  const [holder] = holders(address)
+  forget(lab)
+  probe(echoEveryMs, address)
+  try {
+    await sleep(settleMs + random() * phaseMs)
+    if (holder === undefined || holdings.length > 0) return undefined
+    const orderedMs = nowMs()
+    await fault!.strike({ root, lab, active: hostNamed(lab, holder), contender })
+    await until('an answer of the other host', limitMs, () => outageMs(answers, holder) !== undefined)
+    await sleep(watchMs)
+    return {
+      ms: outageMs(answers, holder)!,
+      afterMs: answers.find(({ host }) => host !== holder)!.atMs - orderedMs,
+      twiceMs: Math.ceil(overlapMs([holder], holdings, [], orderedMs, nowMs())),
+    }
+  } finally {
+    probe(0, address)
+  }
+}
+
 /** On an overloaded machine a product may drop its address without a fault. That is counted, and the round begins again. */
 async function playRound(plan: CrashPlan, contender: Contender, lab: Lab, outages: Outages): Promise<void> {
   for (let tries = 0; tries < mostTries; tries++) {
-    const round = await strikeOnce(plan, contender, lab)
+    const round = await (plan.fault?.isPlanned ? moveOnce : strikeOnce)(plan, contender, lab)
     if (round !== undefined) {
       for (const figure of ['ms', 'afterMs', 'twiceMs'] as const)
         Object.assign(outages, { [figure]: [...(outages[figure] ?? []), Math.round(round[figure])] })

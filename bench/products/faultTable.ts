@@ -73,7 +73,7 @@ export function faultTable(results: FaultResults, rounds: number): { text: strin
   const ratios = limits.flatMap(([name, figure, most, otherName, column]) => {
     const [ours, theirs] = [median(name, 'Tandem', figure), median(otherName, column, figure)]
     if (ours === undefined || theirs === undefined) return []
-    const of = figure === 'ms' ? 'outage' : 'time from the order to the first page'
+    const of = figure === 'ms' ? 'outage' : 'time from the order to the first answer'
     const text = `${faults[name].what}, ${of}: ${(ours / theirs).toFixed(2)} of that of ${column} (${faults[otherName].what}); at most ${most}`
     return { text, holds: ours / theirs <= most }
   })

@@ -14,6 +14,8 @@ export interface Fault {
   readonly what: string
   /** The service manager starts the daemon again, so the address need not move. */
   readonly isRestarted?: true
+  /** Both hosts stay well, so the next round moves the address back. */
+  readonly isPlanned?: true
   strike(scene: Scene): Promise<unknown>
 }
 
@@ -45,7 +47,11 @@ export const faults = {
   frozen: { what: 'the manager is frozen', strike: scene => signal(scene, 'deciding', 'SIGSTOP') },
   check: { what: 'the check fails', strike: ({ root, active }) => runIn(active, [webServer(root), 'stop']) },
   shutdown: { what: 'the manager is shut down', strike: scene => signal(scene, 'main', 'SIGTERM') },
-  move: { what: 'a planned move', strike: ({ lab, active, contender }) => contender.moveTo!(otherThan(lab, active)) },
+  move: {
+    what: 'a planned move',
+    isPlanned: true,
+    strike: ({ lab, active, contender }) => contender.moveTo!(otherThan(lab, active)),
+  },
 } as const satisfies Record<string, Fault>
 
 export type FaultName = keyof typeof faults
