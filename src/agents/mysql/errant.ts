@@ -73,9 +73,9 @@ export interface Transaction {
   readonly lines: readonly string[]
 }
 
-/** Lines with which mysqlbinlog only prepares a session. */
+/** Lines with which mysqlbinlog only prepares or ends a session. */
 const isFraming =
-  /^(#|\/\*!\*\/;|\/\*!\\C |\/\*M?!\d+ SET @|SET (@@|TIMESTAMP|INSERT_ID)|use |DELIMITER|(BEGIN|START TRANSACTION|COMMIT|ROLLBACK)\s*(\/\*.*)?$|$)/i
+  /^(#|\/\*!\*\/;|\/\*!\\C |\/\*M?!\d+ SET (@|COMPLETION_TYPE=@)|SET (@@|TIMESTAMP|INSERT_ID)|use |DELIMITER|(BEGIN|START TRANSACTION|COMMIT|ROLLBACK)\s*(\/\*.*)?$|$)/i
 
 /** The statements and rows of these transactions in the output of `mysqlbinlog --verbose`, without passwords. */
 export function transactionsIn(flavour: Flavour, text: string, gtids: Gtids): readonly Transaction[] {

@@ -31,3 +31,9 @@ test('a password is not shown', () =>
   expect(read("CREATE USER me IDENTIFIED BY 'secret'")).toEqual([
     { gtid: '0-2-10', lines: ['CREATE USER me IDENTIFIED ...'] },
   ]))
+
+test('the lines that end the output belong to no transaction', () => {
+  const end = 'DELIMITER ;\n# End of log file\n/*!50003 SET COMPLETION_TYPE=@OLD_COMPLETION_TYPE*/;\n'
+  const found = transactionsIn('MariaDB', `${logOf('0-2-10', 'FLUSH LOGS')}\n${end}`, parseGtids('MariaDB', '0-2-10'))
+  expect(found).toEqual([{ gtid: '0-2-10', lines: ['FLUSH LOGS'] }])
+})
