@@ -325,6 +325,10 @@ type SilenceText = Text & { readonly says: (c: Cluster, node: NodeId) => string 
 
 const foundBy = (c: Cluster, node: NodeId, otherwise: string): string => c.outside.inquiries.get(node)?.by ?? otherwise
 
+/** The finding that counts like an answer of the host, although there was none. */
+export const hostUnchecked =
+  'no service address answers, but the node itself cannot be checked: add its address on the network of the clients to /etc/hosts'
+
 const mayLive: SilenceText = {
   says: (c, node) =>
     `${node} is silent, but its host may be alive: ${foundBy(c, node, 'it answers')}; this node cannot check what still runs there`,
@@ -382,7 +386,11 @@ export const silences: Readonly<Record<Exclude<Silence, 'free'>, SilenceText>> =
     isNotOffered: true,
   },
   answers: {
-    says: (c, node) => `${node} is silent, but it is alive: ${foundBy(c, node, 'something answers')}; ${silentAlive}`,
+    says(c, node) {
+      const by = foundBy(c, node, 'something answers')
+      const life = by === hostUnchecked ? 'its host may be alive' : 'it is alive'
+      return `${node} is silent, but ${life}: ${by}; ${silentAlive}`
+    },
     override: 'two-holders',
   },
   alive: mayLive,

@@ -1,7 +1,8 @@
 /** What status tells of ping nodes, isolation, and peers that are silent and may live. */
 import { describe, expect, test } from 'vitest'
 import { standingAtStart } from '../../src/core/assess.ts'
-import { type Cluster, type Inquiry, initialAssignment } from '../../src/core/state.ts'
+import { hostUnchecked } from '../../src/core/silence.ts'
+import { type Cluster, type Inquiry, initialAssignment, neverAsked } from '../../src/core/state.ts'
 import { pingStatus, standingProblems } from '../../src/daemon/status/standing.ts'
 import { groupStatus } from '../../src/views/groupStatus.ts'
 import { beta, db, groups, newCore, web } from './cores.ts'
@@ -86,6 +87,15 @@ test('a silent peer is shown with the consequence, unless there is none', () => 
     'SILENT: beta is silent, but it is alive: 10.0.0.2 answered ping; check the heartbeat links, whether tandemd runs on that node, and whether authkeys is the same on all nodes',
   ])
   expect(texts(silent('free'))).toEqual([])
+})
+
+test('a peer that cannot be checked is not called alive', () => {
+  const inquiry: Inquiry = { ...neverAsked, outcome: 'alive', by: hostUnchecked }
+  const c = with_({
+    standing: { ...calm, silences: new Map([[beta, 'answers']]) },
+    outside: { ...core.cluster().outside, inquiries: new Map([[beta, inquiry]]) },
+  })
+  expect(texts(c)).toEqual([expect.stringContaining('beta is silent, but its host may be alive: no service')])
 })
 
 test('a duplicate address is shown with what to do', () => {
