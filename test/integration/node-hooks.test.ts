@@ -30,7 +30,7 @@ const called = (node: TestNode) =>
 const untilCalled = (node: TestNode, ...all: string[]) =>
   expect.poll(() => called(node), { timeout: patienceMs }).toEqual(all)
 
-function files(more = '') {
+function files(more = '', times = leased) {
   const own = `${lab.dir}/$(uname -n)`
   const hook = join(lab.dir, 'hook')
   writeFileSync(
@@ -44,7 +44,7 @@ fails=; [ ! -e ${own}.fails ] || fails=yes
   )
   const keys = ['active', 'waiting', 'sick', 'exit'].map(state => `on_${state} = command ${hook} --password=secret\n`)
   return {
-    haCf: `${leased}bcast eth0\nauto_failback off\nnode alpha beta\n`,
+    haCf: `${times}bcast eth0\nauto_failback off\nnode alpha beta\n`,
     haresources: 'alpha name=lb 10.77.0.100/24/eth0 healthy::proxy notify::lb\n',
     agentsIni: `[healthy::proxy]\ncheck = command sh -c '[ ! -e ${own}.sick ]'\nmonitor_interval = 1s\nfall = 1\ncheck_timeout = 10s
 [notify::lb]\n${keys.join('')}on_active.BETA = command ${hook} - 'on # beta'\n${more}`,
@@ -52,7 +52,9 @@ fails=; [ ! -e ${own}.fails ] || fails=yes
 }
 
 test('each change is told once: start, sickness, recovery, move, restart, reload and shutdown', async () => {
-  await startNodes(lab, [alpha, beta], files())
+  // The lease must outlast the restart on a busy host. Otherwise the group does stop, and the hooks say so.
+  const times = 'keepalive 200ms\nwarntime 5s\ndeadtime 15s\ninitdead 30s\n'
+  await startNodes(lab, [alpha, beta], files('', times))
   await untilCalled(alpha, 'waiting', 'active')
   await untilCalled(beta, 'waiting')
 
@@ -65,7 +67,7 @@ test('each change is told once: start, sickness, recovery, move, restart, reload
   await restartManager(lab, beta)
   await untilStatus(beta, 'all well', well)
   for (const node of [alpha, beta]) {
-    configure(node, files('timeout = 50s\n'))
+    configure(node, files('timeout = 50s\n', times))
     expect((await type(node, 'reload')).code).toBe(0)
   }
   await untilStatus(beta, 'all well', well)
