@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { needs } from '../needs.ts'
-import { history, latestRelease, withRelease } from '../released/releases.ts'
+import { history, withRelease } from '../released/releases.ts'
 import {
   calls,
   configure,
@@ -113,13 +113,13 @@ test('after a confirmed "off" it needs no order, as both nodes have promised', a
   await rebootBoth()
 })
 
-test('beside the latest release it waits for an order, and warns', needs(history(latestRelease)), async () => {
-  await begin('full', fenceLines(), withRelease(lab, latestRelease))
+test('beside a release that saves no mark it waits for an order, and warns', needs(history('ae836c3c')), async () => {
+  await begin('full', fenceLines(), withRelease(lab, 'ae836c3c'))
   await loseAlpha()
   expect(await takeByOrder()).toContain('alpha could start its older data')
   await switchOn(lab)
   forgetCalls(alpha)
-  startDaemon(withRelease(lab, latestRelease), alpha)
+  startDaemon(withRelease(lab, 'ae836c3c'), alpha)
   await untilStatus(alpha, 'the return', runs(name, 'beta'))
   expect(calls(alpha)).toEqual([])
 })
