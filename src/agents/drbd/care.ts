@@ -105,7 +105,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
     options.say(
       outcome.ok
         ? `the DRBD copy of ${name} on this node is marked as outdated, because ${holder} writes new data without replication to this node: this node cannot take over ${group} until the copies are connected; to see what to do, type: tandem status`
-        : `${holder} writes new data of ${name} without replication to this node, but DRBD cannot mark the copy on this node as outdated: ${outcome.why}; connect the two copies, because a take-over by this node would lose the new data`,
+        : `${holder} writes new data of ${name} without replication to this node, but DRBD cannot mark the copy on this node as outdated: ${outcome.why}; this node does not take over ${group} until the copies are connected; to see what to do, type: tandem status`,
     )
   }
 

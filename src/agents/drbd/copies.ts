@@ -4,6 +4,7 @@ import type { Bound } from '../base/agent.ts'
 import type { Copies } from '../base/copies.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
+import { forgetBehind, whyBehind } from './behind.ts'
 import { type CopyCareOptions, watchCopies } from './care.ts'
 import { drbdPackage, explainFailure } from './commands.ts'
 import { drbdEvents, everything } from './events.ts'
@@ -39,11 +40,21 @@ export function drbdCopies(
   if (all.length > 0)
     events.follow(everything, name => {
       known.add(name)
-      if (namesOf(all, known).includes(name)) quorumOf(name) // to have it at hand when a status is wanted
+      if (!namesOf(all, known).includes(name)) return
+      quorumOf(name) // to have it at hand when a status is wanted
+      forgetBehind(host, name, events.states().get(name))
     })
 
-  const problemsOf = (some: readonly DrbdBound[]): readonly DrbdProblem[] =>
-    upOf(some, host).flatMap(([name, state]) => problemOf(name, state, procDrbd()) ?? [])
+  const behindOf = (some: readonly DrbdBound[]): readonly DrbdProblem[] =>
+    namesOf(some, known).flatMap(name => {
+      const behind = whyBehind(host, name, events.states().get(name))
+      return behind === undefined ? [] : { level: 'error', code: 'DRBD', ...behind }
+    })
+
+  const problemsOf = (some: readonly DrbdBound[]): readonly DrbdProblem[] => [
+    ...behindOf(some),
+    ...upOf(some, host).flatMap(([name, state]) => problemOf(name, state, procDrbd()) ?? []),
+  ]
 
   const firstReason = (group: GroupName, why: (name: string, state: DrbdState) => string | undefined) =>
     upOf(under(group), host)
@@ -88,7 +99,8 @@ export function drbdCopies(
         .at(0),
     lacking(group) {
       const homes = groups.find(({ name }) => name === group)?.homes
-      return firstReason(group, (name, state) => whyNoTakeOver(name, state, homes, quorumOf(name)))
+      const why = firstReason(group, (name, state) => whyNoTakeOver(name, state, homes, quorumOf(name)))
+      return why ?? behindOf(under(group)).at(0)?.text
     },
     whyNoMove: (group, to) =>
       copies(group).length > 0 ? firstReason(group, (name, state) => whyNoMove(name, state, [to])) : undefined,

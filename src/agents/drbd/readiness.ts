@@ -6,6 +6,7 @@ import { type Advised, advise, adviseIn, type Step, typed } from '../../common/a
 import { exactSeconds } from '../../common/duration.ts'
 
 import { type Advice, cannot, cannotWith, type Hindrance, might, mightWith } from '../base/results.ts'
+import { whyBehind } from './behind.ts'
 import { type DrbdOperation, explainFailure, readState, resourceNames, runCommand } from './commands.ts'
 import { type DrbdHost, isSameHost, type Link, type Options, type ResourceConfig, readResources } from './config.ts'
 import { drbdEvents } from './events.ts'
@@ -125,6 +126,8 @@ async function readinessOf(operation: DrbdOperation, name: string): Promise<read
   const seen = drbd.following ? { state: undefined } : await readState(operation, name)
   if ('unknown' in seen) return [might(seen.unknown)]
   if (seen.state !== undefined) return readinessIn(operation, name, seen.state)
+  const behind = whyBehind(operation.host, name, undefined)
+  if (behind !== undefined) return [cannotWith(behind.text, behind)]
   const ran = await runCommand(operation, 'drbdadm', ['sh-dev', name])
   if (!ran.ok) return [cannot(explainFailure(ran, name))]
   return [
@@ -140,6 +143,8 @@ function readinessIn({ host }: DrbdOperation, name: string, state: DrbdState): r
   const promotable = mayPromote(name, state, state.splitBrain, progress)
   if (promotable.is === 'no')
     return [{ ...cannot(promotable.why), ...(promotable.commands && { commands: promotable.commands }) }]
+  const behind = whyBehind(host, name, state)
+  if (behind !== undefined) return [cannotWith(behind.text, behind)]
   if (lacksQuorum(state)) return [cannotWith(`${name} has no quorum on this node`, quorumAdvice(name, state))]
   if (promotable.is === 'wait') return [might(promotable.why)]
   if (isConnected(state)) return []

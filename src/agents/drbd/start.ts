@@ -4,6 +4,7 @@ import { wholeSeconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
 import type { Ran } from '../../system/ran.ts'
 import { done, failed, failedBy, failedWith } from '../base/results.ts'
+import { forgetBehind, rememberBehind, whyBehind } from './behind.ts'
 import {
   type DrbdOperation,
   exitCodeOf,
@@ -34,6 +35,8 @@ export async function startOne(operation: DrbdOperation, name: string, waits: St
   if (up.state.role === 'Primary') return done
   const ready = await waitUntilPromotable(operation, name, up.state, up.fresh, waits)
   if ('failed' in ready) return failedBy({ ...ready, text: ready.failed })
+  const behind = whyBehind(operation.host, name, ready.state)
+  if (behind !== undefined) return failedWith(behind.text, behind)
   if (ready.note) operation.host.note(`${operation.resource}: ${ready.note}`)
   return promote(operation, name, ready.state)
 }
@@ -251,19 +254,38 @@ export async function bringAllUp(operation: DrbdOperation, names: readonly strin
 }
 
 /**
- * Marks the copy on this node as outdated in its meta data, so that DRBD refuses to make it primary before a resync.
- * `drbdadm outdate` exits with 0 even if it changes nothing (the resource is connected or primary), so this checks the state
- * afterwards.
+ * Marks the copy on this node as outdated in its meta data, so that DRBD refuses to make it primary before a resync. If that fails,
+ * Tandem itself refuses from now on.
  */
 export async function outdate(operation: DrbdOperation, name: string): Promise<Outcome> {
-  const ran = await runCommand(operation, 'drbdadm', ['outdate', name])
+  const outcome = await markOutdated(operation, name)
+  if (outcome.ok) return outcome
+  const { host } = operation
+  await rememberBehind(host, name, outcome.why)
+  forgetBehind(host, name, host.use(drbdEvents).states().get(name)) // the copy may have caught up meanwhile
+  return outcome
+}
+
+/** The commands exit with 0 even if they change nothing (the resource is connected or primary), so this checks the state afterwards. */
+async function markOutdated(operation: DrbdOperation, name: string): Promise<Outcome> {
+  const before = await readState(operation, name)
+  const volumes = 'state' in before ? [...(before.state?.volumes.values() ?? [])] : []
+  const minors = volumes.flatMap(({ minor }) => minor ?? [])
+  const runs: Ran[] = []
+  // With DRBD 9, `drbdadm outdate` works only while the resource is down. drbdsetup takes a minor number in both versions.
+  for (const minor of minors) runs.push(await runCommand(operation, 'drbdsetup', ['outdate', String(minor)]))
+  if (runs.length === 0) runs.push(await runCommand(operation, 'drbdadm', ['outdate', name]))
   const after = await readState(operation, name)
   if ('unknown' in after) return failed(after.unknown)
-  const disk = after.state === undefined ? await diskFromMetaData(operation, name) : diskOf(after.state)
-  if (/^(Outdated|Inconsistent|Diskless|Failed)$/.test(disk)) return done
-  return failed(
-    ran.ok ? `drbdadm outdate ${name} reported no error, but ${name} is ${disk}` : explainFailure(ran, name),
-  )
+  const disks =
+    after.state === undefined
+      ? [await diskFromMetaData(operation, name)]
+      : [...after.state.volumes.values()].map(({ disk }) => disk)
+  const usable = disks.find(disk => !/^(Outdated|Inconsistent|Diskless|Failed)$/.test(disk))
+  if (usable === undefined) return done
+  const refusal = runs.find(({ ok }) => !ok)
+  const commands = runs.map(({ command }) => command).join(' and ')
+  return failed(refusal ? explainFailure(refusal, name) : `${commands} reported no error, but ${name} is ${usable}`)
 }
 
 /** For a resource that is down: `drbdadm dstate` prints `Outdated/DUnknown`, or the first word alone. */

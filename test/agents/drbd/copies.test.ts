@@ -10,12 +10,11 @@ import { type FakeDrbd, fakeHost } from './fakeDrbd.ts'
 function copiesOf(line: string, followed: Partial<FakeDrbd>) {
   const settings = settingsOf({ haResources: `alpha name=web ${line}\n` })
   const group = settings.groups[0]!
-  const fake = fakeHost({ followed })
-  const host = { ...fake.host, sinceBoot: { path: (name: string) => name, read: () => undefined } as never }
+  const { host, clock } = fakeHost({ followed })
   const own = group.resources.map(one => bindHere(one, bindContext(one, group, settings, '/nowhere'), host))
   const bounds = new Map([[group.name, own]])
   const copies = joinCopies(builtins.flatMap(agent => agent.copies?.(bounds, host, settings.groups) ?? []))
-  return { copies, group, clock: fake.clock }
+  return { copies, group, clock }
 }
 
 test('a primary without its peer is in the status, has a problem, and cannot move', () => {

@@ -293,7 +293,7 @@ test('advice covers the named resources, with the deadtime of ha.cf', async () =
 describe('outdate', () => {
   const outdated = async (more: Partial<FakeDrbd>, does: (drbd: FakeDrbd) => number) => {
     const { host, drbd, finish } = fakeHost({ connection: 'Connecting', ...more })
-    drbd.answers.set('drbdadm outdate', () => ({ code: does(drbd), output: '' }))
+    drbd.answers.set('drbdsetup outdate', () => ({ code: does(drbd), output: '' }))
     return whyOf(await finish(bindDrbd().outdate(host, 'r0')))
   }
   test('succeeds by the state of the disk, not by the exit code', async () => {
@@ -303,7 +303,7 @@ describe('outdate', () => {
         return 0
       }),
     ).toBe('it succeeded')
-    expect(await outdated({}, () => 0)).toBe('drbdadm outdate r0 reported no error, but r0 is UpToDate')
+    expect(await outdated({}, () => 0)).toBe('drbdsetup outdate 0 reported no error, but r0 is UpToDate')
     expect(await outdated({}, () => 17)).toContain('exit code 17')
     expect(await outdated({ disk: 'Inconsistent' }, () => 0)).toBe('it succeeded')
   })

@@ -8,6 +8,7 @@ import { drbd as agent } from '../../../src/agents/drbd/drbd.ts'
 import type { DrbdFollower } from '../../../src/agents/drbd/events.ts'
 import { absorbLine, type DrbdStates } from '../../../src/agents/drbd/state.ts'
 import type { Outcome } from '../../../src/common/types.ts'
+import type { TextFiles } from '../../../src/system/durableFiles.ts'
 import type { End, Ran } from '../../../src/system/ran.ts'
 import type { RunRequest } from '../../../src/system/runner.ts'
 import { type FakeClock, fakeClock } from '../fakes.ts'
@@ -85,6 +86,8 @@ export function fakeHost(more: Partial<FakeDrbd> = {}): FakeHost {
   const host = {
     clock,
     use: () => events,
+    lasting: filesInMemory(),
+    sinceBoot: filesInMemory(),
     exists: (path: string) => path !== '/proc/drbd' || drbd.loaded,
     read: (path: string) => (path === '/proc/drbd' ? `version: ${drbd.version}.0\n` : undefined),
     note: (text: string) => notes.push(text),
@@ -120,6 +123,16 @@ export function fakeHost(more: Partial<FakeDrbd> = {}): FakeHost {
     changed() {
       for (const call of [...followers]) call('r0')
     },
+  }
+}
+
+export function filesInMemory(): TextFiles {
+  const texts = new Map<string, string>()
+  return {
+    path: name => name,
+    read: name => texts.get(name),
+    write: async (name, text) => void texts.set(name, text),
+    remove: name => void texts.delete(name),
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * Samples for DRBD 9, whose module does not run in the tests. The events follow `user/v9/drbdsetup_events2.c` of drbd-utils, the
- * refusals `drbdsetup.c`. Configurations go through the real drbdadm.
+ * refusals `drbdsetup.c`. Configurations go through the real drbdadm. `recorded/` has answers of the real module 9.3.3.
  */
 
 import { spawnSync } from 'node:child_process'

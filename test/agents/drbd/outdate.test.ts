@@ -1,0 +1,159 @@
+/** The outdating of a copy, against answers of the real DRBD 9.3.3 in `recorded/`. */
+import { readFileSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import type { Host } from '../../../src/agents/base/host.ts'
+import { drbdCopies } from '../../../src/agents/drbd/copies.ts'
+import { drbdEvents } from '../../../src/agents/drbd/events.ts'
+import { settingsOf } from '../../config/reading.ts'
+import { bindDrbd, fakeHost, filesInMemory, whyOf } from './fakeDrbd.ts'
+import { away, events, none, statesAfter } from './nine.ts'
+
+/** A recording has `HOST# COMMAND`, then the output, then `[exit N]`. */
+function recorded(name: string, command: string) {
+  const text = readFileSync(new URL(`recorded/${name}.txt`, import.meta.url), 'utf8')
+  const answers = [...text.matchAll(/^\w+# (.*)\n([\s\S]*?)^\[exit (\d+)\]$/gm)]
+  const [, , output, code] = answers.find(([, typed]) => typed === command)!
+  return { code: Number(code), output: output! }
+}
+
+const stateIn = (name: string): string => recorded(name, 'drbdsetup events2 --now r0').output
+const cut = stateIn('two-link-cut-secondary')
+const outdated = stateIn('two-outdated')
+const down = stateIn('two-down')
+const well = stateIn('two-well-secondary')
+const fine = { code: 0, output: '' }
+
+const { groups } = settingsOf({ haResources: 'alpha name=web drbddisk::r0\n' })
+const web = groups[0]!.name
+
+/** The waiting node. Its drbdsetup outdates nothing until a test says otherwise. */
+function waitingNode(first: string, files: Partial<Pick<Host, 'lasting' | 'sinceBoot'>> = {}) {
+  const fake = fakeHost({ version: 9 })
+  const host = { ...fake.host, ...files }
+  const { answers } = fake.drbd
+  let now = first
+  answers.set('drbdsetup events2', () => ({ code: 0, output: now }))
+  answers.set('drbdadm outdate', () => recorded('two-link-cut-secondary', 'drbdadm -v outdate r0'))
+  answers.set('drbdsetup outdate', () => ({ code: 11, output: 'State change failed\n' }))
+  host.use(drbdEvents).states = () => statesAfter(now)
+  const bound = bindDrbd()
+  return {
+    host,
+    answers,
+    runs: fake.runs,
+    copies: drbdCopies(new Map([[web, [bound]]]), host, groups),
+    show(next: string) {
+      now = next
+      fake.changed()
+    },
+    outdatings: () => fake.runs.filter(run => run.includes('outdate')),
+    outdate: async () => whyOf(await fake.finish(bound.outdate(host, 'r0'))),
+    start: async () => whyOf(await fake.finish(bound.start(host))),
+    ready: () => fake.finish(bound.ready!(host)),
+  }
+}
+
+test('a copy that is up is outdated by drbdsetup, because drbdadm cannot do that', async () => {
+  const node = waitingNode(cut)
+  node.answers.set('drbdsetup outdate', () => {
+    node.show(outdated)
+    return fine
+  })
+  expect(await node.outdate()).toBe('it succeeded')
+  expect(node.outdatings()).toEqual(['drbdsetup outdate 0'])
+  expect(await node.start()).toContain('r0 is Outdated on this node')
+})
+
+test('each volume is outdated by its minor number, and each must be outdated afterwards', async () => {
+  const withDisks = (...disks: string[]): string =>
+    events({ role: 'Secondary', disks, peers: { alpha: away } }).replaceAll('minor:', 'minor:1')
+  const node = waitingNode(withDisks('UpToDate', 'UpToDate'))
+  node.answers.set('drbdsetup outdate', () => {
+    node.show(withDisks('Outdated', 'UpToDate'))
+    return fine
+  })
+  expect(await node.outdate()).toContain('but r0 is UpToDate')
+  expect(node.outdatings()).toEqual(['drbdsetup outdate 10', 'drbdsetup outdate 11'])
+})
+
+test('a copy that is down is outdated by drbdadm', async () => {
+  const node = waitingNode(down)
+  for (const command of ['drbdadm outdate', 'drbdadm dstate'])
+    node.answers.set(command, () => recorded('two-down', `${command} r0`))
+  expect(await node.outdate()).toBe('it succeeded')
+  expect(node.outdatings()).toEqual(['drbdadm outdate r0'])
+  expect(node.copies.problems()).toEqual([])
+})
+
+describe('a copy that could not be outdated', () => {
+  const barred = /r0 on this node lacks data .* could not mark it as outdated/
+
+  async function afterFailure(files: Parameters<typeof waitingNode>[1] = {}) {
+    const node = waitingNode(cut, files)
+    expect(await node.outdate()).not.toBe('it succeeded')
+    return node
+  }
+
+  test('is not made primary, and the advice names the way out', async () => {
+    const node = await afterFailure()
+    const why = await node.start()
+    expect(why).toMatch(barred)
+    expect(why).toContain('drbdadm primary --force r0')
+    expect(node.runs).not.toContain('drbdadm primary r0')
+  })
+
+  test.each([
+    ['up', cut],
+    ['down', down],
+  ])('is an error in the status, which promises no take-over, while it is %s', async (_what, state) => {
+    const node = await afterFailure()
+    node.show(state)
+    const error = { level: 'error', text: expect.stringMatching(barred) }
+    expect(node.copies.problems()[0]).toMatchObject(error)
+    expect(node.copies.lacking(web)).toMatch(barred)
+    expect(await node.ready()).toMatchObject([error])
+  })
+
+  test('stays barred after a reboot', async () => {
+    const { lasting } = (await afterFailure()).host
+    expect(await waitingNode(cut, { lasting }).start()).toMatch(barred)
+  })
+
+  test('is barred also if the state folder is full', async () => {
+    const lasting = { ...filesInMemory(), write: () => Promise.reject(new Error('ENOSPC')) }
+    expect(await (await afterFailure({ lasting })).start()).toMatch(barred)
+  })
+
+  test('is free after a resync also if the state folder has become read-only', async () => {
+    const remove = (): never => {
+      throw new Error('EROFS')
+    }
+    const node = await afterFailure({ lasting: { ...filesInMemory(), remove } })
+    node.show(well)
+    node.show(cut)
+    expect(await node.start()).toBe('it succeeded')
+  })
+
+  test.each([
+    ['it has caught up', well],
+    ['DRBD has outdated it after all', outdated],
+    ['an operator has made it primary', cut.replace('role:Secondary', 'role:Primary')],
+  ])('may take over at a later crash once %s', async (_what, state) => {
+    const node = await afterFailure()
+    node.show(state)
+    node.show(cut)
+    expect(await node.start()).toBe('it succeeded')
+  })
+
+  test.each([
+    ['a connection that ends before the resync', well.replaceAll('replication:Established', 'replication:WFBitMapT')],
+    ['a detached disk', cut.replace('disk:UpToDate', 'disk:Diskless')],
+    ['a connection to a host without a disk', events({ role: 'Secondary', peers: { alpha: away, gamma: none } })],
+    ['a connection to another old copy', events({ role: 'Secondary', peers: { alpha: away, gamma: {} } })],
+  ])('stays barred after %s', async (_what, state) => {
+    const node = await afterFailure()
+    node.show(state)
+    node.show(cut)
+    expect(await node.start()).toMatch(barred)
+  })
+})
