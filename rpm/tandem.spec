@@ -20,11 +20,12 @@ BuildArch:      noarch
 # Without the epoch, the Node.js 16 of RHEL 9 would count as newer.
 Requires:       nodejs >= 1:%{tandem_oldest_node}
 %endif
+Requires:       findutils
 Requires:       firewalld-filesystem
 Requires:       iproute
 Requires:       perl-interpreter
 # Debian has these in perl-base. RHEL has a package for almost each.
-Requires:       perl(Cwd) perl(Errno) perl(Fcntl) perl(IO::Handle) perl(IO::Socket::IP) perl(POSIX) perl(Socket)
+Requires:       perl(Config) perl(Cwd) perl(Errno) perl(Fcntl) perl(IO::Handle) perl(IO::Socket::IP) perl(POSIX) perl(Socket)
 Requires:       perl(strict) perl(warnings)
 Requires:       systemd
 Recommends:     iputils

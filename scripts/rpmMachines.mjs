@@ -20,7 +20,18 @@ export const debianWithDnf = () =>
     ln -sf bash /bin/sh; rm /usr/bin/apt-get /usr/bin/dpkg-query /usr/bin/deb-systemd-*`,
   )
 
-const perlModules = ['Cwd', 'Errno', 'Fcntl', 'IO::Handle', 'IO::Socket::IP', 'POSIX', 'Socket', 'strict', 'warnings']
+const perlModules = [
+  'Config',
+  'Cwd',
+  'Errno',
+  'Fcntl',
+  'IO::Handle',
+  'IO::Socket::IP',
+  'POSIX',
+  'Socket',
+  'strict',
+  'warnings',
+]
 
 const standIn = (name, more = '', version = '1') =>
   `%package -n ${name}\nSummary: -\nVersion: ${version}\n${more}\n%description -n ${name}\n%files -n ${name}\n`
@@ -32,7 +43,7 @@ const spec = packages =>
 const repositories = libraries => ({
   base: spec([
     standIn('bash', `Provides: /bin/sh ${libraries.join(' ')}`),
-    ...['systemd', 'iproute', 'iputils', 'firewalld-filesystem'].map(name => standIn(name)),
+    ...['systemd', 'findutils', 'iproute', 'iputils', 'firewalld-filesystem'].map(name => standIn(name)),
     standIn('perl-interpreter', `Provides: ${perlModules.map(name => `perl(${name})`).join(' ')}`),
     standIn('nodejs', 'Epoch: 1', '16.20.2'),
     `${standIn('httpd')}/usr/lib/systemd/system/httpd.service

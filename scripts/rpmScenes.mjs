@@ -90,7 +90,7 @@ export async function onMachines(guests, check, hasOwnNode) {
     })
   await check('a removal moves the service to the other node, and keeps the configuration', async () => {
     shows(await slow('alpha', 'dnf remove -y tandem'), /not deleted.*\/etc\/ha\.d \/var\/lib\/tandem/)
-    shows(await ended('alpha', 'systemctl is-active tandemd tandem-beat httpd'), /^(inactive\n){3}/)
+    shows(await ended('alpha', 'systemctl is-active tandemd tandem-beat tandem-lease httpd'), /^(inactive\n){4}/)
     await until('the service on beta', runsOn('beta'), 300)
     const left = await sh('alpha', "find /etc /usr /run/systemd/system -iname '*tandem*'; ls /etc/ha.d/ha.cf")
     must(left === '/etc/ha.d/ha.cf', `files remain: ${left}`)

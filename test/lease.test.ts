@@ -1,16 +1,20 @@
 import { fc, test as property } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
 import {
-  bridgingTimes,
+  bridgeDeadtimeMs,
+  bridgeMs,
+  hasShortTimes,
   holdUntil,
   holdWhileAwake,
   lateEndMs,
   leaseFor,
-  leaseKind,
-  leaseLeftAtMost,
+  leaseMarginMs,
   leaseMs,
   leaseSeconds,
+  lifetimeSeconds,
+  lifetimeSpareMs,
   silentAfterMs,
+  stopMarginMs,
 } from '../src/common/lease.ts'
 
 const timing = (keepaliveMs: number, deadtimeMs: number) => ({
@@ -55,15 +59,6 @@ describe('leaseSeconds', () => {
       expect(Math.floor(holdWhileAwake(times, 0) / 1_000)).toBeLessThanOrEqual(leaseSeconds(times))
     },
   )
-
-  property.prop([fc.integer({ min: 10, max: 5_000 }), fc.integer({ min: 100, max: 130_000 })])(
-    'what is left of an older lease is over before the new deadtime, however late the kernel is',
-    (keepaliveMs, deadtimeMs) => {
-      const seconds = leaseLeftAtMost(timing(keepaliveMs, deadtimeMs))
-      fc.pre(seconds !== undefined)
-      expect(1_125 * seconds + 1_250).toBeLessThanOrEqual(deadtimeMs)
-    },
-  )
 })
 
 describe('the exact lease', () => {
@@ -72,21 +67,20 @@ describe('the exact lease', () => {
   const anyExact = fc
     .tuple(fc.integer({ min: 10, max: 2_600 }), fc.integer({ min: 0, max: 2_000 }))
     .map(([keepaliveMs, moreMs]) => exact(keepaliveMs, Math.max(1_000, 5 * keepaliveMs) + moreMs))
-    .filter(times => leaseFor(times, true) === 'exact')
 
   test.each([
     [100, 999, 'none', 'none'],
     [100, 1_000, 'exact', 'none'],
     [100, 2_999, 'exact', 'none'],
-    [100, 3_000, 'lifetime', 'lifetime'],
+    [100, 3_000, 'exact', 'lifetime'],
     [1_000, 4_999, 'none', 'none'],
     [2_000, 10_000, 'exact', 'none'],
   ])('keepalive %i, deadtime %i: %s with nftables, %s without', (keepaliveMs, deadtimeMs, withIt, without) => {
     expect([true, false].map(has => leaseFor({ keepaliveMs, deadtimeMs }, has))).toEqual([withIt, without])
   })
 
-  test('lasts 850 ms at the short times, and the address gets the shortest lifetime', () => {
-    expect([leaseMs(exact(100, 1_000)), leaseSeconds(exact(100, 1_000))]).toEqual([850, 1])
+  test('lasts 850 ms at the short times, and the address gets a lifetime of 12 s', () => {
+    expect([leaseMs(exact(100, 1_000)), lifetimeSeconds(exact(100, 1_000))]).toEqual([850, 12])
   })
 
   property.prop([anyExact])('is over before a peer that heard the last heartbeat takes over', times => {
@@ -94,7 +88,7 @@ describe('the exact lease', () => {
     expect(1_000 * leaseSeconds(times)).toBeGreaterThanOrEqual(leaseMs(times))
   })
 
-  property.prop([anyExact])('has 250 ms left when the survivor goes on without its dead peer', times => {
+  property.prop([anyExact.filter(hasShortTimes)])('has 250 ms left when the survivor goes on without its dead peer', times => {
     const { keepaliveMs, deadtimeMs } = times
     // The last heartbeat of the peer came at 0, and acknowledged one that was a keepalive old.
     const peer = { heardAtMs: 0, safeUntilMs: deadtimeMs - keepaliveMs }
@@ -104,8 +98,21 @@ describe('the exact lease', () => {
     expect(holdUntil([peer], times, noticedMs, undefined)).toBe(noticedMs + leaseMs(times))
   })
 
-  property.prop([anyExact])('is bridged by times that have a lease by lifetime, and a longer deadtime', times => {
-    expect(leaseKind(bridgingTimes(times))).toBe('lifetime')
-    expect(bridgingTimes(times).deadtimeMs).toBeGreaterThan(times.deadtimeMs + 5_000)
+  property.prop([anyExact, fc.integer({ min: 0, max: 600_000 })])(
+    'after a flush and the death of all processes, the lifetime ends at most 15 s after it',
+    (short, moreMs) => {
+      const times = { ...short, deadtimeMs: short.deadtimeMs + moreMs }
+      const seconds = lifetimeSeconds(times)
+      expect(lifetimeSpareMs(times) + 1_250 + 125 * seconds).toBeLessThanOrEqual(15_000)
+    },
+  )
+
+  property.prop([anyExact])('a bridge ends before the deadtime that is announced for it', times => {
+    expect(times.keepaliveMs + bridgeMs + leaseMarginMs(bridgeMs / 1_000)).toBeLessThanOrEqual(bridgeDeadtimeMs(times))
+  })
+
+  test('at long times, a silent peer is probed and a stop begins as early as on a host without nftables', () => {
+    const both = [exact(250, 4_000), timing(250, 4_000)]
+    expect(both.map(times => [silentAfterMs(times), stopMarginMs(times)])).toEqual(both.map(() => [1_150, 1_600]))
   })
 })

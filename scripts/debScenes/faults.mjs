@@ -1,11 +1,5 @@
 /** Restarts, crashes and hanging processes of the daemons. They must not interrupt the service. */
 
-/** For `until`: tandemd has a longer limit just after its start, and while it is slow. */
-export const isPunctual =
-  ({ sh }, node) =>
-  async () =>
-    (await sh(node, 'test -e /run/tandem/slow && echo slow || echo punctual')).includes('punctual') || 'still slow'
-
 /** `guests` comes from openGuests, `scene` from test/install/deb.suite.mjs. */
 export async function faults(guests, scene) {
   const { sh, until, events, uninterrupted, restarted, startClient, must, sleep } = guests
@@ -32,13 +26,15 @@ export async function faults(guests, scene) {
   await check('kill -9 of the heartbeat process does not interrupt the service', () =>
     uninterrupted('alpha', () => restarted('alpha', 'tandem-beat', at => sh('alpha', `kill -9 ${at}`))),
   )
+  await check('kill -9 of tandem-lease does not interrupt the service', () =>
+    uninterrupted('alpha', () => restarted('alpha', 'tandem-lease', at => sh('alpha', `kill -9 ${at}`))),
+  )
   await check('systemctl stop of only the heartbeat process does not interrupt the service: it is started again', () =>
     uninterrupted('alpha', () => restarted('alpha', 'tandem-beat', () => sh('alpha', 'systemctl stop tandem-beat'))),
   )
   await check('the watchdog kills a hanging daemon without interrupting the service', async () => {
-    await until('the usual limit of the watchdog', isPunctual(guests, 'alpha'))
     const begun = Date.now()
-    // Without a daemon an address is held for 7 s. The watchdog timeout and the start on a slow machine can take longer.
+    // The watchdog leaves 3 s of the grace. The start on a slow machine can take longer.
     const stopping = () => restarted('alpha', 'tandemd', at => sh('alpha', `kill -STOP ${at}`))
     const text = await uninterrupted('alpha', stopping, { mayExpire: true })
     must(

@@ -10,8 +10,9 @@ export async function leaving(guests, scene) {
     must((await sh('beta', 'cat /run/web.pid', { allow: true })).includes('No such file'), 'the resource still runs')
     await until('the service on alpha', runsOn('alpha'))
     await until(
-      'the heartbeats stopped',
-      async () => (await sh('beta', 'systemctl is-active tandem-beat', { allow: true })) === 'inactive',
+      'the helpers stopped',
+      async () =>
+        (await sh('beta', 'systemctl is-active tandem-beat tandem-lease', { allow: true })) === 'inactive\ninactive',
     )
     const moved = events.slice(from).find(line => line.startsWith('moved alpha'))
     figures.set('systemctl stop of the owner: client without service', `${Number(moved?.split(' ')[3]) / 1000} s`)

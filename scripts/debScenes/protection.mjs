@@ -1,5 +1,4 @@
 /** The systemd settings of both services, and what resources inherit from them. */
-import { isPunctual } from './faults.mjs'
 
 /** `guests` comes from openGuests, `scene` from test/install/deb.suite.mjs. */
 export async function protection(guests, scene) {
@@ -46,9 +45,8 @@ export async function protection(guests, scene) {
   )
   await check('systemd monitors and protects both services, with times that fit the deadtime', async () => {
     const deadtimeS = Number(await sh('alpha', 'awk \'$1 == "deadtime" {print $2}\' /etc/ha.d/ha.cf'))
-    await until('the usual limit of the watchdog', isPunctual(guests, 'alpha'))
+    const [ofDaemon, ofBeat] = deadtimeS === 10 ? ['11s', '3s'] : ['27s', '7.5s']
     const wanted = {
-      WatchdogUSec: deadtimeS === 10 ? '2.5s' : '7.5s',
       WatchdogSignal: '9',
       TimeoutAbortUSec: '1s',
       RestartUSec: '100ms',
@@ -56,8 +54,8 @@ export async function protection(guests, scene) {
       MemoryMin: String(64 * 1024 * 1024),
     }
     for (const [unit, more] of [
-      ['tandemd', { KillMode: 'process', OOMScoreAdjust: '-900' }],
-      ['tandem-beat', { OOMScoreAdjust: '-1000', LimitRTTIME: '10000000', LimitCORE: '0' }],
+      ['tandemd', { WatchdogUSec: ofDaemon, KillMode: 'process', OOMScoreAdjust: '-900' }],
+      ['tandem-beat', { WatchdogUSec: ofBeat, OOMScoreAdjust: '-1000', LimitRTTIME: '10000000', LimitCORE: '0' }],
     ]) {
       // Debian 12 prints 7.500000s.
       const shown = (await sh('alpha', `systemctl show ${unit}`))

@@ -17,6 +17,7 @@ export async function upgrading(guests, scene) {
     await check(`upgrade of ${node} does not interrupt the service`, () =>
       uninterrupted('alpha', async () => {
         const [daemon, beat] = [await pid(node, 'tandemd'), await pid(node, 'tandem-beat')]
+        const lease = await pid(node, 'tandem-lease')
         const text = await sh(node, `dpkg -i ${deb}`)
         must(/systemctl restart tandemd && systemctl restart tandem-beat/.test(text), text)
         must(
@@ -24,6 +25,7 @@ export async function upgrading(guests, scene) {
           'the package restarted it',
         )
         await sh(node, 'systemctl restart tandemd && systemctl restart tandem-beat')
+        await until('a new tandem-lease', async () => (await pid(node, 'tandem-lease')) !== lease || 'the old one')
         const { version } = await status(node)
         must(version === next, `it runs ${version}`)
         const kept = JSON.parse(await sh(node, 'cat /var/lib/tandem/state.json'))

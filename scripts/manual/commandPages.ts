@@ -132,7 +132,7 @@ export function tandemdPage(version: string): string {
     section(
       'DESCRIPTION',
       paragraph(
-        'tandemd runs on each node of the cluster. It reads the files in /etc/ha.d, starts and stops resources, and carries out the orders of the command tandem(8). A second process, tandem-beat, sends and receives heartbeats, even while tandemd is busy or restarts.',
+        'tandemd runs on each node of the cluster. It reads the files in /etc/ha.d, starts and stops resources, and carries out the orders of the command tandem(8). A second process, tandem-beat, sends and receives heartbeats, even while tandemd is busy or restarts. A third, tandem-lease, keeps the service addresses answering meanwhile.',
       ),
       paragraph(
         'tandemd and tandem-beat start only if /etc/ha.d has the files ha.cf, haresources and authkeys. To start them now and at each boot, type: systemctl enable --now tandemd',
@@ -176,7 +176,11 @@ export function tandemdPage(version: string): string {
       ),
       tagged(
         bold('systemctl restart tandemd && systemctl restart tandem-beat'),
-        'restarts both processes, while all resources keep running. Type this after an upgrade of Tandem, on one node after the other, because the upgrade itself does not restart them.',
+        'restarts both processes, and tandem-lease if its program has changed, while all resources keep running. Type this after an upgrade of Tandem, on one node after the other, because the upgrade itself does not restart them.',
+      ),
+      tagged(
+        bold('tandem-lease.service'),
+        'keeps the service addresses answering while tandemd is away, and removes them before another node may take them. It starts and stops with tandemd, and runs on during a restart.',
       ),
       tagged(
         bold('tandem-watchdog.service'),
@@ -195,7 +199,7 @@ export function tandemdPage(version: string): string {
         'stops all resources of this node if tandemd has ended and does not come back in time, so that another node can start them safely. systemd starts this service when it is needed. To see what it did, type: journalctl -u tandem-last-resort',
       ),
       paragraph(
-        'If tandemd crashes, systemd starts it again, and all resources keep running. The same happens if tandemd hangs for a quarter of deadtime (see ha.cf(5)). Just after its start, after a reload, and while it is slow, it may hang for a whole deadtime.',
+        'If tandemd crashes, systemd starts it again, and all resources keep running. The same happens if tandemd hangs for 3 s less than its grace: usually 11 s, longer if deadtime (see ha.cf(5)) is above 14 s, and as little as 5 s until all nodes are known to run a release after 0.2.0.',
       ),
       paragraph(
         'When tandemd starts again, systemd may log "Found left-over process". Ignore this warning: these processes belong to the running resources.',

@@ -1,7 +1,7 @@
 /** Creates the `Host` through which agents work on this machine. The manager and commands such as `tandem agent test` use it. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Timing } from '../common/types.ts'
+import { leaseMs } from '../common/lease.ts'
 import { type Clock, monotonicClock } from '../system/clock.ts'
 import { keepUnsaved, textFiles } from '../system/durableFiles.ts'
 import { keepLogsShort } from '../system/logs.ts'
@@ -11,12 +11,13 @@ import { readIfThere } from '../system/optionalFiles.ts'
 import { filesHere } from '../system/program.ts'
 import { runner } from '../system/runner.ts'
 import { announcer, frameSender } from './address/announcer.ts'
-import { type Gate, openGate } from './address/gate.ts'
-import { renewer } from './address/gateFrames.ts'
+import { openGate } from './address/gate.ts'
 import { isAboutInterface } from './address/ipOutput.ts'
 import { addressKeeper } from './address/keeper.ts'
 import type { AddressReport, Sysctl } from './address/keeperState.ts'
+import { type Lease, type LeaseOptions, openLease } from './address/lease.ts'
 import { isManaged } from './address/networkManager.ts'
+import { openRenewer, type RenewerOptions } from './address/renewer.ts'
 import { defaultTimeouts } from './base/agent.ts'
 import type { Host, Tool } from './base/host.ts'
 
@@ -27,8 +28,8 @@ export interface HostOptions {
   readonly stateDir?: string
   /** The kernel removes a service address that is not renewed within this time; 0: it never does. See src/common/lease.ts. */
   readonly leaseSeconds: number
-  /** Set to the times of ha.cf if the addresses have an exact lease too. */
-  readonly exactLease?: Timing | undefined
+  /** Only the manager has its addresses renewed. */
+  readonly lease?: (Pick<LeaseOptions, 'timing' | 'realtime'> & Pick<RenewerOptions, 'beatDir' | 'isUnit'>) | undefined
   readonly report: (report: AddressReport) => void
   /** Called with each line of `ip -o monitor address link`, and with undefined when that program has ended. */
   readonly onMonitor?: (line: string | undefined) => void
@@ -104,28 +105,36 @@ function toolBox(): { take<T extends object>(tool: Tool<T>, host: Host): T; clos
   }
 }
 
-function createGate(timing: Timing, clock: Clock, spawnChild: SpawnChild, note: (text: string) => void): Gate {
+function createLease(options: HostOptions, clock: Clock): Lease | undefined {
+  if (options.lease === undefined) return undefined
+  const { runDir, report, spawnChild = realChild } = options
+  const { timing, realtime, beatDir, isUnit } = options.lease
+  const note = (text: string): void => report({ type: 'note', text })
   // A complaint must arrive before the end of its answer, so both use one pipe. Without HOME, nft would save its history in `/`.
   const args = ['-c', 'HOME=/nonexistent exec nft --interactive 2>&1']
   const inShell: SpawnChild = (_file, _args, events) => spawnChild('sh', args, events)
   const nft = longLived({ file: 'nft', args: [], clock, replaceAfter: 200, spawnChild: inShell })
-  const perl = longLived({ file: 'perl', args: ['-e', renewer], clock, spawnChild })
-  return openGate({ clock, timing, nft, renewer: perl, note })
+  if (timing.exactLease) nft.wake() // a take-over should not wait for its start
+  return openLease({
+    clock,
+    timing,
+    realtime,
+    note,
+    gate: openGate({ clock, timing, nft, note }),
+    openRenewer: onLost =>
+      openRenewer({ runDir, beatDir, isUnit, leaseMs: leaseMs(timing), clock, spawnChild, onLost }),
+  })
 }
 
-function createKeeper(
-  {
+function createKeeper(options: HostOptions, clock: Clock, arping: (address: string, device: string) => void) {
+  const {
     leaseSeconds,
-    exactLease,
     report,
     onMonitor,
     onHandicap = () => {},
     sysctl = hostSysctl,
     spawnChild = realChild,
-  }: HostOptions,
-  clock: Clock,
-  arping: (address: string, device: string) => void,
-) {
+  } = options
   const ip = longLived({ file: 'ip', args: ['-force', '-j', '-batch', '-'], clock, replaceAfter: 900, spawnChild })
   const sender = longLived({ file: 'perl', args: ['-e', frameSender], clock, spawnChild })
   // Start `ip` and the Perl program now, so that a take-over does not have to wait for their start.
@@ -134,7 +143,7 @@ function createKeeper(
   const keeper = addressKeeper({
     clock,
     leaseSeconds,
-    gate: exactLease && createGate(exactLease, clock, spawnChild, text => report({ type: 'note', text })),
+    lease: createLease(options, clock),
     report,
     sysctl,
     timeouts: defaultTimeouts,

@@ -5,15 +5,17 @@
 import { randomBytes } from 'node:crypto'
 import { fnv1a } from '../common/digest.ts'
 import type { LinkName, NodeId, Report, Timing } from '../common/types.ts'
-import { type BeatConfig, type BeatEffect, type BeatEvent, newBeat } from '../membership/beatState.ts'
+import { type BeatConfig, type BeatEffect, type BeatEvent, newBeat, reportsOf } from '../membership/beatState.ts'
 import { beatStats, type Hearing, hearing } from '../membership/beatStats.ts'
 import { type Codebook, codebook } from '../membership/codebook.ts'
 import type { Datagram } from '../membership/datagram.ts'
+import { ownGraceMs } from '../membership/grace.ts'
 import { beatStep, nextBeatMs } from '../membership/heartbeat.ts'
 import { decode, encode, keyIdOf, newRoom, type SaidSender, saidSender, saidVersions } from '../membership/packet.ts'
 import type { ReportCache } from '../membership/report.ts'
 import { newLoadLimit, startAlarm } from './eventLoop.ts'
 import { readKeys, type SigningKeys, selfTest, selfTestDatagram, signed, verified } from './keys.ts'
+import { type LeaseSocket, openLeaseSocket } from './leaseSocket.ts'
 import {
   type BeatSettings,
   type BeatStats,
@@ -68,8 +70,6 @@ const collectEveryMs = 60_000
 const idleForCollectionMs = 50
 /** Before it exits, this process waits at most this long until its final heartbeats have been sent. */
 const farewellMs = 300
-/** How long it waits for `may-end`. systemd kills it after 5 s. */
-const managerLimitMs = 4_000
 
 export const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
 const log = (text: string): void => void process.stderr.write(`tandem-beat: ${text}\n`)
@@ -103,7 +103,9 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
    * keeps its previous deadline.
    */
   let holdLimit: HoldLimit | undefined
+  let lease: LeaseSocket | undefined
   const manager = await listen(runDir, { onConnect: greetManager, onLine: take })
+  lease = await openLeaseSocket(runDir, post)
 
   function tell(line: FromBeat): void {
     manager.tell(queue.add(line))
@@ -120,6 +122,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   function perform(effect: BeatEffect): void {
     if (effect.type === 'tell') tell(lineOf(effect.line))
     else if (effect.type === 'exit') shutDown()
+    else if (effect.type !== 'send') lease?.tell(effect)
     else if (active !== undefined) {
       const { datagram } = effect
       active.lastSent = {
@@ -148,7 +151,8 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     if (ending || !watchdog.isOpen() || !active || !state.report || !holdLimit) return
     const { timing } = active.settings
     const sentMs = state.nextSendMs - timing.keepaliveMs
-    watchdog.tell(sentMs + takenInMs({ ...state, ...holdLimit }, timing, sentMs) - nowMs(), timing)
+    const graceMs = ownGraceMs(timing, reportsOf(state))
+    watchdog.tell(sentMs + takenInMs({ ...state, ...holdLimit, graceMs }, timing, sentMs) - nowMs(), timing)
   }
 
   /** Collects garbage once a minute, just after a heartbeat. Otherwise V8 lets the heap of a mostly idle process grow for hours. */
@@ -216,6 +220,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
       hasSettings: active !== undefined,
       ...started,
       realtime,
+      renews: true,
       watchdog: watchdog.isOpen(),
     })
     post({ type: 'attach' })
@@ -237,7 +242,6 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     else if (line.type === 'stats?') tellStats(hearing(state, nowMs()))
     else if (line.type === 'alive') noteManagerAlive(line)
     else if (line.type === 'left') leaveForManager()
-    else if (line.type === 'may-end') post({ type: 'end' })
     else {
       if (line.type === 'end' && active !== undefined) watchdog.tell(undefined, active.settings.timing)
       post(line)
@@ -323,18 +327,13 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
       links.close()
       manager.close()
       watchdog.close()
+      lease?.close()
       exit(0)
     }
     links.idle(closeAll)
   }
 
-  function end(): void {
-    if (!active?.settings.timing.exactLease || !manager.isConnected()) return post({ type: 'end' })
-    tell({ type: 'ending' })
-    setTimeout(() => post({ type: 'end' }), managerLimitMs)
-  }
-
-  return { end }
+  return { end: () => post({ type: 'restart' }) }
 }
 
 /** Prepares the settings for use, and tests their signing keys. Returns an error text if the settings cannot be used. */
@@ -348,6 +347,6 @@ function activate(settings: BeatSettings): Active | string {
 }
 
 function configOf(settings: BeatSettings, realtime: boolean): BeatConfig {
-  const { self, nodes, timing, hasOnlyLeases, links, gen, genGuessed } = settings
-  return { self, nodes, timing, hasOnlyLeases, links: links.map(link => link.name), gen, genGuessed, realtime }
+  const { self, nodes, timing, links, gen, genGuessed, leaseLeftMs } = settings
+  return { self, nodes, timing, links: links.map(link => link.name), gen, genGuessed, realtime, leaseLeftMs }
 }

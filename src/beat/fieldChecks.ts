@@ -139,6 +139,7 @@ export const reportChecks: FieldChecks<WireReport> = {
   sharesTurn: isMissingOr(isBoolean),
   poorPings: isMissingOr(isBoolean),
   asksMark: isMissingOr(isBoolean),
+  longGrace: isMissingOr(isBoolean),
   fenceTurnMs: isMissingOr(isFenceTurn),
   nodes: isList(isText, mostNodes),
   splitPolicy: isOneOf(splitPolicies),

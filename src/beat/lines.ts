@@ -5,7 +5,7 @@
  */
 import type { Claim, GroupName, LinkName, NodeId, Report, Suspension, Timing } from '../common/types.ts'
 import type { Link } from '../config/settings.ts'
-import type { BeatCounts, BeatLine, PureTrouble } from '../membership/beatState.ts'
+import type { BeatCounts, BeatLine, LeaseTerms, PureTrouble } from '../membership/beatState.ts'
 import type { Hearing, PeerStats } from '../membership/beatStats.ts'
 import type { Heard } from '../membership/membership.ts'
 import { sameReport } from '../membership/report.ts'
@@ -30,16 +30,15 @@ export type ToBeat =
   | { readonly type: 'left' }
   /** Tells the heartbeat process to send a few final heartbeats, and then to exit with code 0. */
   | { readonly type: 'end' }
-  /** The answer to `ending`. */
-  | { readonly type: 'may-end' }
+  | { readonly type: 'terms'; readonly terms?: LeaseTerms | undefined }
 
 export interface BeatSettings {
   readonly clusterName: string
   readonly self: NodeId
   readonly nodes: readonly NodeId[]
   readonly timing: Timing
-  /** See `hasOnlyLeases` in src/common/lease.ts. A manager of an older release does not send it. */
-  readonly hasOnlyLeases?: boolean | undefined
+  /** See `BeatConfig`. */
+  readonly leaseLeftMs?: number | undefined
   readonly links: readonly Link[]
   /** Counts the starts of the heartbeat process. Saved to disk before it is sent. A running process ignores later values. */
   readonly gen: number
@@ -53,7 +52,7 @@ export interface BeatSettings {
 }
 
 export type FromBeat =
-  /** This process got SIGTERM. With an exact lease it waits for `may-end`, so that the addresses can outlast its restart. */
+  /** Only from release 0.2.0: that process got SIGTERM, and ends within 4 s. */
   | { readonly type: 'ending' }
   /** The first line of each connection. `gen` and `boot` are missing until there are settings. */
   | {
@@ -67,6 +66,8 @@ export type FromBeat =
        */
       readonly keys?: BeatSettings['keys']
       readonly realtime: boolean
+      /** It renews the lease. Release 0.2.0 does not. */
+      readonly renews?: boolean
       /** The watchdog device of this host is open. */
       readonly watchdog?: boolean
     }

@@ -88,7 +88,7 @@ function answers(path: string): Promise<boolean> {
   })
 }
 
-function receive(socket: Socket, listener: ManagerListener): void {
+export function receive(socket: Socket, listener: Pick<ManagerListener, 'onLine'>): void {
   let rest = ''
   socket.setEncoding('utf8')
   socket.on('error', () => {})

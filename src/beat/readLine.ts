@@ -5,6 +5,7 @@
  */
 import { mostGroups, mostNodes, type Timing } from '../common/types.ts'
 import type { Link } from '../config/settings.ts'
+import type { LeaseTerms } from '../membership/beatState.ts'
 import type { Hearing, PathStats, PeerHearing, PeerStats } from '../membership/beatStats.ts'
 import {
   type Check,
@@ -53,10 +54,11 @@ function problemToBeat(line: JsonObject): string | undefined {
       return wrongField(reportChecks, line['report'], 'report') ?? wrongField({ turnMs: isNumber }, line, 'report line')
     case 'alive':
       return wrongField(aliveChecks, line, 'alive')
+    case 'terms':
+      return wrongField({ terms: isMissingOr(hasFields(termsChecks)) }, line, 'terms')
     case 'stats?':
     case 'left':
     case 'end':
-    case 'may-end':
       return undefined
     default:
       return `unknown type ${JSON.stringify(line['type'])}`
@@ -69,6 +71,13 @@ const aliveChecks: FieldChecks<Omit<Extract<ToBeat, { type: 'alive' }>, 'type'>>
   restUntilMs: isMissingOr(isNumber),
   takenAtMs: isMissingOr(isNumber),
   supportMs: isMissingOr(isNumber),
+}
+
+const termsChecks: FieldChecks<LeaseTerms> = {
+  warntimeMs: isPositive,
+  deadtimeMs: isPositive,
+  needsPing: isBoolean,
+  hasWitness: isBoolean,
 }
 
 /** The highest number of links: enough for one `ucast` line for each node on each of 16 interfaces. */
@@ -86,7 +95,7 @@ const settingsChecks: FieldChecks<BeatSettings> = {
     deadtimeMs: isPositive,
     exactLease: isMissingOr(isBoolean),
   }),
-  hasOnlyLeases: isMissingOr(isBoolean),
+  leaseLeftMs: isMissingOr(isNumber),
   links: isList(isLink, mostLinks),
   gen: isCounter,
   genGuessed: isBoolean,
@@ -215,6 +224,7 @@ const fromBeatChecks: { readonly [Type in FromBeat['type']]: FieldChecks<LineOf<
     boot: isMissingOr(isBoot),
     keys: isMissingOr(isKeys),
     realtime: isBoolean,
+    renews: isMissingOr(isBoolean),
     watchdog: isMissingOr(isBoolean),
   },
   gen: { gen: isCounter },

@@ -29,8 +29,18 @@ export function notifier(
   }
 }
 
-/** How long a daemon may hang before systemd restarts it: a quarter of deadtime, so it is back before peers declare it dead. */
-export const watchdogMs = (deadtimeMs: number): number => Math.max(shortestWatchdogMs, deadtimeMs / 4)
+/** After a pause of the whole host, systemd may run before this process does. */
+const wakingMs = 300
+
+/**
+ * How long the heartbeat process may hang before systemd restarts it. The new one should be there before the peers declare this node
+ * dead, so the limit is a quarter of the deadtime. But with a short deadtime, no restart fits into what a pause of the host has left of
+ * it. So up to 3 s, the limit outlasts a pause of half a deadtime. Signs of life come only once per keepalive.
+ */
+export function watchdogMs({ keepaliveMs, deadtimeMs }: Pick<Timing, 'keepaliveMs' | 'deadtimeMs'>): number {
+  const afterPauseMs = Math.min(deadtimeMs / 2 + keepaliveMs + wakingMs, 3_000)
+  return Math.max(shortestWatchdogMs, deadtimeMs / 4, 2.5 * keepaliveMs, afterPauseMs)
+}
 
 export const watchdogLine = (limitMs: number): string => `WATCHDOG_USEC=${Math.round(limitMs * 1_000)}`
 
@@ -47,9 +57,8 @@ export function newHeartbeatWatchdog(fd: string | undefined, write?: Write): Hea
   let limitMs: number | undefined
   return {
     ready: () => notify?.('READY=1'),
-    active({ keepaliveMs, deadtimeMs }) {
-      // `active` is called only once per keepalive, so the limit must be longer than that.
-      const nextMs = Math.max(watchdogMs(deadtimeMs), 2.5 * keepaliveMs)
+    active(timing) {
+      const nextMs = watchdogMs(timing)
       notify?.(...(nextMs === limitMs ? [] : [watchdogLine(nextMs)]), 'WATCHDOG=1')
       limitMs = nextMs
     },

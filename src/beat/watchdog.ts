@@ -5,22 +5,24 @@
 import { createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import type { Timing } from '../common/types.ts'
-import { type Heard, ownGraceMs } from '../membership/membership.ts'
+import type { Heard } from '../membership/membership.ts'
 import type { HoldLimit } from './lines.ts'
 import { bind, remove } from './managerSocket.ts'
 
 export interface LastSigns extends HoldLimit {
   /** When the manager of this node was last active. */
   readonly managerSeenAtMs: number
+  /** See `ownGraceMs`. */
+  readonly graceMs: number
   readonly peers?: readonly { readonly lastHeard: Pick<Heard, 'echoedSentAtMs'> | undefined }[]
 }
 
 /** The time from `sentMs` until another node may start the groups of this node, if no heartbeat sent after `sentMs` arrives. */
 export function takenInMs(signs: LastSigns, timing: Timing, sentMs: number): number {
-  const { managerSeenAtMs, takenAtMs = Number.POSITIVE_INFINITY } = signs
-  // If our manager hangs, the peers count our heartbeats as signs of life only for `ownGraceMs`. The last heartbeat that they
+  const { managerSeenAtMs, graceMs, takenAtMs = Number.POSITIVE_INFINITY } = signs
+  // If our manager hangs, the peers count our heartbeats as signs of life only for the grace. The last heartbeat that they
   // count might be sent up to a keepalive before that time is over.
-  const lastSignMs = Math.min(sentMs, managerSeenAtMs + ownGraceMs(timing) - timing.keepaliveMs)
+  const lastSignMs = Math.min(sentMs, managerSeenAtMs + graceMs - timing.keepaliveMs)
   return Math.min(lastSignMs + timing.deadtimeMs, Math.max(takenAtMs, supportEndMs(signs))) - sentMs
 }
 

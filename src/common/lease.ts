@@ -2,8 +2,8 @@
  * Leases of service addresses: an address stops answering when its lease is over and this node has not renewed it. The functions
  * here compute how long a lease is, and until when this node may renew it.
  *
- * The usual lease is the lifetime of the address. For L seconds, the kernel removes the address up to 1.25 s + L/8 late, and no
- * other node may take it before that. If deadtime is too short for this, nftables silences the address: the exact lease.
+ * Where nftables works, it silences the address: the exact lease. Elsewhere the lease is the lifetime of the address. For L seconds,
+ * the kernel removes the address up to 1.25 s + L/8 late, and no other node may take it before that.
  */
 import { type Group, holdsNothing, type Timing } from './types.ts'
 
@@ -24,21 +24,27 @@ export const shortestDeadtimeMs = (kind: 'lifetime' | 'exact', keepaliveMs: numb
 
 /** The lease that these times give on a host with or without working nftables. */
 export function leaseFor({ keepaliveMs, deadtimeMs }: Times, hasNftables: boolean): LeaseKind {
-  if (deadtimeMs >= shortestDeadtimeMs('lifetime', keepaliveMs)) return 'lifetime'
-  return hasNftables && deadtimeMs >= shortestDeadtimeMs('exact', keepaliveMs) ? 'exact' : 'none'
+  if (hasNftables && deadtimeMs >= shortestDeadtimeMs('exact', keepaliveMs)) return 'exact'
+  return deadtimeMs >= shortestDeadtimeMs('lifetime', keepaliveMs) ? 'lifetime' : 'none'
 }
+
+/** Whether the deadtime is too short for a lease by lifetime. */
+export const hasShortTimes = (times: Times): boolean => leaseFor(times, false) === 'none'
 
 /** The lease that this node uses. */
 export const leaseKind = (timing: Timing): LeaseKind => (timing.exactLease ? 'exact' : leaseFor(timing, false))
 
-/** Whether nothing of the group is left when its lease is over: it has only addresses with an exact lease, checks and hooks. */
-export const endsWithLease = ({ resources }: Group, { exactLease }: Timing): boolean =>
-  exactLease === true && resources.every(one => one.address || holdsNothing(one))
+export const hasAddresses = ({ groups }: { readonly groups: readonly Group[] }): boolean =>
+  groups.some(({ resources }) => resources.some(({ address }) => address))
 
-/**
- * Whether the manager of a node is worth no wait once its leases are over. A service runs on without it. With `isReset`, a silent node
- * is switched off or reset, which costs more than any wait.
- */
+/** Whether the times are chosen for speed, and this node has the exact lease that they need. */
+export const hasShortLease = (timing: Timing): boolean => timing.exactLease === true && hasShortTimes(timing)
+
+/** Whether nothing of the group is left when its short lease is over: it has only addresses, checks and hooks. */
+export const endsWithLease = ({ resources }: Group, timing: Timing): boolean =>
+  hasShortLease(timing) && resources.every(one => one.address || holdsNothing(one))
+
+/** Whether a node serves nothing once its leases are over. With `isReset`, a silent node is switched off, which costs more than any wait. */
 export const hasOnlyLeases = (groups: readonly Group[], timing: Timing, isReset: boolean): boolean =>
   !isReset && groups.every(group => endsWithLease(group, timing)) // rule: service-keeps-the-grace
 
@@ -51,9 +57,8 @@ export const leaseMs = (timing: Timing): number =>
   timing.exactLease ? holdWhileAwake(timing, 0) : 1_000 * leaseSeconds(timing)
 
 /**
- * How long the kernel keeps a service address without renewal, in whole seconds; 0: for ever. A peer may take the address when it
- * has not heard this node for a deadtime. Without an exact lease the address must be gone before that, even if the kernel removes
- * it late. With one, this is the shortest lifetime that does not cut it short.
+ * The lease in whole seconds; 0: there is none. A peer may take the address when it has not heard this node for a deadtime. Without
+ * an exact lease the address must be gone before that, even if the kernel removes it late.
  */
 export function leaseSeconds(timing: Timing): number {
   const { keepaliveMs, deadtimeMs, exactLease } = timing
@@ -65,15 +70,16 @@ export function leaseSeconds(timing: Timing): number {
   return Math.min(short, Math.max(8, long), longestLeaseSeconds)
 }
 
-/**
- * The most that a lease may have left when the other nodes learn these times, in whole seconds; undefined: addresses have no lease.
- * A lease from before a change of ha.cf might outlast the new deadtime, so a new manager cuts it first.
- */
-export function leaseLeftAtMost(timing: Timing): number | undefined {
-  if (leaseSeconds(timing) === 0) return undefined
-  if (timing.exactLease) return leaseSeconds(timing)
-  return Math.max(1, Math.floor(holdWhileAwake(timing, 0) / 1_000)) // rule: old-lease-is-cut-to-new-deadtime
-}
+/** The lifetime that an address gets, in whole seconds; 0: for ever. Beside the exact lease it only tidies up, so it can be long. */
+export const lifetimeSeconds = (timing: Timing): number =>
+  Math.max(leaseSeconds(withoutExactLease(timing)), timing.exactLease ? 12 : 0)
+
+/** If the firewall is flushed and all processes of Tandem die, an address answers at most this long after its exact lease. */
+const unguardedMs = 15_000
+
+/** By how much the lifetime of an address may outlast its lease. */
+export const lifetimeSpareMs = (timing: Timing): number =>
+  timing.exactLease ? unguardedMs - leaseMarginMs(lifetimeSeconds(timing)) : 0
 
 /** How late the kernel may remove an address with a lease of that length, with a small reserve. */
 export const leaseMarginMs = (seconds: number): number => 1_250 + (seconds * 1_000) / 8 + 100 // rule: lease-margin-covers-kernel-delay
@@ -82,11 +88,15 @@ export const leaseMarginMs = (seconds: number): number => 1_250 + (seconds * 1_0
 export const lateEndMs = (timing: Timing): number =>
   timing.exactLease ? exactMarginMs : leaseMarginMs(leaseSeconds(timing)) // rule: exact-lease-has-margin
 
+/** What a stop allows for the end of a lease. It is the same on hosts with and without nftables, unless the times need it. */
+export const stopMarginMs = (timing: Timing): number =>
+  lateEndMs(hasShortTimes(timing) ? timing : withoutExactLease(timing))
+
 /** The shortest lease with which an address is started. The kernel counts lifetimes in whole seconds. */
 export const shortestLeaseMs = (timing: Timing): number => (timing.exactLease ? leaseMs(timing) / 3 : 1_000)
 
 /**
- * How often to renew the leases: once per keepalive, but at most once a second and at least three times per lease. If these limits
+ * How often the manager says what it allows: once per keepalive, but at most once a second and at least three times per lease. If these limits
  * conflict, three times per lease wins.
  */
 export function renewEveryMs(timing: Timing): number {
@@ -94,14 +104,9 @@ export function renewEveryMs(timing: Timing): number {
   return Math.max(Math.min(1_000, thirdMs), Math.min(timing.keepaliveMs, thirdMs))
 }
 
-/**
- * The times that a node with an exact lease announces before a restart or a reload of its manager. Its peers then wait longer, and
- * its addresses can do with a lifetime of about 12 s until the next manager renews them.
- */
-export function bridgingTimes({ keepaliveMs, initdeadMs }: Timing): Timing {
-  const deadtimeMs = 15_000 + 4 * keepaliveMs
-  return { keepaliveMs, warntimeMs: deadtimeMs / 2, deadtimeMs, initdeadMs }
-}
+/** The lease during a restart of the heartbeat process, and the deadtime that it announces for that. */
+export const bridgeMs = 12_000
+export const bridgeDeadtimeMs = ({ keepaliveMs }: Times): number => 15_000 + 4 * keepaliveMs
 
 /** The last contact with the other node of a pair. */
 export interface Contact {
@@ -146,6 +151,24 @@ export function holdUntil(
 export const holdWhileAwake = (timing: Timing, beatAtMs: number): number =>
   beatAtMs + timing.deadtimeMs - timing.keepaliveMs - lateEndMs(timing)
 
+/** How many nodes must call another one dead. */
+export const majorityOf = (nodes: number): number => Math.floor(nodes / 2) + 1 // rule: majority-is-more-than-half
+
+/**
+ * When this node sent the newest heartbeat that enough peers have acknowledged: the others are too few for a majority.
+ * @param countedMs for each peer, when this node sent the newest heartbeat that the peer has acknowledged.
+ */
+export function supportOf(countedMs: readonly number[]): number {
+  const sorted: number[] = []
+  for (const atMs of countedMs) {
+    // An insertion sort: this runs at each heartbeat, and `sort` is slow for a few numbers.
+    let at = sorted.length
+    for (; at > 0 && sorted[at - 1]! > atMs; at--) sorted[at] = sorted[at - 1]!
+    sorted[at] = atMs
+  }
+  return sorted[majorityOf(countedMs.length + 1) - 1] ?? Number.POSITIVE_INFINITY // rule: support-needs-majority
+}
+
 /**
  * Until when this node may keep its service addresses in a cluster of three nodes or more. No node takes them until a majority has
  * missed the heartbeats of this node for a deadtime. `supportedAtMs`: when this node sent the newest heartbeat that enough peers
@@ -164,8 +187,8 @@ export function holdWhileSupported(supportedAtMs: number, timing: Timing, beatAt
  */
 export function silentAfterMs(timing: Timing): number {
   const { keepaliveMs, warntimeMs, deadtimeMs } = timing
-  if (timing.exactLease) return Math.min(warntimeMs, (leaseMs(timing) - keepaliveMs) / 2) // rule: survivor-renews-in-time
-  const seconds = leaseSeconds(timing)
+  if (hasShortLease(timing)) return Math.min(warntimeMs, (leaseMs(timing) - keepaliveMs) / 2) // rule: survivor-renews-in-time
+  const seconds = leaseSeconds(withoutExactLease(timing)) // the peer may lack nftables
   const leftMs = deadtimeMs - keepaliveMs - leaseMarginMs(seconds) - 1_000
   return Math.min(warntimeMs, deadtimeMs / 2, seconds === 0 ? deadtimeMs : leftMs)
 }

@@ -273,6 +273,8 @@ export const nodeFlags = [
   'poorPings',
   /** Beside `unwritable`, which earlier releases send alone: the node may take over as the last one; see `core/marks.ts`. */
   'asksMark',
+  /** The node waits the long grace for the manager of a peer; see `membership/grace.ts`. */
+  'longGrace',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
 export type NodeFlags = Readonly<Record<NodeFlag, boolean>>

@@ -119,7 +119,7 @@ const table = {
   exact_lease: one(
     'on|off',
     truth,
-    'only with a deadtime below 4 * keepalive + 2.6 s: whether Tandem uses nftables to silence the service addresses of this node before another node may take them. Default: on\n\noff: with such a deadtime, addresses have no lease, as on a host without nftables. If tandemd is killed or hangs, two nodes may then have the same address.\n\nThis line may differ between the nodes',
+    'whether Tandem uses nftables to silence the service addresses of this node before another node may take them. Default: on\n\noff: as on a host without nftables, the lease of an address is its lifetime, which a pause of the host ends sooner. With a deadtime below 4 * keepalive + 2.6 s, addresses have no lease at all: if Tandem is killed or hangs, two nodes may then have the same address.\n\nThis line may differ between the nodes',
   ),
   udpport: one(
     'PORT',
@@ -175,7 +175,7 @@ const table = {
   realtime: one(
     'on|off',
     truth,
-    'on: the heartbeat process has real-time priority, so that a busy host still sends heartbeats in time; default: on',
+    'on: tandem-beat and tandem-lease have real-time priority, and their programs are locked in memory (about 100 MiB), so that a busy host still sends heartbeats and renews its addresses in time; default: on',
   ),
   respawn: line(
     'USER PROGRAM ARGUMENT ...',
@@ -314,7 +314,7 @@ const table = {
     'Tandem always counts its starts in a file in /var/lib/tandem, so there is no method to choose',
   ),
   rtprio: unneeded('Tandem chooses the priority of the heartbeat process (see realtime)'),
-  memreserve: unneeded('Tandem does not reserve memory'),
+  memreserve: unneeded('Tandem locks the memory that it needs (see realtime)'),
   coredumps: unneeded('core dumps are configured in the operating system'),
   coreroot: unneeded('core dumps are configured in the operating system'),
   record_config_changes: unneeded(ofPacemaker),

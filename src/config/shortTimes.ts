@@ -1,5 +1,6 @@
 /** Warns about groups that may have data, beside times that suit only groups without. */
 import { sayDuration as say } from '../common/duration.ts'
+import { hasShortLease } from '../common/lease.ts'
 import { type Group, holdsNothing, type Timing } from '../common/types.ts'
 import { listed } from '../common/words.ts'
 import { isFreeOfData, isStorage } from '../resources/safetyClass.ts'
@@ -12,10 +13,11 @@ const holdsData = ({ resources }: Group): boolean => resources.some(one => isSto
 
 /**
  * Tandem cannot know whether a service has data. So a service counts only if the times seem to be chosen for groups without: they
- * have the exact lease, or the files have such a group.
+ * need the exact lease, or the files have such a group.
  */
-function groupsWithData(groups: readonly Group[], { exactLease }: Timing): readonly Group[] {
-  const isMeantForNoData = exactLease || groups.some(({ noData, resources }) => noData || resources.some(holdsNothing))
+function groupsWithData(groups: readonly Group[], timing: Timing): readonly Group[] {
+  const isMeantForNoData =
+    hasShortLease(timing) || groups.some(({ noData, resources }) => noData || resources.some(holdsNothing))
   return groups.filter(
     group => group.homes.length > 1 && (holdsData(group) || (isMeantForNoData && !isFreeOfData(group))),
   )

@@ -1,6 +1,6 @@
 /** Reads keepalive, warntime, deadtime and initdead, with the defaults of Heartbeat, and checks that they fit together. */
 import { sayDuration as say } from '../common/duration.ts'
-import { type LeaseKind, leaseFor, shortestDeadtimeMs } from '../common/lease.ts'
+import { hasShortTimes, type LeaseKind, leaseFor, shortestDeadtimeMs } from '../common/lease.ts'
 import type { NodeId, Timing } from '../common/types.ts'
 import { type Entry, lastOf, readLast } from './entries.ts'
 import type { Word } from './lines.ts'
@@ -28,7 +28,7 @@ const leastDeadtimeMs = 100
  * deadtime, and derives the other times from it.
  *
  * @param stopsAlone whether a node that hears no other node must stop its groups: see `mustStopWhenIsolated`.
- * @param whyNoExactLease tries the exact lease on this host. It is called only if the times need that lease.
+ * @param whyNoExactLease tries the exact lease on this host. It is called only if the times allow that lease.
  */
 export function readTiming(
   entries: readonly Entry[],
@@ -80,9 +80,10 @@ function leaseHere(
 ): Lease {
   const kind = leaseFor(times, tryExact !== undefined)
   if (kind !== 'exact') return { kind }
-  if (isOff) return { kind: 'none', notExact: { why: 'ha.cf turns it off', fix: 'remove "exact_lease off"' } }
-  const why = tryExact!()
-  return why === undefined ? { kind } : { kind: 'none', notExact: { why, fix: 'make nftables work' } }
+  const why = isOff ? 'ha.cf turns it off' : tryExact!()
+  if (why === undefined) return { kind }
+  if (!hasShortTimes(times)) return { kind: 'lifetime' }
+  return { kind: 'none', notExact: { why, fix: isOff ? 'remove "exact_lease off"' : 'make nftables work' } }
 }
 
 /** The default of initdead, as in Heartbeat. */

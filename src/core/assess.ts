@@ -5,7 +5,7 @@
  * allowed to take over from a silent peer, it says so in its heartbeats (`startsNothing`). If the network has failed in one
  * direction only, the peer still receives these heartbeats, and knows that it can keep its groups.
  */
-import { lateEndMs } from '../common/lease.ts'
+import { stopMarginMs } from '../common/lease.ts'
 import type { Isolation } from '../common/reasons.ts'
 import type { Next, NodeId, Timing } from '../common/types.ts'
 import { afterIsolation } from '../membership/judgement.ts'
@@ -259,12 +259,12 @@ function isPeerTakingOver(c: Cluster, peer: Peer, listeningMs: number): boolean 
  * How long before a possible take-over this node must begin to release its addresses.
  *
  * The release needs at least a keepalive plus 200 ms. With a long deadtime this node begins earlier, because the kernel may remove
- * an expired address late (`lateEndMs`). With a very short deadtime it begins later, so that a single lost heartbeat does not
+ * an expired address late (`stopMarginMs`). With a very short deadtime it begins later, so that a single lost heartbeat does not
  * make it release its addresses.
  */
 export function addressReleaseMs(timing: Timing): number {
   const { keepaliveMs, warntimeMs, deadtimeMs } = timing
-  const leaseMs = lateEndMs(timing)
+  const leaseMs = stopMarginMs(timing)
   const wantedMs = Math.max(keepaliveMs + 200, Math.min(deadtimeMs - warntimeMs - keepaliveMs, leaseMs))
   return Math.min(wantedMs, deadtimeMs - 3.5 * keepaliveMs)
 }

@@ -22,6 +22,7 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   left: c.leaving?.leftAtMs !== undefined && ![...c.groups.values()].some(group => holds(group.run)),
   unwritable: !c.disk.writable, // rule: no-takeover-without-state-folder
   asksMark: !c.disk.writable,
+  longGrace: true,
   startsNothing: c.standing.startsNothing,
   oldFiles: c.config.oldFiles === true,
   fences: c.config.fencing,

@@ -15,6 +15,7 @@ import {
   renewEveryMs,
 } from '../common/lease.ts'
 import type { Group, GroupName, Next, NodeId, Report, Timing } from '../common/types.ts'
+import type { LeaseTerms } from '../membership/beatState.ts'
 import type { Peer } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
 import { holdingTimes, obeysPings } from './changedFiles.ts'
@@ -48,16 +49,11 @@ export function takenAtMs(c: Cluster): number | undefined {
   return Number.isFinite(atMs) ? atMs : undefined
 }
 
-/**
- * This node has announced a longer deadtime since `toldAtMs`. Returns the time at which another node may then take its addresses;
- * undefined until every peer that is not dead has acknowledged that, or if the present lease is over.
- */
-export function bridgedUntilMs(c: Cluster, longer: Timing, toldAtMs: number, nowMs: number): number | undefined {
-  const { peers, traces } = c.members
-  const knows = ({ node, health }: Peer): boolean => health === 'dead' || traces.get(node)!.countedAtMs > toldAtMs
-  if (![...peers.values()].every(knows)) return undefined
-  const untilMs = heldUntilMs(c)
-  return untilMs > nowMs && !c.standing.isolated ? untilMs + longer.deadtimeMs - c.config.timing.deadtimeMs : undefined
+/** The terms on which the heartbeat process may renew the lease by itself; undefined: it may not. See membership/renewal.ts. */
+export function leaseTerms(c: Cluster): LeaseTerms | undefined {
+  if (leaseSeconds(c.config.timing) === 0 || c.standing.isolated || c.duplicateAddresses.size > 0) return undefined // rule: isolation-ends-the-terms
+  const { warntimeMs, deadtimeMs } = holdingTimes(c)
+  return { warntimeMs, deadtimeMs, needsPing: obeysPings(c), hasWitness: c.config.witness !== undefined }
 }
 
 /** The groups in maintenance, and until when this node may keep their addresses. Undefined if no longer than other addresses. */

@@ -5,6 +5,7 @@
  * The owner then looks at its side. If it finds the fault there, it is *mute* for the group, and gives the group to a node that can
  * do better. So it does if its lease keeps lapsing. The mark outlasts the move, so that the group does not simply come back.
  */
+import { hasShortLease } from '../common/lease.ts'
 import type { Group, GroupName, Next, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
@@ -123,7 +124,7 @@ export function withoutSilence(c: Cluster, name: GroupName): Cluster {
  * node that may be alive, the lease is what keeps the address off two nodes, so it stays.
  */
 export function groupWithoutUseOfLease(c: Cluster): GroupName | undefined {
-  if (c.mutes.size === 0 || !c.config.timing.exactLease || c.lagging || c.standing.isolated) return undefined
+  if (c.mutes.size === 0 || !hasShortLease(c.config.timing) || c.lagging || c.standing.isolated) return undefined
   // Just after a stall, the peer may not have heard this node again. That only puts the move off.
   const isInTouch = ({ node, health, isReportOld, hearsUs, report }: Peer): boolean =>
     health === 'up' && !isReportOld && hearsUs && isHeardThere(c, node) && !report?.startsNothing

@@ -11,7 +11,7 @@
  * the early end is still protected until the planned end. So a node that is cut off may keep its groups until the earliest end that
  * another node has reported, minus the time that it needs to stop them.
  */
-import { lateEndMs } from '../common/lease.ts'
+import { stopMarginMs } from '../common/lease.ts'
 import type { GroupName, NodeId, Suspension, Timing } from '../common/types.ts'
 import type { Heard, Peer } from '../membership/membership.ts'
 import { compareEpochs, isPlausible, sameEpoch } from '../resources/epoch.ts'
@@ -159,7 +159,7 @@ const takesNothing = ({ suspension, members }: Cluster, peer: Peer): boolean =>
   suspension !== undefined && promiseOf(peer, suspension, reported => reported.disarmedEndMs) > members.readMarkAtMs
 
 /** The time that this node allows for stopping all its resources, and for the kernel to remove its expired addresses. */
-export const releaseMs = (timing: Timing): number => timing.deadtimeMs + lateEndMs(timing)
+export const releaseMs = (timing: Timing): number => timing.deadtimeMs + stopMarginMs(timing)
 
 /**
  * Is the group in maintenance, so that Tandem must not start, stop or move it? Maintenance has no effect if this node is

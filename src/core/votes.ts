@@ -8,6 +8,7 @@
  * The witness also exempts a node that has lost its partner and has a writable DRBD copy, even if the witness hears both. The partner
  * then cannot take over with old data, so DRBD may go on writing.
  */
+import { majorityOf, supportOf } from '../common/lease.ts'
 import type { NodeId, Report, Timing } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { holdingTimes } from './changedFiles.ts'
@@ -16,8 +17,7 @@ import type { Cluster } from './state.ts'
 
 export const byMajority = (c: Cluster): boolean => c.config.nodes.length > 2
 
-/** How many nodes must call another one dead. */
-export const majorityOf = (nodes: number): number => Math.floor(nodes / 2) + 1 // rule: majority-is-more-than-half
+export { majorityOf }
 
 /**
  * A vote (a peer's report that a node is dead) counts for 4 keepalives: 2 for heartbeats in transit, 1 for a lost one, 1 for the
@@ -46,14 +46,9 @@ export function supportedAtMs({ config, members }: Cluster): number {
   const { self, witness } = config
   const isExemptBy = (node: NodeId): boolean => members.peers.get(node)!.report?.exempt?.includes(self) === true
   const counted: number[] = []
-  for (const [node, trace] of members.traces) {
-    const atMs = witness !== undefined && isExemptBy(node) ? Number.POSITIVE_INFINITY : trace.countedAtMs // rule: exempt-node-needs-no-support
-    // An insertion sort: this runs at each heartbeat, and `sort` is slow for a few numbers.
-    let at = counted.length
-    for (; at > 0 && counted[at - 1]! > atMs; at--) counted[at] = counted[at - 1]!
-    counted[at] = atMs
-  }
-  return counted[majorityOf(config.nodes.length) - 1] ?? Number.POSITIVE_INFINITY // rule: support-needs-majority
+  for (const [node, trace] of members.traces)
+    counted.push(witness !== undefined && isExemptBy(node) ? Number.POSITIVE_INFINITY : trace.countedAtMs) // rule: exempt-node-needs-no-support
+  return supportOf(counted)
 }
 
 /**

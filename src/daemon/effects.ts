@@ -13,6 +13,7 @@ export function performer(parts: NodeParts, onExit: () => void): (effect: Effect
         void resources.perform(effect.job).then(outcome => core.post({ type: 'done', job: effect.job.id, outcome }))
         return
       case 'hold':
+        resources.leases.usePingNodes(network.pingAddresses())
         return resources.renew(effect)
       case 'announce':
         return resources.announce(effect.group)

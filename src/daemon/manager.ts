@@ -5,7 +5,6 @@ import { withoutExactLease } from '../common/lease.ts'
 import type { ConfigFiles } from '../config/inputs.ts'
 import type { ConfigProblem } from '../config/problem.ts'
 import type { Settings } from '../config/settings.ts'
-import type { Known } from '../core/events.ts'
 import { lineOf, notCopiedText, type ReadFiles } from '../files/configuration.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { clocks, monotonicClock } from '../system/clock.ts'
@@ -15,10 +14,10 @@ import { openControl } from './control/sockets.ts'
 import type { Daemon, Feature } from './feature.ts'
 import { fail } from './host/fatal.ts'
 import { keepHeldFile } from './host/held.ts'
-import { type LostLease, leaseLine, raisePriority, whyNoExactLease } from './host/leaseInUse.ts'
+import { type LostLease, leaseLine, memoryTeller, raisePriority, whyNoExactLease } from './host/leaseInUse.ts'
 import { version } from './host/options.ts'
 import { keepRespawning } from './host/respawn.ts'
-import { dropInFolder, orderAtShutdown, type Service } from './host/service.ts'
+import { dropInFolder, hangLimitMs, orderAtShutdown, type Service } from './host/service.ts'
 import { startNode } from './node.ts'
 import type { NodeOptions } from './nodeParts.ts'
 import { daemonOf, type Present } from './present.ts'
@@ -70,11 +69,13 @@ export async function openManager(
     say: journal.say,
   })
   const groupHistory = newGroupHistory()
-  const watchService = ({ timing }: Settings): void => service.watch(timing.deadtimeMs, () => present.node?.poke())
+  service.watch(() => present.node?.poke())
+  const showAlive = (): void => present.node && service.alive(hangLimitMs(present.node.state()))
+  const tellMemory = memoryTeller(journal.say)
   let lostLease: StatusProblem | undefined
   let changesLease: Present['node']
 
-  function runNode(fileWarnings: FileWarnings, was: Settings, oldFiles: boolean, bridged?: Known): void {
+  function runNode(fileWarnings: FileWarnings, was: Settings, oldFiles: boolean): void {
     const { settings } = present
     if (settings.timing.exactLease) raisePriority()
     const aboutLease = leaseLine(settings, fileWarnings.list())
@@ -87,10 +88,7 @@ export async function openManager(
     present.node = startNode(startup, {
       settings,
       oldFiles,
-      saved: {
-        ...savedForNext(savedOf(stateFile.kept, clocks()), was, settings),
-        ...(bridged && { known: bridged }),
-      },
+      saved: savedForNext(savedOf(stateFile.kept, clocks()), was, settings),
       features,
       groupHistory,
       notInForce: () => present.notInForce,
@@ -100,7 +98,8 @@ export async function openManager(
         ...(lostLease === undefined ? [] : [lostLease]),
       ],
       onRound() {
-        service.alive()
+        showAlive()
+        tellMemory(present.node?.lockedMemory())
         const lost = present.node && whyNoExactLease(present.node)
         if (lost !== undefined) void useExactLease(lost)
       },
@@ -109,10 +108,10 @@ export async function openManager(
       onExit: () => exit(Promise.all(features.map(feature => feature.left?.()))),
     })
     for (const feature of features) feature.started?.()
-    watchService(settings)
+    showAlive()
   }
 
-  /** An address without a lease is better than none. Clients notice neither change. A reload takes the lease up again too. */
+  /** An address with a lesser lease, or without one, is better than none. Clients notice neither change. A reload takes the lease up again too. */
   async function useExactLease(whyNot: LostLease | undefined): Promise<void> {
     const [node, was] = [present.node!, present.settings]
     const isOver = (): boolean =>
@@ -121,7 +120,6 @@ export async function openManager(
     if (!isNews || changesLease === node) return
     changesLease = node
     await untilSaved(node)
-    if (whyNot !== undefined && !isOver()) await node.giveUpExactLease()
     while (isReloading()) await sleep(20)
     if (isOver()) return
     lostLease = whyNot?.problem
@@ -138,17 +136,16 @@ export async function openManager(
     runNode(present.fileWarnings!, was, node.state().config.oldFiles === true)
   }
 
-  function replaceNode(next: Settings, { problems, files }: ReadFiles, bridged: Known | undefined): void {
+  function replaceNode(next: Settings, { problems, files }: ReadFiles): void {
     lostLease = undefined
     const was = present.settings
-    watchService(next) // gives the following work more time
     present.node!.detach()
     present.settings = next
     present.notInForce = undefined
     journal.use(next.logging)
     inform('configuration reloaded')
     milestone('reloaded', 'the configuration was reloaded')
-    runNode(warningsOf(startup, problems, files), was, false, bridged)
+    runNode(warningsOf(startup, problems, files), was, false)
     keepCopy(files)
   }
 
@@ -187,12 +184,9 @@ export async function openManager(
     async endForRestart() {
       if (present.isEnding) return
       present.isEnding = true
-      await present.node!.bridging.begin()
       await untilSaved(present.node!)
-      const bridged = await present.node!.bridging.finish()
       inform('tandemd ends for a restart; all resources keep running')
       present.node!.detach()
-      if (bridged !== undefined) await stateFile.save({ known: bridged }, 1_000).catch(() => undefined)
       exit()
     },
   }

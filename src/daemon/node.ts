@@ -1,6 +1,8 @@
 /** One node with one set of settings: runs the core, which makes all decisions, and the parts around it. */
+import type { LockedMemory } from '../agents/base/addresses.ts'
 import type { GroupName } from '../common/types.ts'
 import { isCalm } from '../core/calm.ts'
+import { leaseTerms } from '../core/heldAddresses.ts'
 import type { Note } from '../core/note.ts'
 import { textOf } from '../core/noteText.ts'
 import type { Cluster } from '../core/state.ts'
@@ -15,7 +17,6 @@ import { watchHeldGroups } from './host/held.ts'
 import { type NodeOrders, nodeOrders } from './nodeOrders.ts'
 import { type NodeOptions, type NodeParts, openParts } from './nodeParts.ts'
 import { nodeStatus } from './nodeStatus.ts'
-import { type Bridging, openBridging } from './reload/bridging.ts'
 import { type ReloadableNode, stopRemoved } from './reload/reload.ts'
 import { peersLostBy } from './reload/trial.ts'
 import { startPeriodicChecks } from './resources/periodicChecks.ts'
@@ -30,11 +31,10 @@ export interface Node extends ReloadableNode, RunningNode, NodeOrders {
   /** Carries out `tandem fence test`, `off` and `prove`. */
   readonly fence: OperatorFencing['answer']
   leave(): void
-  readonly bridging: Bridging
   /** Why the exact lease has been failing for seconds; undefined if it works, or if there is none. */
   whyLeaseFails(): string | undefined
   /** See `AddressKeeper`. */
-  giveUpExactLease(): Promise<void>
+  lockedMemory(): LockedMemory | undefined
   /** Runs the core once although nothing has happened. This shows the watchdog of systemd that the process still works. */
   poke(): void
   /** Stops this object, for a reload or a restart. The resources and the heartbeat process keep running for the next one. */
@@ -52,10 +52,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
   const lacking = (group: GroupName): string | undefined => resources.copies.lacking(group) ?? checks.lacking(group)
   const parts: NodeParts = openParts(startup, options, { state, post, noted, lacking, node: () => node })
   const { resources, heartbeat, network, fencer, flags, questions, orders, hooks } = parts
-  const tellHeldGroups = watchHeldGroups(
-    { timing: settings.timing, lastStops: resources.lastStops },
-    options.onHeldGroups,
-  )
+  const tellHeldGroups = watchHeldGroups(resources.lastStops, options.onHeldGroups)
   let leaving = false
   let exiting = false
 
@@ -77,8 +74,9 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     if (c.config.fencing) flags.rehearse(c)
     if (settings.fencesFailedStop) parts.fenceFailedStops(c)
     heartbeat.calm(isCalm(c))
+    heartbeat.allow(leaseTerms(c))
     options.onRound()
-    tellHeldGroups(c, heartbeat.pid(), heartbeat.timing())
+    tellHeldGroups(c, heartbeat.pid())
     if (leaving && !exiting) exit() // only now, after the remaining effects, such as the last report to the peers
   }
 
@@ -113,8 +111,6 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
   const first = boot(coreConfig(settings, options.oldFiles), options.saved, nowMs())
   const perform = performer(parts, () => (leaving = true))
   const loop: Loop = startLoop(first, loopClock, perform, settled)
-  // Before the first step, so that the file `held` has the announced times from the beginning.
-  const bridging = openBridging(heartbeat, resources, state)
   stateFile.watch(parts.disk.notSaved)
   flags.rehearse(first)
   post({ type: 'tick' })
@@ -142,10 +138,9 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     missingScripts: resources.missingScripts,
     peersLostBy: next => peersLostBy(next, heartbeat, state),
     endTrial: heartbeat.restore,
-    stopRemoved: next => stopRemoved(next, resources, loop, text => journal.say('info', text), node.bridging),
-    bridging,
+    stopRemoved: next => stopRemoved(next, resources, loop, text => journal.say('info', text)),
     whyLeaseFails: resources.leases.whyLeaseFails,
-    giveUpExactLease: resources.leases.giveUpExactLease,
+    lockedMemory: resources.leases.lockedMemory,
     leave: () => post({ type: 'leave' }),
     poke: () => post({ type: 'tick' }),
     detach,

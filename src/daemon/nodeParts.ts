@@ -1,5 +1,6 @@
 /** The parts around the core of one node, and how they are connected. A reload replaces them all. */
 import { join } from 'node:path'
+import { hasAddresses } from '../common/lease.ts'
 import type { GroupName, NodeFlag, NodeId } from '../common/types.ts'
 import type { Settings } from '../config/settings.ts'
 import { restUntilMs } from '../core/calm.ts'
@@ -75,7 +76,7 @@ export function openParts(startup: Startup, options: NodeOptions, core: Core) {
       for (const one of hooks) one.address?.(group, change)
     },
   })
-  const heartbeat: HeartbeatClient = openHeartbeat(startup, options, core, resources, event => {
+  const heartbeat: HeartbeatClient = openHeartbeat(startup, options, core, event => {
     for (const one of hooks) one.fromBeat?.(event)
     if (event.type === 'heard') fencer.heard(event.heard)
     post(event)
@@ -137,7 +138,7 @@ export function openParts(startup: Startup, options: NodeOptions, core: Core) {
 }
 
 function openResources(
-  { dirs, journal }: Startup,
+  { dirs, journal, beatProgram }: Startup,
   { settings, onSystemdUnits }: NodeOptions,
   { state, post }: Core,
   listeners: Pick<Parameters<typeof openLocalResources>[3] & object, 'onMonitor' | 'onAddress'>,
@@ -148,6 +149,7 @@ function openResources(
     report => journal.say(report.type === 'note' ? 'info' : 'WARN', report.text),
     {
       ...listeners,
+      renewer: hasAddresses(settings) ? { beatDir: dirs.heartbeatDir, isUnit: beatProgram === undefined } : undefined,
       onLapsed: (group, is, isExpired) => post({ type: 'lapsed', group, is, isExpired }),
       // The other nodes treat this like a lost carrier. No interface has a name with a blank.
       onHandicapped: (group, is) => post({ type: 'carrier', device: `of ${group}`, up: !is, groups: [group] }),
@@ -171,7 +173,6 @@ function openHeartbeat(
   { dirs, journal, stateFile, beatProgram, initial }: Startup,
   { settings, saved }: NodeOptions,
   { state, post }: Core,
-  resources: LocalResources,
   take: (event: Event) => void,
 ): HeartbeatClient {
   return openHeartbeatClient({
@@ -182,7 +183,7 @@ function openHeartbeat(
     program: beatProgram,
     post: readMarksLast(take),
     presentKeys: initial.presentKeys,
-    leasesFit: resources.shortenLeases(saved.known?.deadtimeMs),
+    knownDeadtimeMs: saved.known?.deadtimeMs,
     onNoKeys() {
       journal.say('CRIT', noKeysText)
       process.exitCode = 6

@@ -5,11 +5,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConfigProblem } from '../config/problem.ts'
 import type { Settings } from '../config/settings.ts'
-import type { Known } from '../core/events.ts'
 import { changedFilesProblem, oldFilesProblem, problemLine, type ReadFiles } from '../files/configuration.ts'
 import type { Outcome } from '../protocol/requests.ts'
 import type { Present } from './present.ts'
-import { untilLeasesAreWhole, untilSettled, whyNotNow, whyTooLarge } from './reload/reload.ts'
+import { untilSettled, whyNotNow, whyTooLarge } from './reload/reload.ts'
 import type { Startup } from './startup.ts'
 
 export interface Reloader {
@@ -27,11 +26,11 @@ interface Reloaded extends Outcome {
   readonly problems: readonly ConfigProblem[]
 }
 
-/** @param replace ends the present node, and starts one with the settings that have passed all checks. For `bridged` see bridging.ts. */
+/** @param replace ends the present node, and starts one with the settings that have passed all checks. */
 export function newReloader(
   { journal, stateFile, read }: Startup,
   present: Present,
-  replace: (next: Settings, found: ReadFiles, bridged: Known | undefined) => void,
+  replace: (next: Settings, found: ReadFiles) => void,
 ): Reloader {
   let reloading = false
   /** The reloads read the files one after the other, so that the last one has the newest files. */
@@ -49,9 +48,7 @@ export function newReloader(
   async function readForReload(isStrict: boolean) {
     for (let waits = 0; reloading && waits < 20; waits++) await sleep(50)
     if (reloading) return undefined
-    const found = await read(isStrict)
-    if (!('failure' in found) && found.settings !== undefined) await untilLeasesAreWhole(present.node!)
-    return found
+    return read(isStrict)
   }
 
   async function reload(tell: (text: string) => void, isStrict = false): Promise<Reloaded> {
@@ -71,18 +68,16 @@ export function newReloader(
       return refuse(1, 'the files have errors')
     }
     reloading = true
-    let bridged: Known | undefined
     try {
       const why = whyTooLarge(was, next) ?? (await whyNotNow(old, stateFile, was, next, tell))
       if (why !== undefined) return refuse(4, why)
       const trouble = await old.stopRemoved(next)
       if (trouble !== undefined) return refuse(1, trouble)
-      if (!present.isEnding) bridged = await old.bridging.finish()
       if (present.isEnding) return ending()
     } finally {
       reloading = false
     }
-    replace(next, found, bridged)
+    replace(next, found)
     return { code: 0, text: 'reloaded', problems }
   }
 

@@ -2,7 +2,7 @@
 import { lstatSync, readFileSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
-import { whyNoExactLease } from '../agents/address/gateRules.ts'
+import { whyNoExactLease } from '../agents/address/gateTrial.ts'
 import { isProblem } from '../agents/base/results.ts'
 import { agentFacts, builtin } from '../agents/builtins.ts'
 import { earlyContext, isReplaced, resolve, scriptFault } from '../agents/resolve.ts'

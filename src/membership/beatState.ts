@@ -10,8 +10,6 @@ export interface BeatConfig {
   /** All nodes including this one, in any order. */
   readonly nodes: readonly NodeId[]
   readonly timing: Timing
-  /** See `hasOnlyLeases` in src/common/lease.ts. */
-  readonly hasOnlyLeases?: boolean | undefined
   readonly links: readonly LinkName[]
   /** Counts the starts of the heartbeat process on this node. Saved to disk before the first heartbeat. */
   readonly gen: number
@@ -21,6 +19,8 @@ export interface BeatConfig {
    */
   readonly genGuessed: boolean
   readonly realtime: boolean
+  /** The most that the lease of an earlier heartbeat process can have left. It counts until the renewer has told the truth. */
+  readonly leaseLeftMs?: number | undefined
   /** Replaces the protocol versions of this build, for tests of an upgrade. */
   readonly wire?: Wire
 }
@@ -37,6 +37,13 @@ export type BeatEvent =
   /** A new manager has connected. It gets the state of the links and the last heartbeat of each peer. */
   | { readonly type: 'attach' }
   | { readonly type: 'end' }
+  /** Like `end`, but another heartbeat process will follow. */
+  | { readonly type: 'restart' }
+  | { readonly type: 'terms'; readonly terms?: LeaseTerms | undefined }
+  /** From the renewer: no address answers after this time unless the lease is renewed. Undefined: it keeps no address. */
+  | { readonly type: 'kept'; readonly endsMs: number | undefined }
+  /** From the renewer: a ping node has answered the request of that time. */
+  | { readonly type: 'pinged'; readonly atMs: number }
   | { readonly type: 'datagram'; readonly datagram: Datagram; readonly link: LinkName }
   /** Sent when the time that `nextBeatMs` returns has come, after all sockets were read. If sent earlier, it has no effect. */
   | { readonly type: 'timer' }
@@ -46,6 +53,41 @@ export type BeatEffect =
   | { readonly type: 'send'; readonly datagram: Datagram }
   | { readonly type: 'tell'; readonly line: BeatLine }
   | { readonly type: 'exit' }
+  /** For the renewer: the addresses may answer until then. With `cuts`, no longer than that. */
+  | { readonly type: 'lease'; readonly untilMs: number; readonly cuts: boolean }
+  /** For the renewer: ask the ping nodes. */
+  | { readonly type: 'ping' }
+
+/** What only the manager knows about the lease. */
+export interface LeaseTerms extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
+  /** Without its peer, this node keeps its addresses only while a ping node answers. */
+  readonly needsPing: boolean
+  readonly hasWitness: boolean
+}
+
+export const sameTerms = (a: LeaseTerms | undefined, b: LeaseTerms | undefined): boolean =>
+  a?.warntimeMs === b?.warntimeMs &&
+  a?.deadtimeMs === b?.deadtimeMs &&
+  a?.needsPing === b?.needsPing &&
+  a?.hasWitness === b?.hasWitness
+
+/** See renewal.ts. */
+export interface Renewal {
+  readonly terms: LeaseTerms | undefined
+  /** When this process began to listen. */
+  readonly sinceMs: number
+  /** Whether the renewer has said anything, whether it keeps addresses, and the end of their lease that it has named. */
+  readonly isKnown: boolean
+  readonly isKept: boolean
+  readonly endsMs: number
+  /** The end of the lease that the renewer was told last. */
+  readonly toldMs: number
+  /** When the ping nodes were last asked, and when the newest request was sent that one has answered. */
+  readonly askedAtMs: number
+  readonly pingedAtMs: number
+  /** The first heartbeat with the longer deadtime, and how long this process waits for its acknowledgement. */
+  readonly bridge: { readonly firstSeq: number; readonly limitMs: number } | undefined
+}
 
 export type PureTrouble = 'same-name' | 'gen-refused' | 'reverted'
 
@@ -177,6 +219,7 @@ export interface BeatState {
   readonly pause: { readonly wokeAtMs: number; readonly freshSeq: number } | undefined
   readonly complainedAtMs: ReadonlyMap<string, number>
   readonly counts: BeatCounts
+  readonly renewal: Renewal
 }
 
 export const newBeat: BeatState = {
@@ -206,6 +249,17 @@ export const newBeat: BeatState = {
     longestLateMs: 0,
     longestLateAtMs: 0,
   },
+  renewal: {
+    terms: undefined,
+    sinceMs: 0,
+    isKnown: false,
+    isKept: false,
+    endsMs: 0,
+    toldMs: 0,
+    askedAtMs: 0,
+    pingedAtMs: Number.NEGATIVE_INFINITY,
+    bridge: undefined,
+  },
 }
 
 /** What `beatStep` works on while it handles one event: a writable copy of the state, and the effects collected so far. */
@@ -215,6 +269,12 @@ export interface Step {
   readonly effects: BeatEffect[]
   readonly nowMs: number
 }
+
+/** The last report of each node, this one included. */
+export const reportsOf = ({ report, peers }: BeatState): readonly (Report | undefined)[] => [
+  report,
+  ...peers.map(({ lastHeard }) => lastHeard?.report),
+]
 
 export function tell(step: Step, line: BeatLine): void {
   step.effects.push({ type: 'tell', line })

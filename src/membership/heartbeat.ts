@@ -6,6 +6,7 @@
  *   node and its groups) changes. After many changes, the extra heartbeat is delayed a little.
  * - It sends a read mark to the manager at each keepalive, and when the silence of a peer reaches warntime or deadtime. The
  *   message says that all sockets have been read. So the manager notices a dead peer as early as possible, and never too early.
+ * - It renews the lease of the service addresses (renewal.ts).
  * - If a timer is late by more than a quarter of deadtime, this process was paused, and the datagrams in its sockets are old.
  */
 import type { LinkName, Next, NodeId, Report, Timing } from '../common/types.ts'
@@ -22,6 +23,7 @@ import {
 import { wire } from './datagram.ts'
 import { memoryMs, newPath, noRoundTrip, silentFor } from './path.ts'
 import { receive } from './reception.ts'
+import { beginBridge, finishBridge, renew, renewalAfter, withNews } from './renewal.ts'
 import { sameReport } from './report.ts'
 import { isUrgent, newsAt, sendHeartbeat } from './sending.ts'
 
@@ -32,7 +34,10 @@ const lastHeartbeats = 3
 export function beatStep(before: BeatState, event: BeatEvent, nowMs: number): Next<BeatState, BeatEffect> {
   if (event.type === 'settings') return configure(before, event.config, event.boot, nowMs)
   const { config } = before
-  if (config === undefined) return [before, event.type === 'end' ? [{ type: 'exit' }] : nothing]
+  if (config === undefined) {
+    if (event.type === 'end' || event.type === 'restart') return [before, [{ type: 'exit' }]]
+    return [event.type === 'kept' ? { ...before, renewal: withNews(before.renewal, event) } : before, nothing]
+  }
   const lateMs = nowMs - nextReadMarkMs(before)
   if (event.type === 'timer' && nowMs < nextBeatMs(before)) return [before, nothing]
   const step: Step = { state: { ...before }, config, effects: [], nowMs }
@@ -40,6 +45,8 @@ export function beatStep(before: BeatState, event: BeatEvent, nowMs: number): Ne
   else if (event.type === 'timer' && lateMs >= 0) readMark(step, lateMs, false)
   if (event.type === 'timer' && nowMs >= step.state.news.dueMs) sendHeartbeat(step)
   handle(step, event)
+  if (finishBridge(step)) leave(step)
+  else renew(step)
   return [step.state, step.effects]
 }
 
@@ -58,7 +65,10 @@ function handle(step: Step, event: Exclude<BeatEvent, { type: 'settings' }>): vo
   if (event.type === 'datagram') receive(step, event.datagram, event.link)
   else if (event.type === 'report') useReport(step, event.report)
   else if (event.type === 'attach') informManager(step)
-  else if (event.type === 'end') leave(step)
+  else if (event.type === 'restart' && beginBridge(step)) sendHeartbeat(step)
+  else if (event.type === 'end' || event.type === 'restart') leave(step)
+  else if (event.type === 'terms' || event.type === 'kept' || event.type === 'pinged')
+    state.renewal = withNews(state.renewal, event)
 }
 
 function useReport(step: Step, report: Report): void {
@@ -175,7 +185,8 @@ function configure(before: BeatState, config: BeatConfig, boot: string, nowMs: n
   const first = before.config === undefined
   const nextSendMs = Math.min(before.nextSendMs, nowMs + config.timing.keepaliveMs)
   const start = first ? { boot, gen: config.gen } : {}
-  return [{ ...before, ...start, config, peers, nextSendMs }, nothing]
+  const renewal = renewalAfter(before.renewal, before.config?.timing, config.leaseLeftMs ?? 0, nowMs)
+  return [{ ...before, ...start, config, peers, nextSendMs, renewal }, nothing]
 }
 
 function newPeer(name: NodeId, reads: number): BeatPeer {

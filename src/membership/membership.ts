@@ -1,7 +1,7 @@
 /** What this node knows about each peer from its heartbeats. `judgement.ts` decides what silence means. */
-import { leaseFor } from '../common/lease.ts'
 import type { Fenced } from '../common/reasons.ts'
 import type { Health, LinkName, NodeId, Report, Timing } from '../common/types.ts'
+import { managerGraceMs } from './grace.ts'
 import { supportedUntilMs } from './report.ts'
 
 /** A heartbeat of a peer, as the heartbeat process passes it to the manager. Replayed heartbeats are not passed on. */
@@ -177,7 +177,7 @@ export function hear(m: Membership, heard: Heard): readonly [Membership, readonl
   const peer = m.peers.get(heard.from)
   const trace = m.traces.get(heard.from)
   if (peer === undefined || trace === undefined || !isNews(peer, trace, heard)) return [m, []]
-  const managerLives = heard.managerAgeMs < managerGraceMs(m.timing) // rule: alive-only-with-manager
+  const managerLives = heard.managerAgeMs < managerGraceMs(m.timing, heard.report) // rule: alive-only-with-manager
   const sameStart = peer.boot === heard.boot
   const next: Trace = {
     ...trace,
@@ -328,20 +328,3 @@ export const judgeWithinMs = ({ keepaliveMs }: Timing): number => Math.max(50, k
 
 /** The manager makes no decisions if the heartbeat process has not reported for this long that it has read its sockets. */
 export const laggingAfterMs = ({ keepaliveMs, deadtimeMs }: Timing): number => keepaliveMs + deadtimeMs / 4
-
-/**
- * How long a node counts as alive if its heartbeat process runs without a manager. There is no limit if deadtime is too short for
- * service addresses that expire on every host: the node might keep them, and after a takeover two nodes would have them.
- */
-export const managerGraceMs = (timing: Timing): number =>
-  leaseFor(timing, false) === 'none' ? Number.POSITIVE_INFINITY : graceMs(timing)
-
-const shortestGraceMs = 5_000
-const graceMs = ({ deadtimeMs }: Timing): number => Math.min(Math.max(deadtimeMs, shortestGraceMs), 60_000)
-
-/**
- * The same for this node. Its peers cannot know that it has an exact lease, so its heartbeat process falls silent after this time.
- * The longer deadtime that it announces for a restart has the time for that restart in it already.
- */
-export const ownGraceMs = (timing: Timing): number =>
-  timing.exactLease ? (leaseFor(timing, false) === 'none' ? graceMs(timing) : shortestGraceMs) : managerGraceMs(timing)

@@ -174,6 +174,10 @@ function receiveNews(step: Step, index: number, peer: BeatPeer, datagram: Datagr
       lastEchoes: echoesAfter(peer.lastEchoes, datagram, true, config.timing.warntimeMs, nowMs),
     })
     tell(step, { type: 'heard', heard })
+    // A peer that has stood still has little left of its lease, and needs the acknowledgement to renew it.
+    const wasStill =
+      seq === (peer.session?.newest ?? 0) + 1 && nowMs - (peer.silentSinceMs ?? nowMs) > datagram.deadtimeMs / 3
+    if (wasStill) reply(step, index) // rule: pause-is-acknowledged-at-once
   }
   if (echo.counted) state.trusted = true
   if (echo.knownGen !== undefined) learnGen(step, peer.name, echo.knownGen)

@@ -1,10 +1,11 @@
 /** Sends heartbeats: composes them from the state, and limits how many are sent between the regular ones. */
-import { leaseFor, leaseMs, renewEveryMs } from '../common/lease.ts'
+import { hasShortTimes } from '../common/lease.ts'
 import type { Report } from '../common/types.ts'
-import type { BeatConfig, BeatPeer, News, Step } from './beatState.ts'
+import { type BeatPeer, type News, reportsOf, type Step } from './beatState.ts'
 import { ageMs, bootTag, type Datagram, type Echo, managerAgeMs, versionToSend, wire } from './datagram.ts'
-import { ownGraceMs } from './membership.ts'
+import { ownGraceMs } from './grace.ts'
 import { send } from './path.ts'
+import { announcedDeadtimeMs } from './renewal.ts'
 import { sameNodes } from './report.ts'
 import { answer, type Candidate, type PeerSession } from './session.ts'
 
@@ -13,8 +14,8 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
   const { state, config, nowMs } = step
   if (state.report === undefined) return
   if (state.news.dueMs !== Number.POSITIVE_INFINITY) state.news = { ...state.news, dueMs: Number.POSITIVE_INFINITY }
-  const proves = nowMs - state.managerSeenAtMs < patienceMs(config, state.report)
-  if (!proves && config.timing.exactLease && !state.report.left) return // rule: silent-without-manager
+  const proves = nowMs - state.managerSeenAtMs < ownGraceMs(config.timing, reportsOf(state))
+  if (!proves && hasShortTimes(config.timing) && !state.report.left) return // rule: silent-without-manager
   state.sent = send(state.sent, nowMs, proves)
   const known = config.wire ?? wire
   const datagram: Datagram = {
@@ -26,23 +27,12 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
     seq: state.sent.seq,
     managerAgeMs: managerAgeMs(state.managerSeenAtMs, nowMs),
     realtime: config.realtime,
-    deadtimeMs: config.timing.deadtimeMs,
+    deadtimeMs: announcedDeadtimeMs(step),
     keepaliveMs: config.timing.keepaliveMs,
     echoes: [...echoes(state.peers, nowMs, answerTo), ...twinEcho(step)],
     report: withRemainingTimes(state.report, nowMs),
   }
   step.effects.push({ type: 'send', datagram })
-}
-
-/**
- * How long heartbeats go on without a manager. A node that serves only leased addresses serves nothing after their lease, so its peers
- * should not wait for it. That lease may have been due for renewal at the last sign of the manager. A node that serves nothing keeps nobody
- * waiting, and one that has announced a restart has a longer lease.
- */
-function patienceMs({ timing, hasOnlyLeases }: BeatConfig, { claims }: Report): number {
-  if (!hasOnlyLeases || leaseFor(timing, false) !== 'none') return ownGraceMs(timing)
-  const serves = [...claims.values()].some(({ state }) => state === 'running')
-  return serves ? leaseMs(timing) - renewEveryMs(timing) : ownGraceMs(timing) // rule: grace-ends-with-lease
 }
 
 /** Replaces the end times of `tandem disarm` and `tandem maintenance` by remaining times, because hosts have different clocks. */

@@ -238,6 +238,18 @@ export function longLived(options: LongLivedOptions): LongLived {
   }
 }
 
+/** Asks a child with a time limit that grows while the child misses it. `moreMs` is added to the limit of one question. */
+export function patiently(child: LongLived, clock: Clock, isLast: (line: string) => boolean) {
+  let withinMs = usualAnswerMs
+  return async (text: string, moreMs = 0): Promise<ChildAnswer | NoAnswer> => {
+    const sentMs = clock.nowMs()
+    const answer = await child.ask(text, isLast, { withinMs: withinMs + moreMs })
+    if (!('noAnswer' in answer)) withinMs = clock.nowMs() - sentMs < usualAnswerMs / 4 ? usualAnswerMs : withinMs
+    else if (answer.ended !== undefined) withinMs = Math.min(longerAnswerMs(withinMs), 3_000)
+    return answer
+  }
+}
+
 /** A child is killed if it prints a line with more characters than this. No valid answer is that long. */
 const longestLine = 16 * 1024 * 1024
 
@@ -262,7 +274,7 @@ export const realChild: SpawnChild = (file, args, events) => {
   return { write: text => void child.stdin?.write(text), kill }
 }
 
-function splitLines(stream: NodeJS.ReadableStream, line: (text: string) => void, tooLong: () => void): void {
+export function splitLines(stream: NodeJS.ReadableStream, line: (text: string) => void, tooLong: () => void): void {
   let rest = ''
   stream.setEncoding('utf8')
   stream.on('error', () => {})

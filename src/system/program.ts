@@ -10,7 +10,7 @@ import {
 } from 'node:child_process'
 import { accessSync, closeSync, constants, existsSync, openSync, readSync, statSync } from 'node:fs'
 import { getPriority, setPriority } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { exactSeconds } from '../common/duration.ts'
 import { readIfThere } from './optionalFiles.ts'
 import { processStat } from './processes.ts'
@@ -156,3 +156,10 @@ function* resets(keepsNice: boolean): Generator<string> {
 }
 
 const readSelf = (name: string): string => readIfThere(`/proc/self/${name}`)?.trim() ?? '0'
+
+/** The path of a program in the folder `bin` of Tandem, which is beside the folder of the bundles or above that of the source. */
+export function ownProgram(name: string): string {
+  let folder = __dirname
+  while (folder !== '/' && !existsSync(join(folder, 'bin', name))) folder = dirname(folder)
+  return join(folder, 'bin', name)
+}

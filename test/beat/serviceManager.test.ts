@@ -9,7 +9,7 @@ test('the first timer event and a reload set the limit, and each timer event is 
   watchdog.active({ keepaliveMs: 2_000, deadtimeMs: 5_000 })
   expect(told).toEqual([
     '5 READY=1',
-    '5 WATCHDOG_USEC=2500000 WATCHDOG=1',
+    '5 WATCHDOG_USEC=3000000 WATCHDOG=1',
     '5 WATCHDOG=1',
     '5 WATCHDOG_USEC=7500000 WATCHDOG=1',
     '5 WATCHDOG=1',
@@ -26,6 +26,17 @@ test('a missing service manager is not notified, and one that does not read does
   expect(() => busy.active({ keepaliveMs: 1_000, deadtimeMs: 10_000 })).not.toThrow()
 })
 
-test('the watchdog is a quarter of the deadtime, at least one second', () => {
-  expect([1_000, 4_000, 30_000].map(watchdogMs)).toEqual([1_000, 1_000, 7_500])
+test.each([
+  [100, 1_000, 1_000],
+  [250, 4_000, 2_550],
+])(
+  'at keepalive %i and deadtime %i ms, the limit of %i ms outlasts a pause of half a deadtime',
+  (keepaliveMs, deadtimeMs, limitMs) => {
+    expect(watchdogMs({ keepaliveMs, deadtimeMs })).toBe(limitMs)
+    expect(limitMs).toBeGreaterThan(deadtimeMs / 2 + keepaliveMs)
+  },
+)
+
+test('with a long deadtime the limit is a quarter of it, and at least 3 s', () => {
+  expect([10_000, 30_000].map(deadtimeMs => watchdogMs({ keepaliveMs: 1_000, deadtimeMs }))).toEqual([3_000, 7_500])
 })

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { takenInMs } from '../../src/beat/watchdog.ts'
+import { ownGraceMs } from '../../src/membership/grace.ts'
 
 const timing = { keepaliveMs: 1_000, warntimeMs: 3_000, deadtimeMs: 10_000, initdeadMs: 60_000 }
 const shortest = { ...timing, deadtimeMs: 5_000 }
@@ -22,7 +23,7 @@ describe('how long this node may hold its groups, counted from a heartbeat', () 
   ])('%s', (_what, times, { managerAgeS, ...more }, seconds) => {
     const nowMs = 1_000_000
     const takenAtMs = 'takenInS' in more ? nowMs + more.takenInS * 1_000 : undefined
-    expect(takenInMs({ managerSeenAtMs: nowMs - managerAgeS * 1_000, takenAtMs }, times, nowMs)).toBe(seconds * 1_000)
+    expect(takenInMs({ managerSeenAtMs: nowMs - managerAgeS * 1_000, takenAtMs, graceMs: ownGraceMs(times, [undefined]) }, times, nowMs)).toBe(seconds * 1_000)
   })
 })
 
@@ -35,6 +36,14 @@ test.each([
 ])('while the manager is away, answers extend its last limit: %s', (_what, agesS, seconds) => {
   const nowMs = 1_000_000
   const peers = agesS.map(ageS => ({ lastHeard: { echoedSentAtMs: ageS && nowMs - ageS * 1_000 } }))
-  const signs = { managerSeenAtMs: nowMs - 7_000, takenAtMs: nowMs + 2_000, supportMs: 10_000, peers }
+  const signs = { managerSeenAtMs: nowMs - 7_000, takenAtMs: nowMs + 2_000, supportMs: 10_000, graceMs: 10_000, peers }
   expect(takenInMs(signs, timing, nowMs)).toBe(seconds * 1_000)
+})
+
+test('the deadline follows the long grace, but only if every node knows it', () => {
+  const leftS = (...longGraces: boolean[]) => {
+    const graceMs = ownGraceMs(timing, longGraces.map(longGrace => ({ longGrace })))
+    return takenInMs({ managerSeenAtMs: 0, graceMs }, timing, 15_000) / 1_000
+  }
+  expect([leftS(true, true, true), leftS(true, true, false)]).toEqual([8, 4])
 })

@@ -40,7 +40,7 @@ function checkNoTakeover(cluster: TestCluster, sinceMs: number, owners: Readonly
 const ownersOf = (cluster: TestCluster): ReadonlyMap<string, string> =>
   new Map(cluster.groups.map(group => [group.address, nodesRunning(cluster, group).join()]))
 
-/** Pauses programs of a node for less than a deadtime. No group may move. An address may disappear only if its lease expires. */
+/** Pauses programs of a node for less than a deadtime. No group may move. An address may disappear only if tandem-beat pauses. */
 export async function shortPause(cluster: TestCluster): Promise<RoundResult> {
   const { deadtimeMs, keepaliveMs } = cluster.timing
   const node = randomNode(cluster)
@@ -56,7 +56,7 @@ export async function shortPause(cluster: TestCluster): Promise<RoundResult> {
   const backMs = nowMs() - toMs
   await waitUntilStable(cluster)
   if (toMs - fromMs > 0.9 * deadtimeMs) return { tooLong: true }
-  checkNothingMoved(cluster, fromMs, true)
+  checkNothingMoved(cluster, fromMs, components.includes('beat'))
   checkNoTakeover(cluster, fromMs, owners)
   const leaseExpired = cluster.addressChanges().some(one => one.atMs > fromMs && !one.on)
   return leaseExpired ? { backMs } : {}

@@ -113,9 +113,9 @@ function pidOfRunning(node: TestNode, component: Component): number {
 }
 
 /**
- * After tandemd was killed: may a lease have expired before the new tandemd renewed it? Then the kernel removed an address, which
- * came back later. A lease of 2 s, renewed each second, expires 1 s after the kill at the earliest, and an exact one a little
- * sooner. On a loaded machine the new tandemd may need longer to check the resources and to receive a heartbeat from its peer.
+ * After tandem-beat or tandem-lease was killed: may a lease have expired before the new one renewed it? Then an address was removed,
+ * and came back later. A lease of 2 s, renewed each second, expires 1 s after the kill at the earliest, and an exact one a little
+ * sooner. On a loaded machine the new process may need longer to start. A kill of tandemd alone ends no lease.
  */
 export async function leaseMayHaveExpired(cluster: TestCluster, killedMs: number): Promise<boolean> {
   const isUp = async (node: TestNode) => (await status(node))?.beat.state === 'up'
@@ -124,7 +124,7 @@ export async function leaseMayHaveExpired(cluster: TestCluster, killedMs: number
   )
   const downMs = nowMs() - killedMs
   const expired = downMs + cluster.timing.keepaliveMs > (cluster.hasLifetimeLease ? 900 : 600)
-  if (expired) cluster.note(`tandemd was down for ${Math.round(downMs)} ms: leases may have expired`)
+  if (expired) cluster.note(`the heartbeats were down for ${Math.round(downMs)} ms: leases may have expired`)
   return expired
 }
 

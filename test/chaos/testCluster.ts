@@ -62,7 +62,7 @@ export const timings: Readonly<Record<TimingName, Timing>> = {
   leasedPauses: { keepaliveMs: 200, warntimeMs: 1_500, deadtimeMs: 5_000, initdeadMs: 10_000 },
 }
 
-/** Shorter times need the exact lease: the kernel counts whole seconds, and removes an address up to 1.25 s late. */
+/** Such clusters get `exact_lease off`. Shorter times need the exact lease: the kernel counts whole seconds, and removes an address up to 1.25 s late. */
 const hasLifetimeLease = ({ keepaliveMs, deadtimeMs }: Timing): boolean => deadtimeMs >= 4 * keepaliveMs + 2_600
 
 export const groups: readonly ServiceGroup[] = [
@@ -163,6 +163,7 @@ function writeFiles(root: string, { dir, nodes }: NodeLab, { timing, policy, fai
     `warntime ${warntimeMs}ms`,
     `deadtime ${deadtimeMs}ms`,
     `initdead ${initdeadMs}ms`,
+    ...(hasLifetimeLease(timings[timing]) ? ['exact_lease off'] : []),
     'bcast eth0',
     ...names.map((_, i) => `ucast eth1 10.78.0.${i + 1}`),
     `auto_failback ${failback ? 'on' : 'off'}`,

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest'
+import { leaseKind } from '../../src/common/lease.ts'
 import { goodHaCf, read } from './reading.ts'
 
 const rest = goodHaCf.replace(/^(keepalive|deadtime) .*\n/gm, '')
@@ -25,9 +26,18 @@ test('where it fails, the warning says why, and the nodes still agree on their f
   expect(settings?.configDigest).toBe(read({ haCf: short }, works).settings?.configDigest)
 })
 
-test.each(['deadtime 3', 'deadtime 900ms'])('nftables is not tried at %s', deadtime => {
+test('long times have the exact lease too, and without it their lifetime and no warning', () => {
+  const long = `${rest}keepalive 100ms\ndeadtime 4\n`
+  const found = [read({ haCf: long, haResources }, works), read({ haCf: long, haResources }, fails)]
+  found.push(read({ haCf: `${long}exact_lease off\n`, haResources }, works))
+  expect(found.map(({ settings }) => leaseKind(settings!.timing))).toEqual(['exact', 'lifetime', 'lifetime'])
+  expect(found.flatMap(({ problems }) => problems)).toEqual([])
+  expect(new Set(found.map(({ settings }) => settings!.configDigest)).size).toBe(1)
+})
+
+test('nftables is not tried at times that allow no lease', () => {
   const whyNoExactLease = vi.fn(() => undefined)
-  const { settings } = read({ haCf: `${rest}keepalive 100ms\n${deadtime}\n` }, { whyNoExactLease })
+  const { settings } = read({ haCf: `${rest}keepalive 100ms\ndeadtime 900ms\n` }, { whyNoExactLease })
   expect(settings?.timing).not.toHaveProperty('exactLease')
   expect(whyNoExactLease).not.toHaveBeenCalled()
 })
@@ -57,7 +67,7 @@ test('exact_lease off is like a host without nftables, which is not even tried',
   ])
 })
 
-test.each(['on', 'off'])('exact_lease %s gets a note where the times need no such lease', value => {
-  const { problems, notes } = read({ haCf: `${goodHaCf}exact_lease ${value}\n` }, works)
-  expect([problems, notes]).toMatchObject([[], [{ code: 'HA112', line: 7 }]])
+test.each(['on', 'off'])('exact_lease %s gets a note where the times allow no such lease', value => {
+  const { notes } = read({ haCf: `${rest}keepalive 100ms\ndeadtime 900ms\nexact_lease ${value}\n` }, works)
+  expect(notes).toMatchObject([{ code: 'HA112', line: 7 }])
 })

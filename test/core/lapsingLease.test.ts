@@ -20,7 +20,7 @@ function hearAgain(core: Core, echoAgeMs: number): void {
 
 /** @param unheardMs how long before the last lapse the peer has not heard this node. */
 function afterLapses(report: Partial<Report>, unheardMs = 0) {
-  const core = newCore([], { timing: { ...pair.timing, exactLease: true } })
+  const core = newCore([], { timing: { ...pair.timing, deadtimeMs: 6_000, exactLease: true } })
   for (let lapse = 0; lapse < mostLapses; lapse++) {
     core.post({ type: 'lapsed', group: web, is: false })
     for (let second = 0; second < 11; second++) {

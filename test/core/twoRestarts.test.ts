@@ -1,6 +1,5 @@
-/** An upgrade restarts tandemd and then tandem-beat, while the new manager still counts with the longer times of the first restart. */
+/** In an upgrade from 0.2.0, tandem-beat is restarted while the new manager still counts with the deadtime that the former one announced. */
 import { expect, test } from 'vitest'
-import { bridgingTimes } from '../../src/common/lease.ts'
 import { step } from '../../src/core/step.ts'
 import { newCore } from '../daemon/cores.ts'
 
@@ -12,7 +11,7 @@ test('a slow restart of tandem-beat is a pause of this node, and no sign that th
   }
   const c = core.cluster()
   const timing = { keepaliveMs: 100, warntimeMs: 500, deadtimeMs: 1_000, initdeadMs: 30_000, exactLease: true as const }
-  const members = { ...c.members, timing: bridgingTimes(timing) }
+  const members = { ...c.members, timing: { ...timing, deadtimeMs: 15_400 } }
   const atMs = core.nowMs() + 1_600
   const [after, effects] = step(
     { ...c, config: { ...c.config, timing }, members },

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { LastStop } from '../../src/agents/base/agent.ts'
 import { heldFileText, watchHeldGroups } from '../../src/daemon/host/held.ts'
 import { newCore, web, wellCore } from './cores.ts'
-import { holding, stopOf, timing } from './holding.ts'
+import { holding, stopOf } from './holding.ts'
 
 describe('the file of held groups', () => {
   test('has one item per line, with special characters encoded', () => {
@@ -15,7 +15,7 @@ describe('the file of held groups', () => {
     ]
     expect(heldFileText(holding({ 'IPaddr2::10.0.0.9/24': stops }, 7), () => '99')).toBe(
       [
-        'timing 200 5000 5000',
+        'timing 200 5000 5000 5000 3000',
         'beat 7 99',
         'group IPaddr2%3A%3A10.0.0.9%2F24',
         'program 60000 1 HA_X%3Da%20b%25 %2Fetc%2Fha.d%2Fresource.d%2Fmy%20web stop',
@@ -32,8 +32,9 @@ describe('the held groups', () => {
   test('are reported when they may have changed, and only then', () => {
     const core = newCore()
     const told: unknown[] = []
-    const look = watchHeldGroups({ timing, lastStops: () => [] }, ({ beatPid, groups }) =>
-      told.push([beatPid, ...groups]),
+    const look = watchHeldGroups(
+      () => [],
+      ({ beatPid, groups }) => told.push([beatPid, ...groups]),
     )
     const news = (beatPid = 7): readonly unknown[] => {
       look(core.cluster(), beatPid)
@@ -49,12 +50,33 @@ describe('the held groups', () => {
     expect(news(8)).toEqual([[8, 'web']])
   })
 
+  test('are reported with the grace in force and the limit of systemd, also if only these change', () => {
+    const core = wellCore()
+    const told: unknown[] = []
+    const look = watchHeldGroups(
+      () => [],
+      ({ graceMs, hangLimitMs }) => told.push([graceMs, hangLimitMs]),
+    )
+    for (const longGrace of [false, true, true, false]) {
+      core.hear({}, { longGrace })
+      look(core.cluster(), 7)
+    }
+    expect(told).toEqual([
+      [10_000, 7_000],
+      [14_000, 11_000],
+      [10_000, 7_000],
+    ])
+  })
+
   test('do not include groups in maintenance, until the maintenance ends', () => {
     const core = wellCore()
     let held: unknown
-    const look = watchHeldGroups({ timing, lastStops: () => [] }, ({ groups, untouched }) => {
-      held = { groups, untouched }
-    })
+    const look = watchHeldGroups(
+      () => [],
+      ({ groups, untouched }) => {
+        held = { groups, untouched }
+      },
+    )
     const now = (): unknown => {
       look(core.cluster(), 7)
       return held

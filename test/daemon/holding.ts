@@ -14,6 +14,8 @@ export const stopOf = (file: string, ...args: readonly string[]): LastStop => ({
 })
 export const holding = (groups: Readonly<Record<string, readonly LastStop[]>>, beatPid?: number): HeldGroups => ({
   timing,
+  graceMs: 5_000,
+  hangLimitMs: 5_000,
   beatPid,
   groups: Object.keys(groups).map(name),
   untouched: [],

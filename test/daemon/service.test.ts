@@ -1,9 +1,10 @@
 /** What the service manager is told, and that silence follows when no turn does. */
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { openService, type Service } from '../../src/daemon/host/service.ts'
+import { hangLimitMs, openService } from '../../src/daemon/host/service.ts'
+import { newCore } from './cores.ts'
 
 let monotonicMs = 0
 
@@ -24,61 +25,45 @@ describe('the service manager', () => {
   })
   afterEach(() => void vi.restoreAllMocks().useRealTimers())
 
-  test('is told that the daemon is ready, and gives it a whole deadtime for its first work', () => {
+  test('is told that the daemon is ready, and each new limit at once', () => {
     const service = open()
-    service.watch(10_000, () => undefined)
+    service.alive(5_000)
     service.ready()
-    expect(told).toEqual(['7 WATCHDOG_USEC=10000000 WATCHDOG=1', '7 READY=1'])
+    for (const limitMs of [5_000, 11_000, 11_000, 5_000]) service.alive(limitMs)
+    expect(told).toEqual([
+      '7 WATCHDOG_USEC=5000000 WATCHDOG=1',
+      '7 READY=1',
+      '7 WATCHDOG_USEC=11000000 WATCHDOG=1',
+      '7 WATCHDOG_USEC=5000000 WATCHDOG=1',
+    ])
   })
 
-  function work(service: Service, ms: number): void {
-    for (let passed = 0; passed < ms; passed += 10) {
-      advance(10)
-      service.alive()
-    }
-  }
-
-  test('gets a watchdog of a quarter of the deadtime only while the daemon is punctual', () => {
-    const patience: boolean[] = []
-    const service = openService(
-      '7',
-      (_, text) => told.push(text),
-      is => patience.push(is),
-    )
-    const limit = (): string | undefined => [...told.join().matchAll(/USEC=(\d+)/g)].at(-1)?.[1]
-    service.watch(20_000, () => undefined)
-    work(service, 9_000)
-    expect(limit()).toBe('20000000')
-    work(service, 3_000)
-    expect(limit()).toBe('5000000')
-    monotonicMs += 2_000 // the daemon does not run
-    work(service, 9_000)
-    expect(limit()).toBe('20000000')
-    work(service, 4_000)
-    expect(limit()).toBe('5000000')
-    service.watch(80_000, () => undefined) // a reload
-    expect(limit()).toBe('60000000')
-    expect(patience).toEqual([true, false, true, false, true])
-  })
-
-  test('gets signs of life only after rounds of the core, and not more often than needed', () => {
-    const service = open()
-    service.watch(10_000, () => undefined)
-    work(service, 6_000)
-    told = []
-    for (let i = 0; i < 1_000; i++) {
-      advance(10)
-      service.alive()
-    }
-    expect(told.length).toBeGreaterThanOrEqual(15)
-    expect(told.length).toBeLessThanOrEqual(17)
-    expect(new Set(told)).toEqual(new Set(['7 WATCHDOG=1']))
-  })
+  test.each([10, 330, 600, 60_000])(
+    'with a round each %i ms, gets at most three signs of life a second, and enough for a hang of 10 s',
+    roundMs => {
+      const signs: number[] = []
+      const service = openService(
+        '7',
+        (_, text) => told.push(text),
+        () => signs.push(monotonicMs),
+      )
+      service.watch(() => service.alive(11_000))
+      for (let passed = 0; passed < 60_000; passed += roundMs) {
+        service.alive(11_000)
+        advance(roundMs)
+      }
+      const gaps = signs.map((atMs, nth) => (signs[nth + 1] ?? monotonicMs) - atMs)
+      expect(Math.max(...gaps) + 10_000).toBeLessThan(10_750)
+      expect(signs.length).toBeLessThanOrEqual(180)
+      expect(told).toHaveLength(signs.length)
+    },
+  )
 
   test('gets no sign of life without a round; poke asks for one', () => {
     const service = open()
     let poked = 0
-    service.watch(10_000, () => poked++)
+    service.watch(() => poked++)
+    service.alive(11_000)
     told = []
     advance(10_000)
     expect(poked).toBeGreaterThan(10)
@@ -87,10 +72,10 @@ describe('the service manager', () => {
 
   test('gives more time to stop as long as the core has rounds', () => {
     const service = open()
-    service.watch(10_000, () => undefined)
+    service.alive(11_000)
     service.stopping()
     advance(1_000)
-    service.alive()
+    service.alive(11_000)
     expect(told.at(-1)).toBe('7 WATCHDOG=1 EXTEND_TIMEOUT_USEC=15000000')
   })
 
@@ -100,6 +85,18 @@ describe('the service manager', () => {
     })
     expect(() => service.ready()).not.toThrow()
   })
+})
+
+test.each([
+  [1_000, true, 11_000],
+  [4_000, true, 11_000],
+  [4_000, false, 5_000],
+  [30_000, true, 27_000],
+  [120_000, false, 57_000],
+])('at a deadtime of %i ms, with the long grace %s, tandemd may hang for %i ms', (deadtimeMs, longGrace, limitMs) => {
+  const core = newCore([], { timing: { keepaliveMs: 100, warntimeMs: 500, deadtimeMs, initdeadMs: deadtimeMs } })
+  core.hear({}, { longGrace })
+  expect(hangLimitMs(core.cluster())).toBe(limitMs)
 })
 
 test('without a service manager nothing is written, whatever the variable contains', () => {
@@ -162,6 +159,12 @@ test.each([
   ]),
   ['tandem-beat', 'AmbientCapabilities=CAP_NET_BIND_SERVICE', 'it can open port 694'],
   ['tandem-beat', 'Before=tandemd.service', 'at a shutdown the heartbeats outlast the resources'],
+  ['tandem-lease', 'Before=tandemd.service', 'at a shutdown the addresses outlast the other resources'],
+  ['tandem-lease', 'Restart=always', 'it comes back after a crash'],
+  ['tandem-lease', 'RestartSec=0', 'it is back before the lease ends'],
+  ['tandem-lease', 'RuntimeDirectoryPreserve=yes', 'its end leaves the files of tandemd'],
+  ['tandem-lease', 'OOMScoreAdjust=-1000', 'a lack of memory does not end it'],
+  ['tandem-lease', 'MemorySwapMax=0', 'it never waits for the swap'],
   ['tandem-watchdog', 'DefaultDependencies=no', 'a shutdown that hangs is still reset'],
   ['tandem-watchdog', 'KillSignal=SIGINT', 'a stop switches the device off'],
 ])('%s has %s, so that %s', (unit, line) => {
@@ -169,16 +172,27 @@ test.each([
   expect(lines.filter(one => one.startsWith(line.replace(/=.*/, '=')))).toEqual([line])
 })
 
+test('tandemd brings tandem-lease, and no restart of another unit reaches it', () => {
+  expect(readFileSync('debian/tandem.tandemd.service', 'utf8')).toMatch(/^Wants=.* tandem-lease\.service/m)
+  expect(readFileSync('debian/tandem.tandem-lease.service', 'utf8')).not.toMatch(/^(PartOf|BindsTo|Requires)=/m)
+})
+
+test('the slice protects as much memory as its services together', () => {
+  const mibOf = (file: string) => Number(/^MemoryMin=(\d+)M$/m.exec(readFileSync(`debian/${file}`, 'utf8'))?.[1] ?? 0)
+  const services = readdirSync('debian').filter(file => file.endsWith('.service'))
+  expect(services.reduce((sum, file) => sum + mibOf(file), 0)).toBe(mibOf('tandem.slice'))
+})
+
 test('the units start the files that the package installs', () => {
   const installed = readFileSync('debian/tandem.install', 'utf8')
-  for (const unit of ['tandem-beat', 'tandemd', 'tandem-last-resort', 'tandem-watchdog']) {
+  for (const unit of ['tandem-beat', 'tandemd', 'tandem-lease', 'tandem-last-resort', 'tandem-watchdog']) {
     const text = readFileSync(`debian/tandem.${unit}.service`, 'utf8')
     for (const [, name] of text.matchAll(/\/usr\/lib\/tandem\/(bin\/[a-z-]+)/g)) expect(installed).toContain(`${name} `)
   }
 })
 
 test('the units have no setting that systemd 252 of Debian 12 does not know', () => {
-  for (const unit of ['tandemd', 'tandem-beat', 'tandem-last-resort', 'tandem-watchdog'])
+  for (const unit of ['tandemd', 'tandem-beat', 'tandem-lease', 'tandem-last-resort', 'tandem-watchdog'])
     expect(readFileSync(`debian/tandem.${unit}.service`, 'utf8')).not.toMatch(
       /^(RestartMode|RestartSteps|RestartMaxDelaySec|OpenFile|MemoryPressureWatch|DelegateSubgroup)=/m, // from 253 and 254
     )

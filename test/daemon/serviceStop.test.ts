@@ -7,12 +7,12 @@ import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 
-const stopsHeartbeats = ['--no-block stop tandem-beat.service']
+const stopsHelpers = ['--no-block stop tandem-beat.service tandem-lease.service']
 
 test.each([
   ['a restart', '412 tandemd.service restart running', 'SIGUSR2', []],
-  ['a stop', '412 tandemd.service stop running', 'SIGTERM', stopsHeartbeats],
-  ['an end without a job', '', 'SIGTERM', stopsHeartbeats],
+  ['a stop', '412 tandemd.service stop running', 'SIGTERM', stopsHelpers],
+  ['an end without a job', '', 'SIGTERM', stopsHelpers],
 ])('at %s, with the jobs "%s", tandemd gets %s', async (_, jobs, signal, orders) => {
   const bin = mkdtempSync(join(tmpdir(), 'tandem-service-stop-'))
   const script = `#!/bin/sh\nif [ "$1" = list-jobs ]; then echo '${jobs}'; else echo "$*" >>${bin}/orders; fi\n`

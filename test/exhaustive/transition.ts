@@ -10,7 +10,8 @@ import { boot, nextStepMs, step } from '../../src/core/step.ts'
 import { type BeatEffect, type BeatEvent, newBeat } from '../../src/membership/beatState.ts'
 import type { Datagram } from '../../src/membership/datagram.ts'
 import { beatStep, nextBeatMs } from '../../src/membership/heartbeat.ts'
-import { type Heard, managerGraceMs } from '../../src/membership/membership.ts'
+import { managerGraceMs } from '../../src/membership/grace.ts'
+import type { Heard } from '../../src/membership/membership.ts'
 import { checkDeclaredDead, checkHandOver, checkJob, checkOneHolder, hearsNoPeer } from './law.ts'
 import { granted } from './lease.ts'
 import { type At, configOf, groupName, nodes, other, type Setting } from './setting.ts'
@@ -187,7 +188,7 @@ export class Transition {
     const side = this.side(at)
     if (heard.atMs < this.nowMs) return // repeated for a new manager
     side.heardAtMs = heard.atMs
-    if (heard.managerAgeMs < managerGraceMs(this.setting.timing)) side.provedAtMs = heard.atMs
+    if (heard.managerAgeMs < managerGraceMs(this.setting.timing, heard.report)) side.provedAtMs = heard.atMs
     side.knowsBlocked = heard.report?.claims.get(groupName)?.state === 'blocked'
   }
 

@@ -5,7 +5,7 @@ import { obstacles } from '../../src/core/starting.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import { between, chance, pick, type Random } from '../../src/forecast/hosts/random.ts'
-import { managerGraceMs } from '../../src/membership/membership.ts'
+import { hasShortTimes } from '../../src/common/lease.ts'
 import { act } from '../simulator/faults.ts'
 import { type DeviceFault, failures } from './devices.ts'
 import type { FencedWorld } from './world.ts'
@@ -168,7 +168,7 @@ export class Round {
       // If deadtime is too short for leases, a node with a frozen manager counts as alive as long as its heartbeats arrive.
       'frozen manager': [
         `pause manager ${node}`,
-        ...(managerGraceMs(this.world.setting.timing) === Infinity ? cut : []),
+        ...(hasShortTimes(this.world.setting.timing) ? cut : []),
       ],
     }
     for (const words of actions[incident]) act(this.world, words)

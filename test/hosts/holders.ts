@@ -22,7 +22,7 @@ export interface Holders {
   /** The rounds from that time until now. */
   since(fromMs: number): Promise<Round[]>
   /** Waits for a round in which this host answers in all these ways, and no other host answers. Returns its time. */
-  untilOnly(host: string, asked?: readonly Way[]): Promise<number>
+  untilOnly(host: string, asked?: readonly Way[], limitMs?: number): Promise<number>
   close(): Promise<void>
 }
 
@@ -77,13 +77,13 @@ export async function watchHolders(
       await until('a round of the observer', patienceMs, () => from(askedMs).length > 0)
       return from(fromMs)
     },
-    async untilOnly(host, asked = ways) {
+    async untilOnly(host, asked = ways, limitMs = patienceMs) {
       const askedMs = nowMs()
       const find = (): Round | undefined =>
         from(askedMs).find(
           round => holdersIn(round).join() === host && asked.every(way => answersOf([round], host, way) > 0),
         )
-      await until(`only ${host} answers for the address`, patienceMs, () => find() !== undefined).catch(error => {
+      await until(`only ${host} answers for the address`, limitMs, () => find() !== undefined).catch(error => {
         throw new Error(
           `${error.message}; the last answers (${ways.join(', ')}): ${JSON.stringify(rounds.at(-1)?.answers)}`,
         )

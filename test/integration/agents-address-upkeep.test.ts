@@ -11,9 +11,9 @@ import type { Host } from '../../src/agents/base/host.ts'
 import { isProblem } from '../../src/agents/base/results.ts'
 import { createHost } from '../../src/agents/host.ts'
 import { raisePriority } from '../../src/daemon/host/leaseInUse.ts'
-import { realChild } from '../../src/system/longLived.ts'
+import { timesWithLifetime } from '../agents/address/times.ts'
 import { patienceMs, until } from '../hosts/shell.ts'
-import { outlastKeeper } from './keeperLab.ts'
+import { endChildren, isRenewer, outlastKeeper, ownChild } from './keeperLab.ts'
 
 const here = `tupkeep${process.pid}`
 const there = `tclient${process.pid}`
@@ -40,16 +40,18 @@ function openHost(leaseSeconds: number, slow?: string): void {
   host = createHost({
     runDir: dir,
     leaseSeconds,
+    lease: { timing: timesWithLifetime(leaseSeconds), realtime: false, beatDir: dir, isUnit: false },
     report: () => {},
     spawnChild(file, args, events) {
-      const before = slow === undefined || args.includes('monitor') ? [] : ['sh', join(dir, 'slow')]
-      return realChild('nsenter', [`--net=/run/netns/${here}`, ...before, file, ...args], events)
+      const before = slow === undefined || args.includes('monitor') || isRenewer(file) ? [] : ['sh', join(dir, 'slow')]
+      return ownChild('nsenter', [`--net=/run/netns/${here}`, ...before, file, ...args], events)
     },
     sysctl: {
       read: path => runIn(here, `cat /proc/sys/net/${path}`),
       write: (path, value) => void runIn(here, `echo ${value} >/proc/sys/net/${path}`),
     },
   })
+  void host.addresses.resume([{ family: 4, address: '10.9.0.9' }])
 }
 
 function connect(): void {
@@ -68,9 +70,10 @@ beforeEach(() => {
   openHost(8)
   renewals = setInterval(() => void host.addresses.renew(host.clock.nowMs() + holdMs), 1_000)
 })
-afterEach(() => {
+afterEach(async () => {
   clearInterval(renewals)
   host.close()
+  await endChildren()
   for (const space of [here, there]) execFileSync('ip', ['netns', 'del', space])
   rmSync(dir, { recursive: true, force: true })
 })
@@ -305,10 +308,9 @@ describe('a long lease', () => {
   test('is cut by the next manager', async () => {
     clearInterval(renewals)
     openHost(50)
-    const { address } = await start('10.9.0.9/24/eth0:web')
-    openHost(3)
-    await host.addresses.shorten([address!], 2, 60_000)
-    expect(addresses()).toMatch(/10\.9\.0\.9\/32 .* eth0:web.*valid_lft [12]sec/)
+    await start('10.9.0.9/24/eth0:web')
+    openHost(2)
+    await expect.poll(addresses, soon).toMatch(/10\.9\.0\.9\/32 .* eth0:web.*valid_lft [12]sec/)
     await expect.poll(addresses, soon).not.toContain('10.9.0.9')
   })
 })

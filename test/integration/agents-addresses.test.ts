@@ -1,6 +1,6 @@
 /** The agent for service addresses with the real kernel: two hosts, each a network namespace, joined by one cable. */
 import { execFileSync, spawn } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
@@ -14,10 +14,10 @@ import { performJob } from '../../src/agents/perform.ts'
 import { resolve } from '../../src/agents/resolve.ts'
 import type { GroupName, Job, NodeId } from '../../src/common/types.ts'
 import { raisePriority } from '../../src/daemon/host/leaseInUse.ts'
-import { realChild } from '../../src/system/longLived.ts'
+import { timesWithLifetime } from '../agents/address/times.ts'
 import { patienceMs, sleep } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
-import { outlastKeeper } from './keeperLab.ts'
+import { endChildren, outlastKeeper, ownChild } from './keeperLab.ts'
 
 const here = `tagent${process.pid}`
 const there = `tpeer${process.pid}`
@@ -35,9 +35,10 @@ function openHost(leaseSeconds: number, isDeaf = false): void {
   host = createHost({
     runDir: dir,
     leaseSeconds,
+    lease: { timing: timesWithLifetime(leaseSeconds), realtime: false, beatDir: dir, isUnit: false },
     report: report => void reports.push(report),
     spawnChild: (file, args, events) =>
-      realChild(
+      ownChild(
         'nsenter',
         [`--net=/run/netns/${here}`, file, ...args],
         isDeaf && args.includes('monitor') ? { ...events, line() {} } : events,
@@ -47,10 +48,12 @@ function openHost(leaseSeconds: number, isDeaf = false): void {
       write: (path, value) => void runIn('sh', '-c', `echo ${value} >/proc/sys/net/${path}`),
     },
   })
+  void host.addresses.resume([{ family: 4, address: '10.9.0.9' }])
 }
 
 beforeAll(raisePriority) // as tandemd
 beforeEach(() => {
+  mkdirSync(dir, { recursive: true })
   execFileSync('ip', ['netns', 'add', here])
   execFileSync('ip', ['netns', 'add', there])
   ip('link', 'set', 'lo', 'up')
@@ -59,8 +62,9 @@ beforeEach(() => {
   execFileSync('ip', ['-n', there, 'link', 'set', 'eth0', 'up'])
   openHost(3)
 })
-afterEach(() => {
+afterEach(async () => {
   host.close()
+  await endChildren()
   execFileSync('ip', ['netns', 'del', here])
   execFileSync('ip', ['netns', 'del', there])
   rmSync(dir, { recursive: true, force: true })
@@ -114,7 +118,7 @@ describe('a service address in the subnet of an address of the host', () => {
   test('expires when renewals stop, and the other addresses stay', async () => {
     const bounds = [vip('10.9.0.9/24/eth0')]
     expect(await job('start', bounds, 2_900)).toEqual({ ok: true })
-    expect(host.addresses.remaining('10.9.0.9')).toBeLessThanOrEqual(2)
+    expect(host.addresses.remaining('10.9.0.9')).toBeLessThanOrEqual(2.9)
     await expect.poll(addresses, { timeout: patienceMs }).not.toContain('10.9.0.9')
     await expect.poll(reported).toEqual(['expired'])
     await host.addresses.renew(inMs(900)) // a lease shorter than a second is not granted
@@ -329,6 +333,7 @@ describe('IPsrcaddr', needs('resource-agents'), () => {
     ip('addr', 'add', '10.9.0.1/24', 'dev', 'eth0')
     expect(await job('start', [bind('IPaddr2', '10.9.0.9', { hasSource: true })], 1_500)).toEqual({ ok: true })
     ip('route', 'add', 'default', 'via', '10.9.0.254', 'src', '10.9.0.9') // as IPsrcaddr does
+    host.close()
     await sleep(4_000) // the kernel removes an address up to 1.4 s after its lease
     expect(ip('route', 'show', 'default')).toContain('via 10.9.0.254')
   })

@@ -1,123 +1,50 @@
-/**
- * The exact lease with the real kernel and the real nft: a server and a client, each a network namespace. The lease is long here, so
- * that a busy machine does not lose it. An address that is silent while it is still on its interface was silenced by nftables.
- */
-import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { afterEach, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { keyOf, renewer } from '../../src/agents/address/gateFrames.ts'
-import { exactLeaseTrial } from '../../src/agents/address/gateRules.ts'
-import { createHost } from '../../src/agents/host.ts'
-import { lateEndMs, leaseMs, leaseSeconds } from '../../src/common/lease.ts'
-import type { Timing } from '../../src/common/types.ts'
-import { raisePriority } from '../../src/daemon/host/leaseInUse.ts'
+/** The exact lease with the real kernel, nft and bin/lease: what the tables silence, and what a manager makes of them. */
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { exactLeaseTrial, whyNoExactLease } from '../../src/agents/address/gateTrial.ts'
 import { nowMs } from '../../src/system/clock.ts'
-import { realChild } from '../../src/system/longLived.ts'
+import { timesWithLifetime } from '../agents/address/times.ts'
 import { inNetwork, newPlace } from '../hosts/place.ts'
-import { patienceMs, run, sleep, until } from '../hosts/shell.ts'
+import { patienceMs, run, until } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
+import { outlastKeeper } from './keeperLab.ts'
+import {
+  answers,
+  changes,
+  crash,
+  hookedRenewer,
+  isThere,
+  keepRenewing,
+  lab,
+  leaseKey,
+  lookAtRenewer,
+  newManager,
+  onClient,
+  onServer,
+  other,
+  past,
+  pings,
+  removed,
+  renewerPid,
+  shown,
+  standInForBeat,
+  startBriefly,
+  timing,
+  useLeaseLab,
+  v4,
+  v6,
+  whole,
+} from './leaseLab.ts'
+
+// The trial runs its programs on the server.
+vi.mock(import('../../src/system/program.ts'), async original => {
+  const real = await original()
+  const resultNow: typeof real.resultNow = (file, args, options) =>
+    real.resultNow('nsenter', [`--net=${lab.server.netns}`, file, ...args], options)
+  return { ...real, resultNow }
+})
 
 const withNft = needs('nftables')
-const timing = {
-  keepaliveMs: 1_000,
-  warntimeMs: 3_000,
-  deadtimeMs: 6_000,
-  initdeadMs: 20_000,
-  exactLease: true,
-} as const
-const v4 = { family: 4, address: '10.9.0.9', prefix: 24, device: 'eth0' } as const
-const v6 = { family: 6, address: 'fd09::9', prefix: 64, device: 'eth0' } as const
-const other = { ...v4, address: '10.9.0.10' }
-
-let server: Awaited<ReturnType<typeof newPlace>>
-let client: typeof server
-let dir: string
-let host: ReturnType<typeof createHost>
-let reports: { type: string; text: string }[]
-/** While this is set, the frames that set the timers are kept here in place of being sent. A ticket has only two frames. */
-let heldBack: string[] | undefined
-/** While this is set, nft gets its commands this late. */
-let nftDelayMs: number | undefined
-let transactions: number
-
-const onServer = (script: string) => run(inNetwork(server, ['sh', '-ec', script]))
-const onClient = (script: string) => run(inNetwork(client, ['sh', '-ec', script]))
-const now = (script: string) =>
-  execFileSync('nsenter', [`--net=${server.netns}`, 'sh', '-c', script], { encoding: 'utf8' })
-
-function newManager(times: Timing = timing): void {
-  host?.close()
-  host = createHost({
-    runDir: dir,
-    leaseSeconds: leaseSeconds(times),
-    exactLease: times,
-    report: report => void reports.push(report),
-    spawnChild(file, args, events) {
-      const child = realChild('nsenter', [`--net=${server.netns}`, file, ...args], events)
-      return {
-        ...child,
-        write(text) {
-          if (text.startsWith('add table')) transactions++
-          if (heldBack && (text.match(/\bf0/g) ?? []).length > 2) heldBack.push(text)
-          else if (nftDelayMs && text.startsWith('add table')) setTimeout(() => child.write(text), nftDelayMs)
-          else child.write(text)
-        },
-      }
-    },
-    sysctl: {
-      read: path => now(`cat /proc/sys/net/${path}`),
-      write: (path, value) => void now(`echo ${value} >/proc/sys/net/${path}`),
-    },
-  })
-}
-
-beforeAll(raisePriority) // as tandemd
-beforeEach(async () => {
-  dir = mkdtempSync(join(tmpdir(), 'tandem-exact-'))
-  reports = []
-  heldBack = undefined
-  nftDelayMs = undefined
-  transactions = 0
-  server = await newPlace()
-  client = await newPlace()
-  const up = (n: number) =>
-    `ip addr add 10.9.0.${n}/24 dev eth0; ip addr add fd09::${n}/64 dev eth0 nodad; ip link set eth0 up`
-  await onServer(`ip link add eth0 type veth peer name eth0 netns ${client.pid}; ${up(1)}`)
-  await onClient(up(2))
-  await expect.poll(() => pings('fd09::1')).toBe(true)
-  newManager()
-})
-afterEach(async () => {
-  host.close()
-  await Promise.all([server.close(), client.close()])
-  rmSync(dir, { recursive: true, force: true })
-})
-
-const succeeds = (script: string) =>
-  onClient(script).then(
-    () => true,
-    () => false,
-  )
-const pings = (address: string) => succeeds(`ping -c 1 -W 0.5 ${address}`)
-const answers = (address: string) => until(`an answer of ${address}`, patienceMs, () => pings(address))
-const isThere = async (address: string) => (await onServer('ip -o addr')).includes(` ${address}/`)
-const whole = () => nowMs() + leaseMs(timing)
-const past = (untilMs: number) => sleep(untilMs + lateEndMs(timing) - nowMs())
-const changes = () => reports.flatMap(({ type }) => (type === 'note' ? [] : type))
-
-/** Starts the addresses with a lease of 2 s, much less than their lifetime. Returns when it ends. */
-async function startBriefly(...addresses: Parameters<typeof host.addresses.add>[0]): Promise<number> {
-  const untilMs = nowMs() + 2_000
-  expect(await host.addresses.add(addresses, untilMs)).toEqual({ ok: true })
-  return untilMs
-}
-
-function keepRenewing(): void {
-  const timer = setInterval(() => void host.addresses.renew(whole()), 300)
-  onTestFinished(() => clearInterval(timer))
-}
+useLeaseLab()
 
 /** Whether the server tells the client the hardware address: by ARP, or by neighbour discovery. */
 async function resolves(address: string): Promise<boolean> {
@@ -131,7 +58,7 @@ test('silences IPv4, IPv6, ARP and neighbour discovery at its end, and leaves th
   const both = (ask: typeof pings) => Promise.all([ask(v4.address), ask(v6.address)])
   expect(await both(resolves)).toEqual([true, true])
   expect(await both(pings)).toEqual([true, true])
-  host.close()
+  await crash()
   await past(untilMs)
   expect(await both(pings)).toEqual([false, false])
   expect(await both(resolves)).toEqual([false, false])
@@ -155,22 +82,64 @@ test('silences traffic that the firewall forwards to another host', withNft, asy
   await onServer('echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all') // so an answer comes from the other host
   const untilMs = await startBriefly(v4)
   await answers(v4.address)
+  await crash()
   await past(untilMs)
   expect(await pings(v4.address)).toBe(false)
   expect(await isThere(v4.address)).toBe(true)
 })
 
 test('a renewal that reaches the kernel late revives nothing', withNft, async () => {
+  const beforeFrame = await hookedRenewer()
+  const beat = await standInForBeat()
   const untilMs = await startBriefly(v4)
-  const late: string[] = []
-  heldBack = late
-  void host.addresses.renew(whole())
-  await until('a renewal', patienceMs, () => late.length > 0)
-  host.close()
+  lab.host.close()
+  // The guard comes after the lease. There the renewer stops, so that it removes nothing.
+  beforeFrame(`wait_ms(3_500) if $timer == 2 && !$was_late++; kill 'STOP', $$ if $timer == 1 && $was_late`)
+  beat.tell(`until ${Math.floor(untilMs + 100)}`)
+  await expect.poll(() => onServer(`cat /proc/${renewerPid()}/status`)).toContain('(stopped)')
+  expect([await pings(v4.address), await isThere(v4.address)]).toEqual([false, true])
+})
+
+test('a renewal that is late, but within its ticket, does not prolong the lease', withNft, async () => {
+  const beforeFrame = await hookedRenewer()
+  const untilMs = nowMs() + 8_000
+  await lab.host.addresses.add([v4], untilMs)
+  lab.host.close()
+  beforeFrame('wait_ms(120) if $timer == 2')
+  const endsMs: number[] = []
+  for (let askedMs = nowMs(); askedMs < untilMs - 1_000; askedMs = nowMs()) {
+    const set = await onServer('nft list set arp tandem leases; sleep 0.2')
+    const [, seconds = 0, ms = 0] =
+      new RegExp(`${leaseKey} timeout \\w+ expires (?:(\\d+)s)?(?:(\\d+)ms)?`).exec(set) ?? []
+    endsMs.push(askedMs + 1_000 * Number(seconds) + Number(ms))
+  }
+  expect(Math.max(...endsMs)).toBeGreaterThan(untilMs - 1_000)
+  expect(Math.max(...endsMs)).toBeLessThanOrEqual(untilMs)
+})
+
+test('the last address is free of the tables before nft has deleted them', withNft, async () => {
+  const untilMs = whole()
+  await lab.host.addresses.add([v4], untilMs)
+  lab.nftDelayMs = 60_000
+  expect(await newManager([v4], timesWithLifetime(0))).toEqual(['running'])
   await past(untilMs)
-  await run(inNetwork(server, ['perl', '-e', renewer]), late[0])
-  expect(await pings(v4.address)).toBe(false)
-  expect(await isThere(v4.address)).toBe(true)
+  expect([await pings(v4.address), await onServer('nft list tables')]).toEqual([
+    true,
+    expect.stringContaining('tandem'),
+  ])
+})
+
+test('a slow host gets longer tickets; renewals that are always too late are reported', withNft, async () => {
+  const beforeFrame = await hookedRenewer()
+  const beat = await standInForBeat()
+  await startBriefly(v4)
+  lab.host.close()
+  beforeFrame('wait_ms(30) if $timer == 2')
+  const untilMs = Math.floor(nowMs() + 11_000)
+  beat.tell(`until ${untilMs}`)
+  await expect.poll(async () => (await lookAtRenewer()).leasedMs).toBeGreaterThan(untilMs - 4_000)
+  beforeFrame('wait_ms(250) if $timer == 2')
+  await expect.poll(async () => (await lookAtRenewer()).gateTrouble).toBe('its renewals reach the kernel too late')
 })
 
 test(
@@ -178,10 +147,10 @@ test(
   withNft,
   async () => {
     await past(await startBriefly(v4))
-    expect(await host.addresses.add([other], whole())).toEqual({ ok: true })
+    expect(await lab.host.addresses.add([other], whole())).toEqual({ ok: true })
     await answers(other.address)
     expect(await pings(v4.address)).toBe(false)
-    await host.addresses.renew(whole(), () => false)
+    await lab.host.addresses.renew(whole(), () => false)
     await expect.poll(changes).toEqual(['expired'])
     expect(await isThere(v4.address)).toBe(false)
     keepRenewing()
@@ -190,59 +159,98 @@ test(
   },
 )
 
-test('in maintenance an address has the longer lease, and the others do not', withNft, async () => {
+/** Starts two addresses with a lease of 3 s, and gives `other` a longer one. Returns when the short one ends. */
+async function startInMaintenance(): Promise<number> {
   const untilMs = await startBriefly(v4, other)
-  await host.addresses.renew(untilMs, () => false, { untilMs: whole(), covers: address => address === other.address })
+  const longer = { untilMs: nowMs() + 11_000, covers: (address: string) => address === other.address }
+  await lab.host.addresses.renew(untilMs, () => false, longer)
+  return untilMs
+}
+
+test('in maintenance an address has the longer lease, and the others do not', withNft, async () => {
+  const untilMs = await startInMaintenance()
+  await crash()
   await past(untilMs)
   expect(await Promise.all([pings(v4.address), pings(other.address)])).toEqual([false, true])
 })
 
+test('the longer lease outlasts a new renewer, and a new manager', withNft, async () => {
+  await past(await startInMaintenance())
+  await expect.poll(changes).toEqual(['expired'])
+  const first = renewerPid()
+  process.kill(first, 'SIGKILL')
+  await expect.poll(async () => renewerPid() !== first && (await lookAtRenewer()).hasOrder).toBe(true)
+  expect([await pings(other.address), await isThere(v4.address)]).toEqual([true, false])
+  expect(await newManager([v4, other])).toEqual(['stopped', 'running'])
+  await outlastKeeper(lab.host, 500)
+  expect(await pings(other.address)).toBe(true)
+})
+
 test('a new manager continues a running lease, and removes an address whose lease has ended', withNft, async () => {
-  const untilMs = await startBriefly(v4, v6)
-  const takeOn = async () => {
-    newManager()
-    await host.addresses.shorten([v4, v6], leaseSeconds(timing), patienceMs)
-    return (await host.addresses.adopt([v4, v6])).map(({ status }) => status)
-  }
-  expect(await takeOn()).toEqual(['running', 'running'])
+  const untilMs = nowMs() + 4_000
+  expect(await lab.host.addresses.add([v4, v6], untilMs)).toEqual({ ok: true })
+  expect(await newManager([v4, v6])).toEqual(['running', 'running'])
+  await crash()
+  expect(await newManager([v4, v6])).toEqual(['running', 'running'])
+  await crash()
   await past(untilMs)
   expect([await pings(v4.address), await isThere(v4.address)]).toEqual([false, true])
-  expect(await takeOn()).toEqual(['stopped', 'stopped'])
+  expect(await newManager([v4, v6])).toEqual(['stopped', 'stopped'])
   await expect.poll(() => onServer('nft list ruleset')).toBe('')
 })
 
-test(
-  'a bridge replaces the tables by a lifetime, and the next manager goes back to the exact lease when it can renew that',
+test.for([12, 4])(
+  'an address that 0.2.0 has left with %i s and no tables gets the exact lease',
   withNft,
-  async () => {
-    await startBriefly(v4)
-    await host.addresses.bridge(nowMs() + 30_000)
-    await host.addresses.renew(whole())
-    expect(await onServer('nft list ruleset')).toBe('')
-    expect(await onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft 2\dsec/)
-    newManager()
-    const fits = host.addresses.shorten([v4], leaseSeconds(timing), patienceMs)
-    await host.addresses.adopt([v4])
-    await host.addresses.renew(nowMs() + 1_000) // too little
-    expect(await onServer('nft list ruleset')).toBe('')
-    expect(await onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft \d\dsec/)
+  async left => {
+    await crash()
+    await onServer(`ip addr add ${v4.address}/32 dev eth0 valid_lft ${left} preferred_lft 0`)
+    const endMs = nowMs() + 1_000 * left
+    expect(await newManager([v4])).toEqual(['running'])
+    expect((await lookAtRenewer()).untilMs).toBeLessThanOrEqual(endMs)
     keepRenewing()
-    await fits
-    expect(await onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft [1-5]sec/)
-    expect(await onServer('nft list ruleset')).toContain(`${v4.address} : goto leased`)
-    await answers(v4.address)
+    await expect.poll(() => onServer('nft list ruleset')).toContain(`${v4.address} : goto leased`)
+    await outlastKeeper(lab.host, 4_500)
+    expect([await pings(v4.address), changes()]).toEqual([true, []])
   },
 )
 
-test('a bridged address gets its exact lease back even in the last seconds of its lifetime', withNft, async () => {
-  await startBriefly(v4)
-  await host.addresses.bridge(nowMs() + 9_500)
-  const fits = host.addresses.shorten([v4], leaseSeconds(timing), patienceMs)
-  await expect.poll(() => onServer(`ip -o addr show to ${v4.address}`)).toMatch(/valid_lft [1-4]sec/)
+test('tables that take no frames of this release are replaced, and their lease goes on', withNft, async () => {
+  await lab.host.addresses.add([v4], whole())
+  await crash()
+  await onServer('for family in inet arp; do nft insert rule $family tandem renewal drop; done')
+  expect(await newManager([v4])).toEqual(['running'])
+  const untilMs = whole()
   keepRenewing()
-  await fits
-  await answers(v4.address)
-  expect(changes()).toEqual([])
+  await past(untilMs)
+  expect([await pings(v4.address), changes()]).toEqual([true, []])
+})
+
+test('the timers of a saved ruleset that is loaded at boot are no lease', withNft, async () => {
+  await startBriefly(v4)
+  const saved = await onServer('nft --stateless list ruleset')
+  await crash()
+  await run(inNetwork(lab.server, ['nft', '-f', '-']), `flush ruleset\n${saved}`)
+  await onServer(`ip addr del ${v4.address}/32 dev eth0`)
+  await newManager([v4])
+  const untilMs = await startBriefly(v4)
+  expect((await lookAtRenewer()).untilMs).toBeLessThanOrEqual(untilMs)
+})
+
+test('a reload changes between the exact lease, a lifetime and no lease, and the address stays', withNft, async () => {
+  const [lifetime, none] = [timesWithLifetime(5), timesWithLifetime(0)]
+  const looks = {
+    exact: /valid_lft ([6-9]|1\d)sec.*goto leased/s,
+    lifetime: /valid_lft [1-5]sec.*\n$/,
+    none: /forever.*\n$/,
+  }
+  await lab.host.addresses.add([v4], whole())
+  keepRenewing()
+  for (const kind of ['lifetime', 'none', 'exact', 'none', 'lifetime', 'exact'] as const) {
+    expect(await newManager([v4], { exact: timing, lifetime, none }[kind])).toEqual(['running'])
+    await expect.poll(() => onServer(`ip -o addr show to ${v4.address}; nft list ruleset`)).toMatch(looks[kind])
+    expect([kind, await pings(v4.address), changes()]).toEqual([kind, true, []])
+  }
 })
 
 test(
@@ -250,21 +258,21 @@ test(
   withNft,
   async () => {
     const foreign = 'table inet filter {\n\tchain input {\n\t\ttcp dport 23 drop\n\t}\n}\n'
-    await run(inNetwork(server, ['nft', '-f', '-']), foreign)
+    await run(inNetwork(lab.server, ['nft', '-f', '-']), foreign)
     const { args, input } = exactLeaseTrial()
-    await run(inNetwork(server, ['nft', ...args]), input)
+    await run(inNetwork(lab.server, ['nft', ...args]), input)
     expect(await onServer('nft list ruleset')).toBe(foreign)
-    expect(await host.addresses.add([v4, v6], whole())).toEqual({ ok: true })
+    expect(await lab.host.addresses.add([v4, v6], whole())).toEqual({ ok: true })
     const saved = [await onServer('nft list ruleset'), await onServer('nft --stateless list ruleset')]
-    expect(await host.addresses.add([other], whole())).toEqual({ ok: true })
+    expect(await lab.host.addresses.add([other], whole())).toEqual({ ok: true })
     const count = async (text: string) => (await onServer('nft list ruleset')).split(text).length - 1
+    keepRenewing()
     for (const ruleset of [foreign, ...saved]) {
-      await run(inNetwork(server, ['nft', '-f', '-']), `flush ruleset\n${ruleset}`)
-      await host.addresses.renew(whole())
+      await run(inNetwork(lab.server, ['nft', '-f', '-']), `flush ruleset\n${ruleset}`)
       await expect.poll(() => count(' : goto leased')).toBe(5)
-      await expect.poll(() => count(`${keyOf(2).toString(16)} timeout`)).toBe(2)
+      await expect.poll(() => count(`${leaseKey} timeout`)).toBe(2)
     }
-    expect(await host.addresses.remove([v4, v6, other])).toEqual({ ok: true })
+    expect(await lab.host.addresses.remove([v4, v6, other])).toEqual({ ok: true })
     await expect.poll(() => onServer('nft list ruleset')).toBe(foreign)
     expect(changes()).toEqual([])
   },
@@ -272,7 +280,7 @@ test(
 
 test('a ruleset can be loaded again that was saved after the lease had grown', withNft, async () => {
   await startBriefly(v4)
-  await host.addresses.renew(whole())
+  await lab.host.addresses.renew(whole())
   await onServer('rules=$(nft list ruleset); echo "flush ruleset; $rules" | nft -f -')
 })
 
@@ -290,8 +298,8 @@ test('says why it fails if lo is down', withNft, async () => {
   await startBriefly(v4)
   await onServer('ip link set lo down')
   keepRenewing()
-  await until('the reason', patienceMs, () => host.addresses.whyLeaseFails() !== undefined)
-  expect(host.addresses.whyLeaseFails()).toBe('cannot send on lo: Network is down')
+  await until('the reason', patienceMs, () => lab.host.addresses.whyLeaseFails() !== undefined)
+  expect(lab.host.addresses.whyLeaseFails()).toBe('cannot send on lo: Network is down')
 })
 
 test.for([
@@ -308,7 +316,7 @@ test.for([
   await onClient('ip neigh flush all')
   const untilMs = await startBriefly(onTop)
   await answers(v4.address)
-  host.close()
+  await crash()
   await past(untilMs)
   expect([await resolves(v4.address), await isThere(v4.address)]).toEqual([false, true])
   await onServer(`ip neigh flush all; ping -c 1 -W 0.2 -I ${v4.address} 10.9.0.2 || true`)
@@ -316,21 +324,20 @@ test.for([
 })
 
 test('a lease that has ended only in the kernel counts as a lapse, and the address stays', withNft, async () => {
-  await startBriefly(v4)
-  await host.addresses.renew(whole())
-  await onServer(`nft delete element inet tandem leases '{ ${keyOf(2)} }'`)
-  expect(await pings(v4.address)).toBe(false)
-  await host.addresses.renew(whole())
-  expect([changes(), await pings(v4.address)]).toEqual([['expired', 'restored'], true])
+  await lab.host.addresses.add([v4], whole())
+  await onServer(`nft delete element inet tandem leases '{ ${leaseKey} }'`)
+  keepRenewing()
+  await expect.poll(changes).toEqual(['expired', 'restored'])
+  expect(await pings(v4.address)).toBe(true)
 })
 
-test('an address stays while nft needs longer than a lifetime for another one', withNft, async () => {
+test('an address stays while nft needs longer than a lease for another one', withNft, async () => {
   const short = { ...timing, keepaliveMs: 100, deadtimeMs: 2_000 }
-  newManager(short)
+  await newManager([], short)
   await startBriefly(v4)
   keepRenewing()
-  nftDelayMs = 2_500
-  expect(await host.addresses.add([other], whole())).toEqual({ ok: true })
+  lab.nftDelayMs = 2_500
+  expect(await lab.host.addresses.add([other], whole())).toEqual({ ok: true })
   expect(changes()).toEqual([])
 })
 
@@ -338,66 +345,97 @@ test(
   'giving it up keeps an address that still has it for ever, and removes one that has lost it',
   withNft,
   async () => {
-    await past(await startBriefly(other))
-    await startBriefly(v4)
-    await host.addresses.giveUpExactLease()
-    expect(await onServer(`ip -o addr show to ${v4.address}`)).toContain('valid_lft forever')
+    await lab.host.addresses.add([v4], whole())
+    expect(await newManager([v4], timesWithLifetime(0))).toEqual(['running'])
+    expect(await shown(v4.address)).toContain('valid_lft forever')
+    await newManager()
+    const untilMs = await startBriefly(other)
+    await crash()
+    await past(untilMs)
+    expect(await newManager([v4, other], timesWithLifetime(0))).toEqual(['running', 'stopped'])
     expect([await pings(v4.address), await isThere(other.address)]).toEqual([true, false])
   },
 )
 
 test('silences a link-local address only on its interface, also under an alternative name', withNft, async () => {
   const local = { family: 6, address: 'fe80::1', prefix: 64, device: 'inside' } as const
-  await onServer(`ip link property add dev eth0 altname inside; ip link add eth1 type veth peer name eth1 netns ${client.pid}
+  await onServer(`ip link property add dev eth0 altname inside; ip link add eth1 type veth peer name eth1 netns ${lab.client.pid}
     ip link set eth1 up; ip addr add fe80::1/64 dev eth1 nodad`)
   await onClient('ip link set eth1 up')
   await answers('fe80::1%eth1')
   const untilMs = await startBriefly(local)
   expect(await pings('fe80::1%eth0')).toBe(true)
+  await crash()
   await past(untilMs)
   expect([await pings('fe80::1%eth0'), await pings('fe80::1%eth1')]).toEqual([false, true])
   await onServer('rules=$(nft list ruleset); echo "flush ruleset; $rules" | nft -f -')
-  newManager()
-  await host.addresses.shorten([local], leaseSeconds(timing), patienceMs)
+  await newManager([local])
   expect((await onServer('ip -o addr show to fe80::1')).match(/eth\d/g)).toEqual(['eth1'])
 })
 
 test('tables that are left behind do not silence an address that is added by hand', withNft, async () => {
   await startBriefly(v4)
-  host.close()
+  await crash()
   await until('the end of the lifetime', patienceMs, async () => !(await isThere(v4.address)))
   await onServer(`ip addr add ${v4.address}/24 dev eth0`)
   await answers(v4.address)
   expect(await onServer('nft list tables')).toContain('tandem')
 })
 
-test('300 addresses have one lease', withNft, async () => {
-  const many = Array.from({ length: 300 }, (_, at) => ({ ...v4, prefix: 32, address: `10.7.${at >> 8}.${at % 256}` }))
+test('1000 addresses have one lease, and are removed after it', withNft, async () => {
+  const many = Array.from({ length: 1_000 }, (_, at) => ({ ...v4, prefix: 32, address: `10.7.${at >> 8}.${at % 256}` }))
   await onClient('ip route add 10.7.0.0/16 dev eth0')
-  const untilMs = nowMs() + 3_000
-  expect(await host.addresses.add(many, untilMs)).toEqual({ ok: true })
-  const ends = () => Promise.all([pings('10.7.0.1'), pings('10.7.1.43')])
-  expect(await ends()).toEqual([true, true])
+  const stop = keepRenewing()
+  expect(await lab.host.addresses.add(many, whole())).toEqual({ ok: true })
+  const first = renewerPid()
+  await outlastKeeper(lab.host, 4_000) // a renewal of the lifetimes is due
+  const ends = () => Promise.all([pings('10.7.0.1'), pings('10.7.3.231')])
+  expect([await ends(), changes(), renewerPid()]).toEqual([[true, true], [], first])
+  stop()
+  const untilMs = whole()
+  lab.host.close()
   await past(untilMs)
   expect(await ends()).toEqual([false, false])
+  await removed('10.7.0.0/16')
 })
 
 test('an expected address starts without a transaction, and its lease ends in time', withNft, async () => {
   await onClient(`ip addr add ${v4.address}/24 dev eth0`)
-  await host.addresses.expect([v4])
+  await lab.host.addresses.expect([v4])
   await onServer(`ping -c 1 -W 5 ${v4.address}`) // where it still is
   await onClient(`ip addr del ${v4.address}/24 dev eth0`)
-  expect(transactions).toBe(1)
+  expect([lab.transactions, await onServer('nft list tables')]).toEqual([1, expect.stringContaining('arp tandem')])
   const untilMs = await startBriefly(v4)
-  expect(transactions).toBe(1)
+  expect(lab.transactions, JSON.stringify(lab.reports)).toBe(1)
   await answers(v4.address)
+  await crash()
   await past(untilMs)
   expect([await pings(v4.address), await isThere(v4.address)]).toEqual([false, true])
 })
 
 test('an expected address gets its lease although the tables were removed meanwhile', withNft, async () => {
-  await host.addresses.expect([v4])
+  await lab.host.addresses.expect([v4])
   await onServer('nft flush ruleset')
-  await past(await startBriefly(v4))
+  const untilMs = await startBriefly(v4)
+  await crash()
+  await past(untilMs)
+  expect([await pings(v4.address), await isThere(v4.address)]).toEqual([false, true])
+})
+
+test.for([
+  ['works', 'true', undefined],
+  ['notices NOARP on lo', 'ip link set lo arp off', expect.stringContaining('must not have the flag NOARP')],
+  ['notices that lo is down', 'ip link set lo down', expect.stringContaining('cannot send on lo: Network is down')],
+] as const)('the trial %s, and leaves no table', withNft, async ([, change, why]) => {
+  await onServer(change)
+  expect(whyNoExactLease()).toEqual(why)
+  expect(await onServer('nft list ruleset')).toBe('')
+})
+
+test('the trial works beside a running lease, and does not prolong it', withNft, async () => {
+  const untilMs = await startBriefly(v4)
+  await crash()
+  expect(whyNoExactLease()).toBeUndefined()
+  await past(untilMs)
   expect([await pings(v4.address), await isThere(v4.address)]).toEqual([false, true])
 })

@@ -13,11 +13,12 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
+import { tmpdir, uptime } from 'node:os'
 import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { LastStop } from '../../src/agents/base/agent.ts'
 import { type HeldGroups, keepHeldFile } from '../../src/daemon/host/held.ts'
+import { aliveMarker } from '../../src/daemon/host/service.ts'
 import { startTimeOf } from '../../src/system/processes.ts'
 import { holding, name, stopOf, timing } from '../daemon/holding.ts'
 import { asUnit } from '../hosts/installed.ts'
@@ -33,6 +34,14 @@ const nextChange = `case "$*" in *ActiveState*)
   fi ;;
 esac`
 
+const noLease = { timing: { ...timing, deadtimeMs: 3_000 }, graceMs: Number.POSITIVE_INFINITY }
+/** The times of a new pair with this deadtime. */
+const timesOf = (deadtimeMs: number) => ({
+  timing: { ...timing, keepaliveMs: deadtimeMs > 1_000 ? 250 : 100, deadtimeMs },
+  graceMs: 14_000,
+  hangLimitMs: 11_000,
+})
+
 describe('the last-resort stop', () => {
   let folder = ''
   beforeEach(() => {
@@ -46,6 +55,7 @@ describe('the last-resort stop', () => {
       `cd "${folder}"; echo "$@" >>asked; ${nextChange}\ncase "$*" in ${answers} esac 2>/dev/null; exit 0`,
     )
     state('activating')
+    aliveMarker(folder)()
   })
   afterEach(() => rmSync(folder, { recursive: true }))
 
@@ -131,8 +141,7 @@ describe('the last-resort stop', () => {
     // Without address leases (short deadtime), the same holds while only tandemd is missing: other nodes take over nothing while
     // they receive heartbeats.
     state('activating')
-    const noLease = { ...timing, deadtimeMs: 3_000 }
-    hold({ ...holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid), timing: noLease })
+    hold({ ...holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid), ...noLease })
     expect(await run()).toMatchObject({ code: 0, text: '' })
     expect(log()).toEqual([])
   })
@@ -181,34 +190,54 @@ describe('the last-resort stop', () => {
     expect(log()).toEqual([])
   })
 
-  /** A daemon that has begun to start and is not ready yet. */
-  function starting(): void {
-    const daemon = spawn('sleep', ['60'], { stdio: 'ignore' })
-    onTestFinished(() => void daemon.kill('SIGKILL'))
-    writeFileSync(join(folder, 'main'), `${daemon.pid}\n`)
+  /** Makes the last sign of life of the daemon this old. Returns the time from it to the one in a file. */
+  function hungFor(ms: number): (file: string) => number {
+    const atS = uptime() - ms / 1_000
+    writeFileSync(join(folder, 'alive'), `${atS.toFixed(2)}\n`)
+    return file => 10 * Number(readFileSync(join(folder, file), 'utf8')) - 1_000 * atS
   }
 
-  test('waits longer for a daemon that is starting on a slow machine', async () => {
-    state('activating')
-    starting()
-    hold(holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid))
-    later(4_600, { state: 'active' }) // without the process it stops everything after 4 s
+  test('waits for a daemon that needs 10 s to start, at a deadtime of 1 s', async () => {
+    hold({ ...holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid), ...timesOf(1_000) })
+    later(10_000, { state: 'active' })
     expect(await run()).toMatchObject({ code: 0, text: '' })
     expect(log()).toEqual([])
   })
 
-  test('stops everything a keepalive before 1.75 deadtimes have passed if the start of the daemon hangs', async () => {
-    state('activating')
-    starting()
+  test.each([
+    [1_000, 12_500],
+    [4_000, 13_900],
+  ])(
+    'at a deadtime of %i ms, stops a service after %i ms without a sign of the daemon and before the peer takes over, whoever has killed it',
+    async (deadtimeMs, earliestMs) => {
+      const times = timesOf(deadtimeMs)
+      hold({ ...holding({ a: [stopOf(program('web', `${clock} >"${folder}/stopped"`))] }, process.pid), ...times })
+      const sinceSign = hungFor(11_000)
+      expect((await run()).text).toContain('all resources are stopped')
+      expect(sinceSign('stopped')).toBeGreaterThan(earliestMs)
+      expect(sinceSign('stopped')).toBeLessThan(times.graceMs + 0.75 * deadtimeMs - times.timing.keepaliveMs)
+    },
+  )
+
+  test('leaves a group that has only an address until the end of the grace', async () => {
+    const told = await heartbeats()
+    hold({ ...holding({ a: [address().stop] }, process.pid), ...timesOf(1_000) })
+    const sinceSign = hungFor(11_000)
+    await run()
+    expect(sinceSign('gone')).toBeGreaterThan(13_900)
+    expect(sinceSign('ended')).toBeLessThan(17_000)
+    expect(told).toEqual(['{"type":"left"}\n'])
+  })
+
+  test('stops everything a keepalive before 1.75 deadtimes have passed, although new daemons show signs of life', async () => {
     hold(holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid))
-    const { text, tookMs } = await run()
-    expect({ log: log(), text }).toEqual({
-      log: ['web stop a b%'],
-      text: expect.stringContaining('did not come back in time'),
-    })
-    expect(tookMs).toBeGreaterThan(5_000)
-    // The peers count from the last sign of life of the daemon: up to a quarter of the deadtime before its end.
-    expect(tookMs).toBeLessThan(1.75 * timing.deadtimeMs - timing.keepaliveMs)
+    const sinceSign = hungFor(0)
+    const signs = setInterval(aliveMarker(folder), 1_000)
+    onTestFinished(() => clearInterval(signs))
+    expect((await run()).text).toContain('did not come back in time')
+    expect(log()).toEqual(['web stop a b%'])
+    expect(sinceSign('ended')).toBeGreaterThan(5_000)
+    expect(sinceSign('ended')).toBeLessThan(1.75 * timing.deadtimeMs - timing.keepaliveMs)
   })
 
   test('leaves a slow orderly stop to the daemon, although the heartbeats were restarted meanwhile', async () => {
@@ -250,9 +279,43 @@ describe('the last-resort stop', () => {
 
   test('does nothing if both run again, although the full run folder has the former heartbeat process', async () => {
     state('active')
+    const signs = setInterval(aliveMarker(folder), 300)
+    onTestFinished(() => clearInterval(signs))
     hold(holding({ a: [stopOf(noting('web'), 'stop')] }, 999_999_999))
     expect(await run()).toMatchObject({ code: 0, text: '' })
     expect(log()).toEqual([])
+  })
+
+  test('stops everything within a deadtime if the heartbeat process is back, but the daemon hangs', async () => {
+    state('active')
+    hold(holding({ a: [stopOf(noting('web'), 'stop')] }, 999_999_999))
+    expect((await run()).tookMs).toBeLessThan(timing.deadtimeMs - timing.keepaliveMs)
+    expect(log()).toEqual(['web stop a b%'])
+  })
+
+  /** Opens the socket of tandem-lease, which gives this answer to `left`. */
+  async function lease(answer: string): Promise<void> {
+    const server = createServer(socket => socket.on('data', text => `${text}` === 'left\n' && socket.write(answer)))
+    await new Promise<void>(done => server.listen(join(folder, 'lease.sock'), done))
+    onTestFinished(() => void server.close())
+  }
+
+  test('waits longer than a deadtime for the heartbeat process if the lease runs longer, but not until its end', async () => {
+    await lease('6000\n')
+    hold({ ...holding({ a: [stopOf(noting('web'), 'stop')] }, 999_999_999), ...timesOf(1_000) })
+    const { tookMs } = await run()
+    expect(log()).toEqual(['web stop a b%'])
+    expect(tookMs).toBeGreaterThan(2_300)
+    expect(tookMs).toBeLessThan(6_000)
+  })
+
+  test.each(['', '0\n', '300\n', '60000', 'soon\n'])('keeps to the deadtime if the lease answers %j', async answer => {
+    await lease(answer)
+    hold(holding({ a: [stopOf(noting('web'), 'stop')] }, 999_999_999))
+    const { tookMs } = await run()
+    expect(log()).toEqual(['web stop a b%'])
+    expect(tookMs).toBeGreaterThan(0.4 * timing.deadtimeMs - 200)
+    expect(tookMs).toBeLessThan(timing.deadtimeMs - timing.keepaliveMs)
   })
 
   test('stops everything in order before the peer takes over, and then lets the daemons start again', async () => {
@@ -323,12 +386,37 @@ describe('the last-resort stop', () => {
     expect(existsSync(join(folder, 'hung'))).toBe(false)
   })
 
-  test('removes the address earlier if the watchdog has waited longer for a slow daemon', async () => {
-    for (const file of ['hung', 'slow']) writeFileSync(join(folder, file), '')
+  /** Gives the file `held` the times as release 0.2.0 writes them. */
+  function asReleased(times: string): void {
+    const path = join(folder, 'held')
+    writeFileSync(path, readFileSync(path, 'utf8').replace(/^timing .*/, `timing ${times}`))
+  }
+
+  test.each<[string, () => unknown]>([
+    ['the daemon has hung for the whole grace', () => hungFor(5_000)],
+    ['it is unknown for how long the daemon has hung', () => rmSync(join(folder, 'alive'))],
+    [
+      'the watchdog has waited longer for a slow daemon of 0.2.0',
+      () => {
+        for (const file of ['hung', 'slow']) writeFileSync(join(folder, file), '')
+        asReleased('200 5000 5000')
+      },
+    ],
+  ])('removes the address within a deadtime if %s', async (_, prepare) => {
     const { stop, removedMs } = address()
     hold(holding({ a: [slow(5), stop] }, process.pid))
+    prepare()
     await run()
     expect(removedMs()).toBeLessThan(timing.deadtimeMs)
+  })
+
+  test('waits longer than the grace of 0.2.0 if that release has announced a restart', async () => {
+    hold(holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid))
+    asReleased('100 15400 5000')
+    hungFor(60_000) // left by a later release
+    later(7_000, { state: 'active' })
+    expect(await run()).toMatchObject({ code: 0, text: '' })
+    expect(log()).toEqual([])
   })
 
   test('reports nothing as stopped while a stop of the daemon is still under way', async () => {
@@ -432,6 +520,7 @@ describe('the last-resort stop', () => {
     expect(await run()).toMatchObject({ code: 0, text: expect.stringContaining('all resources are stopped') })
     expect(log()).toEqual(['web stop a b%'])
     expect(readFileSync(join(folder, 'asked'), 'utf8')).not.toContain('start tandemd')
+    expect(readFileSync(join(folder, 'asked'), 'utf8')).toContain('stop tandem-lease.service\n')
   })
 
   test('waits for a daemon that is restarted together with the heartbeats', async () => {
@@ -455,9 +544,8 @@ describe('the last-resort stop', () => {
 
   test('stops everything if an operator stops the daemon while it starts, and the heartbeats go on', async () => {
     state('inactive')
-    const noLease = { ...timing, deadtimeMs: 3_000 }
     const told = await heartbeats()
-    hold({ ...holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid), timing: noLease })
+    hold({ ...holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid), ...noLease })
     expect(await run()).toMatchObject({ code: 0, text: expect.stringContaining('all resources are stopped') })
     expect({ log: log(), told }).toEqual({ log: ['web stop a b%'], told: ['{"type":"left"}\n'] })
   })

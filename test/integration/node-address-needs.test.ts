@@ -1,9 +1,10 @@
 /** What a service address needs from its host, and what the resources after it need from the address. */
 import { describe, expect, test } from 'vitest'
 import { inNetwork } from '../hosts/place.ts'
-import { run, signal } from '../hosts/shell.ts'
+import { run } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import {
+  freeze,
   group,
   hasAddress,
   ip,
@@ -53,9 +54,9 @@ describe('a route through the only address of an interface', needs('resource-age
   const route = 'ocf::heartbeat:Route::destination=default::gateway=192.0.2.1::family=ip4'
 
   async function outlastLease(): Promise<void> {
-    signal(pidOf(alpha, 'tandemd')!, 'SIGSTOP')
+    const thaw = freeze([pidOf(alpha, 'tandemd')!, pidOf(alpha, 'beat')!])
     await until('the end of the lease', patienceMs, async () => !(await hasAddress(alpha, '192.0.2.10')))
-    signal(pidOf(alpha, 'tandemd')!, 'SIGCONT')
+    thaw()
   }
 
   async function downAndUp(): Promise<void> {

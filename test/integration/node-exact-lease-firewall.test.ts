@@ -1,7 +1,10 @@
 /** The exact lease beside a firewall with 100 000 blocked networks, which `nft` needs most of a second to read. */
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
+import { connect } from 'node:net'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { describe, expect, test } from 'vitest'
-import { readRenewal, renewalLine, renewer } from '../../src/agents/address/gateFrames.ts'
 import { silences, unanswered, withTwoHolders } from '../hosts/holders.ts'
 import { processesOf } from '../hosts/host.ts'
 import { inNetwork } from '../hosts/place.ts'
@@ -27,10 +30,12 @@ const ticksOf = ({ host }: TestNode): number =>
     .reduce((sum, ticks) => sum + Number(ticks), 0)
 
 /** Counts the transactions of nftables on the host. */
-async function generationOf({ host }: TestNode): Promise<number> {
-  const question = renewalLine({ version: 0, ticket: 0, settings: [] })
-  const reading = readRenewal((await run(inNetwork(host.place, ['perl', '-e', renewer]), question)).split('\n'))
-  return ('generation' in reading && reading.generation) || Number.NaN
+async function generationOf({ runDir }: TestNode): Promise<number> {
+  const renewer = connect(join(runDir, 'lease.sock'))
+  renewer.write('again\nlook\n')
+  const [line] = await once(createInterface({ input: renewer }), 'line')
+  renewer.destroy()
+  return JSON.parse(line).generation || Number.NaN
 }
 
 async function ticksDuring(ms: number): Promise<number> {

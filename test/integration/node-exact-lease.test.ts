@@ -1,21 +1,34 @@
-/** At `deadtime 1` an address never answers from two hosts, whatever happens to the daemons of a host that lives on. */
+/** An address never answers from two hosts, whatever happens to the daemons of a host that lives on. */
 import { describe, expect, test } from 'vitest'
-import { answersOf, holdersIn, type Round, service, ways, withTwoHolders } from '../hosts/holders.ts'
-import { processesOf } from '../hosts/host.ts'
-import { inNetwork } from '../hosts/place.ts'
-import { nowMs, run, signal, wake } from '../hosts/shell.ts'
+import {
+  answersOf,
+  holdersIn,
+  type Round,
+  service,
+  silences,
+  unanswered,
+  ways,
+  withTwoHolders,
+} from '../hosts/holders.ts'
+import { nowMs, signal } from '../hosts/shell.ts'
 import { cell, spread } from '../hosts/stats.ts'
 import { needs } from '../needs.ts'
 import { isLong, rounds } from '../size.ts'
 import {
   ended,
+  freeze,
+  freezeManager,
+  graceMs,
   hasAddress,
   ip,
   killAll,
+  outlast,
   patienceMs,
   pidOf,
-  port,
+  renewerOf,
+  restartBeat,
   runIn,
+  shutDown,
   sleep,
   startDaemon,
   type TestNode,
@@ -23,18 +36,20 @@ import {
 } from './nodeLab.ts'
 import {
   bothAddresses,
+  expectAllAnswers,
+  haCfAt,
   holders,
   nft,
   otherThan,
-  recipeFile,
   report,
+  separate,
   startPair,
   untilSettled,
   useWatchedNodes,
 } from './shortTimes.ts'
 import { alpha, beta, lab } from './useNodes.ts'
 
-const files = { haCf: recipeFile('ha.cf'), haresources: `alpha name=lb ${bothAddresses}\n` }
+const files = { haCf: haCfAt(1), haresources: `alpha name=lb ${bothAddresses}\n` }
 const firewall = `table inet filter {
   set guests { type ipv4_addr; elements = { 192.0.2.1 }; }
   chain input { type filter hook input priority filter; ip saddr @guests drop; ct state established accept; }
@@ -42,15 +57,9 @@ const firewall = `table inet filter {
 
 const daemonsOf = (node: TestNode): number[] => [pidOf(node, 'tandemd')!, pidOf(node, 'beat')!]
 
-function renewerOf(node: TestNode): number[] {
-  const pids = processesOf(node.host).flatMap(({ pid, command }) => (command === 'tandem-lease' ? pid : []))
-  expect(pids, `tandem-lease on ${node.name}`).not.toEqual([])
-  return pids
-}
-
-function freeze(pids: readonly number[]): () => void {
-  for (const pid of pids) signal(pid, 'SIGSTOP')
-  return () => pids.forEach(wake)
+function freezeRenewer(node: TestNode): () => void {
+  expect(renewerOf(node), `tandem-lease on ${node.name}`).not.toEqual([])
+  return freeze(renewerOf(node))
 }
 
 /** Each fault returns its repair. */
@@ -59,10 +68,14 @@ const faults: Record<string, (node: TestNode) => Promise<() => unknown>> = {
     await killAll(node)
     return () => startDaemon(lab, node)
   },
+  async 'tandem-lease and both daemons are killed'(node) {
+    await killAll(node, { withRenewer: true })
+    return () => startDaemon(lab, node)
+  },
   'both daemons are frozen': async node => freeze(daemonsOf(node)),
-  // tandem-lease stops first and goes on first, so that it finds renewals in its pipe that are out of date.
+  // tandem-lease stops first and goes on first, so that it finds renewals in its sockets that are out of date.
   async 'tandem-lease and both daemons are frozen'(node) {
-    const thawRenewer = freeze(renewerOf(node))
+    const thawRenewer = freezeRenewer(node)
     await sleep(250)
     const thawDaemons = freeze(daemonsOf(node))
     return async () => {
@@ -73,15 +86,9 @@ const faults: Record<string, (node: TestNode) => Promise<() => unknown>> = {
   },
 }
 
-/**
- * Drops everything between the nodes, or ends that; both still reach the switch. A node takes no address for which it gets an answer
- * to ARP, so only then is the lease all that protects.
- */
-async function separate(is: boolean): Promise<void> {
-  const lines = [alpha, beta].map(
-    ({ name }) => `link set ${port(name, 'eth0')} type bridge_slave isolated ${is ? 'on' : 'off'}\n`,
-  )
-  await run(inNetwork(lab.lan, ['ip', '-batch', '-']), lines.join(''))
+async function untilRemoved(node: TestNode): Promise<void> {
+  for (const address of Object.values(service))
+    await until(`the end of ${address}`, patienceMs, async () => !(await hasAddress(node, address)))
 }
 
 const lastAnswerMs = (seen: readonly Round[], { name }: TestNode, otherwiseMs: number): number =>
@@ -132,13 +139,13 @@ describe('the exact lease', { ...needs('nftables'), timeout: isLong ? 3_600_000 
     report(`two holders in 0 of ${all.length} rounds of questions`)
   })
 
-  // Only in the long form: each round waits for the longer deadtime that a node announces for such a change.
-  test('nor when they are killed during a reload or a planned restart', needs('long form'), async () => {
+  test('nor when they are killed during a reload or a planned restart', async () => {
     startPair(files)
-    for (let round = 0; round < rounds({ short: 1, long: 20 }); round++) {
+    for (let round = 0; round < rounds({ short: 3, long: 30 }); round++) {
       const from = await untilSettled()
       const beganMs = await holders.untilOnly(from.name)
-      if (round % 2 === 0) signal(pidOf(from, 'tandemd')!, 'SIGHUP')
+      if (round % 3 === 0) signal(pidOf(from, 'tandemd')!, 'SIGHUP')
+      else if (round % 3 === 2) await restartBeat(from)
       else {
         signal(pidOf(from, 'tandemd')!, 'SIGUSR2')
         await ended(from.daemon!)
@@ -146,13 +153,29 @@ describe('the exact lease', { ...needs('nftables'), timeout: isLong ? 3_600_000 
         await until('the next manager', patienceMs, () => pidOf(from, 'tandemd') !== undefined)
       }
       await sleep((round * 370) % 2_500)
-      await killAll(from)
+      await killAll(from, { withRenewer: round % 2 === 0 })
       await separate(true)
-      await holders.untilOnly(otherThan(from).name)
+      await holders.untilOnly(otherThan(from).name, ways, 2 * patienceMs) // a restart announces 15 s
       expect(withTwoHolders(await holders.since(beganMs)), `round ${round + 1}`).toEqual([])
       await separate(false)
       startDaemon(lab, from)
     }
+  })
+
+  test('nor when tandem-beat has prolonged the lease for its restart, and no other one follows', async () => {
+    startPair(files)
+    const from = await untilSettled()
+    const beganMs = await holders.untilOnly(from.name)
+    const beat = pidOf(from, 'beat')!
+    freezeManager(from)
+    signal(beat, 'SIGTERM')
+    await until('the end of tandem-beat', patienceMs, () => pidOf(from, 'beat') === undefined)
+    await killAll(from, { withRenewer: true })
+    await separate(true)
+    await sleep(2_000)
+    await expectAllAnswers(from, beganMs)
+    await holders.untilOnly(otherThan(from).name, ways, 2 * patienceMs)
+    expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
   })
 
   test('the lease is back after a reload of the firewall', async () => {
@@ -163,33 +186,106 @@ describe('the exact lease', { ...needs('nftables'), timeout: isLong ? 3_600_000 
     await until('the tables of Tandem', patienceMs, async () => (await tablesOf(from)) === tables)
     await holders.untilOnly(from.name)
     const faultMs = nowMs()
-    await killAll(from)
+    await killAll(from, { withRenewer: true })
     await separate(true)
     await holders.untilOnly(otherThan(from).name)
     expect(withTwoHolders(await holders.since(faultMs))).toEqual([])
   })
 
-  test('with the rules flushed and no daemon to restore them, the address is gone when its lifetime in the kernel ends', async () => {
+  describe.each([1, 4] as const)('at deadtime %i', deadtime => {
+    const start = async (haCf = haCfAt(deadtime)): Promise<number> => {
+      startPair({ ...files, haCf })
+      expect(await untilSettled()).toBe(alpha)
+      return holders.untilOnly('alpha')
+    }
+
+    test('a manager that stays frozen keeps the address for 10 s, then loses it to the peer, never with two holders', async () => {
+      const beganMs = await start()
+      const thaw = freezeManager(alpha)
+      const frozenMs = nowMs()
+      await holders.untilOnly('beta', ways, graceMs + patienceMs)
+      const early = (await holders.since(beganMs)).filter(({ atMs }) => atMs < frozenMs + 10_000)
+      expect(unanswered(early, 'alpha'), silences(early, 'alpha').join(', ')).toBe(0)
+      await untilRemoved(alpha)
+      thaw()
+      expect(await untilSettled()).toBe(beta)
+      expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
+    })
+
+    test('a cut while the manager is away never gives two holders, also after a flush of the firewall', async () => {
+      const beganMs = await start()
+      for (const isFlushed of [false, true]) {
+        const from = await untilSettled()
+        const onlyMs = await holders.untilOnly(from.name)
+        const thaw = freezeManager(from)
+        if (isFlushed) await nft(from, 'flush ruleset')
+        await sleep(1_500)
+        await expectAllAnswers(from, onlyMs)
+        await separate(true)
+        await holders.untilOnly(otherThan(from).name)
+        await separate(false)
+        thaw()
+        expect(await untilSettled()).toBe(otherThan(from))
+        expect(withTwoHolders(await holders.since(beganMs)), `flushed: ${isFlushed}`).toEqual([])
+      }
+    })
+
+    test('a flush of the firewall after the gate has closed brings no address back', async () => {
+      const beganMs = await start()
+      await killAll(alpha)
+      await separate(true)
+      await holders.untilOnly('beta')
+      await nft(alpha, 'flush ruleset')
+      await outlast(beta, 1_000)
+      expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
+    })
+
+    test('without peer and manager, the address answers while the ping node does, and less than a deadtime longer', async () => {
+      const beganMs = await start(haCfAt(deadtime).replace(/^ping .*/m, `ping ${await lab.gateway()}`))
+      await shutDown(beta, alpha)
+      freezeManager(alpha)
+      await sleep(1_000 * deadtime + 500)
+      await expectAllAnswers(alpha, beganMs)
+      await lab.cut('alpha', 'eth1')
+      const cutMs = nowMs()
+      await untilRemoved(alpha)
+      expect(lastAnswerMs(await holders.since(cutMs), alpha, cutMs) - cutMs).toBeLessThan(1_000 * deadtime)
+    })
+  })
+
+  test('with the rules flushed and both daemons dead, tandem-lease removes the address before the peer takes it', async () => {
+    startPair(files)
+    const from = await untilSettled()
+    const beganMs = await holders.untilOnly(from.name)
+    freeze(daemonsOf(from))
+    await nft(from, 'flush ruleset')
+    await killAll(from)
+    await separate(true)
+    await holders.untilOnly(otherThan(from).name)
+    expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
+  })
+
+  test('with the rules flushed and all processes dead, the lifetime in the kernel ends the address within 15 s', async () => {
     startPair(files)
     const [goneMs, twiceMs]: [number[], number[]] = [[], []]
     for (let round = 0; round < rounds({ short: 1, long: 20 }); round++) {
       const from = await untilSettled()
       await holders.untilOnly(from.name)
       await sleep((round * 137) % 1_000)
-      const faultMs = nowMs()
       freeze(daemonsOf(from))
+      freezeRenewer(from)
+      const faultMs = nowMs()
       await nft(from, 'flush ruleset')
       const addresses: { local: string; valid_life_time: number }[] = JSON.parse(await ip(from, '-j addr show eth0'))[0]
         .addr_info
       const lifetimes = addresses.flatMap(one =>
         Object.values(service).includes(one.local) ? one.valid_life_time : [],
       )
-      expect(Math.max(...lifetimes)).toBeLessThanOrEqual(2)
-      await killAll(from)
+      expect(Math.max(...lifetimes)).toBeLessThanOrEqual(12)
+      await killAll(from, { withRenewer: true })
       await separate(true)
+      await untilRemoved(from)
       await holders.untilOnly(otherThan(from).name)
-      for (const address of Object.values(service))
-        await until(`the end of ${address}`, patienceMs, async () => !(await hasAddress(from, address)))
       const seen = await holders.since(faultMs)
       const twice = withTwoHolders(seen)
       goneMs.push(Math.round(lastAnswerMs(seen, from, faultMs) - faultMs))
@@ -197,6 +293,7 @@ describe('the exact lease', { ...needs('nftables'), timeout: isLong ? 3_600_000 
       await separate(false)
       startDaemon(lab, from)
     }
+    expect(Math.max(...goneMs)).toBeLessThan(15_000)
     report(
       `rules flushed, ${goneMs.length} times: gone after ${cell(spread(goneMs))} ms; two holders for ${cell(spread(twiceMs))} ms`,
     )

@@ -77,7 +77,9 @@ test('a node loses its power: its power switch says so, and the other node takes
     code: 0,
     out: expect.stringMatching(/alpha.*on.*\n.*beta.*on/),
   })
-  await switchOff(beta)
+  // First the plug: on a busy machine, the end of all processes of a host can take longer than a deadtime.
+  writeFileSync(plugOf(beta), 'off')
+  await powerLoss(lab, beta)
   await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'))
   expect(existsSync(orderOf(beta))).toBe(false)
   expect(await type(alpha, 'fence', 'test')).toMatchObject({ code: 0, out: expect.stringContaining('says off') })

@@ -8,19 +8,27 @@ import { peek, run, signal } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 import {
+  calls,
   configure,
   ended,
+  freeze,
+  freezeManager,
+  graceMs,
   hasAddress,
   ip,
   log,
   logMark,
   outlast,
   patienceMs,
+  peer,
   pidOf,
   powerLoss,
+  renewerOf,
   restartBeat,
+  restartManager,
   runIn,
   runs,
+  shutDown,
   sleep,
   startDaemon,
   startNodes,
@@ -29,9 +37,10 @@ import {
   untilStatus,
   well,
 } from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+import { bothAddresses, expectAllAnswers, haCfAt, holders, untilSettled, useWatchedNodes } from './shortTimes.ts'
+import { alpha, beta, lab } from './useNodes.ts'
 
-useNodes({ eachTest: 'new hosts' })
+useWatchedNodes()
 
 const withNft = needs('nftables')
 const vip = '10.78.0.100'
@@ -76,11 +85,107 @@ function watchAnswers(): () => Promise<string[]> {
   }
 }
 
-const childOfAlpha = (name: 'nft' | 'tandem-lease'): number | undefined => {
+const nftOfAlpha = (): number => {
   const pid = pidOf(alpha, 'tandemd')
   const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').map(Number)
-  return children.find(child => peek(`/proc/${child}/comm`) === `${name}\n`)
+  return children.find(child => peek(`/proc/${child}/comm`) === 'nft\n')!
 }
+
+/** Beside the exact lease the lifetime is only a backstop, of at most 12 s. */
+const backstop = /valid_lft (\d|1[0-2])sec/
+
+const troubles: Record<string, () => Promise<unknown>> = {
+  async 'a pause of the manager'() {
+    const thaw = freezeManager(alpha)
+    await sleep(4_000)
+    thaw()
+  },
+  async 'a kill of the manager'() {
+    signal(pidOf(alpha, 'tandemd')!, 'SIGKILL')
+    await ended(alpha.daemon!)
+    await sleep(1_000)
+    startDaemon(lab, alpha)
+  },
+  'a restart of the manager': () => restartManager(lab, alpha),
+  'a reload': async () => expect((await type(alpha, 'reload')).code).toBe(0),
+  'a restart of tandem-beat': () => restartBeat(alpha),
+}
+
+const departures = {
+  'shut down': () => shutDown(beta, alpha),
+  async 'without power'() {
+    await powerLoss(lab, beta)
+    await untilStatus(alpha, 'the death of beta', now => peer(now, 'beta').state === 'dead')
+  },
+}
+
+for (const [deadtime, service, line, departure, form] of [
+  [1, '', '', 'shut down'],
+  [1, 'svc::web', '', 'without power'],
+  [4, 'svc::web', '', 'shut down'],
+  [1, 'svc::web', '', 'shut down', 'long form'],
+  [4, '', '', 'without power', 'long form'],
+  [4, 'svc::web', 'exact_lease off', 'shut down', 'long form'],
+] as const)
+  test(
+    `pauses, kills, restarts and reloads silence and move nothing, also with the peer ${departure}: ${[`deadtime ${deadtime}`, service, line].filter(Boolean).join(', ')}`,
+    needs('nftables', form),
+    async () => {
+      const files = { haCf: `${haCfAt(deadtime)}${line}\n`, haresources: `alpha name=lb ${bothAddresses} ${service}\n` }
+      await startNodes(lab, [alpha, beta], files)
+      expect(await untilSettled()).toBe(alpha)
+      const beganMs = await holders.untilOnly('alpha')
+      const [ofAlpha, ofBeta] = [logMark(alpha), logMark(beta)]
+      for (const isAlone of [false, true]) {
+        if (isAlone) await departures[departure]()
+        for (const [name, trouble] of Object.entries(troubles)) {
+          await trouble()
+          await untilStatus(alpha, 'the group on alpha', runs('lb', 'alpha'))
+          await outlast(alpha, 1_000)
+          await expectAllAnswers(alpha, beganMs, `${name}, ${isAlone ? 'alone' : 'with the peer'}:`)
+        }
+      }
+      await outlast(alpha, 1_000 * deadtime)
+      await expectAllAnswers(alpha, beganMs)
+      expect([calls(alpha), calls(beta)]).toEqual([service ? ['start web'] : [], []])
+      expect(ofAlpha()).not.toMatch(/Running IPaddr2/)
+      expect(ofBeta()).not.toMatch(/is dead|Running IPaddr2/)
+    },
+  )
+
+test(
+  'while the manager is frozen, the peer may freeze too, shut down and start again: the address answers',
+  withNft,
+  async () => {
+    await startNodes(lab, [alpha, beta], { haCf: haCfAt(1), haresources: `alpha name=lb ${bothAddresses}\n` })
+    expect(await untilSettled()).toBe(alpha)
+    const beganMs = await holders.untilOnly('alpha')
+    const events: Record<string, () => Promise<unknown>> = {
+      async 'its manager pauses'() {
+        const thaw = freezeManager(beta)
+        await sleep(2_000)
+        thaw()
+      },
+      async 'it shuts down'() {
+        signal(pidOf(beta, 'tandemd')!, 'SIGTERM')
+        await ended(beta.daemon!)
+      },
+      async 'it starts'() {
+        startDaemon(lab, beta)
+        await untilStatus(beta, 'a heartbeat of alpha', now => peer(now, 'alpha').silentS !== undefined)
+      },
+    }
+    for (const [name, event] of Object.entries(events)) {
+      const thaw = freezeManager(alpha)
+      await event()
+      await sleep(2_000)
+      thaw()
+      await outlast(alpha, 1_000)
+      await expectAllAnswers(alpha, beganMs, `${name}:`)
+    }
+    expect(await untilSettled()).toBe(alpha)
+  },
+)
 
 test(
   'reloads between both kinds of lease and none, restarts of both daemons, frozen helpers and the death of the peer cost no packet',
@@ -89,16 +194,17 @@ test(
     await startPair()
     expect(log(alpha)).toContain('service addresses have an exact lease of')
     const [lost, ofBeta] = [watchAnswers(), logMark(beta)]
-    for (const times of [exact, 'keepalive 1\ndeadtime 10\n', exact, `${exact}exact_lease off\n`, exact]) {
+    const usual = 'keepalive 1\ndeadtime 10\n'
+    for (const times of [exact, `${usual}exact_lease off\n`, exact, `${exact}exact_lease off\n`, usual, exact]) {
       for (const node of [alpha, beta]) {
         configure(node, filesWith(times))
         expect((await type(node, 'reload')).code).toBe(0)
       }
       await untilStatus(alpha, 'all is well', well)
-      if (times.includes('off'))
+      if (times === `${exact}exact_lease off\n`)
         await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toContain('valid_lft forever')
       await outlast([alpha, beta], deadtimeMs)
-      await expect.poll(async () => (await tables()).includes('tandem')).toBe(times === exact)
+      await expect.poll(async () => (await tables()).includes('tandem')).toBe(!times.includes('off'))
     }
     signal(pidOf(alpha, 'tandemd')!, 'SIGUSR2')
     await ended(alpha.daemon!)
@@ -111,8 +217,8 @@ test(
     await sleep(deadtimeMs / 2)
     signal(newBeat, 'SIGCONT')
     await untilStatus(alpha, 'all is well', well)
-    await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toMatch(/valid_lft [0-3]sec/)
-    for (const name of ['nft', 'tandem-lease'] as const) signal(childOfAlpha(name)!, 'SIGSTOP')
+    await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toMatch(backstop)
+    freeze([nftOfAlpha(), ...renewerOf(alpha)])
     await outlast([alpha, beta], deadtimeMs)
     expect(ofBeta()).not.toMatch(/is dead|Running IPaddr2/)
     await powerLoss(lab, beta)
@@ -133,7 +239,7 @@ test('a pause of the waiting node for nearly a deadtime costs no packet', withNf
   expect(await lost(), log(alpha)).toEqual([])
 })
 
-// After SIGUSR2 the peer waits 21 s, too long for the short form.
+// Each takes the whole grace, so the short form has only one.
 for (const [how, form] of [['SIGKILL'], ['SIGUSR2', 'long form']] as const)
   test(
     `the peer takes the address when only the manager ends with ${how}, and stays away`,
@@ -141,7 +247,7 @@ for (const [how, form] of [['SIGKILL'], ['SIGUSR2', 'long form']] as const)
     async () => {
       await startPair()
       signal(pidOf(alpha, 'tandemd')!, how)
-      await untilStatus(beta, 'the address on beta', runs('lb', 'beta'), 40_000)
+      await untilStatus(beta, 'the address on beta', runs('lb', 'beta'), graceMs + patienceMs)
       expect(await hasAddress(alpha, vip)).toBe(false)
       startDaemon(lab, alpha)
       await untilStatus(alpha, 'all is well', status => well(status) && runs('lb', 'beta')(status))
@@ -149,19 +255,17 @@ for (const [how, form] of [['SIGKILL'], ['SIGUSR2', 'long form']] as const)
     },
   )
 
-test('last-resort reads the longer deadtime until a restarted manager has the exact lease again', withNft, async () => {
+test('last-resort reads the grace of 14 s, also after a restart of the manager', withNft, async () => {
   await startPair()
-  const timingLine = () => readFileSync(`${alpha.runDir}/held`, 'utf8').split('\n')[0]
+  const timingWords = () => readFileSync(`${alpha.runDir}/held`, 'utf8').split('\n')[0]!.split(' ').slice(0, 4)
+  const wanted = ['timing', '100', `${deadtimeMs}`, `${graceMs}`]
+  await expect.poll(timingWords).toEqual(wanted)
   signal(pidOf(alpha, 'tandemd')!, 'SIGUSR2')
   await ended(alpha.daemon!)
-  const beat = pidOf(alpha, 'beat')!
-  signal(beat, 'SIGSTOP')
-  const { ino } = statSync(`${alpha.runDir}/held`)
+  const { mtimeMs } = statSync(`${alpha.runDir}/held`)
   startDaemon(lab, alpha)
-  await until('a new file', patienceMs, () => statSync(`${alpha.runDir}/held`).ino !== ino, 2)
-  expect(timingLine()).toBe('timing 100 15400 5000')
-  signal(beat, 'SIGCONT')
-  await expect.poll(timingLine).toBe(`timing 100 ${deadtimeMs} 5000`)
+  await until('a new file', patienceMs, () => statSync(`${alpha.runDir}/held`).mtimeMs !== mtimeMs)
+  await expect.poll(timingWords).toEqual(wanted)
 })
 
 test(
@@ -171,7 +275,7 @@ test(
     await startPair()
     await runIn(alpha.host, ['sh', '-c', 'mount --bind /bin/false "$(command -v nft)"'])
     const lost = watchAnswers()
-    signal(childOfAlpha('nft')!, 'SIGKILL')
+    signal(nftOfAlpha(), 'SIGKILL')
     await run(inNetwork(alpha.host.place, ['nft', 'add table inet other'])) // Tandem then writes its rules again
     await untilStatus(alpha, 'the warning', ({ problems }) => problems.some(({ code }) => code === 'LEASE'), 40_000)
     await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toContain('valid_lft forever')
@@ -183,7 +287,7 @@ test(
     await runIn(alpha.host, ['sh', '-c', 'umount "$(command -v nft)"'])
     expect((await type(alpha, 'reload')).code).toBe(0)
     await untilStatus(alpha, 'no warning', ({ problems }) => problems.length === 0)
-    await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toMatch(/valid_lft [0-3]sec/)
+    await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toMatch(backstop)
     expect(await hasAddress(beta, vip)).toBe(false)
     expect(await lost(), log(alpha)).toEqual([])
   },

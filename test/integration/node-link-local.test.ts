@@ -23,7 +23,7 @@ async function untilServedBy(onEth0: typeof alpha, onEth1: typeof alpha): Promis
 
 test.for([
   ['the exact lease', 'keepalive 100ms\ndeadtime 2800ms\n'],
-  ['a lifetime', 'keepalive 200ms\ndeadtime 4\n'],
+  ['a lifetime', 'keepalive 200ms\ndeadtime 4\nexact_lease off\n'],
 ] as const)(
   'with %s, fe80::1 on two interfaces moves, fails over and is repaired on each',
   needs('nftables'),

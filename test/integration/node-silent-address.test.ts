@@ -3,15 +3,17 @@ import { describe, expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { service, withTwoHolders } from '../hosts/holders.ts'
 import { inNetwork } from '../hosts/place.ts'
-import { nowMs, run, signal, wake } from '../hosts/shell.ts'
+import { nowMs, run } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import {
+  freeze,
   group,
   log,
   outlast,
   patienceMs,
   pidOf,
   port,
+  renewerOf,
   restartManager,
   runs,
   sleep,
@@ -56,13 +58,13 @@ const isolate = (state: 'on' | 'off'): Promise<string> =>
       .join(''),
   )
 
-/** Holds up tandemd until its lease has ended, and waits until it has noticed that. */
+/** Holds up tandem-lease until the lease has ended, and waits until tandemd has noticed. A running tandemd would replace it in time. */
 async function lapse(node: TestNode): Promise<void> {
   const lapses = (): number => log(node).split('has stopped answering').length
-  const [before, pid] = [lapses(), pidOf(node, 'tandemd')!]
-  signal(pid, 'SIGSTOP')
-  await sleep(1_000) // longer than the lease; after more than a deadtime the peer may take over
-  wake(pid)
+  const before = lapses()
+  const thaw = freeze([pidOf(node, 'tandemd')!, ...renewerOf(node)])
+  await sleep(1_000) // longer than the lease
+  thaw()
   await until('the lapse', patienceMs, () => lapses() > before)
 }
 

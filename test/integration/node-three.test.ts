@@ -51,7 +51,7 @@ const none = [false, false, false]
 test('the home holds all addresses with a lease, and all links to other nodes are up', async () => {
   const [group_] = (await status(alpha))!.groups
   expect(await Promise.all(nodes.map(held))).toEqual([all, none, none])
-  expect(group_!.resources.slice(0, 3).every(({ leaseS }) => leaseS !== undefined && leaseS > 0 && leaseS <= 2)).toBe(
+  expect(group_!.resources.slice(0, 3).every(({ leaseS }) => leaseS !== undefined && leaseS > 0 && leaseS <= 4)).toBe(
     true,
   )
   const links = peer((await status(alpha))!, 'beta').links

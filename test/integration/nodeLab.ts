@@ -15,10 +15,20 @@ import { join } from 'node:path'
 import { ask } from '../../src/cli/frame/client.ts'
 import type { GroupStatus, NodeStatus, Status } from '../../src/protocol/status.ts'
 import { type Shown as Said, type as typeWords } from '../cli/fake.ts'
-import { boot, closeHost, type Host, newHost, powerOff, runIn, spawnIn, waitUntilDark } from '../hosts/host.ts'
+import {
+  boot,
+  closeHost,
+  type Host,
+  newHost,
+  powerOff,
+  processesOf,
+  runIn,
+  spawnIn,
+  waitUntilDark,
+} from '../hosts/host.ts'
 import { asUnit, copyPrograms, launcher } from '../hosts/installed.ts'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
-import { patienceMs, peek, run, signal, sleep, until, whileAnswering } from '../hosts/shell.ts'
+import { patienceMs, peek, run, signal, sleep, until, wake, whileAnswering } from '../hosts/shell.ts'
 
 export interface NodeLab {
   readonly dir: string
@@ -46,6 +56,8 @@ export interface TestNode {
 }
 
 export const key = (digit: string): string => `auth 1\n1 sha256 ${digit.repeat(64)}\n`
+/** How long the heartbeats and the addresses of a node go on without its manager, unless a node is of release 0.2.0. */
+export const graceMs = 14_000
 /** Short time limits. Addresses have the exact lease, or none without nftables. */
 export const quick = 'keepalive 100ms\nwarntime 700ms\ndeadtime 1500ms\ninitdead 8s\n'
 /** The same ha.cf with initdead 2s, for tests in which a node starts alone. */
@@ -126,11 +138,16 @@ async function connectHosts(lan: Place, nodes: readonly TestNode[]): Promise<voi
   }
 }
 
+/** The network namespace outlives a power loss, and with it the tables of the exact lease. A host may lack them, or nft. */
+const removeGate = ({ host }: TestNode): Promise<string> =>
+  run(inNetwork(host.place, ['sh', '-c', 'for family in inet arp; do nft delete table $family tandem; done; true']))
+
 /** Boots the host, with an empty run folder and without service addresses. */
 export async function powerOn(node: TestNode): Promise<void> {
   const { host } = node
   const number = host.address.split('.')[3]
   await boot(host)
+  await removeGate(node)
   rmSync(node.runDir, { recursive: true, force: true })
   mkdirSync(node.runDir)
   for (const mark of ['web', 'db', 'extra']) rmSync(join(host.dir, 'svc', `${mark}.up`), { force: true })
@@ -244,6 +261,21 @@ export async function restartManager(lab: NodeLab, node: TestNode): Promise<void
   startDaemon(lab, node)
 }
 
+/** As `systemctl stop tandemd`. Returns when the other node knows. */
+export async function shutDown(node: TestNode, other: TestNode): Promise<void> {
+  signal(pidOf(node, 'tandemd')!, 'SIGTERM')
+  await ended(node.daemon!)
+  await untilStatus(other, `the end of ${node.name}`, now => peer(now, node.name).state === 'dead')
+}
+
+/** Stops these processes. The result lets them go on. */
+export function freeze(pids: readonly number[]): () => void {
+  for (const pid of pids) signal(pid, 'SIGSTOP')
+  return () => pids.forEach(wake)
+}
+
+export const freezeManager = (node: TestNode): (() => void) => freeze([pidOf(node, 'tandemd')!])
+
 /** As `systemctl restart tandem-beat`. */
 export async function restartBeat(node: TestNode): Promise<void> {
   const old = pidOf(node, 'beat')!
@@ -258,13 +290,22 @@ export function logMark(node: TestNode): () => string {
   return () => log(node).slice(from)
 }
 
-/** Kills the manager and the heartbeat process. Resources and addresses stay as they are. */
-export async function killAll(node: TestNode): Promise<void> {
-  // Look up both before killing one: while a process ends, its children have no parent for a moment.
-  const pids = [pidOf(node, 'tandemd'), pidOf(node, 'beat')].filter(pid => pid !== undefined)
+/**
+ * Kills the manager and the heartbeat process. Resources stay as they are. `tandem-lease` removes the addresses when their lease is
+ * over; if it is killed too, that is left to the kernel.
+ */
+export async function killAll(node: TestNode, { withRenewer = false } = {}): Promise<void> {
+  // By the namespace, not by the parents: a process that has lost its parent must not live on into the next test.
+  const isMeant = (words: readonly string[]): boolean =>
+    isProgram(words, 'tandemd') || isProgram(words, 'tandem-beat') || (withRenewer && words[0] === 'tandem-lease')
+  const pids = processesOf(node.host).flatMap(({ pid, command }) => (isMeant(command.split(' ')) ? pid : []))
   for (const pid of pids) signal(pid, 'SIGKILL')
   for (const pid of pids) await until(`end of ${pid} on ${node.name}`, patienceMs, () => !lives(pid))
 }
+
+/** The processes of `tandem-lease`, as seen from outside the host. */
+export const renewerOf = (node: TestNode): number[] =>
+  processesOf(node.host).flatMap(({ pid, command }) => (command === 'tandem-lease' ? pid : []))
 
 const lives = (pid: number): boolean => (peek(`/proc/${pid}/stat`) ?? ') Z').split(') ')[1]?.[0] !== 'Z'
 
@@ -275,11 +316,11 @@ export function pidOf(node: TestNode, name: 'tandemd' | 'beat'): number | undefi
   if (init === undefined) return undefined
   return childrenOf(init)
     .concat(node.daemon?.pid === undefined ? [] : childrenOf(node.daemon.pid))
-    .find(pid => {
-      const words = (peek(`/proc/${pid}/cmdline`) ?? '').split('\0')
-      return words[0] === program || (isNode(words[0]) && words.some(word => word.endsWith(`/${program}.cjs`)))
-    })
+    .find(pid => isProgram((peek(`/proc/${pid}/cmdline`) ?? '').split('\0'), program))
 }
+
+const isProgram = (words: readonly string[], program: string): boolean =>
+  words[0] === program || (isNode(words[0]) && words.some(word => word.endsWith(`/${program}.cjs`)))
 
 /** The launchers find Node.js in the PATH. */
 const isNode = (word: string | undefined): boolean => word === process.execPath || word === 'node'
@@ -395,7 +436,7 @@ export const ip = (node: TestNode, words: string): Promise<string> =>
 /** Kills all daemons, and removes their state, their `svc` resources and the addresses 10.77.0.1NN. */
 export async function clean(lab: NodeLab): Promise<void> {
   for (const node of lab.nodes.values()) {
-    await killAll(node)
+    await killAll(node, { withRenewer: true })
     node.daemon = undefined
     for (const dir of [node.stateDir, node.runDir, join(node.host.dir, 'svc')]) {
       rmSync(dir, { recursive: true, force: true })
@@ -409,6 +450,7 @@ export async function clean(lab: NodeLab): Promise<void> {
         'ip -o addr | grep -o "10.77.0.1[0-9][0-9]" | while read a; do ip addr flush dev eth0 to $a; done',
       ]),
     )
+    await removeGate(node)
     appendFileSync(join(node.host.dir, 'tandemd.log'), '\n')
   }
 }

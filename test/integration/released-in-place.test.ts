@@ -1,15 +1,40 @@
-/** The upgrade of a running pair from the latest release, with the steps of docs/tasks/upgrade.md. */
+/** The upgrade of a running pair from the latest release, with the steps of docs/tasks/upgrade.md, and the mixed pair meanwhile. */
 import { describe, expect, test } from 'vitest'
+import { withTwoHolders } from '../hosts/holders.ts'
 import { needs } from '../needs.ts'
 import { pair, runsOnlyOn } from '../released/pair.ts'
 import { history, latestRelease, withRelease } from '../released/releases.ts'
 import { order } from '../released/scenario.ts'
-import { calls, configure, restartBeat, restartManager, startDaemon } from './nodeLab.ts'
+import {
+  calls,
+  configure,
+  freezeManager,
+  log,
+  outlast,
+  patienceMs,
+  pidOf,
+  restartBeat,
+  restartManager,
+  sleep,
+  startDaemon,
+  until,
+} from './nodeLab.ts'
+import {
+  bothAddresses,
+  expectAllAnswers,
+  haCfAt,
+  holders,
+  otherThan,
+  separate,
+  startPair,
+  untilSettled,
+  useWatchedNodes,
+} from './shortTimes.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
-useNodes({ eachTest: 'clean hosts' })
-
 describe('from the latest release', needs(history(latestRelease)), () => {
+  useNodes({ eachTest: 'clean hosts' })
+
   test('an upgrade in place, one process after the other, neither stops nor moves the group', async () => {
     const old = withRelease(lab, latestRelease)
     for (const node of [alpha, beta]) configure(node, pair)
@@ -28,4 +53,56 @@ describe('from the latest release', needs(history(latestRelease)), () => {
     order(lab, beta, 'takeover')
     await runsOnlyOn(beta, alpha)
   }, 180_000)
+})
+
+const release = 'b628d2e5'
+
+describe.each([1, 4] as const)('with release 0.2.0 at deadtime %i', needs('nftables', history(release)), deadtime => {
+  useWatchedNodes()
+  const filesWith = (more: string) => ({
+    haCf: haCfAt(deadtime),
+    haresources: `alpha name=lb ${bothAddresses} ${more}\n`,
+  })
+
+  test('an upgrade in place loses no request, and the new manager replaces the old tandem-beat', async () => {
+    startPair(filesWith('svc::web'), () => withRelease(lab, release))
+    expect(await untilSettled()).toBe(alpha)
+    const beganMs = await holders.untilOnly('alpha')
+    for (const node of [beta, alpha]) {
+      const old = pidOf(node, 'beat')
+      await restartManager(lab, node)
+      await until('a new tandem-beat', patienceMs, () => (pidOf(node, 'beat') ?? old) !== old)
+      expect(log(node)).toContain('the heartbeat process is of an earlier release')
+      expect(await untilSettled()).toBe(alpha)
+    }
+    // Only the new processes together outlast this.
+    await outlast([alpha, beta], 1_000)
+    const thaw = freezeManager(alpha)
+    await sleep(4_000)
+    thaw()
+    expect(await untilSettled()).toBe(alpha)
+    await expectAllAnswers(alpha, beganMs)
+    expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
+  })
+
+  // The release waits 5 s for a manager. One cut comes before that, and the other one after it.
+  const cutAfterMs = deadtime === 1 ? 3_000 : 7_000
+
+  test('a manager of either version that is frozen for 20 s, and a cut meanwhile, never give two holders', async () => {
+    startPair(filesWith(''), node => (node === beta ? withRelease(lab, release) : lab))
+    expect(await untilSettled()).toBe(alpha)
+    const beganMs = await holders.untilOnly('alpha')
+    for (const node of [alpha, beta]) {
+      const thaw = freezeManager(node)
+      const frozen = sleep(20_000)
+      await sleep(cutAfterMs)
+      await separate(true)
+      await holders.untilOnly(otherThan(node).name)
+      await frozen
+      await separate(false)
+      thaw()
+      expect(await untilSettled()).toBe(otherThan(node))
+      expect(withTwoHolders(await holders.since(beganMs)), `${node.name} was frozen`).toEqual([])
+    }
+  })
 })

@@ -1,8 +1,8 @@
-/** What the tests at `deadtime 1` share: nodes that run as systemd runs them, an observer of the service address, and nftables. */
+/** What the tests at `deadtime` 1 and 4 share: nodes that run as systemd runs them, an observer of the service address, and nftables. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach } from 'vitest'
-import { type Holders, service, watchHolders } from '../hosts/holders.ts'
+import { afterEach, beforeEach, expect } from 'vitest'
+import { type Holders, holdersIn, service, silences, unanswered, watchHolders } from '../hosts/holders.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
 import {
@@ -11,6 +11,7 @@ import {
   group,
   log,
   type NodeLab,
+  port,
   startDaemon,
   status,
   type TestNode,
@@ -24,6 +25,12 @@ export const recipeFile = (name: string): string =>
     .replaceAll('lb1', 'alpha')
     .replaceAll('lb2', 'beta')
     .replaceAll('10.0.0.', '10.77.0.')
+
+/** The ha.cf of that recipe, with the times that `tandem setup` writes for this deadtime in seconds. */
+export const haCfAt = (deadtime: 1 | 4): string =>
+  deadtime === 1
+    ? recipeFile('ha.cf')
+    : recipeFile('ha.cf').replace(/^keepalive .*\nwarntime .*\ndeadtime .*/m, 'keepalive 250ms\nwarntime 1\ndeadtime 4')
 
 export const bothAddresses = `${service.ipv4}/24/eth0 ${service.ipv6}/64/eth0`
 
@@ -67,6 +74,24 @@ export async function untilSettled(): Promise<TestNode> {
     throw new Error(`${error.message}: ${said.join('\n')}`)
   })
   return lab.node(said[0]!)
+}
+
+/** Asserts that this host has answered each question since that time, and the other host none. */
+export async function expectAllAnswers(node: TestNode, fromMs: number, what = ''): Promise<void> {
+  const seen = await holders.since(fromMs)
+  expect(unanswered(seen, node.name), `${what} ${silences(seen, node.name).join(', ')}`).toBe(0)
+  expect(new Set(seen.flatMap(holdersIn)), what).toEqual(new Set([node.name]))
+}
+
+/**
+ * Drops everything between the nodes, or ends that; both still reach the switch. A node takes no address for which it gets an answer
+ * to ARP, so only then is the lease all that protects.
+ */
+export async function separate(is: boolean): Promise<void> {
+  const lines = [alpha, beta].map(
+    ({ name }) => `link set ${port(name, 'eth0')} type bridge_slave isolated ${is ? 'on' : 'off'}\n`,
+  )
+  await run(inNetwork(lab.lan, ['ip', '-batch', '-']), lines.join(''))
 }
 
 export const nft = (node: TestNode, ...words: string[]): Promise<string> =>

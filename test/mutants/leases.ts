@@ -3,11 +3,6 @@ import type { Mutant } from './list.ts'
 
 export const leaseMutants: readonly Mutant[] = [
   {
-    name: 'a lease for the former deadtime outlasts the new one',
-    rule: 'old-lease-is-cut-to-new-deadtime',
-    becomes: 'return longestLeaseSeconds',
-  },
-  {
     name: 'an exact lease ends only at deadtime',
     rule: 'exact-lease-has-margin',
     part: 'exactMarginMs',
@@ -31,4 +26,21 @@ export const leaseMutants: readonly Mutant[] = [
     becomes: 'const sentAtMs = heard.atMs',
   },
   { name: 'a node whose exact lease is over still counts as alive', rule: 'silent-without-manager', becomes: '' },
+  { name: 'the long grace applies beside an older node', rule: 'long-grace-needs-all-nodes', part: 'reports.every', becomes: 'reports.some' },
+  { name: 'a peer gets only the short grace', rule: 'peer-gets-its-grace', part: '[report]', becomes: '[undefined]' },
+  { name: 'a peer that was shut down must acknowledge', rule: 'lease-outlasts-shutdown-of-peer', becomes: '' },
+  { name: 'a silent peer counts as away although no manager has seen that', rule: 'silence-needs-the-manager', becomes: 'return state.nextSendMs - signMs >= 0.3 * config.timing.deadtimeMs' },
+  { name: 'the heartbeat process renews without a majority', rule: 'renewal-needs-majority', part: 'supportOf(counted)', becomes: 'nowMs' },
+  { name: 'the heartbeat process renews without an acknowledgement', rule: 'renewal-needs-acknowledgement', part: 'countedAtMs(peer)', becomes: 'nowMs' },
+  { name: 'an old answer of a ping node extends the lease', rule: 'renewal-needs-fresh-ping', part: 'state.renewal.pingedAtMs', becomes: 'nowMs' },
+  { name: 'renewals go on after the grace', rule: 'renewal-ends-with-grace', becomes: '' },
+  { name: 'the heartbeat process renews beside a second holder', rule: 'rival-needs-the-manager', becomes: '' },
+  { name: 'the heartbeat process renews by times that no peer knows', rule: 'renewal-uses-known-times', part: 'isShorter ?', becomes: 'false ?' },
+  { name: 'the last lease outlasts the first probe of the peer', rule: 'lease-ends-before-probes', part: 'silentAfterMs(timing)', becomes: 'timing.deadtimeMs' },
+  { name: 'a short deadtime is announced beside a long lease', rule: 'deadtime-covers-long-lease', part: 'seconds === 0', becomes: 'true' },
+  { name: 'the lease of the former times is not announced', rule: 'old-lease-is-announced', part: 'before.isKept ?', becomes: 'false ?' },
+  { name: 'a bridge begins before its acknowledgement', rule: 'bridge-needs-acknowledgement', part: '>= bridge.firstSeq', becomes: '>= 0' },
+  { name: 'a bridge outlasts the initdead of a peer that is away', rule: 'bridge-ends-before-initdead', part: 'config.timing.initdeadMs', becomes: 'Number.POSITIVE_INFINITY' },
+  { name: 'the terms outlast a duplicate address', rule: 'isolation-ends-the-terms', part: ' || c.duplicateAddresses.size > 0', becomes: '' },
+  { name: 'a node that has stood still waits for its acknowledgement', rule: 'pause-is-acknowledged-at-once', becomes: '' },
 ]

@@ -487,7 +487,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a node without a manager stays alive',
     rule: 'alive-only-with-manager',
-    part: '< managerGraceMs(m.timing)',
+    part: '< managerGraceMs(m.timing, heard.report)',
     becomes: '>= 0',
   },
   {
@@ -729,13 +729,7 @@ export const mutants: readonly Mutant[] = [
     becomes: '? carrierWaitMs(timing)',
   },
   {
-    name: 'heartbeats outlast the lease of a node without a manager',
-    rule: 'grace-ends-with-lease',
-    part: '? leaseMs(timing) - renewEveryMs(timing)',
-    becomes: '? ownGraceMs(timing)',
-  },
-  {
-    name: 'a node with a service falls silent with its lease',
+    name: 'the last answer of a node with a service counts only for a lease',
     rule: 'service-keeps-the-grace',
     part: 'groups.every',
     becomes: 'groups.some',
@@ -823,7 +817,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'one supporter is enough for a lease',
     rule: 'support-needs-majority',
-    becomes: 'return counted.at(-1) ?? Number.POSITIVE_INFINITY',
+    becomes: 'return sorted.at(-1) ?? Number.POSITIVE_INFINITY',
   },
   { name: 'leases need no majority', rule: 'lease-needs-majority', becomes: '' },
   { name: 'leases need no ping node', rule: 'silent-peer-requires-ping-node', becomes: 'if (silent) return untilMs' },

@@ -89,7 +89,11 @@ export class ArbitrationRules extends HeartbeatRules {
     const sinceMs = world.nowMs
     this.recordOf(host).unpluggedMs = sinceMs
     // The others take over after a deadtime: the longest one, if the configuration files of the nodes differ.
-    world.after(Math.max(...world.hosts.map(({ files }) => files.timing.deadtimeMs)), () => {
+    // A node that has announced a longer one, for a restart of its heartbeat process, has that long.
+    const announcedMs = this.recordOf(host).announcedMs
+    world.after(Math.max(announcedMs, ...world.hosts.map(({ files }) => files.timing.deadtimeMs)), () => {
+      if (this.recordOf(host).announcedMs > world.nowMs - sinceMs + 1 && this.recordOf(host).unpluggedMs === sinceMs)
+        return this.unplugged(host)
       if (host.clockZeroMs !== clockZeroMs || !host.powered || !world.isUnplugged(host.node)) return
       if (!noticesCut()) return // a reload during the cut has turned off address leases or removed the ping nodes
       if (this.recordOf(host).unpluggedMs !== sinceMs) return

@@ -1,4 +1,5 @@
 /** Families of schedules (lists of faults). Each family has its own range of seeds. */
+import { hasShortTimes } from '../../src/common/lease.ts'
 import type { Group, NodeId, Timing } from '../../src/common/types.ts'
 import { between, chance, pick, type Random, randomFor, whole } from '../../src/forecast/hosts/random.ts'
 import type { Setting } from '../../src/forecast/hosts/setting.ts'
@@ -85,6 +86,12 @@ const withStorage = (group: Group): Group => ({
   ...group,
   resources: group.resources.map(one => (one.agent === 'disk' ? { ...one, agent: 'Filesystem' } : one)),
 })
+
+/** Two of three clusters have the exact lease at long times too. */
+export const withNftables = (setting: Setting): Setting =>
+  hasShortTimes(setting.timing) || chance(randomFor(setting.seed, 'nftables'), 1 / 3)
+    ? setting
+    : { ...setting, timing: { ...setting.timing, exactLease: true } }
 
 function withExactLease(setting: Setting): Setting {
   const random = randomFor(setting.seed, 'exact lease')

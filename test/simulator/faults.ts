@@ -2,9 +2,11 @@
 
 import { type GroupName, isHealthCheck, type NodeId } from '../../src/common/types.ts'
 import { damages, type Order, type Scope, type SuspensionOrder } from '../../src/core/events.ts'
+import { sendToBeat } from '../../src/forecast/hosts/beat.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { feed } from '../../src/forecast/hosts/manager.ts'
 import { normalConditions } from '../../src/forecast/hosts/network.ts'
+import { tellKept } from '../../src/forecast/hosts/renewer.ts'
 import { type AgentBehaviour, agentBehaviours } from '../../src/forecast/hosts/types.ts'
 import {
   blockIncoming,
@@ -87,6 +89,24 @@ const actions: Readonly<Record<string, Action>> = {
     if (what !== 'beat') host.killManager()
     if (what !== 'manager') killBeat(host)
     return affected
+  },
+  /** `restart beat NODE`: SIGTERM, and a new start. */
+  restart(world, [, name]) {
+    const host = world.host(name as NodeId)
+    host.tellBeat({ type: 'restart' })
+    return host.powered
+  },
+  /** `detach NODE`: the heartbeat process never learns of kept addresses, so only the manager renews the lease. */
+  detach(world, [name]) {
+    const host = world.host(name as NodeId)
+    host.tellBeat = () => sendToBeat(host, { type: 'kept', endsMs: undefined })
+    tellKept(host)
+    return true
+  },
+  /** `older NODE`: its heartbeats lack the flag of the long grace, as those of release 0.2.0 do. */
+  older(world, [name]) {
+    world.older.add(name as NodeId)
+    return true
   },
   pause(world, [what, name]) {
     const host = world.host(name as NodeId)
@@ -292,6 +312,7 @@ export function act(world: SimulatedWorld, words: string): boolean {
   world.actions++
   world.formerActionMs = world.lastActionMs
   if (verb !== 'clock') world.lastActionMs = world.nowMs
+  if (rest[0] !== 'manager' && verb !== 'reload' && verb !== 'order') world.troubledAtMs = world.nowMs
   return action(world, rest)
 }
 

@@ -6,7 +6,7 @@ import { holdingTimes } from '../../src/core/changedFiles.ts'
 import { voteAgeMs } from '../../src/core/votes.ts'
 import type { Host, World } from '../../src/forecast/hosts/types.ts'
 import { bootTag, type Datagram } from '../../src/membership/datagram.ts'
-import { managerGraceMs } from '../../src/membership/membership.ts'
+import { managerGraceMs } from '../../src/membership/grace.ts'
 import { compareEpochs } from '../../src/resources/epoch.ts'
 import { type HostRecord, newHostRecord, newTally, type Tally } from './records.ts'
 
@@ -48,6 +48,10 @@ export class HeartbeatRules {
   protected recordOf(host: Host): HostRecord {
     const { records } = this
     return records.get(host.label) ?? records.set(host.label, newHostRecord()).get(host.label)!
+  }
+
+  announcedBy(host: Host): number {
+    return this.recordOf(host).announcedMs
   }
 
   violated(rule: string, text: string): never {
@@ -114,8 +118,9 @@ export class HeartbeatRules {
 
   // --- heartbeats -----------------------------------------------------------------------------------------------------
 
-  datagramSent(host: Host, { boot, gen, seq, report }: Datagram): void {
+  datagramSent(host: Host, { boot, gen, seq, report, deadtimeMs }: Datagram): void {
     const record = this.recordOf(host)
+    record.announcedMs = deadtimeMs
     const { sentSuspension } = record
     const epoch = report?.suspension?.epoch
     if (epoch !== undefined && (sentSuspension === undefined || compareEpochs(epoch, sentSuspension) > 0))
@@ -151,11 +156,15 @@ export class HeartbeatRules {
     record.countedMs.set(from, Math.max(sentMs, record.countedMs.get(from) ?? Number.NEGATIVE_INFINITY))
     record.accepted.set(from, { boot, gen, seq, atMs: nowMs })
     record.missedSinceMs.delete(from)
+    record.heardDeadtimeMs.set(from, datagram.deadtimeMs)
     this.recordPromise(host, datagram)
     // Heartbeats that a node sent before it was fenced can still arrive. They do not prove that it is alive.
     const peer = host.manager?.cluster.members.peers.get(from)
     const fenced = peer?.fenced !== undefined && peer.boot === boot
-    if (!fenced && datagram.managerAgeMs < managerGraceMs(host.manager?.cluster.members.timing ?? timing))
+    if (
+      !fenced &&
+      datagram.managerAgeMs < managerGraceMs(host.manager?.cluster.members.timing ?? timing, datagram.report)
+    )
       record.provenAliveMs.set(from, nowMs)
     for (const [group, claim] of datagram.report?.claims ?? []) {
       if (claim.state === 'blocked' && !record.clearedBoots.has(boot)) record.knowsBlocked.add(`${from}/${group}`)
@@ -188,7 +197,7 @@ export class HeartbeatRules {
     const { nowMs } = this.world
     const { nodes } = host.files
     const record = this.recordOf(host)
-    const silentMs = silentAfterMs(holdingTimes(host.manager!.cluster)) - 1
+    const silentMs = silentAfterMs(host.manager ? holdingTimes(host.manager.cluster) : host.files.timing) - 1
     // A new heartbeat process does not know what the former one has heard.
     const isSilent = (node: NodeId): boolean =>
       !record.newest.has(node) || nowMs - record.accepted.get(node)!.atMs >= silentMs

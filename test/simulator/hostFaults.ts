@@ -121,7 +121,6 @@ export function reload(host: SimulatedHost): string | undefined {
   world.rules.managerEnded(host)
   host.manager = undefined
   for (const instance of machine.instances.values()) instance.renewed = false
-  machine.allowedMs = Number.NEGATIVE_INFINITY
   host.startManager()
   return undefined
 }

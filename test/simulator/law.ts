@@ -161,7 +161,8 @@ export class Law extends OneHolderRule {
       const sinceMs = Math.max(record.provenAliveMs.get(node) ?? 0, record.resumedMs)
       const silentMs = nowMs - sinceMs
       this.check(
-        silentMs <= this.world.longestDeadtimeMs + timing.keepaliveMs + 100,
+        silentMs <=
+          Math.max(this.world.longestDeadtimeMs, record.heardDeadtimeMs.get(node) ?? 0) + timing.keepaliveMs + 100,
         'L2',
         () => `${host.node} still regards ${node} as alive after a silence of ${Math.round(silentMs)} ms`,
       )

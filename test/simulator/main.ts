@@ -3,6 +3,7 @@
 import { type Scope, scopes } from '../../src/core/events.ts'
 import { pick, randomFor } from '../../src/forecast/hosts/random.ts'
 import { agentBehaviours } from '../../src/forecast/hosts/types.ts'
+import { watchAnswering } from './answering.ts'
 import { families } from './changes.ts'
 import { act, type Fault, plan } from './faults.ts'
 import { Violation } from './law.ts'
@@ -154,6 +155,7 @@ export function play({ setting, faults }: Schedule, transcript?: (line: string) 
   try {
     plan(world, faults, words => countAction(kindOf(words)))
     watchServing(world)
+    watchAnswering(world)
     world.run(faultsEndMs - 20_000)
     // A schedule with fewer than 3 faults tests too little: add some.
     const [first] = setting.nodes

@@ -52,6 +52,9 @@ export interface HostRecord {
   readonly cutFrom: Set<NodeId>
   /** For each peer: when it sent the first heartbeat after the last one that this host accepted. */
   readonly missedSinceMs: Map<NodeId, number>
+  /** The deadtime in the latest heartbeat of this host, and in the latest one that it has accepted from each peer. */
+  announcedMs: number
+  readonly heardDeadtimeMs: Map<NodeId, number>
   /** When this host sent the newest ping that any ping node answered. */
   pingedMs: number
   /** For each ping node: when this host sent the newest ping that it answered. */
@@ -108,6 +111,8 @@ export const newHostRecord = (): HostRecord => ({
   blocked: new Set(),
   cutFrom: new Set(),
   missedSinceMs: new Map(),
+  announcedMs: 0,
+  heardDeadtimeMs: new Map(),
   pingedMs: Number.NEGATIVE_INFINITY,
   pingsMs: new Map(),
   noCarrierSinceMs: Number.NaN,

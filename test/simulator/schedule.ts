@@ -5,10 +5,11 @@
 import { damages } from '../../src/core/events.ts'
 import { between, chance, pick, type Random, randomFor, whole } from '../../src/forecast/hosts/random.ts'
 import type { Setting } from '../../src/forecast/hosts/setting.ts'
-import { absencesOf, adaptedSetting, changesOf, familyOf, hasOutage } from './changes.ts'
+import { absencesOf, adaptedSetting, changesOf, familyOf, hasOutage, withNftables } from './changes.ts'
 import type { Fault } from './faults.ts'
 import { anyNode, copyOfNode, type IncidentKind, kinds, mishaps, round, span, suspensions } from './incidents.ts'
 import { randomSetting } from './randomSetting.ts'
+import { shuffled } from './shuffled.ts'
 import { sicknessesOf } from './sickness.ts'
 import { lastNodeOf } from './unwritable.ts'
 
@@ -37,13 +38,14 @@ export function scheduleOf(seed: number): Schedule {
       ...haltsOf(setting),
       ...longCutsOf(setting),
       ...absencesOf(setting),
+      ...managerAbsencesOf(setting),
       ...(familyOf(seed) === 'health' ? sicknessesOf(setting) : []),
       ...(familyOf(seed) === 'mishaps' ? someOf(mishaps, randomFor(seed, 'mishaps'), setting) : []),
     ],
   }
 }
 
-export const settingOf = (seed: number): Setting => adaptedSetting(randomSetting(seed))
+export const settingOf = (seed: number): Setting => withNftables(adaptedSetting(randomSetting(seed)))
 
 /** Random `move` commands. They use a separate random sequence, so that they do not change the other faults of a seed. */
 function movesOf(setting: Setting): readonly Fault[] {
@@ -161,6 +163,36 @@ function longCutsOf(setting: Setting): readonly Fault[] {
     when: trigger === undefined ? { atMs: Math.min(atMs + laterMs, faultsEndMs) } : { ...trigger, afterMs: laterMs },
     words,
   }))
+}
+
+/** A manager is away for up to 20 s, or a heartbeat process is restarted in order; sometimes beside a cut. In every second seed. */
+function managerAbsencesOf(setting: Setting): readonly Fault[] {
+  const random = randomFor(setting.seed, 'manager absences')
+  if (chance(random, 0.5)) return []
+  return Array.from({ length: whole(random, 1, 3) }, () => {
+    const [node, other] = shuffled(random, setting.nodes)
+    const forMs = between(random, 500, pick(random, [4_000, 13_000, 20_000]))
+    const absence = pick<ReturnType<IncidentKind>>(random, [
+      [[`pause manager ${node}`], [`resume manager ${node}`, forMs]],
+      [[`kill manager ${node} for good`], [`start ${node}`, forMs]],
+      [[`restart beat ${node}`]],
+    ])
+    const [atMs, laterMs] = [between(random, 0, pick(random, [200, 1_500, forMs])), forMs + between(random, 0, 10_000)]
+    const [fault, repair] = pick(random, [
+      [`unplug ${node}`, `plug ${node}`],
+      [`cut ${node} > ${other}`, `mend ${node} ${other}`],
+      [`cut ${other} > ${node}`, `mend ${node} ${other}`],
+      [`cut ${node} ${other}`, `mend ${node} ${other}`],
+      [`kill both ${node}`, `start ${node}`],
+    ])
+    const beside: ReturnType<IncidentKind> = chance(random, 0.5)
+      ? [
+          [fault!, atMs],
+          [repair!, laterMs],
+        ]
+      : []
+    return beginningAt(between(random, 15_000, faultsEndMs - 30_000), [...absence, ...beside])
+  }).flat()
 }
 
 /** Resources that fail while they run. About every third seed has some. */

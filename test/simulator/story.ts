@@ -18,11 +18,14 @@ import { instancesOf } from '../../src/forecast/hosts/machine.ts'
 import type { Setting } from '../../src/forecast/hosts/setting.ts'
 import { sickProblems } from '../../src/views/sickness.ts'
 import { restlessProblems } from '../../src/views/travels.ts'
+import { watchAnswering } from './answering.ts'
+import { adaptedSetting } from './changes.ts'
 import { act, plan, readFault, writeFault } from './faults.ts'
 import { Violation } from './law.ts'
 import { checkPromises, statusOn } from './promises.ts'
+import { randomSetting } from './randomSetting.ts'
 import { checkRecovery } from './recovery.ts'
-import { type Schedule, settingOf } from './schedule.ts'
+import { type Schedule } from './schedule.ts'
 import { SimulatedWorld } from './world.ts'
 
 const divider = '----'
@@ -56,8 +59,10 @@ function perform(world: SimulatedWorld, line: string, lines: string[]): boolean 
     if (fault !== undefined) plan(world, [fault], () => {})
     else if (line.startsWith('run ')) world.run(world.nowMs + seconds(line.slice(4)))
     else if (line === 'recover') checkRecovery(world)
+    else if (line === 'watch leases') watchAnswering(world)
     else if (line === 'promises') checkPromises(world)
     else if (line === 'status') lines.push(...status(world))
+    else if (line === 'leases') lines.push(...leases(world))
     else if (line.startsWith('says ')) lines.push(...says(world, line.slice(5) as NodeId))
     else act(world, line)
   } catch (error) {
@@ -84,6 +89,18 @@ function status(world: SimulatedWorld): readonly string[] {
   })
 }
 
+/** How long each leased address goes on answering if nothing renews it, and the deadtime that its node announces. */
+function leases({ hosts, nowMs, rules }: SimulatedWorld): readonly string[] {
+  return hosts.flatMap(host =>
+    [...host.machine.instances]
+      .filter(([, { untilMs }]) => Number.isFinite(untilMs) && untilMs > nowMs)
+      .map(([name, { untilMs }]) => {
+        const [leftS, deadtimeS] = [((untilMs - nowMs) / 1000).toFixed(1), rules.announcedBy(host) / 1000]
+        return `${' '.repeat(8)} ${name} has ${leftS} s left on ${host.node}, which announces a deadtime of ${deadtimeS} s`
+      }),
+  )
+}
+
 /** What `tandem status` on that node says of the groups, and which of its problems follow from the state of the core. */
 function says(world: SimulatedWorld, node: NodeId): readonly string[] {
   const host = world.host(node)
@@ -99,8 +116,12 @@ function says(world: SimulatedWorld, node: NodeId): readonly string[] {
 /** Reads `world seed=7 nodes=2 ...`, or `world of seed 63` for the cluster of that seed. */
 export function readSetting(line: string): Setting {
   const seedLine = /^world of seed (\d+)( .*)?$/.exec(line)
-  if (seedLine !== null)
-    return { ...settingOf(Number(seedLine[1])), ...arbitrationOf(new Map(wordsOf(seedLine[2] ?? ''))) }
+  if (seedLine !== null) {
+    const more = new Map(wordsOf(seedLine[2] ?? ''))
+    const setting = adaptedSetting(randomSetting(Number(seedLine[1])))
+    const timing: Timing = { ...setting.timing, ...(more.get('lease') === 'exact' && { exactLease: true }) }
+    return { ...setting, timing, ...arbitrationOf(more) }
+  }
   const words = new Map(wordsOf(line))
   const number = (name: string, fallback: number): number => Number(words.get(name) ?? fallback)
   const nodes = ['alpha', 'beta', 'gamma', 'delta', 'omega'].slice(0, number('nodes', 2)) as NodeId[]
@@ -195,7 +216,7 @@ export function storyOf({ setting, faults }: Schedule, violation: string): strin
   return retell(
     [
       `# Seed ${setting.seed}: ${violation}`,
-      `world of seed ${setting.seed}`,
+      `world of seed ${setting.seed}${setting.timing.exactLease ? ' lease=exact' : ''}`,
       ...faults.map(writeFault),
       'run 110s',
       'recover',

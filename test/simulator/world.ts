@@ -35,11 +35,14 @@ export class SimulatedWorld extends VirtualTime implements World {
   onNote: ((note: Note) => void) | undefined
   /** When the last fault was injected or the last operator command was given. */
   lastActionMs = 0
+  /** When a fault other than one of a manager was last injected. */
+  troubledAtMs = 0
   /** The time of the action before that one, and how many there were. */
   formerActionMs = 0
   actions = 0
   /** True after a running resource has failed. Managers notice that only at their next check, so recovery takes longer. */
   resourcesFailed = false
+  readonly older = new Set<NodeId>()
   private readonly byName: Map<NodeId, SimulatedHost>
 
   constructor(setting: Setting) {
@@ -58,9 +61,16 @@ export class SimulatedWorld extends VirtualTime implements World {
       setting.seed,
       setting.links,
       (delayMs, run) => this.after(delayMs, run),
-      (to, link, sent) => receive(this.host(to as NodeId), link as LinkName, sent),
+      (to, link, sent) => receive(this.host(to as NodeId), link as LinkName, this.asRead(to as NodeId, sent)),
     )
     this.rules = new Law(this)
+  }
+
+  /** An older node neither writes nor reads the flag of the long grace. */
+  private asRead(to: NodeId, sent: SentDatagram): SentDatagram {
+    const { datagram } = sent
+    if (!this.older.has(to) && !this.older.has(datagram.from)) return sent
+    return { ...sent, datagram: { ...datagram, report: { ...datagram.report, longGrace: false } } }
   }
 
   // --- hosts and files ----------------------------------------------------------------------------------------------

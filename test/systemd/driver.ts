@@ -57,7 +57,14 @@ async function answer(request: Request): Promise<unknown> {
     }
     case 'held': {
       const timing = { keepaliveMs: 1_000, deadtimeMs: 30_000 } as Timing
-      const held = { timing, beatPid: undefined, groups: ['g' as GroupName], untouched: [] }
+      const held = {
+        timing,
+        graceMs: 30_000,
+        hangLimitMs: 27_000,
+        beatPid: undefined,
+        groups: ['g' as GroupName],
+        untouched: [],
+      }
       return heldFileText({ ...held, lastStops: () => [bound.lastStop!(host)!] }, () => '')
     }
   }

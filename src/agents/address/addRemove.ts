@@ -18,8 +18,7 @@ export const noTimeLeft = failed(
 )
 
 /**
- * Adds the addresses with one batch of `ip` commands, and announces the new ones to the network. Records them in `state.held`, so
- * that their leases (lifetimes in the kernel) are renewed from now on.
+ * Adds the addresses with one batch of `ip` commands, and announces the new ones to the network. Records them in `state.held`.
  */
 export async function addNow(
   state: KeeperState,
@@ -157,6 +156,8 @@ export async function removeNow(state: KeeperState, wanted: readonly ServiceAddr
     state.steppedBehind.delete(address)
   }
   state.announcer.forget([...names])
+  const renewing = await state.lease?.release([...names])
+  if (renewing !== undefined) return renewing
   const mayReturn = [...state.lateOrders].some(late => late.some(({ key }) => names.has(key)))
   const outcome = await deleteNow(state, wanted)
   if (!('noAnswer' in outcome) && outcome.ok) unguard(state, [...names])

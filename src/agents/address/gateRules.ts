@@ -3,54 +3,71 @@
  * whole or not at all.
  *
  * A map sends the packets of each service address to the chain of its class. The chains ask a set of timers: elements that the kernel
- * forgets at their timeout. The frames of gateFrames.ts set them.
+ * forgets at their timeout. `bin/lease` sets them by frames on `lo`, which need no transaction.
  *
  * No command adds or deletes an `element`: for that, `nft` first reads the interval sets of all tables, which can take seconds.
  */
-import { exactSeconds } from '../../common/duration.ts'
-import { type GateClass, timers } from '../../common/exactLease.ts'
-import { scoped } from '../../common/hostNetwork.ts'
-import { notInstalled } from '../../system/installAdvice.ts'
-import { findProgram, fixedEnvironment, resultNow } from '../../system/program.ts'
-import { arpHardware, ipProtocol, keyOf, offsets, timerSet } from './gateFrames.ts'
+import { bridgeMs, leaseMarginMs, leaseMs, lifetimeSeconds } from '../../common/lease.ts'
+import type { Timing } from '../../common/types.ts'
 
-type Timer = keyof typeof timers
+/** leased: answers while the lease runs. maintained: also while the longer one runs. */
+export type GateClass = 'leased' | 'maintained'
+type Classes = ReadonlyMap<string, GateClass>
 
-export interface Build {
-  readonly classes: ReadonlyMap<string, GateClass>
-  readonly versions: readonly number[]
-  readonly lengthsMs: readonly number[]
-  /** The tables are those of a release that renewed by transactions. Its timers count until they are over. */
-  readonly hasFormerTimers: boolean
+/** Tables beside the real ones. They take only the frames with their number. */
+export interface Trial {
+  readonly table: string
+  readonly number: number
 }
 
-const formerSet = 'timers'
+// bin/lease has the same names and numbers.
+/** The numbers of the timers; tickets have higher ones. When `guard` is over, the tables drop nothing, so they may be left behind. */
+const timers = { guard: 1, lease: 2, longer: 4 } as const
+const timerSet = 'leases'
+/** Both numbers are reserved for experiments (RFC 3692, RFC 5494), so the host ignores a frame that finds no rule. */
+const ipProtocol = 253
+const arpHardware = 256
+/** Where the parts of a frame are, in bytes from its network header. They follow what ARP needs. */
+const offsets = { trial: 28, ticket: 32, timer: 36, length: 40 } as const
+/** The key of a timer in the set. It reads the same in both byte orders, because versions of nft differ in converting it. */
+const keyOf = (timer: number): number => (timer >> 8) * 0x1000001 + (timer & 0xff) * 0x10100
+
+const steps = 32
+/** Older kernels round a timeout down to ticks of up to 10 ms, and take 0 for ever. So none is shorter than these. */
+const ticketsMs = [25, 50, 100, 200, 400] as const
+/** The renewer sets the guard at least this often. */
+const guardEveryMs = 1_500
+
+/** A rule has a fixed timeout, so a frame gets the first of these that is not too long. The first one outlasts each lifetime. */
+export function lengthsMs(timing: Timing): readonly number[] {
+  const [wholeMs, seconds] = [leaseMs(timing), lifetimeSeconds(timing)]
+  const parts = Array.from({ length: steps }, (_, at) => Math.floor(((at + 1) * wholeMs) / steps))
+  const bridges = [1 / 4, 1 / 2, 3 / 4, 0.95].map(part => part * bridgeMs)
+  const guardMs = Math.ceil(1_000 * seconds + leaseMarginMs(seconds) + guardEveryMs)
+  return [...new Set([...ticketsMs, ...parts, ...bridges, guardMs])]
+    .filter(ms => ms >= ticketsMs[0])
+    .sort((a, b) => b - a)
+}
 
 /** nft can look up only what it takes from a packet. This expression gives the key, whatever the mark of the packet is. */
-const lookUp = (key: number, set: string): string => `meta mark and ${key} or ${key} @${set}`
-
-function classChains({ hasFormerTimers }: Build): Readonly<Record<GateClass, readonly string[]>> {
-  const during = (timer: Timer, action: string): readonly string[] => [
-    `${lookUp(keyOf(timers[timer]), timerSet)} ${action}`,
-    ...(hasFormerTimers ? [`${lookUp(timers[timer], formerSet)} ${action}`] : []),
-  ]
-  return {
-    closed: during('guard', 'counter name silenced drop'),
-    leased: [...during('lease', 'accept'), 'goto closed'],
-    maintained: [...during('longer', 'accept'), 'goto leased'],
-  }
+function during(timer: keyof typeof timers, action: string): string {
+  const key = keyOf(timers[timer])
+  return `meta mark and ${key} or ${key} @${timerSet} ${action}`
 }
 
 const part = (name: keyof typeof offsets): string => `@nh,${8 * offsets[name]},32`
 
-function renewalChains({ versions, lengthsMs }: Build): Readonly<Record<string, readonly string[]>> {
+function chainsOf(lengths: readonly number[], trial: Trial | undefined): Readonly<Record<string, readonly string[]>> {
   // An update keeps the timeout with which the timer was added. If it has more left than that, a saved ruleset cannot be loaded.
   const setTo = (ms: number): string =>
-    `add @${timerSet} { meta mark timeout 1m } update @${timerSet} { meta mark timeout ${ms}ms }`
+    `add @${timerSet} { meta mark timeout 7d } update @${timerSet} { meta mark timeout ${ms}ms }`
   return {
-    lengths: [...lengthsMs.map(ms => `${part('length')} ${ms} ${setTo(ms)} drop`), 'drop'],
+    closed: [during('guard', `counter name silenced ${trial ? 'accept' : 'drop'}`)],
+    leased: [during('lease', 'accept'), 'goto closed'],
+    maintained: [during('longer', 'accept'), 'goto leased'],
+    lengths: [...lengths.map(ms => `${part('length')} >= ${ms} ${setTo(ms)} drop`), 'drop'],
     renewal: [
-      `${versions.map(version => `${part('version')} != ${version}`).join(' ')} drop`,
+      `${part('trial')} != ${trial?.number ?? 0} ${trial ? 'accept' : 'drop'}`,
       `meta mark set ${part('timer')} meta mark > ${keyOf(timers.longer)} goto lengths`,
       `meta mark set ${part('ticket')} meta mark @${timerSet} meta mark set ${part('timer')} goto lengths`,
       'drop',
@@ -64,7 +81,7 @@ function renewalChains({ versions, lengthsMs }: Build): Readonly<Record<string, 
  */
 const tables = [
   {
-    name: 'inet tandem',
+    family: 'inet',
     maps: ['addresses4', 'addresses6', 'linklocal'],
     hooks: {
       'prerouting priority -450': [
@@ -81,7 +98,7 @@ const tables = [
     },
   },
   {
-    name: 'arp tandem',
+    family: 'arp',
     maps: ['addresses4'],
     hooks: {
       'input priority -450': [`iif lo arp htype ${arpHardware} goto renewal`, 'arp daddr ip vmap @addresses4'],
@@ -103,7 +120,7 @@ type MapName = keyof typeof keyTypes
 const mapOf = (address: string): MapName =>
   address.includes('%') ? 'linklocal' : address.includes(':') ? 'addresses6' : 'addresses4'
 
-function addressMap(table: string, name: MapName, classes: Build['classes']): readonly string[] {
+function addressMap(table: string, name: MapName, classes: Classes): readonly string[] {
   const map = `${table} ${name}`
   const add = (more: string): string => `add map ${map} { type ${keyTypes[name]} : verdict; ${more}}`
   const own = [...classes].filter(([address]) => mapOf(address) === name)
@@ -112,74 +129,31 @@ function addressMap(table: string, name: MapName, classes: Build['classes']): re
 }
 
 /** Makes the tables, or repairs them, and fills in the addresses. Running timers stay. */
-export function buildLine(build: Build): string {
-  const chains = Object.entries({ ...classChains(build), ...renewalChains(build) })
+export function buildLine(classes: Classes, lengths: readonly number[], trial?: Trial): string {
+  const chains = Object.entries(chainsOf(lengths, trial))
+  // The real tables would drop the frames of a trial.
+  const early = (hook: string): string => (trial ? hook.replace('-450', '-451') : hook)
   return line(
-    tables.flatMap(({ name, maps, hooks }) => [
-      `add table ${name}`,
-      `add counter ${name} silenced`,
-      `add set ${name} ${timerSet} { type mark; flags dynamic, timeout; }`,
-      ...(build.hasFormerTimers ? [`add set ${name} ${formerSet} { type mark; flags timeout; }`] : []),
-      ...chains.flatMap(([its, rules]) => chain(`${name} ${its}`, rules)),
-      ...maps.flatMap(map => addressMap(name, map, build.classes)),
-      ...Object.entries(hooks).flatMap(([hook, rules]) => chain(`${name} ${hook.split(' ')[0]}`, rules, hook)),
-    ]),
+    tables.flatMap(({ family, maps, hooks }) => {
+      const name = `${family} ${trial?.table ?? 'tandem'}`
+      return [
+        `add table ${name}`,
+        `add counter ${name} silenced`,
+        `add set ${name} ${timerSet} { type mark; flags dynamic, timeout; }`,
+        ...chains.flatMap(([its, rules]) => chain(`${name} ${its}`, rules)),
+        ...maps.flatMap(map => addressMap(name, map, classes)),
+        ...Object.entries(hooks).flatMap(([hook, rules]) => chain(`${name} ${hook.split(' ')[0]}`, rules, early(hook))),
+      ]
+    }),
   )
 }
 
 /** `add` makes the command succeed where a table is missing. */
-export const removalLine = line(tables.flatMap(({ name }) => [`add table ${name}`, `delete table ${name}`]))
+export const removalOf = (table: string): string =>
+  line(tables.flatMap(({ family }) => [`add table ${family} ${table}`, `delete table ${family} ${table}`]))
 
-export const listLine = 'list table inet tandem\n'
-
-const unitsMs: Readonly<Record<string, number>> = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 }
-
-/** Reads the answer to `listLine`: the class of each address, and the time that each timer has left. */
-export function readTable(text: string): Pick<Build, 'classes' | 'hasFormerTimers'> & { leftMs(timer: Timer): number } {
-  const classes = [...text.matchAll(/([\da-f.:]+)(?: \. "([^"]*)")? : goto (leased|maintained|closed)/g)]
-  function leftMs(set: string, key: number): number {
-    const elements = new RegExp(`set ${set} \\{[^}]*\\}`).exec(text)?.[0] ?? ''
-    const running = [...elements.matchAll(/(0x[\da-f]+) timeout \w+ expires (\w+)/g)]
-    const left = running.find(([, its]) => Number(its) === key)?.[2] ?? ''
-    return [...left.matchAll(/(\d+)(ms|[dhms])/g)].reduce((ms, [, n, unit]) => ms + Number(n) * unitsMs[unit!]!, 0)
-  }
-  return {
-    classes: new Map(
-      classes.map(([, address, device, its]) => [scoped({ address: address!, device }), its as GateClass]),
-    ),
-    hasFormerTimers: leftMs(formerSet, timers.guard) > 0,
-    leftMs: timer => Math.max(leftMs(timerSet, keyOf(timers[timer])), leftMs(formerSet, timers[timer])),
-  }
-}
+export const removalLine = removalOf('tandem')
 
 /** The reason in a complaint of `nft`; undefined if the text has none. */
 export const errorIn = (text: string): string | undefined =>
   /\bError: (?:Could not process rule: )?(.*)/.exec(text)?.[1]?.trim()
-
-const trialLimitMs = 3_000
-
-/** A call of `nft` that succeeds if the exact lease works. The kernel checks the commands and then discards them. */
-export function exactLeaseTrial(): { readonly args: readonly string[]; readonly input: string } {
-  const classes = new Map<string, GateClass>([
-    ['192.0.2.1', 'leased'],
-    ['2001:db8::1', 'maintained'],
-    ['fe80::1%lo', 'closed'],
-  ])
-  const input = buildLine({ classes, versions: [1], lengthsMs: [850], hasFormerTimers: false })
-  return { args: ['--check', '--file', '-'], input }
-}
-
-/** Tries the exact lease on this host, and returns why it does not work; undefined: it works. Changes nothing. */
-export function whyNoExactLease(): string | undefined {
-  if (findProgram('nft') === undefined) return notInstalled('nft', 'nftables')
-  if (findProgram('perl') === undefined) return notInstalled('perl')
-  const { args, input } = exactLeaseTrial()
-  const { status, stderr, error } = resultNow('nft', args, { input, env: fixedEnvironment(), timeout: trialLimitMs })
-  if (status === 0) return undefined
-  if ((error as NodeJS.ErrnoException | undefined)?.code === 'ETIMEDOUT')
-    return `nft did not answer within ${exactSeconds(trialLimitMs)}`
-  const said = errorIn(stderr ?? '') ?? (stderr?.trim().split('\n')[0] || undefined)
-  if (said?.includes('not permitted')) return 'nft has no right to change the rules (it needs root with CAP_NET_ADMIN)'
-  if (said !== undefined) return `nft fails (${said}); the kernel may lack nf_tables for inet and arp`
-  return `nft fails (${status === null ? (error?.message ?? 'it was killed') : `exit code ${status}`})`
-}

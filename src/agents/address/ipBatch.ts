@@ -70,17 +70,6 @@ export const routeLine = ({ network, device, source }: MissingRoute): string =>
 const routesLine = (relation: 'match' | 'root', network: string): string =>
   `route show table all to ${relation} ${network}\n`
 
-/**
- * The `ip` queries for the addresses of these interfaces. `ip` prints nothing for an interface that no longer exists, so we cannot
- * count the answers. Instead the last query is for `lo`, which always exists: its answer marks the end of the output.
- */
-function showLines(devices: Iterable<string>): string {
-  const others = [...new Set(devices)].filter(device => device !== 'lo').sort()
-  return [...others, 'lo'].map(device => `addr show dev ${device}\n`).join('')
-}
-
-const isLoopback = (line: string): boolean => /^\[\{"ifindex":\d+,"ifname":"lo",/.test(line)
-
 /** The query for all interfaces. `ip` answers with one line of JSON, which is never an empty list. */
 const showAllLine = 'addr show\n'
 const isInterfaces = (line: string): boolean => line.startsWith('[{"ifindex":')
@@ -147,30 +136,6 @@ export async function changeAndShow(ip: Ip, lines: string): Promise<ShownInterfa
   const answer = await ip.ask(lines + showAllLine, isInterfaces)
   if ('noAnswer' in answer) return answer
   return { interfaces: readInterfaces(answer.lines.at(-1) ?? ''), complaints: answer.complaints }
-}
-
-/** Returns a reader that parses an answer of `ip` only if it differs from the last one. After a renewal it rarely does. */
-export function interfaceReader(): (lines: readonly string[]) => readonly Interface[] {
-  let last: readonly string[] = []
-  let interfaces: readonly Interface[] = []
-  return lines => {
-    if (lines.length === last.length && lines.every((line, at) => line === last[at])) return interfaces
-    last = lines
-    interfaces = lines.flatMap(readInterfaces)
-    return interfaces
-  }
-}
-
-/** Sends the commands in `lines` to `ip`, and returns only the given interfaces: listing all is slow if a host has thousands. */
-export async function changeAndShowOnly(
-  ip: Ip,
-  lines: string,
-  devices: Iterable<string>,
-  read: ReturnType<typeof interfaceReader>,
-): Promise<ShownInterfaces | NoAnswer> {
-  const answer = await ip.ask(lines + showLines(devices), isLoopback)
-  if ('noAnswer' in answer) return answer
-  return { interfaces: read(answer.lines), complaints: answer.complaints }
 }
 
 /** Asks `ip` for all interfaces and for the routes to each wanted address. */

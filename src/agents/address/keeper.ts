@@ -1,28 +1,20 @@
 /**
- * Manages the service addresses of this node. An address is "held" from its start to its stop. It has a "lease": a short lifetime
- * in the kernel, which the manager keeps renewing. If the manager dies or hangs, the kernel removes the address.
+ * Manages the service addresses of this node. An address is "held" from its start to its stop. It has a "lease" (lease.ts): it
+ * stops answering before another node may take it, whichever process of this node dies or hangs.
  */
 import { type Interface, interfaceNamed, scoped } from '../../common/hostNetwork.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
 import { pause } from '../../system/clock.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
-import type { AddressKeeper, ServiceAddress } from '../base/addresses.ts'
+import type { AddressKeeper, LongerHold, ServiceAddress } from '../base/addresses.ts'
 import { failed, isProblem, type ResourceProblem, type Seen } from '../base/results.ts'
 import { addTogether, noTimeLeft, planFor, removeNow } from './addRemove.ts'
-import {
-  adoptLeases,
-  bridgeNow,
-  hasLongerLease,
-  isLifetimeFresh,
-  keepWithoutLease,
-  reportSilent,
-} from './exactLease.ts'
 import { footingOf, type Surroundings } from './footing.ts'
-import type { Gate } from './gate.ts'
 import { changeAndShow, replaceLine, showWithRoutes } from './ipBatch.ts'
 import { isHere, type KeeperOptions, type KeeperState, keepSecondaries, newKeeperState } from './keeperState.ts'
-import { renewalLimitMs, renewNow } from './renew.ts'
+import type { Lease } from './lease.ts'
+import { needsRepair, repairNow, reportSilent } from './repair.ts'
 import { find, findAnywhere, otherInterfaceText, ownAddressText, place } from './serviceAddress.ts'
 import { watchAddresses } from './watch.ts'
 
@@ -35,13 +27,14 @@ export interface MonitorListener {
 export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorListener {
   const state = newKeeperState(options)
   const { held } = state
-  const { timeouts, gate } = options
+  const { timeouts, lease } = options
   const { queued } = state.ip
   const watching = watchAddresses(state)
   const addQueued = addTogether(state, queued)
   const adoptQueued = adoptTogether(state)
-  gate?.serve({
-    silent: (addresses, sinceMs) => reportSilent(state, addresses, sinceMs),
+  lease?.serve({
+    ended: () => void repairQueued(),
+    silent: (addresses, sinceMs, untilMs) => reportSilent(state, addresses, sinceMs, untilMs),
     inKernel(key) {
       const [address, device] = key.split('%') as [string, string?]
       return scoped({
@@ -50,10 +43,10 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       })
     },
   })
-  let renewalWaits = false
+  let repairWaits = false
   let isClosed = false
   /** The addresses that the latest renewal allows on this node. */
-  let lastRenewal: { readonly allows: KeeperState['mayRestore'] } | undefined
+  let lastRenewal: { readonly allows: KeeperState['mayRestore']; readonly longer: LongerHold | undefined } | undefined
   let recent: { readonly shown: ReturnType<typeof lookAround>; atMs: number } | undefined
 
   const persist = <T extends object>(limitMs: number, attempt: () => Promise<T | NoAnswer>): Promise<T | NoAnswer> =>
@@ -77,24 +70,13 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
     }
   }
 
-  async function renewQueued(): Promise<void> {
-    if (renewalWaits) return
-    renewalWaits = true
+  async function repairQueued(): Promise<void> {
+    if (repairWaits) return
+    repairWaits = true
     await queued(async () => {
-      renewalWaits = false
-      await renewNow(state)
-    }, renewalLimitMs(state))
-  }
-
-  /** A longer lifetime is not cut at once: the first renewal of a new manager can take longer than an exact lease. */
-  async function returnToExactLease(gate: Gate, wanted: readonly ServiceAddress[], limitMs: number): Promise<void> {
-    const untilMs = state.clock.nowMs() + limitMs
-    const adopt = (mostSeconds?: number) =>
-      persist(limitMs, () => queued(() => adoptLeases(state, gate, wanted, mostSeconds)))
-    const isWaiting = (): boolean => !isClosed && hasLongerLease(state, gate, wanted)
-    await adopt(state.leaseSeconds)
-    while (isWaiting() && state.clock.nowMs() < untilMs) await pause(state.clock, 20)
-    if (isWaiting()) await adopt()
+      repairWaits = false
+      await repairNow(state)
+    })
   }
 
   /** Readiness checks ask for a thousand addresses in a row. If no route matters, they share one answer. */
@@ -109,26 +91,20 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
     return asked.shown
   }
 
-  const remaining = (address: string): number | undefined => {
-    const isGuarded = held.has(address) && gate?.knows(address)
-    const untilMs = isGuarded ? gate!.answersUntilMs(address) : held.get(address)?.validUntilMs
-    return untilMs === undefined ? undefined : Math.max(0, Math.round((untilMs - state.clock.nowMs()) / 100) / 10)
+  function remaining(address: string): number | undefined {
+    if (!held.get(address)?.hasLifetime || lease === undefined) return undefined
+    return Math.max(0, Math.round((lease.answersUntilMs(address) - state.clock.nowMs()) / 100) / 10)
   }
   return {
     async add(wanted, holdUntilMs) {
       options.monitor.wake()
-      if (holdUntilMs !== undefined) state.allowUntil(holdUntilMs)
+      if (holdUntilMs !== undefined) state.allowUntil(holdUntilMs, lastRenewal?.longer)
       const leased = state.leaseSeconds > 0 && holdUntilMs !== undefined
       const outcome = await addInTime(wanted, leased)
-      if (state.ip.lateMs() > 0) void renewQueued() // the lease has paid for the long time limit
       watching.upkeepSoon()
       return outcomeOf(outcome)
     },
-    async expect(wanted) {
-      const coming = wanted.filter(one => !one.lasts).map(scoped)
-      if (!state.isBridged && !coming.some(key => held.has(key) || state.longLeased.has(key)))
-        await gate?.prepare(coming)
-    },
+    expect: async wanted => lease?.prepare(wanted.filter(one => !one.lasts).map(scoped)),
     remove: async wanted => outcomeOf(await persist(timeouts.stopMs, () => queued(() => removeNow(state, wanted)))),
     async adopt(wanted) {
       options.monitor.wake()
@@ -136,10 +112,8 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       watching.upkeepSoon()
       return judgeAll(wanted, around)
     },
-    async shorten(wanted, seconds, limitMs) {
-      state.isBridged = false
-      if (gate) await returnToExactLease(gate, wanted, limitMs)
-      if (!isClosed) await persist(limitMs, () => queued(() => shortenNow(state, wanted, seconds)))
+    async resume(wanted) {
+      if (lease) await persist(Number.POSITIVE_INFINITY, () => queued(() => resumeNow(state, lease, wanted)))
     },
     async destination(wanted) {
       const around = await lookRecently(wanted)
@@ -161,18 +135,13 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
     async renew(holdUntilMs, mayRestore = () => true, longer) {
       state.allowUntil(holdUntilMs, longer)
       state.mayRestore = mayRestore
-      lastRenewal = { allows: mayRestore }
-      if (gate && !state.isBridged) await gate.renew() // not queued: the exact lease must not wait for `ip`
-      if (gate && isLifetimeFresh(state, gate)) return
-      await renewQueued()
+      lastRenewal = { allows: mayRestore, longer }
+      // A slow `nft` must not keep a missing address waiting.
+      await Promise.all([lease?.renew(), needsRepair(state) && repairQueued()])
     },
-    async bridge(goneByMs) {
-      if (gate) await queued(() => bridgeNow(state, gate, goneByMs))
-    },
-    async giveUpExactLease() {
-      if (gate) await queued(() => keepWithoutLease(state, gate))
-    },
-    whyLeaseFails: () => gate?.whyBroken(),
+    usePingNodes: addresses => lease?.usePingNodes(addresses),
+    lockedMemory: () => lease?.memory(),
+    whyLeaseFails: () => lease?.whyBroken(),
     look: async wanted => judgeAll(wanted, await lookAround([])),
     announce(addresses = [...held.keys()]) {
       state.announcer.announce(addresses.filter(address => isHere(held.get(address))))
@@ -199,7 +168,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       held.clear()
       watching.close()
       state.ip.close()
-      gate?.close()
+      lease?.close()
       options.monitor.close()
       state.announcer.close()
     },
@@ -276,18 +245,26 @@ function adoptOne(state: KeeperState, wanted: ServiceAddress, around: Surroundin
   state.announcer.repeat([placed.key])
 }
 
-async function shortenNow(
-  state: KeeperState,
-  wanted: readonly ServiceAddress[],
-  seconds: number | undefined,
-): Promise<object> {
+async function resumeNow(state: KeeperState, lease: Lease, wanted: readonly ServiceAddress[]): Promise<object> {
   const around = await aroundNow(state, [])
   if ('noAnswer' in around) return around
-  const lines = wanted
-    .flatMap(one => findAnywhere(one, around.interfaces))
-    .filter(({ marked, validSeconds }) => marked && validSeconds !== undefined && validSeconds > (seconds ?? 0))
-    .map(shown => replaceLine({ ...shown, writtenPrefix: shown.prefix }, seconds))
-  return lines.length === 0 ? around : changeAndShow(state.ip, lines.join(''))
+  const present = wanted.flatMap(one =>
+    findAnywhere(one, around.interfaces).flatMap(({ marked, validSeconds, ...shown }) =>
+      marked && validSeconds !== undefined
+        ? { ...shown, validSeconds, key: scoped(one), lasts: one.lasts === true }
+        : [],
+    ),
+  )
+  for (const one of present) keepSecondaries(state, one)
+  const failure = await lease.resume(present)
+  // Without a renewer, an address that needs no lease still gets rid of its lifetime.
+  const free = present.filter(({ key, lasts }) => (state.leaseSeconds === 0 || lasts) && (failure || lease.knows(key)))
+  if (free.length === 0) return failure ?? around
+  const keys = free.map(({ key }) => key)
+  const lines = free.map(shown => replaceLine({ ...shown, writtenPrefix: shown.prefix }, undefined))
+  const after = (await lease.release(keys)) ?? (await changeAndShow(state.ip, lines.join('')))
+  if (!('noAnswer' in after)) lease.forget(keys)
+  return failure ?? after
 }
 
 const judgeAll = (wanted: readonly ServiceAddress[], around: Around | NoAnswer): readonly Seen[] =>

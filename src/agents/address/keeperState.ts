@@ -3,14 +3,20 @@
  * text stands for a service address, it is the `key` of `PlacedAddress`.
  */
 import { spanText } from '../../common/duration.ts'
-import { addressesOn, type Interface, type IsService, type ShownAddress } from '../../common/hostNetwork.ts'
+import {
+  addressesOn,
+  type Interface,
+  type IsService,
+  interfaceNamed,
+  type ShownAddress,
+} from '../../common/hostNetwork.ts'
 import { type Clock, pause } from '../../system/clock.ts'
 import type { LongLived, NoAnswer } from '../../system/longLived.ts'
 import type { LongerHold, ServiceAddress } from '../base/addresses.ts'
 import type { Announcer } from './announcer.ts'
 import type { Footing } from './footing.ts'
-import type { Gate } from './gate.ts'
-import { changeAndShow, type Ip, interfaceReader, replaceLine, type ShownInterfaces } from './ipBatch.ts'
+import { changeAndShow, type Ip, replaceLine, type ShownInterfaces } from './ipBatch.ts'
+import type { Lease } from './lease.ts'
 import { type PatientIp, patientIp } from './patientIp.ts'
 import { find, type PlacedAddress } from './serviceAddress.ts'
 
@@ -24,8 +30,8 @@ export interface KeeperOptions {
   readonly clock: Clock
   /** The longest lifetime that an address gets in the kernel, in whole seconds; 0: addresses never expire. */
   readonly leaseSeconds: number
-  /** Set if the addresses have an exact lease. */
-  readonly gate?: Gate | undefined
+  /** Without it, nothing renews a lifetime. */
+  readonly lease?: Lease | undefined
   /** The child process that executes commands: `ip -force -j -batch -`. */
   readonly ip: LongLived
   /** The child process that reports changes: `ip -o monitor address link route`. Its output goes to `monitorLine` in keeper.ts. */
@@ -52,8 +58,7 @@ export interface Held {
   readonly wanted: ServiceAddress
   readonly placed: PlacedAddress
   readonly footing: Footing
-  /** When the kernel removes the address, according to the last output of `ip`; undefined = never. */
-  readonly validUntilMs: number | undefined
+  readonly hasLifetime: boolean
   /** The logged reason why the address is missing from its interface; undefined if it is not missing. */
   readonly gone: string | undefined
   /** Since when the address is missing. */
@@ -72,9 +77,8 @@ export interface Handicap {
 export const isHere = (one: Held | undefined): boolean => one !== undefined && one.gone === undefined
 
 export interface KeeperState
-  extends Pick<KeeperOptions, 'clock' | 'leaseSeconds' | 'gate' | 'sysctl' | 'report' | 'isManaged' | 'onHandicap'> {
+  extends Pick<KeeperOptions, 'clock' | 'leaseSeconds' | 'lease' | 'sysctl' | 'report' | 'isManaged' | 'onHandicap'> {
   readonly ip: PatientIp
-  readonly readRenewed: ReturnType<typeof interfaceReader>
   readonly handicaps: Map<string, Handicap & { readonly of: Held }>
   /** For a service address, the host's own address that it was last added anew for. */
   readonly steppedBehind: Map<string, string>
@@ -99,17 +103,11 @@ export interface KeeperState
   readonly unannounced: Set<string>
   /** True if `ip` failed to answer, so that `held` might be wrong. The next renewal then first checks which addresses exist. */
   unconfirmed: boolean
-  /** The addresses have got a longer lifetime for the next manager, which a renewal would cut. */
-  isBridged: boolean
-  /** When a renewal last gave all addresses a new lifetime. */
-  renewedAtMs: number
-  /** Addresses that have a longer lifetime in place of their exact lease. */
-  readonly longLeased: Set<string>
   note(text: string): void
   /** Stores what `ip` has shown of these interfaces, and returns its argument. */
   remember(interfaces: readonly Interface[]): readonly Interface[]
   /**
-   * Records in `held` that the address is on its interface, and when it expires. If it had been missing, reports that it is back.
+   * Records in `held` that the address is on its interface. If it had been missing, reports that it is back.
    */
   hold(wanted: ServiceAddress, placed: PlacedAddress, shown: ShownAddress, footing: Footing): void
   /** Sets the time until which this node may keep its addresses. It may be earlier than the previous limit. */
@@ -124,8 +122,11 @@ export interface KeeperState
   leaseSecondsNow(address?: string, lateMs?: number): number | undefined
 }
 
+/** With less of an exact lease left, no address is added. */
+const shortestExactMs = 140
+
 export function newKeeperState(options: KeeperOptions): KeeperState {
-  const { clock, leaseSeconds, gate, sysctl, report, isManaged, onHandicap } = options
+  const { clock, leaseSeconds, lease, sysctl, report, isManaged, onHandicap } = options
   const handicaps: KeeperState['handicaps'] = new Map()
   const held = new Map<string, Held>()
   const interfaces = new Map<string, Interface>()
@@ -135,7 +136,6 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
   const state: KeeperState = {
     clock,
     ip: patientIp(options.ip, clock),
-    readRenewed: interfaceReader(),
     isManaged,
     onHandicap,
     handicaps,
@@ -158,12 +158,9 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
     },
     isService: (shown, coming) => address =>
       held.has(address) || coming?.has(address) === true || shown.some(one => addressesOn(one, address)[0]?.marked),
-    isLeased: ({ validUntilMs }) => leaseSeconds > 0 && (validUntilMs !== undefined || latestHoldMs !== undefined),
+    isLeased: ({ hasLifetime }) => leaseSeconds > 0 && (hasLifetime || latestHoldMs !== undefined),
     leaseSeconds,
-    gate,
-    isBridged: false,
-    renewedAtMs: Number.NEGATIVE_INFINITY,
-    longLeased: new Set(),
+    lease,
     sysctl,
     report,
     held,
@@ -177,8 +174,7 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
       const coming = beingAdded.get(address)
       if (coming) return placeOf(coming, interfaces)
       const one = held.get(address)
-      const isSilent = gate?.knows(address) && gate.answersUntilMs(address) <= clock.nowMs()
-      return one && isHere(one) && !isSilent ? whereItIs(one, interfaces.values()) : undefined
+      return one && isHere(one) && !lease?.hasEnded(address) ? whereItIs(one, interfaces.values()) : undefined
     }),
     note: text => report({ type: 'note', text }),
     remember(shown) {
@@ -193,10 +189,9 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
       return shown
     },
     hold(wanted, placed, { validSeconds }, footing) {
-      const validUntilMs = validSeconds === undefined ? undefined : state.ip.askedAtMs() + validSeconds * 1_000
       const { key, address, device } = placed
       const sinceMs = held.get(key)?.goneSinceMs
-      held.set(key, { wanted, placed, footing, validUntilMs, gone: undefined })
+      held.set(key, { wanted, placed, footing, hasLifetime: validSeconds !== undefined, gone: undefined })
       if (sinceMs === undefined) return
       state.waitingSinceMs.delete(key)
       const text = `${address} is back on ${device}, after ${spanText(clock.nowMs() - sinceMs)}`
@@ -208,14 +203,11 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
       if (latestHoldMs !== undefined && latestHoldMs <= clock.nowMs()) state.mayRestore = () => false
       latestHoldMs = holdUntilMs
       latestLonger = longer
-      gate?.allow(holdUntilMs, longer)
+      lease?.allow(holdUntilMs, longer)
     },
     leaseSecondsNow(address, lateMs = 0) {
       if (latestHoldMs === undefined) return undefined
-      if (gate) {
-        const isGuarded = address !== undefined && gate.knows(address)
-        return (isGuarded ? gate.answersUntilMs(address) > clock.nowMs() : gate.mayOpen()) ? leaseSeconds : 0
-      }
+      if (lease?.isExact) return latestHoldMs - clock.nowMs() > shortestExactMs ? leaseSeconds : 0
       const covered = address !== undefined && latestLonger?.covers(address) === true
       const untilMs = covered ? Math.max(latestHoldMs, latestLonger!.untilMs) : latestHoldMs
       return Math.min(leaseSeconds, Math.floor((untilMs - lateMs - clock.nowMs()) / 1_000))
@@ -249,7 +241,10 @@ export function order<T extends object>(
   send: (ip: Ip, lateMs: number) => Promise<T | NoAnswer>,
 ): Promise<T | NoAnswer> {
   const seconds = Math.max(state.leaseSecondsNow() ?? 0, 1)
-  const lateMs = Math.min(state.ip.lateMs(), leased && !state.gate ? 1_000 * (seconds - 1) : Number.POSITIVE_INFINITY)
+  const lateMs = Math.min(
+    state.ip.lateMs(),
+    leased && !state.lease?.isExact ? 1_000 * (seconds - 1) : Number.POSITIVE_INFINITY,
+  )
   const allowed = (address: string, afterMs = 0): number => state.leaseSecondsNow(address, afterMs) ?? 0
   const given = placed.map(({ key }) => allowed(key, lateMs))
   return send(state.ip.lateBy(lateMs), lateMs).then(answer => {
@@ -270,55 +265,24 @@ export async function write(
   leased: boolean,
   lines = (seconds: number | undefined): string => placed.map(one => replaceLine(one, seconds)).join(''),
 ): Promise<ShownInterfaces | NoAnswer | { readonly tooLate: true }> {
-  const { gate } = state
-  if (leased && gate?.mayOpen()) {
-    const addresses = placed.flatMap(({ key, lasts }) => (lasts ? [] : key))
-    for (const address of addresses.filter(gate.isClosed)) state.unannounced.add(address)
-    gate.open(addresses)
-    const failure = await syncQueued(state, gate)
+  const { lease, interfaces } = state
+  const leasable = leased ? placed.filter(({ lasts }) => !lasts) : []
+  if (lease && leasable.length > 0) {
+    if ((state.leaseSecondsNow() ?? 0) < 1) return { tooLate: true }
+    const indexOf = (device: string): number => interfaceNamed(device, interfaces.values())?.index ?? 0
+    const failure = await lease.keep(leasable.map(({ key, device }) => ({ key, index: indexOf(device) })))
     if (failure !== undefined) return failure
-  } else if (leased && gate) return { tooLate: true }
+  }
   return order<ShownInterfaces | { readonly tooLate: true }>(state, placed, leased, async (ip, lateMs) => {
     const seconds = leased ? (state.leaseSecondsNow(undefined, lateMs) ?? 0) : undefined
     return seconds !== undefined && seconds < 1 ? { tooLate: true } : changeAndShow(ip, lines(seconds))
   })
 }
 
-/** Waits for `gate.sync`. The caller is first in the queue of `ip`, so it must extend the lifetimes of the other addresses if `nft` is slow. */
-export async function syncQueued(state: KeeperState, gate: Gate): Promise<NoAnswer | undefined> {
-  const { clock, held, leaseSeconds } = state
-  const done = gate.sync()
-  for (;;) {
-    const outcome = await new Promise<NoAnswer | undefined | 'slow'>(resolve => {
-      const cancel = clock.after(100 * leaseSeconds, () => resolve('slow'))
-      void done.then(resolve).then(cancel)
-    })
-    if (outcome !== 'slow') return outcome
-    const answers = ({ placed, validUntilMs = 0 }: Held): boolean =>
-      Math.min(validUntilMs, gate.answersUntilMs(placed.key)) > clock.nowMs()
-    const open = [...held.values()].filter(one => isHere(one) && answers(one))
-    if (open.length === 0) continue
-    // Look first: the command would add an address again that another program has removed.
-    const before = await changeAndShow(state.ip, '')
-    const there = 'noAnswer' in before ? [] : open.filter(one => whereItIs(one, before.interfaces))
-    const placed = there.map(one => one.placed)
-    const lines = placed.map(one => replaceLine(one, leaseSeconds)).join('')
-    const after = await order(state, placed, true, ip => changeAndShow(ip, lines))
-    for (const one of there) {
-      const shown = 'noAnswer' in after ? undefined : whereItIs(one, after.interfaces)
-      if (shown) state.hold(one.wanted, one.placed, shown, one.footing)
-    }
-  }
-}
-
-/** Called for addresses that are on no interface. They need no rules of the exact lease, unless a killed `ip` may yet add them. */
-export function unguard({ gate, lateOrders, longLeased }: KeeperState, addresses: readonly string[]): void {
-  if (gate === undefined) return
-  for (const address of addresses) longLeased.delete(address)
+/** Called for addresses that are on no interface. They need no lease, unless a killed `ip` may yet add them. */
+export function unguard({ lease, lateOrders }: KeeperState, addresses: readonly string[]): void {
   const late = new Set([...lateOrders].flat().map(({ key }) => key))
-  const gone = addresses.filter(address => gate.knows(address) && !late.has(address))
-  gate.forget(gone)
-  if (gone.length > 0) void gate.sync()
+  lease?.forget(addresses.filter(address => !late.has(address)))
 }
 
 /**

@@ -6,11 +6,8 @@ import { type Clock, pause } from '../../system/clock.ts'
 import { type LongLived, longerAnswerMs, type NoAnswer, usualAnswerMs } from '../../system/longLived.ts'
 import type { Ip } from './ipBatch.ts'
 
-/**
- * Runs `work` when all earlier work is done: each first reads the state of the interfaces, which other work could change meanwhile.
- * `mostMs` caps the time limit of its questions.
- */
-export type Queued = <T>(work: () => Promise<T>, mostMs?: number) => Promise<T>
+/** Runs `work` when all earlier work is done: each first reads the state of the interfaces, which other work could change meanwhile. */
+export type Queued = <T>(work: () => Promise<T>) => Promise<T>
 
 export interface PatientIp extends Ip {
   readonly queued: Queued
@@ -20,9 +17,7 @@ export interface PatientIp extends Ip {
   lateBy(lateMs: number): Ip
   /** Whether a question of the present work got no answer. */
   hasMissed(): boolean
-  /** When the latest question was sent. */
-  askedAtMs(): number
-  /** Repeats an attempt until it is answered or `limitMs` is over. Other work, such as a renewal, runs in between. */
+  /** Repeats an attempt until it is answered or `limitMs` is over. Other work runs in between. */
   persist<T extends object>(
     limitMs: number,
     attempt: () => Promise<T | NoAnswer>,
@@ -41,12 +36,11 @@ export function patientIp(ip: LongLived, clock: Clock): PatientIp {
   let withinMs = usualAnswerMs
   let lateAtMs = Number.NEGATIVE_INFINITY
   let present = { withinMs, hasMissed: false }
-  let askedAtMs = clock.nowMs()
   let closed = false
 
   const within = (limitMs: number): Ip => ({
     async ask(text, isLast) {
-      askedAtMs = clock.nowMs()
+      const askedAtMs = clock.nowMs()
       const answer = await ip.ask(text, isLast, { withinMs: limitMs })
       const wasKilled = 'noAnswer' in answer && answer.ended !== undefined
       if (wasKilled || clock.nowMs() - askedAtMs > usualAnswerMs) lateAtMs = clock.nowMs()
@@ -61,11 +55,10 @@ export function patientIp(ip: LongLived, clock: Clock): PatientIp {
     lateMs: () => present.withinMs - usualAnswerMs,
     lateBy: lateMs => within(usualAnswerMs + lateMs),
     hasMissed: () => present.hasMissed,
-    askedAtMs: () => askedAtMs,
-    queued(work, mostMs = Number.POSITIVE_INFINITY) {
+    queued(work) {
       const done = last.then(() => {
         if (clock.nowMs() - lateAtMs > quickAgainMs) withinMs = usualAnswerMs
-        present = { withinMs: Math.max(usualAnswerMs, Math.min(withinMs, mostMs)), hasMissed: false }
+        present = { withinMs, hasMissed: false }
         return work()
       })
       last = done.catch(() => {})

@@ -2,7 +2,7 @@
 import { isLinkLocal, scoped, subnetContains, unscoped } from '../../common/hostNetwork.ts'
 import { type NetworkEvent, readAdded, readEvent } from './ipOutput.ts'
 import { isHere, type KeeperState, whereItIs } from './keeperState.ts'
-import { checkNow, correctLateOrder, renewalLimitMs } from './renew.ts'
+import { checkNow, correctLateOrder } from './repair.ts'
 import { find } from './serviceAddress.ts'
 import { upkeepNow } from './upkeep.ts'
 
@@ -27,7 +27,7 @@ interface AddressWatch {
 
 export function watchAddresses(state: KeeperState): AddressWatch {
   const { clock, held, handicaps, interfaces, ownRemovals } = state
-  const queued = <T>(work: () => Promise<T>): Promise<T> => state.ip.queued(work, renewalLimitMs(state))
+  const { queued } = state.ip
   const suspects = new Set<string>()
   const followers = new Set<{ readonly address: string; readonly changed: () => void }>()
   let isCheckDue = false
@@ -68,10 +68,7 @@ export function watchAddresses(state: KeeperState): AddressWatch {
 
   /** `ip monitor` misses a removal while it starts, which takes a while on a busy host, and when the kernel drops events. */
   function suspectUnseen(): void {
-    const unseen = [...held.values()]
-      .filter(one => isHere(one) && whereItIs(one, interfaces.values()) === undefined)
-      .filter(({ validUntilMs = Number.POSITIVE_INFINITY }) => validUntilMs > clock.nowMs()) // a renewal finds those that expired
-    if (unseen.length > 0) state.unconfirmed = true // or a renewal that comes before the check would add it again
+    const unseen = [...held.values()].filter(one => isHere(one) && whereItIs(one, interfaces.values()) === undefined)
     suspect(unseen.map(({ placed }) => placed.key))
   }
 
@@ -88,7 +85,6 @@ export function watchAddresses(state: KeeperState): AddressWatch {
     const key = isLinkLocal(address) ? heldOn(device).find(one => unscoped(one) === address) : address
     if (ownUntilMs !== undefined && clock.nowMs() < ownUntilMs) return
     if (key === undefined || held.get(key)?.placed.device !== device) return
-    state.unconfirmed = true // or a renewal that comes before the check would add it again
     suspect([key])
   }
 

@@ -29,6 +29,12 @@ export interface LongerHold {
   readonly covers: (address: string) => boolean
 }
 
+/** What the renewer holds in memory for the heartbeat process. */
+export interface LockedMemory {
+  readonly lockedKiB: number
+  readonly whyUnlocked: string | undefined
+}
+
 export interface HeldAddress {
   readonly address: string
   readonly device: string
@@ -36,7 +42,7 @@ export interface HeldAddress {
   readonly prefix: number
   /** The mask from haresources or, if none is written, that of the subnet. */
   readonly writtenPrefix: number
-  /** Seconds until the kernel removes the address unless it is renewed, rounded to a tenth; undefined if it never expires. */
+  /** Seconds until its lease ends unless it is renewed, rounded to a tenth; undefined if it never expires. */
   readonly remainingSeconds: number | undefined
 }
 
@@ -49,22 +55,19 @@ export interface AddressKeeper {
   /** Called after a restart of the manager. Resumes renewing the addresses that are still on this node; returns each status. */
   adopt(wanted: readonly ServiceAddress[]): Promise<readonly Seen[]>
   /**
-   * Extends the lifetime of this node's service addresses, but not beyond `holdUntilMs` (monotonic clock). An address that has
-   * disappeared is added again if `mayRestore` allows it and that deadline is not too close.
+   * Allows this node's service addresses until `holdUntilMs` (monotonic clock). An address that has disappeared is added again if
+   * `mayRestore` allows it and that deadline is not too close.
    */
   renew(holdUntilMs: number, mayRestore?: (address: string) => boolean, longer?: LongerHold): Promise<void>
   /**
-   * Cuts the lifetime that an earlier manager gave these addresses to `seconds`, or takes the limit away if that is undefined.
-   * Resolves when that is done, or after `limitMs`. With an exact lease, it first waits that long for a renewal to do it.
+   * Must come first if the addresses have a renewer. Goes on with the lease that an earlier manager gave these addresses, or takes it
+   * away if the times allow none. Removes those whose lease has ended, so that they count as stopped.
    */
-  shorten(wanted: readonly ServiceAddress[], seconds: number | undefined, limitMs: number): Promise<void>
-  /**
-   * For a restart or a reload: replaces the exact lease by a lifetime that is surely over at `goneByMs`. This keeper then renews
-   * nothing until `shorten` is called.
-   */
-  bridge(goneByMs: number): Promise<void>
-  /** Keeps the addresses whose exact lease still runs without any lease, and without a gap. A new keeper must then replace this one. */
-  giveUpExactLease(): Promise<void>
+  resume(wanted: readonly ServiceAddress[]): Promise<void>
+  /** See `Lease`. */
+  usePingNodes(addresses: readonly string[]): void
+  /** Undefined until the renewer has answered. */
+  lockedMemory(): LockedMemory | undefined
   /** Why the exact lease has been failing for seconds; undefined if it works, or if there is none. */
   whyLeaseFails(): string | undefined
   /** The interface to which a start would add the address, or why it would fail. Changes nothing. */

@@ -1,5 +1,4 @@
 /** The connection of tandemd to the heartbeat process. Lines that arrive become events; settings and reports are sent. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import {
   type BeatSettings,
   type BeatStats,
@@ -11,10 +10,12 @@ import {
 } from '../../beat/lines.ts'
 import { readFromBeat } from '../../beat/readLine.ts'
 import { tenths } from '../../common/duration.ts'
-import type { NodeId, Report, Timing } from '../../common/types.ts'
+import { bridgeMs, hasAddresses } from '../../common/lease.ts'
+import type { NodeId, Report } from '../../common/types.ts'
 import type { Keys, Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
 import { watchLinks } from '../../files/linkPlaces.ts'
+import { type LeaseTerms, sameTerms } from '../../membership/beatState.ts'
 import type { Hearing } from '../../membership/beatStats.ts'
 import { judgeWithinMs } from '../../membership/membership.ts'
 import type { LinkStatus, Status } from '../../protocol/status.ts'
@@ -46,8 +47,8 @@ export interface HeartbeatClientOptions {
   readonly post: (event: Event) => void
   /** The keys in the present authkeys file. A heartbeat process without keys gets them if `settings` has none. */
   readonly presentKeys: Keys
-  /** Resolves when no lease of an address outlasts the deadtime in `settings`. Only then may the peers learn that deadtime. */
-  readonly leasesFit?: Promise<void>
+  /** The deadtime that the peers know of this node, if that is saved. A running lease may be as long. */
+  readonly knownDeadtimeMs?: number | undefined
   /** Called if neither the settings nor the heartbeat process have keys, so that no heartbeats can be sent. */
   readonly onNoKeys: () => void
   /** Called after each connection to the heartbeat process. `isOpen`: the program that feeds the watchdog device runs. */
@@ -61,6 +62,8 @@ export interface HeartbeatClient {
   publish(report: Report): void
   /** Sets whether the heartbeat process may delay passing on heartbeats of peers that contain no change. */
   calm(isCalm: boolean): void
+  /** See `leaseTerms` in core/heldAddresses.ts. */
+  allow(terms: LeaseTerms | undefined): void
   /** The manager needs no read mark at the moment. */
   isResting(): boolean
   /** The pid of the heartbeat process; undefined if none is connected. */
@@ -88,26 +91,10 @@ export interface HeartbeatClient {
    * the next call, so that the peers have time to be heard again.
    */
   restore(how?: { readonly keepsPause: boolean }): void
-  /**
-   * Makes the heartbeats announce these times, also those of a later heartbeat process. The caller sees to it that the leases fit
-   * them. Resolves with the time from which they do; undefined if that is not confirmed.
-   */
-  announce(timing: Timing): Promise<number | undefined>
-  /** The times that the heartbeats announce. */
-  timing(): Timing
-  readonly leasesFit: Promise<void> | undefined
-  onRestart(listener: RestartListener): void
   /** Makes the heartbeat process send its last heartbeats and exit. Calls back when it has exited, or after a time limit. */
   end(then: () => void): void
   /** Disconnects; the heartbeat process goes on. */
   close(): void
-}
-
-export interface RestartListener {
-  /** The heartbeat process was told to end, and waits a few seconds for the result. Only with an exact lease. */
-  before(): Promise<unknown>
-  /** A new heartbeat process has connected. */
-  after(): void
 }
 
 type ReadMark = Extract<Event, { type: 'turn' }>
@@ -115,13 +102,15 @@ type ReadMark = Extract<Event, { type: 'turn' }>
 /** How long tandemd waits for the heartbeat process to send its last heartbeats and exit. */
 const endLimitMs = 1_000
 const refreshLimitMs = 300
-const announceLimitMs = 1_000
 /** How long the data about which node hears which are valid. They contain ages of heartbeats, so they are soon outdated. */
 const hearingLastsMs = 300
 /** How long a new heartbeat process must wait at most for tandemd to save its generation (count of starts) to disk. */
 const generationLimitMs = 1_000
 /** Invalid lines from the heartbeat process are logged at most once in this time. */
 const refusalEveryMs = 60_000
+
+/** Only once for each tandemd: the next process may be as old. */
+let hasReplacedOld = false
 
 export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatClient {
   const { settings, stateFile, journal, post } = options
@@ -146,8 +135,8 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   /** The keys in use. If authkeys has errors when a new heartbeat process starts, that process gets these keys. */
   let keysInUse = heartbeatKeys(options.presentKeys)
   let inForce: BeatSettings | undefined
-  let announced: Timing | undefined
-  let restart: RestartListener | undefined
+  let terms: LeaseTerms | undefined
+  let isLossExpected = false
   const troubles = newHeartbeatTroubles(nowMs, is => post({ type: 'wrong-key', is }))
   const readable = readablePeers(stateFile)
   const linkWatch = watchLinks((was, links) => {
@@ -155,8 +144,6 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     inForce = { ...inForce, links }
     send({ type: 'settings', settings: inForce })
   })
-  /** The requests for statistics over this connection. */
-  let questions = { asked: 0, answered: 0 }
   const awaitingStats: (() => void)[] = []
 
   const send = (line: ToBeat): void => connection.send(line)
@@ -188,14 +175,39 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       if (hello !== line) return // the connection was lost meanwhile; the next process sends its own hello
       journal.say('info', `Heartbeat generation: ${stateFile.kept.generation}`)
     } else if (line.gen !== undefined && line.gen > stateFile.kept.generation) saveGeneration(line.gen)
-    if (announced === undefined) await options.leasesFit
-    if (hello !== line) return
     const all = heartbeatSettings(settings, Math.max(1, line.gen ?? stateFile.kept.generation), guessed)
-    inForce = { ...all, timing: announced ?? all.timing, keys: all.keys ?? keysInUse }
+    const deadtimeMs = Math.max(settings.timing.deadtimeMs, options.knownDeadtimeMs ?? 0)
+    const isReplaced = !line.renews && !hasReplacedOld
+    inForce = {
+      ...all,
+      ...(isReplaced && { timing: { ...all.timing, deadtimeMs } }),
+      ...(hasAddresses(settings) && { leaseLeftMs: Math.max(bridgeMs, deadtimeMs) }),
+      keys: all.keys ?? keysInUse,
+    }
     send({ type: 'settings', settings: inForce })
     ready = true
+    tellTerms()
     if (report !== undefined) publish(report)
-    if (fresh) restart?.after()
+    if (isReplaced) replaceOld(line)
+  }
+
+  /**
+   * A heartbeat process of release 0.2.0 renews no lease, and cannot bridge its own restart. So it is ended as soon as the lease is
+   * renewed, while the longer deadtime that the former manager has announced still holds.
+   */
+  function replaceOld(old: typeof hello): void {
+    const afterMs = Math.min(3_000, 500 + 2 * settings.timing.keepaliveMs)
+    setTimeout(() => {
+      if (hello !== old || inForce === undefined) return
+      hasReplacedOld = true
+      isLossExpected = true
+      journal.say('info', 'the heartbeat process is of an earlier release, and is started again')
+      send({ type: 'end' })
+    }, afterMs).unref()
+  }
+
+  function tellTerms(): void {
+    if (ready && hello?.renews) send({ type: 'terms', terms })
   }
 
   /** A look at the interfaces can wait for a lock of the kernel for longer than an exact lease, so working links are left alone. */
@@ -253,13 +265,10 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       case 'hello':
         heardOf = newHeard()
         told = undefined
-        questions = { asked: 0, answered: 0 }
         void onHello(line)
         return
-      case 'ending': {
-        const asking = hello
-        return void restart?.before().then(() => hello === asking && send({ type: 'may-end' }))
-      }
+      case 'ending':
+        return // see `replaceOld`
       case 'gen':
         return saveGeneration(line.gen)
       case 'heard': {
@@ -283,7 +292,6 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
         troubles.count(line.stats.refused)
         if (inForce && !trial && !maySkipLook(stats)) linkWatch.see(inForce.links, stats.links)
         if (line.hearing === undefined) return
-        questions.answered += 1
         heard = { hearing: line.hearing, atMs: nowMs() }
         for (const tell of awaitingStats.splice(0)) tell()
         return
@@ -311,7 +319,8 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       ready = false
       hello = undefined
       if (ended !== undefined) return ended()
-      journal.say('ERROR', `${why}; tandemd will connect to it again`)
+      if (!isLossExpected) journal.say('ERROR', `${why}; tandemd will connect to it again`)
+      isLossExpected = false
     },
     say: (level, text) => {
       if (ended === undefined) journal.say(level, text)
@@ -336,7 +345,6 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       if (!ready) return resolve()
       awaitingStats.push(resolve)
       setTimeout(resolve, refreshLimitMs)
-      questions.asked += 1
       send({ type: 'stats?' })
     })
 
@@ -345,6 +353,11 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     calm(isCalm) {
       if (calm && !isCalm && ready) tellAlive(false)
       calm = isCalm
+    },
+    allow(next) {
+      if (sameTerms(terms, next)) return
+      terms = next
+      tellTerms()
     },
     isResting: () => nowMs() < rest.untilMs() + settings.timing.keepaliveMs,
     pid: () => hello?.pid,
@@ -368,23 +381,6 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       return nowMs()
     },
     restore,
-    timing: () => announced ?? settings.timing,
-    leasesFit: options.leasesFit,
-    onRestart(listener) {
-      restart = listener
-    },
-    async announce(timing) {
-      announced = timing
-      rest.stir()
-      if (!ready || inForce === undefined) return undefined
-      inForce = { ...inForce, timing }
-      send({ type: 'settings', settings: inForce })
-      void refresh()
-      // The answer to this very question shows that the heartbeat process has read the settings.
-      const [mine, { asked }, limitMs] = [questions, questions, nowMs() + announceLimitMs]
-      while (mine.answered < asked && nowMs() < limitMs) await sleep(5)
-      return mine.answered < asked ? undefined : nowMs()
-    },
     end(then) {
       let called = false
       ended = () => {

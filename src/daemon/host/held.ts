@@ -7,19 +7,25 @@ import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LastStop } from '../../agents/base/agent.ts'
 import type { HoldLimit } from '../../beat/lines.ts'
+import { watchdogMs } from '../../beat/serviceManager.ts'
 import type { GroupName, Timing } from '../../common/types.ts'
 import { holdingTimes } from '../../core/changedFiles.ts'
 import { takenAtMs } from '../../core/heldAddresses.ts'
-import type { Cluster } from '../../core/state.ts'
+import { type Cluster, peerReports } from '../../core/state.ts'
 import { isInMaintenance, mayHoldOnUntilMs, releaseMs } from '../../core/suspension.ts'
 import { byMajority, majorityOf, supportedAtMs } from '../../core/votes.ts'
-import { ownGraceMs } from '../../membership/membership.ts'
+import { ownGraceMs } from '../../membership/grace.ts'
 import { holds } from '../../resources/run.ts'
 import { replaceNow } from '../../system/durableFiles.ts'
 import { startTimeOf } from '../../system/processes.ts'
+import { hangLimitMs } from './service.ts'
 
 export interface HeldGroups {
   readonly timing: Timing
+  /** See `ownGraceMs`. */
+  readonly graceMs: number
+  /** After this time systemd kills a tandemd that hangs. */
+  readonly hangLimitMs: number
   /** The pid of the heartbeat process; undefined if none is connected at the moment. */
   readonly beatPid: number | undefined
   /** Groups that might be running here. `bin/last-resort` stops them. */
@@ -42,26 +48,29 @@ const againMs = 500
  * have changed.
  */
 export function watchHeldGroups(
-  { timing: written, lastStops }: Pick<HeldGroups, 'timing' | 'lastStops'>,
+  lastStops: HeldGroups['lastStops'],
   tell: (held: HeldGroups) => void,
-): (c: Cluster, beatPid: number | undefined, announced?: Timing) => void {
+): (c: Cluster, beatPid: number | undefined) => void {
   let seen: Cluster | undefined
   let seenPid: number | undefined
-  let seenTiming = written
-  return (c, beatPid, timing = written) => {
+  let seenGraceMs: number | undefined
+  return (c, beatPid) => {
+    const { timing } = c.config
+    const graceMs = ownGraceMs(timing, peerReports(c))
     const { maintained } = c.standing
     // While a group is in maintenance, check at every call: its maintenance can end although `maintained` is unchanged, if this
     // node is cut off or another node runs the group too.
     const hasChanged = c.groups !== seen?.groups || maintained !== seen.standing.maintained || maintained.size > 0
-    if (!hasChanged && beatPid === seenPid && timing === seenTiming) return
-    seenTiming = timing
+    if (!hasChanged && beatPid === seenPid && graceMs === seenGraceMs) return
+    seenGraceMs = graceMs
     seen = c
     seenPid = beatPid
     const held = [...c.groups.keys()].filter(name => holds(c.groups.get(name)!.run))
     const groups = held.filter(name => !isInMaintenance(c, name))
     const runs = groups.map(name => c.groups.get(name)!.run)
     const progress = runs.map(({ known, up }) => (known ? up : '?')).join()
-    tell({ timing, beatPid, groups, untouched: held.filter(name => isInMaintenance(c, name)), progress, lastStops })
+    const untouched = held.filter(name => isInMaintenance(c, name))
+    tell({ timing, graceMs, hangLimitMs: hangLimitMs(c), beatPid, groups, untouched, progress, lastStops })
   }
 }
 
@@ -105,7 +114,7 @@ export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; cl
     tell(held) {
       // If the heartbeat process has just ended, keep its pid in the file, so that `bin/last-resort` sees that it has ended.
       const beatPid = held.beatPid ?? latest?.beatPid
-      const key = `${beatPid} ${held.groups.join(' ')} / ${held.untouched.join(' ')} / ${held.progress}`
+      const key = `${beatPid} ${held.graceMs} ${held.groups.join(' ')} / ${held.untouched.join(' ')} / ${held.progress}`
       // After a reload `lastStops` is another function, and may return other stop commands and time limits.
       if (key === told && held.lastStops === latest?.lastStops && held.timing === latest.timing) return
       told = key
@@ -125,14 +134,14 @@ export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; cl
  * @param startTimeOf returns the start time of a process. Together with the pid it identifies the process.
  */
 export function heldFileText(
-  { timing, beatPid, groups, untouched, lastStops }: HeldGroups,
+  { timing, graceMs, hangLimitMs, beatPid, groups, untouched, lastStops }: HeldGroups,
   startTimeOf: (pid: number) => string,
   mayReuse = false,
 ): string {
-  // How long the peers wait for a dead manager to come back before they take over. Without address leases they wait for ever.
-  const graceMs = ownGraceMs(timing)
+  // 0: the grace has no end. After a downgrade, the script of 0.2.0 reads this: it ignores further words, but no further line.
+  const limits = [Number.isFinite(graceMs) ? graceMs : 0, hangLimitMs, watchdogMs(timing)]
   const lines = [
-    ['timing', timing.keepaliveMs, timing.deadtimeMs, ...(Number.isFinite(graceMs) ? [graceMs] : [])],
+    ['timing', timing.keepaliveMs, timing.deadtimeMs, ...limits],
     ...(beatPid === undefined ? [] : [['beat', beatPid, startTimeOf(beatPid)]]),
     ...untouched.map(group => ['untouched', group]),
   ]

@@ -2,9 +2,10 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { getPriority, setPriority } from 'node:os'
+import type { LockedMemory } from '../../agents/base/addresses.ts'
 import { type Advised, advise } from '../../common/advice.ts'
 import { sayDuration } from '../../common/duration.ts'
-import { leaseFor, leaseMs } from '../../common/lease.ts'
+import { hasAddresses, hasShortTimes, leaseFor, leaseMs } from '../../common/lease.ts'
 import { muteCauses } from '../../common/reasons.ts'
 import type { ConfigProblem } from '../../config/problem.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -14,17 +15,32 @@ import type { Cluster } from '../../core/state.ts'
 import { problemLine } from '../../files/configuration.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 
-/** The line for the log if the times need an exact lease: that it is in use, or why not. */
-export function leaseLine(
-  { timing, groups }: Settings,
-  problems: readonly ConfigProblem[],
-): [Level, string] | undefined {
-  const hasAddress = groups.some(({ resources }) => resources.some(({ address }) => address))
-  if (!hasAddress || leaseFor(timing, true) !== 'exact') return undefined
-  if (timing.exactLease)
-    return ['info', `service addresses have an exact lease of ${sayDuration(leaseMs(timing))} (nftables)`]
+/** The line for the log about the lease in use, or why there is none. */
+export function leaseLine(settings: Settings, problems: readonly ConfigProblem[]): [Level, string] | undefined {
+  const { timing } = settings
+  if (!hasAddresses(settings) || leaseFor(timing, true) === 'none') return undefined
+  const length = sayDuration(leaseMs(timing))
+  if (timing.exactLease) return ['info', `service addresses have an exact lease of ${length} (nftables)`]
+  if (!hasShortTimes(timing)) return ['info', `service addresses have a lease of ${length} (their lifetime)`]
   const warning = problems.find(({ code }) => code === 'HA125')
   return warning && ['WARN', problemLine(warning)]
+}
+
+/** Returns a function that logs once how much memory is locked, and once if that fails. */
+export function memoryTeller(say: (level: Level, text: string) => void): (memory: LockedMemory | undefined) => void {
+  const told = { locked: false, unlocked: false }
+  return memory => {
+    if (memory?.whyUnlocked !== undefined && !told.unlocked) {
+      told.unlocked = true
+      say(
+        'WARN',
+        `the heartbeats and the lease cannot be locked in memory (${memory.whyUnlocked}), so a busy disk can delay them; give tandem-lease the capability CAP_IPC_LOCK`,
+      )
+    } else if (memory?.lockedKiB && !told.locked) {
+      told.locked = true
+      say('info', `${Math.ceil(memory.lockedKiB / 1024)} MiB are locked in memory for the heartbeats and the lease`)
+    }
+  }
 }
 
 export interface LostLease {
@@ -41,26 +57,30 @@ export function whyNoExactLease(node: {
   const why = node.whyLeaseFails()
   if (why !== undefined)
     return {
-      problem: lostLeaseProblem(why, advise({ text: 'make nftables work, and type', command: 'tandem reload' })),
+      problem: lostLeaseProblem(
+        node.state(),
+        why,
+        advise({ text: 'make nftables work, and type', command: 'tandem reload' }),
+      ),
     }
   const group = groupWithoutUseOfLease(node.state())
   if (group === undefined) return undefined
   const advice = advise(...muteCauses.lapses.commands, 'Tandem tries the lease again after 10 minutes, and at a reload')
   const lapses = `it ended ${mostLapses} times within ${sayDuration(lapsesWithinMs)}, and no other node can take ${group}`
-  return { problem: lostLeaseProblem(lapses, advice), againAfterMs: 600_000 }
+  return { problem: lostLeaseProblem(node.state(), lapses, advice), againAfterMs: 600_000 }
 }
 
-const lostLeaseProblem = (why: string, advice: Advised): StatusProblem => ({
+const lostLeaseProblem = ({ config }: Cluster, why: string, advice: Advised): StatusProblem => ({
   level: 'warning',
   code: 'LEASE',
-  text: `the exact lease has stopped working (${why}), so service addresses have no lease: if tandemd is killed, two nodes might have the same address`,
+  text: `the exact lease has stopped working (${why}), so service addresses have ${hasShortTimes(config.timing) ? 'no lease: if tandemd is killed, two nodes might have the same address' : 'only their lifetime as a lease, which a pause of this host ends sooner'}`,
   ...advice,
 })
 
 /** As in tandemd.service. */
 const niceness = -10
 
-/** A renewal that waits behind busy processes would silence a healthy node. `nft` and `ip` inherit the priority; resources do not. */
+/** Busy processes must not delay a take-over. `nft` and `ip` inherit the priority; resources do not. */
 export function raisePriority(): void {
   try {
     if (getPriority() > niceness) setPriority(niceness)

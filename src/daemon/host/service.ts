@@ -1,7 +1,10 @@
 /** What the manager tells systemd: that it is ready, alive, or stopping; and which units to stop after it at a shutdown. */
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { constants, existsSync, mkdirSync, openSync, rmSync, writeFileSync, writeSync } from 'node:fs'
+import { uptime } from 'node:os'
 import { join } from 'node:path'
-import { notifier, type Write, watchdogLine, watchdogMs } from '../../beat/serviceManager.ts'
+import { notifier, type Write, watchdogLine } from '../../beat/serviceManager.ts'
+import { type Cluster, peerReports } from '../../core/state.ts'
+import { graceMs } from '../../membership/grace.ts'
 import { nowMs } from '../../system/clock.ts'
 import { replaceNow } from '../../system/durableFiles.ts'
 import { readIfThere } from '../../system/optionalFiles.ts'
@@ -11,16 +14,10 @@ import type { RunProgram } from '../../system/runner.ts'
 export interface Service {
   /** Reports that tandemd runs and answers requests. */
   ready(): void
-  /**
-   * From now on systemd kills this process if `alive` is not called for a quarter of the deadtime. If `alive` has not been called
-   * for a while, a timer calls `poke`. That function must make the event loop of tandemd run, which then calls `alive`.
-   *
-   * A new tandemd is no cure for a slow one. So after this call, and after each delay of the timer, the limit is `patientMs`, until
-   * the timer has been punctual for half a deadtime.
-   */
-  watch(deadtimeMs: number, poke: () => void): void
-  /** Called each time the core has processed all waiting events. */
-  alive(): void
+  /** Names the function that makes the core run, and so call `alive`. A timer calls it if the core has not run for a while. */
+  watch(poke: () => void): void
+  /** Called each time the core has processed all waiting events. systemd kills this process after `limitMs` without a call. */
+  alive(limitMs: number): void
   /** Reports that this process is stopping. Each later call of `alive` asks systemd for more time. */
   stopping(): void
 }
@@ -33,79 +30,64 @@ const extensionMs = 15_000
 
 const extensionLine = (ms: number): string => `EXTEND_TIMEOUT_USEC=${Math.round(ms * 1_000)}`
 
-/** As long as the peers wait for a manager that is not active (`managerGraceMs`). `bin/last-resort` then has a deadtime left. */
-const patientMs = (deadtimeMs: number): number =>
-  Math.max(watchdogMs(deadtimeMs), Math.min(Math.max(deadtimeMs, 5_000), 60_000))
+/** A new tandemd is no cure for a slow one. So systemd kills it only when a new one can just be back within the grace. */
+export const hangLimitMs = (c: Cluster): number => Math.max(5_000, graceMs(c.config.timing, peerReports(c)) - 3_000)
 
-/** The timer runs four times in the usual limit, so this is half a deadtime. */
-const punctualRuns = 8
+/** The longest time between two signs of life. systemd counts from the last one, so a hang may be shorter than the limit by this. */
+const signEveryMs = (limitMs: number): number => limitMs / 16
 
 /**
  * Creates the link to systemd. `fd` is its connected socket; if that is not a number, nothing is sent.
  *
- * @param onPatient is called before the longer limit begins, and after it has ended.
+ * @param onSign is called with each sign of life.
  */
-export function openService(fd: string | undefined, write?: Write, onPatient?: (is: boolean) => void): Service {
+export function openService(fd: string | undefined, write?: Write, onSign?: () => void): Service {
   const tell = notifier(fd, write)
-  if (tell === undefined) {
-    const nothing = (): void => undefined
-    return { ready: nothing, watch: nothing, alive: nothing, stopping: nothing }
-  }
-  let moreMs = extensionMs
-  let everyMs = Number.POSITIVE_INFINITY
+  const nothing = (): void => undefined
+  if (tell === undefined) return { ready: nothing, watch: nothing, alive: nothing, stopping: nothing }
+  let poke: () => void = nothing
+  let toldLimitMs = 0
   let toldAtMs = Number.NEGATIVE_INFINITY
   let timer: NodeJS.Timeout | undefined
   let leaves = false
-  let limitMs = 0
-  /** How often the timer must still be punctual; infinity while the usual limit applies. */
-  let runsLeft = Number.POSITIVE_INFINITY
+  const extension = (): string => extensionLine(Math.max(extensionMs, toldLimitMs))
 
   return {
     ready: () => tell('READY=1'),
-    watch(deadtimeMs, poke) {
-      limitMs = watchdogMs(deadtimeMs)
-      everyMs = limitMs / 4
-      moreMs = Math.max(extensionMs, limitMs)
-      let ranAtMs = nowMs()
-      const bePatient = (): void => {
-        runsLeft = punctualRuns
-        onPatient?.(true)
-        tell(watchdogLine(patientMs(deadtimeMs)), 'WATCHDOG=1')
-      }
-      bePatient()
-      clearInterval(timer)
-      timer = setInterval(() => {
-        const isLate = nowMs() - ranAtMs > 2 * everyMs
-        ranAtMs = nowMs()
-        if (isLate) bePatient()
-        else runsLeft -= 1
-        if (nowMs() - toldAtMs >= everyMs) poke()
-      }, everyMs)
-      timer.unref()
+    watch(given) {
+      poke = given
     },
-    alive() {
-      if (nowMs() - toldAtMs < everyMs) return
+    alive(limitMs) {
+      const isNew = limitMs !== toldLimitMs
+      if (!isNew && nowMs() - toldAtMs < signEveryMs(limitMs) / 2) return
+      toldLimitMs = limitMs
       toldAtMs = nowMs()
-      const isPunctual = runsLeft <= 0
-      tell(...(isPunctual ? [watchdogLine(limitMs)] : []), 'WATCHDOG=1', ...(leaves ? [extensionLine(moreMs)] : []))
-      if (!isPunctual) return
-      runsLeft = Number.POSITIVE_INFINITY
-      onPatient?.(false)
+      tell(...(isNew ? [watchdogLine(limitMs)] : []), 'WATCHDOG=1', ...(leaves ? [extension()] : []))
+      onSign?.()
+      clearInterval(timer)
+      timer = setInterval(() => poke(), signEveryMs(limitMs)).unref()
     },
     stopping() {
       leaves = true
-      tell('STOPPING=1', extensionLine(moreMs))
+      tell('STOPPING=1', extension())
     },
   }
 }
 
-/** The file `slow` tells `bin/last-resort` that a tandemd which systemd kills now has hung for the longer time. */
-export function markPatience(runDir: string, is: boolean): void {
-  try {
-    if (is) writeFileSync(join(runDir, 'slow'), '')
-    else rmSync(join(runDir, 'slow'), { force: true })
-  } catch {
-    // The run folder is full. The addresses expire in time all the same.
+/**
+ * Returns a function that writes the seconds since the boot into the file `alive`. The grace counts from the last sign of life, so
+ * `bin/last-resort` must know for how long a tandemd had hung before it ended, whoever ended it.
+ */
+export function aliveMarker(runDir: string): () => void {
+  let file: number | undefined
+  return () => {
+    try {
+      // Kept open and overwritten in place: that needs no look at a folder, and no room in it.
+      file ??= openSync(join(runDir, 'alive'), constants.O_WRONLY | constants.O_CREAT, 0o600)
+      writeSync(file, `${uptime().toFixed(2).padStart(13)}\n`, 0)
+    } catch {
+      // The run folder is full. `bin/last-resort` then assumes the longest hang.
+    }
   }
 }
 

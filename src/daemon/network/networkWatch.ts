@@ -52,6 +52,8 @@ export interface NetworkWatch {
   troubles(): readonly string[]
   /** What the rehearsal of a take-over has found; undefined: the first one is not over. Empty if no probes are needed. */
   verdict(): Verdict | undefined
+  /** See `PingNodes`. */
+  pingAddresses(): readonly string[]
   /** The longest gap that comes again and again between the answers of the ping nodes, and whether it is too long. */
   pingGaps(): { readonly gapMs: number; readonly isTooPoor: boolean }
   close(): void
@@ -240,6 +242,7 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
       const noTakeover = settings.nodes.length === 2 ? pings.whyTooPoor() : undefined
       return noTakeover === undefined ? rehearsed : { noTakeover, poorPings: noTakeover, ...rehearsed }
     },
+    pingAddresses: pings.addresses,
     pingGaps: () => ({ gapMs: pings.gapMs(), isTooPoor: pings.whyTooPoor() !== undefined }),
     close() {
       carrier.close()

@@ -42,6 +42,8 @@ export interface PingNodes {
   isOnTrial(): boolean
   /** Their longest gap that has come again and again. */
   gapMs(): number
+  /** Their addresses, as far as they are known and not those of this host. */
+  addresses(): readonly string[]
   close(): void
 }
 
@@ -147,7 +149,7 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
     /** Only the answer to a request for the ping node alone counts: a switch may answer a broadcast from its cache. */
     let known: { readonly hardware: string; readonly sinceMs: number; missed: number } | undefined
     let way: { readonly atMs: number; readonly link: OnLink | undefined } | undefined
-    let isOwn = false
+    let isOwn = address !== undefined && options.isMine(address)
     let sentAtMs = beganMs
     let refilledAtMs = Number.NEGATIVE_INFINITY
     let dueAtMs = Number.POSITIVE_INFINITY
@@ -228,6 +230,7 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
     return {
       name,
       given,
+      address: (): string[] => (address === undefined || isOwn ? [] : [address]),
       skipping: (): [string, string][] => (isSkipping && address !== undefined ? [[given, address]] : []),
       replied({ from, atMs, tookMs, ttl }: PingReply): void {
         if (isIP(given) === 0 && from !== address) {
@@ -257,6 +260,7 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
     whyTooPoor: () => why,
     isOnTrial: () => !isTried && why === undefined && Number.isFinite(steadySinceMs),
     gapMs: () => usualGapMs(gaps),
+    addresses: () => addresses.flatMap(one => one.address()),
     close() {
       isClosed = true
       cancelVerdict()

@@ -17,8 +17,6 @@ import type { LocalResources } from '../resources/localResources.ts'
 import type { Loop } from '../state/loop.ts'
 import { storedHalts } from '../state/savedState.ts'
 import type { StateFile } from '../state/stateFile.ts'
-import type { Bridging } from './bridging.ts'
-import { untilRenewed } from './trial.ts'
 
 /** What a reload needs of the running node. */
 export interface ReloadableNode {
@@ -64,7 +62,7 @@ export async function whyNotNow(
   return late
 }
 
-/** To take new settings into use, tandemd must interrupt the renewal of leases. These limits keep that interruption short. */
+/** tandemd does nothing else while it takes new settings into use. These limits keep that well within its grace and its memory. */
 const sizes = [
   { what: 'addresses in haresources', most: 4_000, of: (one: Settings) => resourcesOf(one, true) },
   { what: 'other resources in haresources', most: 2_000, of: (one: Settings) => resourcesOf(one, false) },
@@ -79,17 +77,6 @@ export function whyTooLarge(was: Settings, next: Settings): string | undefined {
   const size = sizes.find(({ most, of }) => of(next).length > Math.max(most, of(was).length))
   if (size === undefined) return undefined
   return `${size.of(next).length} ${size.what} are too many for a reload: the limit is ${size.most}; if the file is correct, type "systemctl stop tandemd", then "systemctl start tandemd"`
-}
-
-/** The first renewal after a reload may come before the first answer of a ping node, and then extends nothing. */
-const firstAnswersMs = 500
-/** The time that `ip` gets to carry out a renewal. */
-const renewalMs = 50
-
-/** Waits until the leases have been renewed since the last reload. Otherwise reloads in quick succession would let them expire. */
-export async function untilLeasesAreWhole({ state }: Pick<ReloadableNode, 'state'>): Promise<void> {
-  await untilRenewed(state, state().members.bornAtMs + firstAnswersMs)
-  await sleep(Math.max(0, state().heldAtMs + renewalMs - nowMs()))
 }
 
 async function whyRefusedWhenIdle(
@@ -205,18 +192,15 @@ const overlapKeys =
  * Stops resources that the new configuration files no longer list. Until the new files are in force, nothing else starts or stops
  * in their groups. Returns an error text if a stop failed, or if the reload has become impossible meanwhile. The old settings then
  * stay in force, and this node checks again which resources of these groups are running.
- *
- * @param bridging begins after the stops, which can take long, and before the last check.
  */
 export async function stopRemoved(
   next: Settings,
   { perform }: Pick<LocalResources, 'perform'>,
   { state, post }: Pick<Loop, 'state' | 'post'>,
   say?: (text: string) => void,
-  bridging?: Bridging,
 ): Promise<string | undefined> {
   const wanted = removals(state(), next.groups)
-  if (wanted.length === 0 && !bridging?.isNeeded()) return undefined
+  if (wanted.length === 0) return undefined
   for (const { group } of wanted) post({ type: 'removing', group })
   const jobs = wanted.map(({ group }) => state().groups.get(group)!.run.job!)
   const others = { state: () => withJobsEnded(state(), jobs), missingScripts: () => [] }
@@ -233,11 +217,8 @@ export async function stopRemoved(
     return undefined
   }
 
-  const trouble = await stop()
-  if (trouble === undefined) await bridging?.begin()
-  const why = trouble ?? (await whyRefusedWhenIdle(others, next))
+  const why = (await stop()) ?? (await whyRefusedWhenIdle(others, next))
   if (why === undefined) return undefined
-  await bridging?.cancel()
   for (const job of jobs) void perform(job).then(outcome => post({ type: 'done', job: job.id, outcome }))
   return why
 }

@@ -88,7 +88,7 @@ function trialMsOf(c: Cluster): number {
 }
 
 /** Resolves when the leases have been renewed at `sinceMs` or later, or if this node has none. Waits a warntime at most. */
-export async function untilRenewed(state: () => Cluster, sinceMs: number): Promise<void> {
+async function untilRenewed(state: () => Cluster, sinceMs: number): Promise<void> {
   const untilMs = nowMs() + state().config.timing.warntimeMs
   const isOwed = (c: Cluster): boolean => Number.isFinite(nextHoldAtMs(c)) && c.heldAtMs < sinceMs
   while (isOwed(state()) && nowMs() < untilMs) await sleep(20)

@@ -1,6 +1,7 @@
 /** Starts, stops and checks the resources of this node, each through its agent (the code that handles that kind of resource). */
 import { readEvent } from '../../agents/address/ipOutput.ts'
 import type { AddressReport } from '../../agents/address/keeperState.ts'
+import type { RenewerOptions } from '../../agents/address/renewer.ts'
 import type { AddressKeeper } from '../../agents/base/addresses.ts'
 import type { Bound, DataReport, GroupPresence, LastStop, NoAgent } from '../../agents/base/agent.ts'
 import { type Copies, joinCopies } from '../../agents/base/copies.ts'
@@ -12,7 +13,7 @@ import { performJob } from '../../agents/perform.ts'
 import { bindContext } from '../../agents/resolve.ts'
 import { bindHere } from '../../agents/startedBy.ts'
 import { scoped } from '../../common/hostNetwork.ts'
-import { leaseLeftAtMost, leaseSeconds } from '../../common/lease.ts'
+import { lifetimeSeconds } from '../../common/lease.ts'
 import type { Group, GroupName, Job, Outcome, Resource } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Effect } from '../../core/events.ts'
@@ -40,18 +41,10 @@ export interface LocalResources {
   follow(group: Group, at: number, mayHaveFailed: () => void): () => void
   /** The resources that report the state of their data even on nodes where they do not run, such as a replicated database. */
   reporting(): readonly ReportingResource[]
-  /**
-   * Extends the lifetime (lease) of all service addresses on this node, after which the kernel would remove them. Addresses that
-   * have disappeared are added again only for the groups in `restore`.
-   */
+  /** Passes on until when the addresses may answer. Those that have disappeared are added again only for the groups in `restore`. */
   renew(effect: Extract<Effect, { type: 'hold' }>): void
-  /**
-   * Cuts the leases of the previous manager to the present deadtime. Resolves when the other nodes may learn that deadtime: at once,
-   * unless it is shorter than the one that they know.
-   */
-  shortenLeases(knownDeadtimeMs: number | undefined): Promise<void>
   /** See `AddressKeeper`. */
-  readonly leases: Pick<AddressKeeper, 'bridge' | 'giveUpExactLease' | 'whyLeaseFails'>
+  readonly leases: Pick<AddressKeeper, 'usePingNodes' | 'lockedMemory' | 'whyLeaseFails'>
   /** See `AddressKeeper`. */
   expect(groups: readonly GroupName[]): Promise<unknown>
   announce(group: GroupName): void
@@ -98,6 +91,8 @@ export function openLocalResources(
   dirs: { readonly configDir: string; readonly runDir: string; readonly stateDir?: string },
   report: (report: AddressReport) => void,
   more: Pick<HostOptions, 'onMonitor' | 'livedUntilMs' | 'cluster'> & {
+    /** Missing if haresources has no address. */
+    readonly renewer?: Pick<RenewerOptions, 'beatDir' | 'isUnit'> | undefined
     /**
      * Called when an address of a running group has disappeared without a stop (`is` true), and when all are back (`is` false).
      */
@@ -110,13 +105,12 @@ export function openLocalResources(
     onAddress?(group: GroupName, change: AddressReport): void
   } = {},
 ): LocalResources {
-  const seconds = leaseSeconds(settings.timing)
   let cutOff = new AbortController()
   const returns = addressReturns(() => host.addresses.held())
   const host = createHost({
     ...dirs,
-    leaseSeconds: seconds,
-    exactLease: settings.timing.exactLease && settings.timing,
+    leaseSeconds: lifetimeSeconds(settings.timing),
+    lease: more.renewer && { ...more.renewer, timing: settings.timing, realtime: settings.realtime },
     report: passOn,
     onHandicap,
     cutOff: () => cutOff.signal,
@@ -135,6 +129,7 @@ export function openLocalResources(
     settings.groups.map(group => [group.name, group.resources.map(resource => bind(group, resource))]),
   )
   const all = [...bounds.values()].flat()
+  void host.addresses.resume(all.flatMap(({ address }) => address ?? []))
   const byName = new Map(all.map(bound => [bound.resource, bound]))
   const boundAt = ({ name }: Group, at: number): Bound => bounds.get(name)![at]!
 
@@ -277,13 +272,6 @@ export function openLocalResources(
         },
         longer && { untilMs: longer.untilMs, covers: address => kept!.has(address) },
       )
-    },
-    async shortenLeases(knownDeadtimeMs = 0) {
-      const wanted = all.flatMap(({ address }) => address ?? [])
-      if (wanted.length === 0) return
-      // The old leases are over after the old deadtime, even if `ip` never answers.
-      const done = host.addresses.shorten(wanted, leaseLeftAtMost(settings.timing), knownDeadtimeMs)
-      if (knownDeadtimeMs > settings.timing.deadtimeMs) await done
     },
     leases: host.addresses,
     expect: groups =>

@@ -1,7 +1,6 @@
 /** The parts of the settings that the core, the heartbeat process and `cl_status hbparameter` need. */
 
 import type { BeatSettings } from '../../beat/lines.ts'
-import { hasOnlyLeases } from '../../common/lease.ts'
 import type { Keys, Settings } from '../../config/settings.ts'
 import type { ClusterConfig } from '../../core/events.ts'
 import { version } from '../host/options.ts'
@@ -36,7 +35,6 @@ export function heartbeatSettings(settings: Settings, gen: number, genGuessed: b
     self,
     nodes,
     timing,
-    hasOnlyLeases: hasOnlyLeases(groups, timing, settings.fences.size > 0 || settings.watchdog !== undefined),
     links,
     gen,
     genGuessed,

@@ -1,5 +1,5 @@
 /** Finds the model that `tandem simulate` uses: the settings of the files, with the state and the times of the daemon if it runs. */
-import { whyNoExactLease } from '../../agents/address/gateRules.ts'
+import { whyNoExactLease } from '../../agents/address/gateTrial.ts'
 import { agentFacts } from '../../agents/builtins.ts'
 import { ask } from '../../cli/frame/client.ts'
 import { exit } from '../../common/exitCodes.ts'

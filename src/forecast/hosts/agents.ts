@@ -2,10 +2,10 @@
  * Simulates the agents (scripts that start, stop and check resources) of one host. They take time, and they can fail, hang until
  * they are killed, or report a wrong result.
  */
-import { leaseSeconds } from '../../common/lease.ts'
 import { type Group, isHealthCheck, type Job, killedText, type Outcome, type Status } from '../../common/types.ts'
 import { begin, end, type Instance, instancesOf, isHeld, isLive, lease } from './machine.ts'
 import { chance } from './random.ts'
+import { allowAddresses, tellKept } from './renewer.ts'
 import type { AgentBehaviour, Host, Manager } from './types.ts'
 
 const timeoutMs = 10_000
@@ -48,15 +48,19 @@ export function runJob(host: Host, manager: Manager, job: Job): void {
         world.after(atMs, () => {
           if (isOver() || behaviour === 'start-fails') return
           for (const instance of instances)
-            if (lease(machine, instance, files.timing, world.nowMs, random))
+            if (lease(machine, instance, files.timing, world.nowMs, random)) {
+              instance.renewed = instance.kept
               world.rules.resourceAppeared(host, job.group)
+            }
+          tellKept(host)
         })
       }
       return finish(tookMs, () => start(host, instances, behaviour))
     }
     case 'stop':
       // From the beginning of a stop, the lifetime of an address is no longer renewed. The real address agent does the same.
-      for (const instance of instances) instance.renewed = false
+      for (const instance of instances) instance.renewed = instance.kept = false
+      if (group.resources[job.first]!.address) tellKept(host)
       if (behaviour === 'stop-hangs') return finish(timeoutMs, () => failed('no answer, killed'))
       return finish(tookMs, () => stop(host, instances, behaviour))
   }
@@ -96,8 +100,7 @@ function probe(host: Host, group: Group, instances: readonly Instance[], behavio
     }
     const held = isHeld(instance, host.world.nowMs)
     if (held && group.resources[at]!.address) {
-      instance.renewed = true // the manager found the address, and renews its lifetime from now on
-      if (leaseSeconds(host.files.timing) === 0) instance.untilMs = Number.POSITIVE_INFINITY
+      instance.renewed = true // the manager has found the address
     }
     return held ? 'running' : 'stopped'
   })
@@ -117,14 +120,4 @@ export function killAgents(host: Host): void {
   }
   agents.jobs.clear()
   for (const instance of machine.instances.values()) instance.renewed = false
-}
-
-/** Allows this host to keep its service addresses until `untilMs`. A time before the current limit has no effect. */
-export function allowAddresses(host: Host, untilMs: number | undefined): void {
-  if (untilMs === undefined) return
-  const { machine, world } = host
-  const atMs = untilMs + host.clockZeroMs
-  if (atMs <= machine.allowedMs) return
-  machine.allowedMs = atMs
-  machine.unheardPeers = world.rules.silentPeers(host)
 }

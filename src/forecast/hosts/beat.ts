@@ -6,6 +6,7 @@ import { type Codebook, codebook } from '../../membership/codebook.ts'
 import type { Datagram } from '../../membership/datagram.ts'
 import { beatStep, nextBeatMs } from '../../membership/heartbeat.ts'
 import { decode, encode } from '../../membership/packet.ts'
+import { renewForBeat } from './renewer.ts'
 import type { Files } from './setting.ts'
 import type { Beat, BeatOrder, Host, SentDatagram } from './types.ts'
 
@@ -79,7 +80,11 @@ function perform(host: Host, beat: Beat, effect: BeatEffect, cause: BeatEvent): 
     case 'exit':
       host.beat = undefined
       world.rules.beatListens?.(host, false)
-      return
+      return cause.type === 'end' ? undefined : host.beatEnded()
+    case 'lease':
+      return renewForBeat(host, effect.untilMs, effect.cuts)
+    case 'ping':
+      return host.pingForBeat()
   }
 }
 

@@ -1,16 +1,17 @@
 /** Simulates a host: its power, its disk, and the service manager that starts the manager and the heartbeat process. */
-import { hasOnlyLeases } from '../../common/lease.ts'
+import { bridgeMs, leaseSeconds } from '../../common/lease.ts'
 import type { Group, GroupName, LinkName, NodeId } from '../../common/types.ts'
 import type { Event } from '../../core/events.ts'
 import { boot } from '../../core/step.ts'
-import { type BeatConfig, newBeat } from '../../membership/beatState.ts'
+import { type BeatConfig, type BeatEvent, newBeat } from '../../membership/beatState.ts'
 import { killAgents } from './agents.ts'
 import { codebookOf, resumeBeat, sendToBeat } from './beat.ts'
 import { beginChecks } from './checks.ts'
 import { afterBoot, savedState } from './disk.ts'
-import { endAll, newMachine, shortenLeases } from './machine.ts'
-import { feed } from './manager.ts'
+import { begin, endAll, isLive, newMachine } from './machine.ts'
+import { feed, tellTerms } from './manager.ts'
 import { type Random, randomFor } from './random.ts'
+import { renewKept, tellKept } from './renewer.ts'
 import type { ServiceNetwork } from './serviceNetwork.ts'
 import { type Files, filesFor, settingsOf } from './setting.ts'
 import type { AgentState, Beat, Disk, Host, Manager, World } from './types.ts'
@@ -20,6 +21,7 @@ export class SimulatedHost implements Host {
   readonly node: NodeId
   readonly label: NodeId
   readonly random: Random
+  readonly renewerRandom: Random
   readonly machine = newMachine()
   readonly agents: AgentState = {
     behaviour: 'well',
@@ -48,6 +50,7 @@ export class SimulatedHost implements Host {
     this.serviceNetwork = serviceNetwork
     this.node = node
     this.random = randomFor(world.setting.seed, `host ${index}`)
+    this.renewerRandom = randomFor(world.setting.seed, `renewer ${index}`)
     this.filesOnDisk = filesFor(world.files, node)
     this.files = this.filesOnDisk
     this.formerFiles = this.filesOnDisk
@@ -63,6 +66,18 @@ export class SimulatedHost implements Host {
 
   feed(event: Event): void {
     feed(this, event)
+  }
+
+  tellBeat(event: BeatEvent): void {
+    sendToBeat(this, event)
+  }
+
+  pingForBeat(): void {
+    this.serviceNetwork.pingForBeat(this)
+  }
+
+  beatEnded(): void {
+    this.restartSoon(() => this.connect())
   }
 
   // --- power --------------------------------------------------------------------------------------------------------
@@ -97,7 +112,6 @@ export class SimulatedHost implements Host {
     this.world.rules.managerEnded(this)
     killAgents(this)
     this.manager = undefined
-    this.machine.allowedMs = Number.NEGATIVE_INFINITY
     this.restartSoon(() => this.startManager())
   }
 
@@ -143,7 +157,7 @@ export class SimulatedHost implements Host {
     if (!filesOnDisk.nodes.includes(node)) return // the real manager exits if ha.cf does not list this node
     if (filesOnDisk !== this.files) this.formerFiles = this.files
     this.files = filesOnDisk
-    shortenLeases(this.machine, filesOnDisk.timing, world.nowMs)
+    this.resumeLeases()
     const settings = settingsOf(world.setting, filesOnDisk, node)
     const config = this.configDiffers ? { ...settings, configDigest: 2 } : settings
     this.manager = {
@@ -162,6 +176,15 @@ export class SimulatedHost implements Host {
     this.feed({ type: 'tick' })
   }
 
+  /** A new manager gives the renewer its terms, or takes the leases away if its times allow none. */
+  private resumeLeases(): void {
+    const { files, machine, world } = this
+    if (files.timing !== this.formerFiles.timing) renewKept(this)
+    if (leaseSeconds(files.timing) > 0) return
+    for (const one of machine.instances.values())
+      if (isLive(one, world.nowMs) && !one.misreported) begin(one, world.nowMs)
+  }
+
   /** Connects the manager to the running heartbeat process, or starts a new one. */
   connect(): void {
     const { files, manager } = this
@@ -174,6 +197,7 @@ export class SimulatedHost implements Host {
         sendToBeat(this, { type: 'settings', config: this.beatConfig(beat.state.gen, false), boot: '' })
       beat.sentFiles = files
     }
+    tellTerms(this, manager)
     const { lastReport } = manager.cluster
     if (lastReport !== undefined) sendToBeat(this, { type: 'report', report: lastReport, turnMs: this.localMs })
   }
@@ -203,12 +227,13 @@ export class SimulatedHost implements Host {
     }
     sendToBeat(this, { type: 'settings', config: this.beatConfig(gen, guessed), boot })
     world.rules.beatStarted?.(this)
+    tellKept(this)
   }
 
   private beatConfig(gen: number, genGuessed: boolean): BeatConfig {
-    const { nodes, timing, groups, fencing } = this.files
+    const { nodes, timing } = this.files
     const links = this.world.setting.links as readonly LinkName[]
-    const isLeased = hasOnlyLeases(groups, timing, fencing)
-    return { self: this.node, nodes, timing, hasOnlyLeases: isLeased, links, gen, genGuessed, realtime: true }
+    const leaseLeftMs = Math.max(bridgeMs, timing.deadtimeMs, this.manager?.cluster.known.deadtimeMs ?? 0)
+    return { self: this.node, nodes, timing, links, gen, genGuessed, realtime: true, leaseLeftMs }
   }
 }

@@ -1,6 +1,6 @@
 /** Models which resources actually run on a host, and when its addresses expire. The manager's view may differ from this. */
 
-import { leaseLeftAtMost, leaseMs, leaseSeconds } from '../../common/lease.ts'
+import { leaseSeconds } from '../../common/lease.ts'
 import { type Group, isHealthCheck, type NodeId, type Timing } from '../../common/types.ts'
 import { chance, type Random } from './random.ts'
 
@@ -14,8 +14,10 @@ export interface Instance {
   misreported: boolean
   /** The pid file of the service is gone. The init script then cannot stop the service, and reports its status as stopped. */
   lostPid: boolean
-  /** True if the running manager keeps renewing the lease (limited lifetime) of this address. */
+  /** True if the running manager wants this address here, and adds it again if it may. */
   renewed: boolean
+  /** True if the renewer extends its lease. That outlasts a manager. */
+  kept: boolean
   /** The value that `Machine.unheardPeers` had when the lifetime of this address was last set or renewed. */
   unheardPeers: ReadonlySet<NodeId>
 }
@@ -23,9 +25,9 @@ export interface Instance {
 export interface Machine {
   /** The state of each resource, by resource name. Groups are not the key, because nodes may group the resources differently. */
   readonly instances: Map<string, Instance>
-  /** The manager allows this host to keep its addresses until this time. */
+  /** The daemons allow this host to keep its addresses until this time. */
   allowedMs: number
-  /** The peers that this host did not hear when the manager set `allowedMs`. */
+  /** The peers that this host did not hear when `allowedMs` was set. */
   unheardPeers: ReadonlySet<NodeId>
 }
 
@@ -41,6 +43,7 @@ const notLive = (): Instance => ({
   misreported: false,
   lostPid: false,
   renewed: false,
+  kept: false,
   unheardPeers: new Set(),
 })
 
@@ -73,6 +76,7 @@ export function end(instance: Instance): void {
   instance.misreported = false
   instance.lostPid = false
   instance.renewed = false
+  instance.kept = false
 }
 
 /** Marks a resource as running until it is stopped. */
@@ -99,6 +103,7 @@ export function lease(
 ): boolean {
   if (leaseSeconds(timing) === 0) {
     begin(instance, nowMs)
+    instance.kept = false
     return true
   }
   const granted = grantedLease(timing, Math.max(machine.allowedMs, longerMs) - nowMs)
@@ -108,27 +113,17 @@ export function lease(
   if (!isHeld(instance, nowMs)) instance.sinceMs = nowMs
   instance.untilMs = nowMs + lastsMs + delayMs
   instance.misreported = false
-  instance.renewed = true
+  instance.kept = true
   instance.unheardPeers = machine.unheardPeers
   return true
 }
 
 /** The lease that the kernel gives if the manager allows `allowedMs`, and how late it can end; undefined: none. */
 export function grantedLease(timing: Timing, allowedMs: number): { lastsMs: number; maxDelayMs: number } | undefined {
-  if (timing.exactLease)
-    return allowedMs < 1 ? undefined : { lastsMs: Math.min(leaseMs(timing), allowedMs), maxDelayMs: exactDelayMs }
+  if (timing.exactLease) return allowedMs < 1 ? undefined : { lastsMs: allowedMs, maxDelayMs: exactDelayMs }
   const seconds = Math.min(leaseSeconds(timing), Math.floor(allowedMs / 1_000))
   return seconds < 1 ? undefined : { lastsMs: seconds * 1_000, maxDelayMs: kernelDelayMs(seconds) }
 }
 
 const exactDelayMs = 40
 const kernelDelayMs = (seconds: number): number => 1_250 + (seconds * 1_000) / 8
-
-/** Cuts the leases to what these times allow, as a new manager does before the other nodes learn its deadtime. */
-export function shortenLeases({ instances }: Machine, timing: Timing, nowMs: number): void {
-  const seconds = leaseLeftAtMost(timing)
-  if (seconds === undefined) return
-  const untilMs =
-    nowMs + (timing.exactLease ? leaseMs(timing) + exactDelayMs : seconds * 1_000 + kernelDelayMs(seconds))
-  for (const one of instances.values()) if (Number.isFinite(one.untilMs)) one.untilMs = Math.min(one.untilMs, untilMs)
-}

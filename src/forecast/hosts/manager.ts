@@ -1,11 +1,14 @@
 /** Simulates the manager process of a host. It runs the real decision code, and can be paused and killed. */
 import type { Group } from '../../common/types.ts'
 import type { Effect, Event } from '../../core/events.ts'
+import { leaseTerms } from '../../core/heldAddresses.ts'
 import { nextStepMs, step } from '../../core/step.ts'
-import { allowAddresses, killAgents, runJob } from './agents.ts'
+import { sameTerms } from '../../membership/beatState.ts'
+import { killAgents, runJob } from './agents.ts'
 import { pipeLimit, sendToBeat } from './beat.ts'
 import { save } from './disk.ts'
 import { instancesOf, isLive, lease } from './machine.ts'
+import { allowAddresses, tellKept } from './renewer.ts'
 import type { Host, Manager } from './types.ts'
 
 export function feed(host: Host, event: Event): void {
@@ -41,8 +44,17 @@ function stepManager(host: Host, manager: Manager, event: Event): void {
     perform(host, manager, effect)
     if (host.manager !== manager) return
   }
+  tellTerms(host, manager)
   if (effects.length > 0 || event.type === 'turn') sendToBeat(host, { type: 'alive', turnMs: host.localMs })
   wakeManager(host, manager)
+}
+
+export function tellTerms(host: Host, { cluster }: Manager): void {
+  const { beat } = host
+  const terms = leaseTerms(cluster)
+  if (beat?.sentFiles !== host.files || sameTerms(terms, beat.sentTerms)) return
+  beat.sentTerms = terms
+  sendToBeat(host, { type: 'terms', terms })
 }
 
 function wakeManager(host: Host, manager: Manager): void {
@@ -98,8 +110,10 @@ function renewAddresses(host: Host, { untilMs, restore, longer }: Extract<Effect
       if (!instance.renewed) continue
       const was = isLive(instance, world.nowMs)
       if (!was && !restore.includes(name)) continue
-      if (lease(machine, instance, files.timing, world.nowMs, random, longerMs) && !was)
-        world.rules.resourceAppeared(host, name)
+      const wasKept = was && instance.kept
+      if (!lease(machine, instance, files.timing, world.nowMs, random, longerMs)) continue
+      if (!was) world.rules.resourceAppeared(host, name)
+      if (!wasKept) tellKept(host)
     }
     reportLapsed(host, group)
   }

@@ -116,6 +116,16 @@ export class ServiceNetwork {
     })
   }
 
+  /** The renewer asks the ping nodes of the last manager. */
+  pingForBeat(host: Host): void {
+    const { world } = this
+    const { renewerRandom: random, localMs: atMs, beat } = host
+    for (const name of host.files.pings) {
+      if (this.isCut(host.node, name) || chance(random, world.network.conditions.loss)) continue
+      world.after(between(random, 0.2, 3), () => host.beat === beat && host.tellBeat({ type: 'pinged', atMs }))
+    }
+  }
+
   /** True if an address of these groups is live on that node. */
   private holdsAddress(asker: Host, node: NodeId, groups: readonly GroupName[]): boolean {
     const { world } = this

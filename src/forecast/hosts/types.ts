@@ -7,7 +7,7 @@
 import type { Group, GroupName, Job, LinkName, NodeId } from '../../common/types.ts'
 import type { Answer, AskOutcome, Effect, Event, Saved } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
-import type { BeatEvent, BeatState } from '../../membership/beatState.ts'
+import type { BeatEvent, BeatState, LeaseTerms } from '../../membership/beatState.ts'
 import type { Codebook } from '../../membership/codebook.ts'
 import type { Datagram } from '../../membership/datagram.ts'
 import type { Machine } from './machine.ts'
@@ -54,6 +54,7 @@ export interface Host {
   /** The name of this machine in faults and in the log. It equals `node`, except on a clone: `alpha2` is a clone of `alpha`. */
   readonly label: NodeId
   readonly random: Random
+  readonly renewerRandom: Random
   readonly machine: Machine
   readonly agents: AgentState
   readonly disk: Disk
@@ -72,6 +73,12 @@ export interface Host {
   groupOf(name: GroupName): Group
   /** Passes an event to the manager. */
   feed(event: Event): void
+  /** Passes an event of the renewer to the heartbeat process. */
+  tellBeat(event: BeatEvent): void
+  /** The renewer asks the ping nodes. */
+  pingForBeat(): void
+  /** The heartbeat process has ended by itself. */
+  beatEnded(): void
 }
 
 export interface DiskContents {
@@ -95,6 +102,7 @@ export interface Beat {
   paused: boolean
   /** The version of ha.cf and haresources from which the manager last sent settings to this heartbeat process. */
   sentFiles: Files
+  sentTerms?: LeaseTerms | undefined
   /** The numbers that stand for nodes and groups in the datagrams of this process. */
   codebook: Codebook
   readonly unreadDatagrams: { readonly sent: SentDatagram; readonly link: LinkName }[]

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { text as readAll } from 'node:stream/consumers'
 import about from '../../../package.json' with { type: 'json' }
-import { whyNoExactLease } from '../../agents/address/gateRules.ts'
+import { whyNoExactLease } from '../../agents/address/gateTrial.ts'
 import { runCheck } from '../../agents/check/check.ts'
 import { withHost } from '../../cli/check/live.ts'
 import { usualFolders } from '../../common/folders.ts'

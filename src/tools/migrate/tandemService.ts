@@ -19,7 +19,7 @@ import { within } from './within.ts'
 export type Manager = 'Heartbeat' | 'keepalived' | 'Tandem' | 'none'
 
 const { runDir, stateDir } = usualFolders
-export const daemons = ['tandemd', 'tandem-beat']
+export const daemons = ['tandemd', 'tandem-beat', 'tandem-lease']
 const units = daemons.map(name => `${name}.service`)
 /** Where tandemd writes its output on a host without systemd. */
 const logFile = '/var/log/tandemd.log'
@@ -82,7 +82,7 @@ export function tandemService(): TandemService {
     signal(pid, 'SIGSTOP')
     rmSync(join(runDir, 'held'), { force: true })
     if (hasSystemd()) await systemctl('stop', '--no-block', ...units)
-    signal(pid, 'SIGKILL')
+    for (const one of [...leasePids(), pid]) signal(one, 'SIGKILL')
     await cleanUp(
       pid,
       permanent.map(({ address }) => address),
@@ -99,7 +99,7 @@ export function tandemService(): TandemService {
     rmSync(join(runDir, 'held'), { force: true })
     // A command that waits in the pipe of one of these could give an address a lease again.
     const tools = descendantsOf(pid).filter(one => /^(ip|nft)\n$/.test(readText(`/proc/${one}/comm`)))
-    for (const one of [...tools, pid, beat]) signal(one, 'SIGKILL')
+    for (const one of [...leasePids(), ...tools, pid, beat]) signal(one, 'SIGKILL')
     childPid = 0
     await thisHost().run(['nft', '-f', '-'], { input: removalLine })
     await cleanUp(pid, addresses)
@@ -164,6 +164,12 @@ async function removeLeases(permanent: readonly string[]): Promise<void> {
 function beatPid(): number {
   const pid = Number.parseInt(readText(join(runDir, 'beat.pid')), 10)
   return isAlive(pid) && readText(`/proc/${pid}/cmdline`).includes('tandem-beat') ? pid : 0
+}
+
+/** tandem-lease and its children. They outlive tandemd, and would remove the addresses at the end of the lease. */
+function leasePids(): readonly number[] {
+  const pid = Number.parseInt(readText(join(runDir, 'lease.pid')), 10)
+  return isAlive(pid) && readText(`/proc/${pid}/cmdline`).includes('tandem-lease') ? [pid, ...descendantsOf(pid)] : []
 }
 
 /** It outlives tandemd, and has the UDP port that Heartbeat needs. */

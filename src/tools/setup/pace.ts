@@ -1,5 +1,6 @@
 /** Chooses the times for the answers, and tries the exact lease, which the shortest ones need. */
-import { errorIn, exactLeaseTrial } from '../../agents/address/gateRules.ts'
+import { errorIn } from '../../agents/address/gateRules.ts'
+import { exactLeaseTrial } from '../../agents/address/gateTrial.ts'
 import { sayDuration, tenths } from '../../common/duration.ts'
 import { suitsPingGap } from '../../common/pingRule.ts'
 import { failureOf } from '../../remote/remote.ts'

@@ -1,4 +1,4 @@
-/** An address keeper with a simulated kernel and clock. */
+/** An address keeper with a simulated kernel, renewer and clock. */
 import { addressKeeper } from '../../../src/agents/address/keeper.ts'
 import type { AddressReport } from '../../../src/agents/address/keeperState.ts'
 import type { ServiceAddress } from '../../../src/agents/base/addresses.ts'
@@ -6,6 +6,9 @@ import { defaultTimeouts } from '../../../src/agents/base/agent.ts'
 import { longLived } from '../../../src/system/longLived.ts'
 import { fakeChildren, fakeClock } from '../fakes.ts'
 import { fakeKernel } from './fakeKernel.ts'
+import { fakeLease } from './fakeLease.ts'
+import { fakeRenewer } from './fakeRenewer.ts'
+import { timesWithLifetime } from './times.ts'
 
 export const nine: ServiceAddress = { family: 4, address: '10.9.0.9', prefix: 24, device: 'eth0' }
 export const ten: ServiceAddress = { family: 4, address: '10.9.0.10', prefix: 24, device: 'eth0' }
@@ -21,9 +24,15 @@ export function fakeKeeper(leaseSeconds = 3) {
   const announcedOnce: string[] = []
   const sysctls = new Map([['ipv4/conf/eth0/promote_secondaries', '0\n']])
   const silent = fakeChildren(() => {})
+  const renewer = fakeRenewer(clock, kernel)
+  const { lease } = fakeLease(clock, renewer, timesWithLifetime(leaseSeconds), text =>
+    reports.push({ type: 'note', text }),
+  )
+  void lease.resume([])
   const keeper = addressKeeper({
     clock,
     leaseSeconds,
+    lease,
     ip: longLived({ file: 'ip', args: [], clock, spawnChild: ip.spawn }),
     monitor: longLived({ file: 'ip', args: ['monitor'], clock, spawnChild: silent.spawn }),
     announcer: () => ({
@@ -43,6 +52,7 @@ export function fakeKeeper(leaseSeconds = 3) {
     clock,
     kernel,
     ip,
+    renewer,
     keeper,
     reports,
     announced,

@@ -161,7 +161,7 @@ describe('changes by other programs', () => {
     fake.keeper.monitorLine(deleted)
     await fake.soon(
       fake.keeper.renew(fake.inMs(60_000), () => false),
-      0,
+      1_000,
     )
     expect(fake.kernel.has('10.9.0.9')).toBe(false)
   })
@@ -257,7 +257,8 @@ describe('adding and removing', () => {
   test('only requests with a time limit get a lease', async () => {
     const held = Promise.all([fake.keeper.add([nine], fake.inMs(60_000)), fake.keeper.add([ten], undefined)])
     expect(await fake.soon(held, 0)).toEqual([{ ok: true }, { ok: true }])
-    expect(fake.keeper.remaining('10.9.0.9')).toBe(3)
+    expect(fake.kernel.entries.map(({ expiresMs }) => expiresMs)).toEqual([fake.inMs(3_000), undefined])
+    expect([...fake.renewer.kept.keys()]).toEqual(['10.9.0.9@2'])
     expect(fake.keeper.remaining('10.9.0.10')).toBeUndefined()
   })
 
@@ -289,12 +290,19 @@ describe('adding and removing', () => {
   })
 
   test('a restarted manager reads the rest of the lease, and renews it', async () => {
-    fake.kernel.entries.push({ address: '10.9.0.9', prefix: 32, device: 'eth0', expiresMs: fake.inMs(2_000) })
+    fake.kernel.entries.push({
+      address: '10.9.0.9',
+      prefix: 32,
+      device: 'eth0',
+      expiresMs: fake.inMs(3_000),
+      deprecated: true,
+    })
+    await fake.soon(fake.keeper.resume([nine, ten]), 0)
     expect(await fake.soon(fake.keeper.adopt([nine, ten]), 0)).toEqual([{ status: 'running' }, { status: 'stopped' }])
     expect(fake.keeper.held()).toEqual([
       { address: '10.9.0.9', device: 'eth0', prefix: 32, writtenPrefix: 24, remainingSeconds: 2 },
     ])
-    await fake.soon(fake.keeper.renew(fake.inMs(60_000)), 0)
+    await fake.soon(fake.keeper.renew(fake.inMs(3_000)), 0)
     expect(fake.keeper.remaining('10.9.0.9')).toBe(3)
   })
 })

@@ -15,7 +15,7 @@ describe('the lease', () => {
   ])('held until %i ms from now: %i s', async (holdMs, seconds) => {
     expect(await fake.soon(fake.keeper.add([nine], fake.inMs(holdMs)), 0)).toEqual({ ok: true })
     expect(fake.writes(/replace/)).toEqual([expect.stringContaining(`valid_lft ${seconds} preferred_lft 0\n`)])
-    expect(fake.keeper.remaining('10.9.0.9')).toBe(seconds)
+    expect(fake.keeper.remaining('10.9.0.9')).toBe(Math.round(holdMs / 1_000))
   })
 
   test('nothing is added for less than a second', async () => {
@@ -43,14 +43,6 @@ describe('the lease', () => {
     expect(fake.writes(/replace/)).toEqual([])
   })
 
-  test('nothing is renewed for less than a second', async () => {
-    await fake.soon(fake.keeper.add([nine], fake.inMs(3_000)), 0)
-    await fake.soon(fake.keeper.renew(fake.inMs(3_000)), 2_500)
-    expect(fake.writes(/replace/)).toHaveLength(2)
-    await fake.soon(fake.keeper.renew(fake.inMs(999)), 0)
-    expect(fake.writes(/replace/)).toHaveLength(2)
-  })
-
   test('there is no lease if deadtime is too short for one, or if the request has no time limit', async () => {
     await fake.soon(fake.keeper.add([nine], undefined), 0)
     expect(fake.kernel.entries[0]?.expiresMs).toBeUndefined()
@@ -68,34 +60,58 @@ describe('the lease', () => {
     expect(fake.kernel.entries.map(({ expiresMs }) => expiresMs !== undefined)).toEqual([false, true])
   })
 
-  test('a renewal covers all addresses in one batch, and two waiting renewals are one', async () => {
-    await fake.soon(fake.keeper.add([nine, ten], fake.inMs(60_000)), 1_000)
-    const renewals = [fake.keeper.renew(fake.inMs(60_000)), fake.keeper.renew(fake.inMs(60_000))]
-    await fake.soon(Promise.all(renewals), 0)
-    expect(fake.writes(/replace/)).toHaveLength(2)
-    expect(fake.ip.written.at(-1)).toMatch(
-      /10\.9\.0\.9\/32.*\n.*10\.9\.0\.10\/32.*\naddr show dev eth0\naddr show dev lo\n$/,
-    )
+  test('a renewal needs no `ip`, and two waiting renewals are one', async () => {
+    await fake.soon(fake.keeper.add([nine, ten], fake.inMs(3_000)), 1_000)
+    fake.renewer.lines.length = 0
+    fake.ip.written.length = 0
+    await fake.soon(Promise.all([fake.keeper.renew(fake.inMs(2_900)), fake.keeper.renew(fake.inMs(3_000))]), 0)
+    expect([fake.renewer.lines, fake.ip.written]).toEqual([[`renew ${fake.inMs(3_000)} 0`, 'look'], []])
     expect(fake.keeper.remaining('10.9.0.10')).toBe(3)
   })
 
-  test('some addresses may be held longer than the others', async () => {
-    await fake.soon(fake.keeper.add([nine, ten], fake.inMs(60_000)), 0)
-    const longer = { untilMs: fake.inMs(60_000), covers: (address: string) => address === ten.address }
+  test('some addresses may be held longer than the others, also after a start', async () => {
+    await fake.soon(fake.keeper.add([nine, ten], fake.inMs(2_000)), 0)
+    const longer = { untilMs: fake.inMs(9_000), covers: (address: string) => address === ten.address }
+    const remaining = () => [nine, ten].map(({ address }) => fake.keeper.remaining(address))
     await fake.soon(
       fake.keeper.renew(fake.inMs(2_500), () => true, longer),
       0,
     )
-    expect(fake.ip.written.at(-1)).toMatch(/10\.9\.0\.9\/.* valid_lft 2 .*\n.*10\.9\.0\.10\/.* valid_lft 3 /)
-    await fake.soon(
-      fake.keeper.renew(fake.inMs(500), () => true, longer),
-      0,
-    )
-    expect(fake.ip.written.at(-1)).not.toContain('replace 10.9.0.9/')
-    expect(fake.ip.written.at(-1)).toContain('10.9.0.10/')
-    const batches = fake.ip.written.length
+    expect(remaining()).toEqual([2.5, 9])
+    await fake.soon(fake.keeper.add([nine], fake.inMs(2_500)), 0)
+    expect(remaining()).toEqual([2.5, 9])
     await fake.soon(fake.keeper.renew(fake.inMs(500)), 0)
-    expect(fake.ip.written.length).toBe(batches)
+    expect(remaining()).toEqual([2.5, 2.5])
+  })
+
+  test('an address that is found without a lease gets one, even if the first attempt fails', async () => {
+    fake.kernel.entries.push({ address: '10.9.0.1', prefix: 24, device: 'eth0', expiresMs: undefined })
+    fake.kernel.entries.push({ address: '10.9.0.9', prefix: 32, device: 'eth0', expiresMs: undefined })
+    await fake.soon(fake.keeper.adopt([nine]), 0)
+    fake.kernel.refused.add(nine.address)
+    await fake.soon(fake.keeper.renew(fake.inMs(3_000)), 0)
+    fake.kernel.refused.clear()
+    await fake.soon(fake.keeper.renew(fake.inMs(3_000)), 0)
+    expect([fake.kernel.entries[1]?.expiresMs, fake.keeper.remaining(nine.address)]).toEqual([fake.inMs(3_000), 3])
+  })
+
+  test('a stop removes an address only when the renewer has finished with it', async () => {
+    await fake.soon(fake.keeper.add([nine], fake.inMs(60_000)), 0)
+    fake.renewer.says = { isRenewing: true }
+    const stop = fake.keeper.remove([nine])
+    await fake.clock.advance(1_000)
+    expect([fake.writes(/addr del/), [...fake.renewer.kept.values()]]).toEqual([[], ['stopping']])
+    fake.renewer.says = {}
+    expect(await fake.soon(stop, 100)).toEqual({ ok: true })
+    expect([fake.kernel.has(nine.address), fake.renewer.kept.size]).toEqual([false, 0])
+  })
+
+  test('without a renewer no address is started, but a stop works', async () => {
+    await fake.soon(fake.keeper.add([nine], fake.inMs(600_000)), 0)
+    fake.renewer.isDown = true
+    expect(await fake.soon(fake.keeper.remove([nine]), 0)).toEqual({ ok: true })
+    const outcome = await fake.soon(fake.keeper.add([ten], fake.inMs(600_000)), 80_000)
+    expect([outcome, fake.writes(/replace 10.9.0.10/)]).toEqual([{ ok: false, why: 'tandem-lease has ended' }, []])
   })
 
   test('a renewal adds an expired address again only if that is allowed', async () => {
@@ -112,11 +128,11 @@ describe('the lease', () => {
   })
 
   test('a manager that hung reports when the address was lost, not when it noticed that', async () => {
-    await fake.soon(fake.keeper.add([nine], fake.inMs(3_000)), 50_000)
+    await fake.soon(fake.keeper.add([nine], fake.inMs(3_000)), 4_900)
     await fake.soon(fake.keeper.renew(fake.inMs(5_000)), 0)
     expect(fake.reports).toMatchObject([
-      { type: 'expired', text: expect.stringMatching(/did not renew its lease in time \(47\.0 s ago\)$/) },
-      { type: 'restored', text: '10.9.0.9 is back on eth0, after 47.0 s' },
+      { type: 'expired', text: expect.stringMatching(/did not renew its lease in time \(1\.9 s ago\)$/) },
+      { type: 'restored', text: '10.9.0.9 is back on eth0, after 1.9 s' },
     ])
   })
 
@@ -145,39 +161,42 @@ describe('the lease', () => {
     expect(fake.kernel.has('10.9.0.9')).toBe(true)
   })
 
-  test('the latest time limit counts, even if it is earlier than the previous one', async () => {
+  test('the latest time limit counts for an address that is added again, even if it is an earlier one', async () => {
     await fake.soon(fake.keeper.add([nine], fake.inMs(60_000)), 0)
     await fake.soon(fake.keeper.renew(fake.inMs(1_500)), 0)
-    expect(fake.keeper.remaining('10.9.0.9')).toBe(1)
-    await fake.soon(fake.keeper.renew(fake.inMs(-1)), 1_200)
-    expect(fake.kernel.has('10.9.0.9')).toBe(false)
+    fake.kernel.entries.length = 0
+    fake.keeper.monitorLine('Deleted 2: eth0    inet 10.9.0.9/32 scope global eth0')
+    await fake.clock.advance(20)
+    expect(fake.writes(/replace/).at(-1)).toContain('valid_lft 1 ')
   })
 })
 
 describe('an `ip` process that does not answer', () => {
-  test('is killed after 200 ms, and the next one reads the addresses before it renews them', async () => {
+  test('is killed after 200 ms, and the next renewal reads the addresses with a new one', async () => {
     await fake.soon(fake.keeper.add([nine], fake.inMs(60_000)), 300)
     fake.kernel.hangs = true
-    const renewal = fake.keeper.renew(fake.inMs(60_000))
-    await fake.clock.advance(150)
+    fake.keeper.monitorEnded('ended with exit code 1')
+    await fake.clock.advance(160)
     expect(fake.ip.kills).toBe(0)
-    await fake.clock.advance(100)
+    await fake.clock.advance(60)
     expect(fake.ip.kills).toBe(1)
-    await renewal
     fake.kernel.hangs = false
     fake.ip.written.length = 0
     await fake.soon(fake.keeper.renew(fake.inMs(60_000)), 0)
-    expect(fake.ip.starts).toBe(2)
-    expect(fake.ip.written[0]).toBe('addr show\n')
-    expect(fake.ip.written[1]).toContain('addr replace 10.9.0.9/32')
+    expect([fake.ip.starts, fake.ip.written]).toEqual([2, ['addr show\n']])
   })
 
-  test('may cause an address to expire, and a renewal that comes too late does not add it again', async () => {
+  test('does not end a lease, and a renewal that comes too late does not add an address again', async () => {
     await fake.soon(fake.keeper.add([nine], fake.inMs(3_000)), 0)
     fake.kernel.hangs = true
-    await fake.soon(fake.keeper.renew(fake.inMs(3_000)), 3_100)
+    for (let round = 0; round < 6; round++) {
+      void fake.keeper.renew(fake.inMs(3_000))
+      await fake.clock.advance(1_000)
+    }
+    expect(fake.kernel.has('10.9.0.9')).toBe(true)
+    await fake.clock.advance(2_100)
     fake.kernel.hangs = false
-    await fake.soon(fake.keeper.renew(fake.inMs(0)), 5_000)
+    await fake.soon(fake.keeper.renew(fake.inMs(0)), 20_000)
     expect(fake.kernel.has('10.9.0.9')).toBe(false)
   })
 
@@ -203,11 +222,10 @@ describe('an `ip` process that does not answer', () => {
   })
 
   test('is read late: the lease counts from the command, not from the answer', async () => {
-    await fake.soon(fake.keeper.add([nine], fake.inMs(60_000)), 300)
     const { respond } = fake.kernel
     fake.kernel.respond = (text, events) =>
       respond(text, { ...events, line: line => void fake.clock.after(150, () => events.line(line)) })
-    await fake.soon(fake.keeper.renew(fake.inMs(60_000)), 2_000)
+    await fake.soon(fake.keeper.add([nine], fake.inMs(3_000)), 2_000)
     expect(fake.keeper.remaining(nine.address)).toBe(1)
   })
 
@@ -234,16 +252,19 @@ describe('an `ip` process that does not answer', () => {
 })
 
 describe('an `ip` process that waits in the kernel, and carries out its command after it was killed', () => {
-  /** Holds back the next renewal. Returns a function that lets the process go on, and end. */
-  async function holdBackRenewal(holdMs: number): Promise<() => void> {
+  /** Holds back the command of a second start. Returns a function that lets the process go on, and end. */
+  async function holdBackStart(holdMs: number): Promise<() => void> {
     await fake.soon(fake.keeper.add([nine], fake.inMs(holdMs)), 0)
     const stuck = fake.ip.events!
     const { ended } = stuck
     stuck.ended = () => {}
-    fake.kernel.hangs = true
-    await fake.soon(fake.keeper.renew(fake.inMs(holdMs)), 210)
-    fake.kernel.hangs = false
+    const { respond } = fake.kernel
+    fake.kernel.respond = (text, events) => void (text.includes('replace') || respond(text, events))
+    void fake.keeper.add([nine], fake.inMs(holdMs))
+    await fake.clock.advance(190)
+    fake.kernel.respond = respond
     const order = fake.writes(/replace/).at(-1)!
+    await fake.clock.advance(20)
     return () => {
       fake.kernel.respond(order, stuck)
       ended('was killed by SIGKILL', false)
@@ -251,7 +272,7 @@ describe('an `ip` process that waits in the kernel, and carries out its command 
   }
 
   test('does not bring an address back after its lease', async () => {
-    const goOn = await holdBackRenewal(3_500)
+    const goOn = await holdBackStart(3_500)
     await fake.clock.advance(5_000)
     goOn()
     expect(fake.kernel.has('10.9.0.9')).toBe(true)
@@ -261,15 +282,15 @@ describe('an `ip` process that waits in the kernel, and carries out its command 
 
   test('does not extend a lease', async () => {
     const untilMs = fake.inMs(3_500)
-    const goOn = await holdBackRenewal(3_500)
+    const goOn = await holdBackStart(3_500)
     await fake.clock.advance(2_000)
     goOn()
-    await fake.clock.advance(0)
-    expect(fake.kernel.entries[0]?.expiresMs).toBeLessThanOrEqual(untilMs)
+    await fake.clock.advance(untilMs - fake.inMs(0))
+    expect(fake.kernel.has('10.9.0.9')).toBe(false)
   })
 
   test('delays the success of a stop until it has ended', async () => {
-    const goOn = await holdBackRenewal(60_000)
+    const goOn = await holdBackStart(60_000)
     let isStopped = false
     void fake.keeper.remove([nine]).then(({ ok }) => {
       isStopped = ok

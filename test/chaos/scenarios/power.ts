@@ -8,7 +8,6 @@ import {
   cutPower,
   groupsOn,
   killAndAwaitRestart,
-  leaseMayHaveExpired,
   letWork,
   otherNodes,
   randomActiveNode,
@@ -89,13 +88,12 @@ export const power: readonly Scenario[] = [
       const sinceMs = nowMs()
       await inHost(`dd if=/dev/zero of=${dir}/filler bs=4096 2>&1 || true`)
       await killAndAwaitRestart(node, ['tandemd'])
-      const expired = await leaseMayHaveExpired(cluster, sinceMs)
       const isSick = async () => (await status(node))?.nodes.some(one => one.name === node.name && one.state === 'sick')
       await until(`${node.name} to be sick`, 10_000, async () => (await isSick()) === true)
       // Tandem must refuse the takeover (code 4). If the node has all groups already, there is nothing to do (code 0).
       await runTandem(node, 'takeover', groupsOn(cluster, node).length === cluster.groups.length ? [0, 4] : [4])
       await letWork(cluster, cluster.timing.deadtimeMs)
-      checkNothingMoved(cluster, sinceMs, expired)
+      checkNothingMoved(cluster, sinceMs)
       await inHost(`rm ${dir}/filler`)
       await waitUntilStable(cluster)
       await cluster.serviceManager.stop(node)

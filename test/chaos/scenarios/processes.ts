@@ -1,8 +1,8 @@
 /** Killed and paused programs. The services on the node continue to run. */
 
-import { between, pick } from '../../../src/forecast/hosts/random.ts'
-import { nowMs, peek } from '../../hosts/shell.ts'
-import { logMark } from '../../integration/nodeLab.ts'
+import { between, chance, pick } from '../../../src/forecast/hosts/random.ts'
+import { nowMs, peek, signal } from '../../hosts/shell.ts'
+import { logMark, renewerOf } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, overlapsSince, waitUntilStable } from '../check.ts'
 import { describeOverlap } from '../overlaps.ts'
 import {
@@ -39,10 +39,12 @@ export const processes: readonly Scenario[] = [
     async run(cluster) {
       const node = randomActiveNode(cluster)
       const kind = pick(cluster.random, kinds)
-      cluster.note(`kill -9 of ${kind.join(' and ')} on ${node.name}`)
+      const withRenewer = chance(cluster.random, 0.3)
+      cluster.note(`kill -9 of ${kind.join(' and ')}${withRenewer ? ' and tandem-lease' : ''} on ${node.name}`)
       const sinceMs = nowMs()
+      if (withRenewer) for (const pid of renewerOf(node)) signal(pid, 'SIGKILL')
       await killAndAwaitRestart(node, kind)
-      const expired = await leaseMayHaveExpired(cluster, sinceMs)
+      const expired = (withRenewer || kind.includes('beat')) && (await leaseMayHaveExpired(cluster, sinceMs))
       await waitUntilStable(cluster)
       await letWork(cluster, cluster.timing.deadtimeMs) // a peer that wrongly calls the node dead does so within this time
       checkNothingMoved(cluster, sinceMs, expired)
@@ -55,10 +57,9 @@ export const processes: readonly Scenario[] = [
       const before = tracerPids(cluster)
       const sinceMs = nowMs()
       await Promise.all(cluster.nodes.map(node => killAndAwaitRestart(node, ['tandemd'])))
-      const expired = await leaseMayHaveExpired(cluster, sinceMs)
       await waitUntilStable(cluster)
       await letWork(cluster, cluster.timing.deadtimeMs)
-      checkNothingMoved(cluster, sinceMs, expired)
+      checkNothingMoved(cluster, sinceMs)
       const after = tracerPids(cluster)
       if (after !== before) throw new Error(`services were restarted: processes before ${before}, now ${after}`)
       return {}

@@ -1,75 +1,58 @@
+/** Finds the service addresses that are missing or have no lease, and repairs that if this node may have them. */
 import { spanText } from '../../common/duration.ts'
 import { type Interface, interfaceNamed } from '../../common/hostNetwork.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
 import { addNow } from './addRemove.ts'
-import { removeEnded } from './exactLease.ts'
 import { hostAddresses } from './footing.ts'
-import { changeAndShow, changeAndShowOnly, deleteLine, replaceLine } from './ipBatch.ts'
-import { type Held, isHere, type KeeperState, keepSecondaries, order, unguard, whereItIs } from './keeperState.ts'
+import { changeAndShow, deleteLine } from './ipBatch.ts'
+import { type Held, isHere, type KeeperState, keepSecondaries, unguard, whereItIs, write } from './keeperState.ts'
 import { findAnywhere, otherInterfaceText, type PlacedAddress } from './serviceAddress.ts'
 
-/** The longest time limit for `ip` in a renewal, and in the checks that delay one. It leaves time for another attempt within a lease. */
-export const renewalLimitMs = ({ leaseSeconds }: KeeperState): number =>
-  leaseSeconds === 0 ? Number.POSITIVE_INFINITY : leaseSeconds * 500
+/** Whether the address was found here without a lease, or with one that the renewer does not know. */
+const lacksLease = ({ lease, leaseSeconds }: KeeperState, { placed: { key, lasts }, hasLifetime }: Held): boolean =>
+  lease !== undefined && leaseSeconds > 0 && !lasts && !(hasLifetime && lease.knows(key))
 
-/** Extends the lifetime of this node's service addresses in the kernel, but not beyond the deadline set with `allowUntil`. */
-export async function renewNow(state: KeeperState): Promise<void> {
-  const { clock, held, interfaces, leaseSeconds } = state
-  if (held.size === 0 || leaseSeconds === 0 || state.isBridged) return
-  if (state.gate && (await removeEnded(state, state.gate))) state.unconfirmed = true
-  const nowMs = clock.nowMs()
-  const perhapsGone = [...held.values()].some(
-    one => !isHere(one) || (one.validUntilMs ?? nowMs) < nowMs || !interfaces.get(one.placed.device)?.carrier,
+export const needsRepair = (state: KeeperState): boolean =>
+  [...state.held.values()].some(
+    one =>
+      state.unconfirmed || !isHere(one) || lacksLease(state, one) || !state.interfaces.get(one.placed.device)?.carrier,
   )
-  // Look for missing addresses first. The renewal command would silently add them again, even where that is not allowed.
-  if (state.unconfirmed || perhapsGone) await checkNow(state, held.keys())
+
+export async function repairNow(state: KeeperState): Promise<void> {
+  await checkNow(state, state.held.keys())
   if (state.ip.hasMissed()) return
-  const here = [...held.values()].filter(one => isHere(one) && mayRenew(state, one))
-  if (here.length === 0) return
-  const placed = here.map(one => one.placed)
-  const answer = await order(state, placed, true, (ip, lateMs) => {
-    const lines = placed.map(one => replaceLine(one, Math.max(1, state.leaseSecondsNow(one.key, lateMs) ?? 0)))
-    return changeAndShowOnly(
-      ip,
-      lines.join(''),
-      placed.map(({ device }) => device),
-      state.readRenewed,
-    )
-  })
-  if ('noAnswer' in answer) {
-    state.unconfirmed = true
-    return state.note(
-      `the leases of the service addresses were not renewed (${answer.noAnswer}); if this continues, the kernel removes the addresses`,
-    )
-  }
-  state.remember(answer.interfaces)
-  if (here.length === held.size) state.renewedAtMs = nowMs
-  const missing = here.filter(one => {
-    const shown = whereItIs(one, answer.interfaces)
-    if (shown) state.hold(one.wanted, one.placed, shown, one.footing)
-    return !shown
-  })
-  await checkNow(
-    state,
-    missing.map(({ placed }) => placed.key),
+  const bare = [...state.held.values()].filter(
+    one => isHere(one) && lacksLease(state, one) && !state.lease?.hasEnded(one.placed.key),
   )
+  if (bare.length === 0) return
+  const after = await write(
+    state,
+    bare.map(({ placed }) => placed),
+    true,
+  )
+  if ('noAnswer' in after) state.unconfirmed = true
+  if (!('interfaces' in after)) return
+  for (const one of bare) {
+    const shown = whereItIs(one, after.interfaces)
+    if (shown) state.hold(one.wanted, one.placed, shown, one.footing)
+  }
 }
-
-/** An address that is still waiting for its exact lease keeps the lifetime that it has. */
-const mayRenew = ({ gate, leaseSecondsNow }: KeeperState, { placed: { key, lasts } }: Held): boolean =>
-  (leaseSecondsNow(key) ?? 0) >= 1 && (gate === undefined || lasts === true || gate.knows(key))
 
 /** Checks that these service addresses are still on their interfaces, and adds missing ones again if this node may have them. */
 export async function checkNow(state: KeeperState, addresses: Iterable<string>): Promise<void> {
   const suspected = [...addresses].flatMap(address => state.held.get(address) ?? [])
   if (suspected.length === 0) return
-  const looked = await changeAndShow(state.ip, '')
+  // The renewer removes these too, but a late `ip` may have added one again.
+  const ended = suspected.filter(({ placed }) => state.lease?.hasEnded(placed.key))
+  const looked = await changeAndShow(state.ip, ended.map(({ placed }) => deleteLine(placed)).join(''))
   if ('noAnswer' in looked) {
     state.unconfirmed = true
     return state.note(`cannot check whether the service addresses are still on this node: ${looked.noAnswer}`)
   }
   if (suspected.length === state.held.size) state.unconfirmed = false
   state.remember(looked.interfaces)
+  // Only the renewer knows whether the lease was the cause.
+  if (suspected.some(one => isHere(one) && !whereItIs(one, looked.interfaces))) await state.lease?.look()
   const gone = suspected.filter(one => {
     const shown = whereItIs(one, looked.interfaces)
     if (shown) state.hold(one.wanted, one.placed, shown, one.footing)
@@ -117,8 +100,8 @@ function waits(state: KeeperState, { placed, footing }: Held, interfaces: readon
 }
 
 /**
- * Called when a killed `ip` process has ended. It may have added its addresses late, with a lifetime that is too long by now. Those
- * that can be renewed get a correct one; the others are removed.
+ * Called when a killed `ip` process has ended. It may have added its addresses late, with a lifetime that is too long by now. The
+ * renewer ends those that this node has in time; the others are removed.
  */
 export async function correctLateOrder(
   state: KeeperState,
@@ -132,21 +115,20 @@ export async function correctLateOrder(
       // `ip` rounds the lifetime up to whole seconds.
       return marked && validSeconds !== undefined && validSeconds - 1 > (state.leaseSecondsNow(key) ?? 0)
     })
-  const lost = overdue.filter(({ key }) => !state.held.has(key) || (state.leaseSecondsNow(key) ?? 0) < 1)
+  const lost = overdue.filter(({ key }) => !isHere(state.held.get(key)) || !state.lease?.knows(key))
   for (const one of lost) keepSecondaries(state, one)
   if (lost.length > 0) await changeAndShow(state.ip, lost.map(deleteLine).join(''))
-  if (overdue.length > lost.length) await renewNow(state)
   return state.ip.hasMissed() ? { noAnswer: 'ip did not answer' } : {}
 }
 
-/** The kernel's timers are coarse, so it can remove an address a little before `validUntilMs`. */
-const earlyMs = 250
-
-function reportGone({ held, clock, gate, report }: KeeperState, one: Held, interfaces: readonly Interface[]): void {
+function reportGone({ held, clock, lease, report }: KeeperState, one: Held, interfaces: readonly Interface[]): void {
   const { key, address, device } = one.placed
-  const expired = one.validUntilMs !== undefined && clock.nowMs() >= one.validUntilMs - earlyMs
+  const overSinceMs = lease?.overSinceMs(key)
+  const expired = overSinceMs !== undefined
   const elsewhere = findAnywhere(one.placed, interfaces)[0]
-  const what = gate ? `${address} has stopped answering on ${device}` : `the kernel removed ${address} from ${device}`
+  const what = lease?.isExact
+    ? `${address} has stopped answering on ${device}`
+    : `the kernel removed ${address} from ${device}`
   const text = elsewhere
     ? otherInterfaceText(address, elsewhere.device, device)
     : expired
@@ -154,7 +136,7 @@ function reportGone({ held, clock, gate, report }: KeeperState, one: Held, inter
       : `${address} was removed from ${device} by another program`
   const nowMs = clock.nowMs()
   // An expired address has been missing since it expired. That can be long before now if the manager was hanging.
-  const goneSinceMs = one.goneSinceMs ?? (expired ? Math.min(one.validUntilMs, nowMs) : nowMs)
+  const goneSinceMs = one.goneSinceMs ?? (expired ? Math.min(overSinceMs, nowMs) : nowMs)
   held.set(key, { ...one, gone: text, goneSinceMs })
   if (!isHere(one)) return
   const ago = nowMs - goneSinceMs < 1_000 ? '' : ` (${spanText(nowMs - goneSinceMs)} ago)`
@@ -178,4 +160,22 @@ function reportLost(state: KeeperState, { key, device }: PlacedAddress, why: str
   state.held.set(key, { ...now, lost: why })
   state.report({ type: 'lost', address: key, device, text: why })
   state.onHandicap(key)
+}
+
+/** A renewal was too late for the kernel, but not for the lease. The addresses answer again by themselves, but the lapse counts. */
+export function reportSilent(state: KeeperState, addresses: readonly string[], sinceMs: number, untilMs: number): void {
+  const { held, report } = state
+  const silent = addresses.flatMap(address => held.get(address) ?? []).filter(isHere)
+  for (const one of silent) {
+    const { key, address, device } = one.placed
+    const text = `${address} has stopped answering on ${device}, because Tandem did not renew its lease in time`
+    held.set(key, { ...one, gone: text })
+    report({ type: 'expired', address: key, device, text })
+  }
+  for (const one of silent) {
+    const { key, address, device } = one.placed
+    held.set(key, one)
+    const text = `${address} is back on ${device}, after ${spanText(untilMs - sinceMs)}`
+    report({ type: 'restored', address: key, device, text })
+  }
 }

@@ -1,0 +1,330 @@
+/** bin/lease with the real kernel: without its manager, killed, frozen, and with what tandem-beat tells it. */
+import { readFileSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import { nowMs } from '../../src/system/clock.ts'
+import { timesWithLifetime } from '../agents/address/times.ts'
+import { sleep } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
+import { outlastKeeper } from './keeperLab.ts'
+import {
+  changes,
+  childrenOf,
+  crash,
+  isAlive,
+  isThere,
+  keepRenewing,
+  lab,
+  lookAtRenewer,
+  newManager,
+  onClient,
+  onServer,
+  other,
+  past,
+  pings,
+  removed,
+  renewerPid,
+  shown,
+  standInForBeat,
+  startBriefly,
+  timing,
+  useLeaseLab,
+  v4,
+  v6,
+  whole,
+} from './leaseLab.ts'
+
+const withNft = needs('nftables')
+useLeaseLab()
+
+const both = () => Promise.all([pings(v4.address), pings(v6.address)])
+
+/** Returns when the renewer has renewed the lifetime of the address once more. */
+async function renewed(address: string): Promise<void> {
+  let before = 0
+  await expect
+    .poll(async () => {
+      const [was, seconds] = [before, Number(/valid_lft (\d+)sec/.exec(await shown(address))?.[1])]
+      before = seconds
+      return was > 0 && seconds > was
+    })
+    .toBe(true)
+}
+
+/** Starts the addresses, and ends the manager. The returned function lets the lease run out, and says when it ends. */
+async function leaveToBeat(...addresses: Parameters<typeof startBriefly>): Promise<() => number> {
+  const beat = await standInForBeat()
+  const stop = beat.extend()
+  const untilMs = whole()
+  expect(await lab.host.addresses.add(addresses, untilMs)).toEqual({ ok: true })
+  lab.host.close()
+  return () => Math.max(untilMs, stop())
+}
+
+describe('without a manager', withNft, () => {
+  test('an address answers as long as tandem-beat extends its lease; then it is silent, and is removed', async () => {
+    const stop = await leaveToBeat({ ...v4, label: 'eth0:web' }, v6)
+    await renewed(v4.address)
+    await renewed(v6.address)
+    expect(await both()).toEqual([true, true])
+    expect(await shown(v4.address)).toMatch(/\/32 brd 10\.9\.0\.255 scope global deprecated dynamic eth0:web/)
+    expect(await shown(v6.address)).toMatch(/\/128 scope global nodad deprecated dynamic/)
+    await past(stop())
+    expect(await both()).toEqual([false, false])
+    await removed(v4.address)
+    await removed(v6.address)
+  })
+
+  test('that holds for a lease by lifetime too', async () => {
+    await newManager([], timesWithLifetime(3))
+    const beat = await standInForBeat()
+    await startBriefly(v4)
+    lab.host.close()
+    for (let round = 0; round < 12; round++) {
+      beat.tell(`until ${Math.floor(nowMs() + 3_500)}`)
+      await sleep(500)
+    }
+    expect([await pings(v4.address), await onServer('nft list ruleset')]).toEqual([true, ''])
+    await expect.poll(() => isThere(v4.address)).toBe(false)
+  })
+
+  test('a flush of the firewall neither silences an address nor prolongs its lease', async () => {
+    const stop = await leaveToBeat(v4, v6)
+    await onServer('nft flush ruleset')
+    await renewed(v4.address)
+    expect(await both()).toEqual([true, true])
+    await past(stop())
+    await removed(v4.address)
+    await removed(v6.address)
+  })
+
+  test('after the end of the lease, neither a flush nor a late extension revives an address', async () => {
+    const beat = await standInForBeat()
+    const untilMs = await startBriefly(v4)
+    lab.host.close()
+    process.kill(renewerPid(), 'SIGSTOP')
+    await past(untilMs)
+    expect([await pings(v4.address), await isThere(v4.address)]).toEqual([false, true])
+    beat.extend()
+    process.kill(renewerPid(), 'SIGCONT')
+    await expect.poll(() => beat.heard.at(-1)).toBe('idle')
+    await removed(v4.address)
+    await onServer('nft flush ruleset')
+    expect(await pings(v4.address)).toBe(false)
+  })
+
+  test('an address that an operator has removed is not added again', async () => {
+    await leaveToBeat(v4, other)
+    await onServer(`ip addr del ${v4.address}/32 dev eth0`)
+    await renewed(other.address)
+    expect(await isThere(v4.address)).toBe(false)
+  })
+
+  test('an address that another program has made permanent gets its lifetime back', async () => {
+    await leaveToBeat(v4)
+    await renewed(v4.address)
+    await onServer(`ip addr replace ${v4.address}/32 dev eth0`)
+    await expect.poll(() => shown(v4.address)).toContain('deprecated dynamic')
+  })
+
+  test('a long lease has no gap, although the rules have few long timers', async () => {
+    await newManager([], { ...timing, keepaliveMs: 100, deadtimeMs: 1_000 })
+    const untilMs = nowMs() + 5_000
+    await lab.host.addresses.add([v4], untilMs)
+    lab.host.close()
+    await sleep(untilMs - 800 - nowMs())
+    expect((await lookAtRenewer()).silentAtMs).toBe(0)
+  })
+
+  test('the renewer ends with its children when it has nothing to keep', async () => {
+    const untilMs = await startBriefly(v4)
+    const all = [renewerPid(), ...childrenOf(renewerPid())]
+    lab.host.close()
+    await past(untilMs)
+    await expect.poll(() => all.map(isAlive)).toEqual([false, false])
+    expect(await isThere(v4.address)).toBe(false)
+  })
+})
+
+describe('the lines of tandem-beat', withNft, () => {
+  test('`cut` shortens the lease; `until` and the manager do not', async () => {
+    const beat = await standInForBeat()
+    const longMs = Math.floor(nowMs() + 11_000)
+    await lab.host.addresses.add([v4], longMs)
+    beat.tell(`until ${Math.floor(nowMs())}`)
+    await lab.host.addresses.renew(Number.NEGATIVE_INFINITY)
+    expect((await lookAtRenewer()).untilMs).toBe(longMs)
+    const untilMs = Math.floor(nowMs() + 2_000)
+    beat.tell(`cut ${untilMs}`)
+    await expect.poll(() => beat.heard.at(-1)).toBe(`kept ${untilMs}`)
+    await crash()
+    await past(untilMs)
+    expect([await pings(v4.address), await isThere(v4.address)]).toEqual([false, true])
+  })
+
+  test('nonsense and the orders of a manager are ignored, and no lease is longer than 12 s', async () => {
+    const beat = await standInForBeat()
+    await lab.host.addresses.add([v4], whole())
+    const [first, before] = [renewerPid(), await lookAtRenewer()]
+    for (const line of [
+      '',
+      'cut -1',
+      'cut NaN',
+      'cut 1e3',
+      '\0\xff',
+      'keep',
+      'terms most 9999999',
+      `end ${before.kept}`,
+    ])
+      beat.tell(line)
+    beat.tell('until 999999999999999')
+    await expect.poll(async () => (await lookAtRenewer()).untilMs).toBeGreaterThan(before.untilMs)
+    expect((await lookAtRenewer()).untilMs).toBeLessThanOrEqual(nowMs() + 12_000)
+    expect([await pings(v4.address), renewerPid()]).toEqual([true, first])
+  })
+
+  test('one that hangs up at once is called at most 50 times a second', async () => {
+    const callsMs: number[] = []
+    await startBriefly(v4)
+    await standInForBeat(socket => {
+      callsMs.push(nowMs())
+      socket.destroy()
+    })
+    await expect.poll(() => callsMs.length).toBeGreaterThan(50)
+    // The first call may have waited, and the renewer counts whole milliseconds.
+    expect(callsMs[50]! - callsMs[0]!).toBeGreaterThanOrEqual(48 * 19)
+  })
+
+  test.for([
+    ['10.9.0.2', 'ipv4/icmp_echo_ignore_all'],
+    ['fd09::2', 'ipv6/icmp/echo_ignore_all'],
+  ] as const)('`ping` is confirmed only if %s answers, and with the time of the question', async ([node, deaf]) => {
+    const beat = await standInForBeat()
+    const pinged = () => beat.heard.flatMap(line => Number(/^pinged (\d+)$/.exec(line)?.[1]) || [])
+    lab.host.addresses.usePingNodes([node])
+    await lab.host.addresses.renew(0)
+    await onClient(`echo 1 >/proc/sys/net/${deaf}`)
+    beat.tell('ping')
+    // Neither a question of the ping node is an answer, nor an answer to another program.
+    await onClient(`ping -c 2 -i 0.3 ${node.replace(/2$/, '1')}; echo 0 >/proc/sys/net/${deaf}`)
+    await onServer(`ping -c 1 ${node}`)
+    await outlastKeeper(lab.host, 200)
+    expect(pinged()).toEqual([])
+    const askedMs = Math.floor(nowMs())
+    beat.tell('ping')
+    await expect.poll(pinged).toHaveLength(1)
+    expect(pinged()[0]).toBeGreaterThanOrEqual(askedMs)
+    expect(pinged()[0]).toBeLessThanOrEqual(nowMs())
+    // The questions of a client do not even reach the renewer.
+    lab.host.close()
+    process.kill(renewerPid(), 'SIGSTOP')
+    await onClient(`ping -c 1 ${node.replace(/2$/, '1')}`)
+    expect(await onServer('ss --raw --all --numeric --no-header')).toMatch(/^UNCONN +0 [^\n]*\n$/)
+  })
+})
+
+describe('a process that fails', withNft, () => {
+  test.for(['SIGKILL', 'SIGSTOP'])('the renewer is replaced after %s, and the address stays', async signal => {
+    const untilMs = whole()
+    await lab.host.addresses.add([v4], untilMs)
+    keepRenewing()
+    const all = [renewerPid(), ...childrenOf(renewerPid())]
+    process.kill(all[0]!, signal)
+    await past(untilMs)
+    await renewed(v4.address)
+    expect([await pings(v4.address), changes(), all.map(isAlive)]).toEqual([true, [], [false, false]])
+    expect(lab.reports).toContainEqual({
+      type: 'note',
+      text: expect.stringMatching(/^tandem-lease .* starts it again$/),
+    })
+  })
+
+  test('a renewer that pauses for a tenth of the lease is not replaced', async () => {
+    await lab.host.addresses.add([v4], whole())
+    const first = renewerPid()
+    process.kill(first, 'SIGSTOP')
+    const renewal = lab.host.addresses.renew(whole())
+    await sleep(500)
+    expect(isAlive(first)).toBe(true)
+    process.kill(first, 'SIGCONT')
+    await renewal
+    expect(renewerPid()).toBe(first)
+  })
+
+  test('a frozen child dies with the renewer, so that it cannot add an address again', async () => {
+    await startBriefly(v4)
+    lab.host.close()
+    const [child] = childrenOf(renewerPid()) as [number]
+    process.kill(child, 'SIGSTOP')
+    process.kill(renewerPid(), 'SIGKILL')
+    try {
+      await expect.poll(() => isAlive(child)).toBe(false)
+    } finally {
+      if (isAlive(child)) process.kill(child, 'SIGKILL')
+    }
+  })
+
+  test('a frozen child does not delay the removal after a flush', async () => {
+    await newManager([], { ...timing, deadtimeMs: 200_000 }) // a child that only waits gets 30 s
+    const untilMs = nowMs() + 2_000
+    await lab.host.addresses.add([v4], untilMs)
+    lab.host.close()
+    await onServer('nft flush ruleset')
+    await sleep(500)
+    process.kill(childrenOf(renewerPid())[0]!, 'SIGSTOP')
+    await expect.poll(() => isThere(v4.address), { timeout: 10_000 }).toBe(false)
+  })
+
+  test('a killed child is replaced', async () => {
+    await leaveToBeat(v4)
+    process.kill(childrenOf(renewerPid())[0]!, 'SIGKILL')
+    await renewed(v4.address)
+    expect(await pings(v4.address)).toBe(true)
+  })
+})
+
+describe('a lease by lifetime', withNft, () => {
+  test('a second address that begins with a short lifetime is renewed in time', async () => {
+    await newManager([], timesWithLifetime(30))
+    await lab.host.addresses.add([v4], nowMs() + 30_000)
+    await outlastKeeper(lab.host, 500)
+    await startBriefly(other)
+    await outlastKeeper(lab.host, 4_500)
+    expect([await isThere(other.address), changes()]).toEqual([true, []])
+  })
+
+  test('no lifetime outlasts the lease', async () => {
+    await newManager([], timesWithLifetime(30))
+    await lab.host.addresses.add([v4], nowMs() + 5_900)
+    await lab.host.addresses.renew(nowMs() + 9_900)
+    await expect.poll(() => shown(v4.address)).toMatch(/valid_lft [6-9]sec/)
+  })
+})
+
+describe('memory', withNft, () => {
+  const lockedKiB = (pid: number) => Number(/VmLck:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1])
+
+  async function start(launcher: readonly string[]): Promise<void> {
+    await crash()
+    lab.launcher = launcher
+    await newManager([], timing, true)
+    await standInForBeat()
+    keepRenewing()
+    await lab.host.addresses.add([v4], whole())
+  }
+
+  test('that of the renewer and the files of tandem-beat are locked', async () => {
+    await start([])
+    await expect.poll(() => lab.host.addresses.lockedMemory()?.lockedKiB).toBeGreaterThan(20_000)
+    const locked = [renewerPid(), ...childrenOf(renewerPid())].map(lockedKiB)
+    expect(locked.map(kiB => kiB > 0)).toEqual([true, true, true])
+    expect(Math.max(...locked)).toBeGreaterThan(20_000)
+    expect(lab.host.addresses.lockedMemory()?.whyUnlocked).toBeUndefined()
+  })
+
+  test('without the right to lock it, the reason is reported, and the lease works', async () => {
+    await start(['prlimit', '--memlock=0', 'setpriv', '--bounding-set', '-ipc_lock'])
+    await renewed(v4.address)
+    expect(lab.host.addresses.lockedMemory()).toEqual({ lockedKiB: 0, whyUnlocked: 'Operation not permitted' })
+    expect(await pings(v4.address)).toBe(true)
+  })
+})
