@@ -1,6 +1,7 @@
 /** Network faults: a relay (relay.pl) forwards all frames instead of the switches, and loses, delays or duplicates some of them. */
 import { once } from 'node:events'
 import { whole } from '../../src/forecast/hosts/random.ts'
+import { asUnit } from '../hosts/installed.ts'
 import { endInput, inNetwork, startReady } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
 import { port, type TestNode } from '../integration/nodeLab.ts'
@@ -39,7 +40,8 @@ export async function startNetworkFaults(cluster: TestCluster): Promise<NetworkF
   networks[0]!.push(clientPort)
   const seed = String(whole(cluster.random, 1, 1_000_000))
   const argv = ['perl', `${root}/test/chaos/relay.pl`, seed, ...networks.map(ports => ports.join())]
-  const relay = await startReady(inNetwork(lab.lan, argv))
+  // With less priority than the daemons, it would lose frames that no scenario has asked for.
+  const relay = await startReady(inNetwork(lab.lan, [...asUnit, ...argv]))
   const setAllPorts = (change: (network: number) => string): Promise<string> => {
     const commands = networks.flatMap((ports, i) => ports.map(one => `link set ${one} ${change(i)}`))
     return run(inNetwork(lab.lan, ['ip', '-batch', '-']), `${commands.join('\n')}\n`)
