@@ -3,7 +3,15 @@
  * this file also keeps the tables of nftables in step with that order. The renewer needs neither this process nor `nft` to go on.
  */
 import { unscoped } from '../../common/hostNetwork.ts'
-import { bridgeMs, holdWhileAwake, lateEndMs, leaseKind, lifetimeSeconds, lifetimeSpareMs } from '../../common/lease.ts'
+import {
+  bridgeMs,
+  holdWhileAwake,
+  lateEndMs,
+  leaseKind,
+  leaseMarginMs,
+  lifetimeSeconds,
+  lifetimeSpareMs,
+} from '../../common/lease.ts'
 import type { Timing } from '../../common/types.ts'
 import { type Clock, pause } from '../../system/clock.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
@@ -275,7 +283,10 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
     },
     async resume(present) {
       // `ip` rounds a lifetime up, and the renewer may take a while to start.
-      const lifetimeEndMs = clock.nowMs() + 1_000 * (Math.min(...present.map(one => one.validSeconds)) - 1)
+      const leftMs = 1_000 * (Math.min(...present.map(one => one.validSeconds)) - 1)
+      // The peers allow for the kernel to end a lifetime late. The gate is punctual, so it can use that time.
+      const marginMs = isExact && leftMs >= 0 ? leaseMarginMs(0) - lateEndMs(timing) : 0
+      const lifetimeEndMs = clock.nowMs() + leftMs + marginMs
       const found = await renewer.ask('hello\n')
       if ('noAnswer' in found) return count('renewer', found.noAnswer)
       const [known, maintained, wanted] = [new Set(found.kept), new Set(found.maintained), new Set(present.map(nameOf))]

@@ -218,9 +218,15 @@ describe('the order', () => {
     expect(lease.whyBroken()).toBe('tandem-lease has ended')
   })
 
-  test('a lifetime that is found at a start is not prolonged, although `ip` rounds it up', async () => {
+  test('a lifetime that is found at a start gets only the margin of the kernel, although `ip` rounds it up', async () => {
     const { clock, lease, renewer } = idle()
     await lease.resume([{ ...nine, validSeconds: 3 }])
-    expect(renewer.until.leased).toBe(clock.nowMs() + 2_000)
+    expect(renewer.until.leased).toBe(clock.nowMs() + 2_000 + 1_300)
+  })
+
+  test('one that is over gets none, because the kernel may have used it up', async () => {
+    const { clock, lease, renewer } = idle()
+    await lease.resume([{ ...nine, validSeconds: 0 }])
+    expect(renewer.until.leased).toBeLessThanOrEqual(clock.nowMs())
   })
 })
