@@ -22,25 +22,36 @@ export async function inVirtualTime<T>(work: () => Promise<T>): Promise<T> {
 /** The real clock, which a test can put forward: it first waits until a program hangs, and then skips to its limit. */
 export function skippingClock(): Clock & { skip(ms: number): void } {
   let skippedMs = 0
-  const timers = new Set<{ arm(): void }>()
+  const timers = new Set<{ readonly atMs: number; arm(): void; run(): void }>()
   const nowMs = () => monotonicClock.nowMs() + skippedMs
   return {
     nowMs,
     after(delayMs, call) {
-      const atMs = nowMs() + delayMs
       let cancel = () => {}
       const timer = {
+        atMs: nowMs() + delayMs,
         arm() {
           cancel()
-          cancel = monotonicClock.after(Math.max(0, atMs - nowMs()), () => timers.delete(timer) && call())
+          cancel = monotonicClock.after(Math.max(0, timer.atMs - nowMs()), timer.run)
+        },
+        run() {
+          cancel()
+          if (timers.delete(timer)) call()
         },
       }
       timers.add(timer)
       timer.arm()
       return () => void (timers.delete(timer) && cancel())
     },
+    // From timer to timer: one jump would be a delay of this process, which uses up no limit.
     skip(ms) {
-      skippedMs += ms
+      const untilMs = nowMs() + ms
+      for (;;) {
+        const [next] = [...timers].filter(({ atMs }) => atMs <= untilMs).sort((a, b) => a.atMs - b.atMs)
+        skippedMs += Math.max(0, (next?.atMs ?? untilMs) - nowMs())
+        if (next === undefined) break
+        next.run()
+      }
       for (const timer of timers) timer.arm()
     },
   }

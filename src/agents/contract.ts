@@ -3,9 +3,11 @@
  * After each step monitor must report the right status.
  * Each step runs exactly as tandemd would run it, with the same time limit.
  */
+
 import { wholeSeconds } from '../common/duration.ts'
 import type { Outcome } from '../common/types.ts'
 import type { Operations } from '../config/operations.ts'
+import { ownMs } from '../system/clock.ts'
 import { explain, lastLine, type Ran } from '../system/ran.ts'
 import type { RunRequest } from '../system/runner.ts'
 import type { Bound, Kind } from './base/agent.ts'
@@ -161,7 +163,8 @@ async function tryCheck(
 ): Promise<StepResult> {
   const fromMs = host.clock.nowMs()
   const start = earlier.find(({ step }) => step.rule === 'start')
-  const outcome = start && (await untilWorks(bound, operations!, host, { beganMs: fromMs - start.tookMs, unwanted }))
+  const outcome =
+    start && (await untilWorks(bound, operations!, host, { beganMs: ownMs(host.clock) - start.tookMs, unwanted }))
   const why = outcome
     ? outcome.ok
       ? undefined

@@ -1,6 +1,6 @@
 /** Starts, stops or checks resources of one group. Consecutive service addresses are started and stopped in one batch. */
 import { type Job, killedText, type Outcome, wasKilled } from '../common/types.ts'
-import { nowMs } from '../system/clock.ts'
+import { nowMs, watchingDelays } from '../system/clock.ts'
 import type { Bound } from './base/agent.ts'
 import type { Host } from './base/host.ts'
 import { done, failed, type Seen } from './base/results.ts'
@@ -56,7 +56,7 @@ function startBatch(batch: readonly Bound[], holdUntilMs: number | undefined, ho
   const [bound] = batch
   return host.alone(bound!.resource, async () => {
     const untilMs = nowMs() + bound!.timeouts.startMs
-    const outcome = await bound!.start(host, { holdUntilMs })
+    const outcome = await watchingDelays(host.clock, () => bound!.start(host, { holdUntilMs }))
     // The core must learn of this whatever words the agent has chosen: it does not repeat such a start in a group with storage.
     const isUntold = !outcome.ok && nowMs() >= untilMs && !wasKilled(outcome.why)
     return isUntold ? { ...outcome, why: `${outcome.why} (${killedText})` } : outcome
@@ -67,7 +67,7 @@ function stopBatch(batch: readonly Bound[], host: Host): Promise<Outcome> {
   const addresses = addressesOf(batch)
   if (addresses.length > 0) return host.addresses.remove(addresses)
   const [bound] = batch
-  return host.alone(bound!.resource, () => bound!.stop(host))
+  return host.alone(bound!.resource, () => watchingDelays(host.clock, () => bound!.stop(host)))
 }
 
 /** Returns the status of each resource. Service addresses that are found on this node are kept from expiring from now on. */

@@ -1,5 +1,5 @@
 /** Child processes that run as long as the manager, such as `ip -batch` and `ip monitor`. */
-import type { Clock } from './clock.ts'
+import { atDeadline, type Clock } from './clock.ts'
 import { notInstalled } from './installAdvice.ts'
 import { signalGroup } from './processes.ts'
 import { fixedEnvironment, startProcess } from './program.ts'
@@ -80,11 +80,6 @@ export const longerAnswerMs = (missedMs: number): number => Math.min(longestAnsw
 /** Limits restarts of the child: this many without delay, and after that one per second. */
 const burst = 5
 const refillMs = 1_000
-/**
- * The last part of the time limit for a child's answer runs on a second timer of this length. If our own process was paused, the
- * first timer can fire while the answer is waiting unread. The second timer gives the event loop time to read the answer.
- */
-const lastWaitMs = 20
 
 interface Question {
   readonly isLast: (line: string) => boolean
@@ -210,9 +205,8 @@ export function longLived(options: LongLivedOptions): LongLived {
         ended(why, { ended: gone })
       }
       signal?.addEventListener('abort', () => giveUp('was no longer needed, killed'))
-      cancel = clock.after(withinMs - lastWaitMs, () => {
-        cancel = clock.after(lastWaitMs, () => giveUp(`did not answer within ${withinMs} ms, killed`))
-      })
+      // Not in `ownTime`: the lifetime that `ip` gives an address is computed from the end of this limit.
+      cancel = atDeadline(clock, withinMs, () => giveUp(`did not answer within ${withinMs} ms, killed`))
       writer.write(text)
     })
   }

@@ -1,4 +1,5 @@
 /** Finds and starts programs. No file outside this folder starts one itself. `runner.ts` runs those of agents. */
+
 import {
   ChildProcess,
   execFile,
@@ -12,6 +13,7 @@ import { accessSync, closeSync, constants, existsSync, openSync, readSync, statS
 import { getPriority, setPriority } from 'node:os'
 import { dirname, join } from 'node:path'
 import { exactSeconds } from '../common/duration.ts'
+import { monotonicClock, ownTime } from './clock.ts'
 import { readIfThere } from './optionalFiles.ts'
 import { processStat } from './processes.ts'
 
@@ -53,7 +55,9 @@ export function runBriefly(
   args: readonly string[],
   { limitMs, input = '', env = fixedEnvironment() }: Brief,
 ): Promise<{ readonly output: string; readonly failure?: string }> {
-  const signal = AbortSignal.timeout(limitMs)
+  const late = new AbortController()
+  const { signal } = late
+  const cancel = ownTime(monotonicClock).after(limitMs, () => late.abort())
   return new Promise<{ output: string; failure?: string }>(resolve => {
     const child = execFile(file, args, { env, signal }, (error, output, said) => {
       if (error === null) return resolve({ output })
@@ -63,7 +67,9 @@ export function runBriefly(
       resolve({ output: '', failure: said.trim() || end })
     })
     child.stdin?.on('error', () => undefined).end(input) // the program may end without reading
-  }).catch((error: Error) => ({ output: '', failure: error.message }))
+  })
+    .catch((error: Error) => ({ output: '', failure: error.message }))
+    .finally(cancel)
 }
 
 /** Blocks this process until the program has ended, so it suits only a start or a command. */

@@ -5,7 +5,7 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Package } from '../common/packages.ts'
 import { writableByOthers } from '../config/permissions.ts'
-import { type Clock, ownRound, pause } from './clock.ts'
+import { atDeadline, type Clock, ownRound, ownTime, pause } from './clock.ts'
 import { fileName, logName, type OutputLog, openLog } from './logs.ts'
 import { readText } from './optionalFiles.ts'
 import { ownedOf } from './owners.ts'
@@ -147,13 +147,13 @@ const asUser = (user: string | undefined, file: string, args: readonly string[])
 
 /** Waits until the program exits, but not for its background processes. After a timeout or cancellation, kills them all. */
 async function withLimit(pid: number, exited: Promise<End>, request: RunRequest, clock: Clock): Promise<End> {
-  const limits = [late(request.timeoutMs, clock, exited), aborted(request.cancel, exited)]
+  const limits = [late(request, clock, exited), aborted(request.cancel, exited)]
   const end = await Promise.race([exited, ...limits])
   if (end !== 'late' && end !== 'aborted') return end
   // `timeout`, `su` and `setsid` take their children out of the process group.
   if (request.leavesNothing) for (const child of descendantsOf(pid)) signalGroup(child, 'SIGKILL')
   await endGroup(pid, request, clock)
-  await Promise.race([exited, late(killedMs, clock, exited)])
+  await Promise.race([exited, late({ timeoutMs: killedMs, isDeadline: true }, clock, exited)])
   return end === 'late' ? { by: 'timeout', afterMs: request.timeoutMs } : { by: 'refused', why: cancelled }
 }
 
@@ -177,11 +177,14 @@ async function endGroup(
   if (signalGroup(pid, 'SIGKILL')) await groupGone(pid, orphansMs, clock)
 }
 
-function late(delayMs: number, clock: Clock, unless: Promise<unknown>): Promise<'late'> {
+function late(
+  { timeoutMs, isDeadline }: Pick<RunRequest, 'timeoutMs' | 'isDeadline'>,
+  clock: Clock,
+  unless: Promise<unknown>,
+): Promise<'late'> {
   return new Promise(resolve => {
-    // If our own process was paused, the program might have exited in time without our noticing. So wait 1 ms more, in which the
-    // event loop can deliver the exit event.
-    const cancel = clock.after(delayMs, () => clock.after(1, () => resolve('late')))
+    const end = (): void => resolve('late')
+    const cancel = isDeadline ? atDeadline(clock, timeoutMs, end) : ownTime(clock).after(timeoutMs, end)
     void unless.then(cancel)
   })
 }
@@ -270,7 +273,10 @@ export interface RunRequest {
   readonly env?: Readonly<Record<string, string>>
   /** Text for the standard input of the program. Without it, the input is empty. */
   readonly input?: string
+  /** The time in which this process stands still is not counted. */
   readonly timeoutMs: number
+  /** That time is counted all the same, because the program would do harm if it ran on. */
+  readonly isDeadline?: boolean | undefined
   /** Time from SIGTERM to SIGKILL if the program exceeds its time limit. Default 5 s. */
   readonly graceMs?: number
   /** Refuse to run the program if another user than root can change or replace its file. */

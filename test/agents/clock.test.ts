@@ -15,6 +15,12 @@ test('a pause of this process does not use up a time limit', async () => {
   expect(await result).toBe('written')
 })
 
+test('nor do many pauses, each of which is short beside the limit', async () => {
+  let work = sleep(1)
+  for (let round = 0; round < 12; round += 1) work = work.then(() => pause(350)).then(() => sleep(1))
+  await expect(withTimeLimit(work, 2_000, 'the disk does not answer')).resolves.toBeUndefined()
+})
+
 test('work that hangs reaches its time limit, even if this process is late all the time', async () => {
   const busy = setInterval(() => pause(10), 1)
   const result = withTimeLimit(new Promise(() => undefined), 10, 'the disk does not answer')

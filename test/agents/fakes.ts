@@ -5,6 +5,8 @@ import type { ChildEvents, SpawnChild } from '../../src/system/longLived.ts'
 export interface FakeClock extends Clock {
   /** Runs all timers that are due, in order, each with its promises. */
   advance(delayMs: number): Promise<void>
+  /** The process stands still: time passes, and no timer runs before the next `advance`. */
+  stall(ms: number): void
 }
 
 export function fakeClock(startMs = 1_000_000): FakeClock {
@@ -18,6 +20,9 @@ export function fakeClock(startMs = 1_000_000): FakeClock {
       return () => {
         timers = timers.filter(one => one !== timer)
       }
+    },
+    stall(ms) {
+      nowMs += ms
     },
     async advance(delayMs) {
       const untilMs = nowMs + delayMs

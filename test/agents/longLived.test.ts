@@ -73,6 +73,17 @@ describe('ask', () => {
     expect(children.kills).toBe(0)
   })
 
+  test('an answer counts if this process stood still just before the limit', async () => {
+    const children = fakeChildren(() => {})
+    const child = longLived({ file: 'x', args: [], clock, spawnChild: children.spawn })
+    const asked = child.ask('one', isEnd)
+    await clock.advance(185)
+    clock.stall(700)
+    await clock.advance(0)
+    children.events?.line('end')
+    expect(await asked).toEqual({ lines: ['end'], complaints: [] })
+  })
+
   test('a child that ends gives no answer, and starts are limited', async () => {
     const children = fakeChildren((_, events) => events.ended('ended with exit code 1', false))
     const child = longLived({ file: 'x', args: [], clock, spawnChild: children.spawn })

@@ -1,4 +1,5 @@
 /** The start waits until the database accepts writes, and fails at its time limit. */
+
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Bound } from '../../src/agents/base/agent.ts'
 import type { Host } from '../../src/agents/base/host.ts'
@@ -6,6 +7,7 @@ import { isProblem } from '../../src/agents/base/results.ts'
 import { tryContract } from '../../src/agents/contract.ts'
 import { keys, mysqlwait } from '../../src/agents/mysql/mysqlwait.ts'
 import { DatabaseError, type OpenDatabase } from '../../src/agents/mysql/session.ts'
+import { performJob } from '../../src/agents/perform.ts'
 import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { operationsWith } from '../../src/config/operations.ts'
 import { keepUnsaved, type TextFiles } from '../../src/system/durableFiles.ts'
@@ -102,6 +104,18 @@ test('fails after start_timeout with the last answer', async () => {
     why: 'the database accepted no writes within start_timeout 10 s: the database at 10.0.0.50:3306 is read-only',
   })
   expect(await withTimeLimit.monitor(host)).toEqual({ status: 'stopped' })
+})
+
+test('the time in which this process stands still does not count for start_timeout', async () => {
+  const short = mysqlwait.bind(['10.0.0.50'], { ...context, operations: { ...operations, startTimeoutMs: 10_000 } })
+  database = 'ON'
+  const ended = performJob({ op: 'start', first: 0, last: 0 } as never, [short as Bound], host)
+  await clock.advance(1_200)
+  clock.stall(13_000)
+  await clock.advance(3_000)
+  database = 'OFF'
+  await clock.advance(2_000)
+  expect(await ended).toEqual({ ok: true })
 })
 
 test('a database that fails after the start is shown by status, and is no failure of the resource', async () => {

@@ -6,7 +6,7 @@ import type { Seen } from '../../src/agents/base/results.ts'
 import { performJob } from '../../src/agents/perform.ts'
 import type { GroupName, Job, Outcome } from '../../src/common/types.ts'
 import { oneAtATime } from '../../src/system/oneAtATime.ts'
-import { settled } from './fakes.ts'
+import { fakeClock, settled } from './fakes.ts'
 
 let calls: string[]
 let answers: Record<string, Outcome>
@@ -21,6 +21,7 @@ beforeEach(() => {
     return answers[call] ?? { ok: true }
   }
   host = {
+    clock: fakeClock(),
     alone: oneAtATime(),
     addresses: {
       add: async (wanted: readonly ServiceAddress[], holdUntilMs: number | undefined) =>

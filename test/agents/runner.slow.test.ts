@@ -1,11 +1,14 @@
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate as nextRound, setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { logName, longestLog } from '../../src/system/logs.ts'
+import { runBriefly } from '../../src/system/program.ts'
 import { endEarlier, type RunProgram, runner } from '../../src/system/runner.ts'
 import { eventually } from '../eventually.ts'
+import { fakeClock } from './fakes.ts'
 
 let dir: string
 beforeEach(() => {
@@ -78,4 +81,38 @@ test('the answer of a check is not lost when its log has become too long', async
   const run = newProcess()
   writeFileSync(join(dir, 'agents', logName('svc', 'monitor')), 'x'.repeat(longestLog))
   expect(await act(run, 'monitor', 'echo running; sleep 0.3')).toMatchObject({ ok: true, output: 'running\n' })
+})
+
+describe('after this process has stood still for longer than the limit', () => {
+  /** A program that hangs. `end` says how it has ended so far. */
+  async function stalled(more = {}) {
+    const [clock, began] = [fakeClock(), join(dir, 'began')]
+    const args = ['-c', `echo $$ >${began}; exec sleep 60`]
+    const request = { resource: 'svc', action: 'monitor', file: '/bin/sh', args, timeoutMs: 2_000, graceMs: 0, ...more }
+    const ran = runner(dir, clock)(request)
+    await eventually(() => expect(readFileSync(began, 'utf8')).toMatch(/\n/))
+    const pid = Number(readFileSync(began, 'utf8'))
+    clock.stall(13_000)
+    await clock.advance(1_000)
+    return { isAlive: () => existsSync(`/proc/${pid}`), end: () => clock.advance(5_000).then(() => ran) }
+  }
+
+  test('a program still has the rest of its time, and is then killed', async () => {
+    const { isAlive, end } = await stalled()
+    await sleep(200) // for a signal to take effect
+    expect([isAlive(), (await end()).end]).toEqual([true, { by: 'timeout', afterMs: 2_000 }])
+  })
+
+  test('a program with a deadline is killed at once', async () => {
+    const { isAlive, end } = await stalled({ isDeadline: true })
+    await eventually(() => expect(isAlive()).toBe(false))
+    expect((await end()).end).toEqual({ by: 'timeout', afterMs: 2_000 })
+  })
+})
+
+test('a brief program is not blamed for a stall of this process', async () => {
+  await nextRound() // the timers come first after the stall
+  const ran = runBriefly('/bin/cat', [], { limitMs: 2_000, input: 'said' })
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_100)
+  expect(await ran).toEqual({ output: 'said' })
 })

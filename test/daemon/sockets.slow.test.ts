@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { text as allOf } from 'node:stream/consumers'
+import { setImmediate as nextRound, setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type ControlSockets, openControl } from '../../src/daemon/control/sockets.ts'
 import { needs } from '../needs.ts'
@@ -138,6 +139,15 @@ describe('control sockets', () => {
       })
     })
     expect(bytes).toBeLessThan(text.length)
+  })
+
+  test('a request that has waited during a stall of this process is answered', async () => {
+    const socket = connect(join(runDir, 'control.sock'))
+    await sleep(100)
+    await nextRound() // the timers come first after the stall
+    socket.write('{"verb":"status"}\n')
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5_100)
+    expect(await allOf(socket)).toContain('"code":0')
   })
 
   test('a reload may take longer than other requests, because it tries new keys first', async () => {

@@ -14,6 +14,7 @@ import { newGroupHistory } from '../../src/daemon/status/groupHistory.ts'
 import { type Surroundings, statusOf } from '../../src/daemon/status/status.ts'
 import { type GroupStatus, type LinkStatus, type Status, StatusSchema } from '../../src/protocol/status.ts'
 import { metricsText } from '../../src/views/metrics.ts'
+import { fakeClock } from '../agents/fakes.ts'
 import { untoldCommands } from '../commandsInAdvice.ts'
 import { alpha, beta, type Core, db, groups, newCore, web, wellCore } from './cores.ts'
 
@@ -300,7 +301,7 @@ describe('failures', () => {
     const repair = toType('to repair it', 'fsck -f /dev/sdb')
     const start = async () => failedWith('errors remain', advise(repair))
     const disk = { resource: 'disk', timeouts: defaultTimeouts, start } as unknown as Bound
-    const host = { alone: (_: string, work: () => unknown) => work() } as Host
+    const host = { clock: fakeClock(), alone: (_: string, work: () => unknown) => work() } as unknown as Host
     const job = { id: 1, group: web, op: 'start', first: 0, last: 0, holdUntilMs: undefined } as const
     const outcome = await performJob(job, [disk], host)
     keepAdvice(job, outcome)

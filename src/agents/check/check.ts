@@ -5,7 +5,7 @@ import { clean, withoutKeys } from '../../common/untrustedText.ts'
 import type { Check, CheckCommand } from '../../config/check.ts'
 import { secretsIn } from '../../config/checkSecrets.ts'
 import type { Operations } from '../../config/operations.ts'
-import type { Clock } from '../../system/clock.ts'
+import { type Clock, ownMs, ownTime } from '../../system/clock.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Bound } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
@@ -79,7 +79,7 @@ export function whyFailed({ program, args, shown }: CheckCommand, ran: Ran): str
 const agentEveryMs = 3_000
 
 export interface Waiting {
-  /** When the start began. */
+  /** When the start began, in `ownTime`. */
   readonly beganMs: number
   /** Aborted when the resource is to stop anyway. The wait then ends without a failure. */
   readonly unwanted?: AbortSignal | undefined
@@ -96,21 +96,21 @@ export async function untilWorks(
   const { clock } = host
   const limitMs = bound.timeouts.startMs
   const everyMs = monitorIntervalMs === 'off' ? 1_000 : monitorIntervalMs
-  let askedAtMs = clock.nowMs()
+  let askedAtMs = ownMs(clock)
   for (let passes = 0; ; ) {
     const why = await tryCheck(check, bound.resource, host, unwanted)
     if (typeof why === 'object') return done // the server answers; the regular checks show the refusal
     passes = why === undefined ? passes + 1 : 0
     if (passes >= check.rise || unwanted?.aborted) return done
-    const tookMs = clock.nowMs() - beganMs
+    const tookMs = ownMs(clock) - beganMs
     if (tookMs >= limitMs) {
       const state = why ?? `it has passed ${passes} of ${check.rise} times`
       return failed(`its check has not passed within the time limit of the start (${seconds(limitMs)}): ${state}`)
     }
-    if (why !== undefined && !bound.address && clock.nowMs() - askedAtMs >= agentEveryMs) {
+    if (why !== undefined && !bound.address && ownMs(clock) - askedAtMs >= agentEveryMs) {
       const { status, blind } = await bound.monitor(host)
       if (status === 'stopped' && !blind) return failed(`it stopped before its check had passed: ${why}`)
-      askedAtMs = clock.nowMs()
+      askedAtMs = ownMs(clock)
     }
     // Clients wait, and most services answer soon after their start. So a failed attempt is repeated quickly.
     const waitMs = why === undefined ? everyMs : Math.min(everyMs, 1_000, Math.max(100, tookMs / 10))
@@ -126,6 +126,6 @@ const rest = (clock: Clock, ms: number, unwanted: AbortSignal | undefined): Prom
       unwanted?.removeEventListener('abort', end)
       resolve()
     }
-    const cancel = clock.after(unwanted?.aborted ? 0 : ms, end)
+    const cancel = ownTime(clock).after(unwanted?.aborted ? 0 : ms, end)
     unwanted?.addEventListener('abort', end)
   })

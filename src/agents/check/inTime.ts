@@ -1,5 +1,5 @@
 /** The time limit of a check. A stall of this process must not count against the service. */
-import { nowMs, withTimeLimit } from '../../system/clock.ts'
+import { againAfterDelay, withTimeLimit } from '../../system/clock.ts'
 
 export interface Failure {
   readonly failure: string
@@ -12,23 +12,27 @@ export type AtEnd = (release: () => void) => void
  * Returns the answer of `ask`, or a failure. Never rejects.
  *
  * @param late the failure if the time is up.
+ * @param isError whether an answer is one that a server gives when a request comes too late.
  */
-export async function inTime<T extends object>(
+export function inTime<T extends object>(
   ask: (atEnd: AtEnd) => Promise<T | Failure>,
   limitMs: number,
   late: string,
   cancel?: AbortSignal,
+  isError: (answer: T) => boolean = () => false,
 ): Promise<T | Failure> {
   async function attempt(): Promise<T | Failure> {
     if (cancel?.aborted) return cancelled
     let release: (() => void) | undefined
     let giveUp = (): void => {}
+    const begin = async (): Promise<T | Failure> => (cancel?.aborted ? cancelled : ask(its => (release = its)))
     const answer = new Promise<T | Failure>((resolve, reject) => {
       giveUp = () => {
         resolve(cancelled)
         release?.()
       }
-      ask(its => (release = its)).then(resolve, reject)
+      // Only when the limit runs, which notices a delay.
+      queueMicrotask(() => begin().then(resolve, reject))
     })
     cancel?.addEventListener('abort', giveUp)
     try {
@@ -40,11 +44,7 @@ export async function inTime<T extends object>(
       release?.()
     }
   }
-  const beganMs = nowMs()
-  const answer = await attempt()
-  // Only a stall lets an answer arrive after the limit. The server may then have given up waiting for the request.
-  const isUnclear = 'failure' in answer && answer.failure !== late && nowMs() - beganMs > limitMs
-  return isUnclear ? attempt() : answer
+  return againAfterDelay(attempt, answer => ('failure' in answer ? answer.failure !== late : isError(answer)))
 }
 
 const cancelled: Failure = { failure: 'the check was cancelled' }

@@ -41,11 +41,17 @@ const restMs = 100
 
 const withoutBrackets = (host: string): string => host.replace(/[[\]]/g, '')
 
+/** The usual answer to a late request is 408, but some servers say 400. */
+const isClientError = (answer: WebAnswer): boolean => 'status' in answer && [400, 408].includes(answer.status)
+
 /** Sends one request, with one time limit for the look-up and the answer. */
 export const askWeb: AskWeb = async request => {
   let enough: WebAnswer | undefined
-  const ask = (atEnd: AtEnd): Promise<WebAnswer> => exchange(request, atEnd, answer => (enough = answer))
-  const answer = await askHost(withoutBrackets(request.url.hostname), ask, request)
+  const ask = (atEnd: AtEnd): Promise<WebAnswer> => {
+    enough = undefined
+    return exchange(request, atEnd, answer => (enough = answer))
+  }
+  const answer = await askHost(withoutBrackets(request.url.hostname), ask, request, isClientError)
   return enough ?? answer
 }
 
@@ -118,10 +124,11 @@ async function askHost<T extends object>(
   host: string,
   ask: (atEnd: AtEnd) => Promise<T | Failure>,
   { timeoutMs, cancel }: Asking,
+  isError?: (answer: T) => boolean,
 ): Promise<T | Failure> {
   const limit = exactSeconds(timeoutMs)
   const late = `no answer within ${limit}`
-  const answer = await inTime(ask, timeoutMs, late, cancel)
+  const answer = await inTime(ask, timeoutMs, late, cancel, isError)
   if (!('failure' in answer)) return answer
   const state = lookUpState(host)
   if (state === 'stale') return { failure: `${answer.failure} (at the last known address: no name server answers)` }

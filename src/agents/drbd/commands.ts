@@ -1,4 +1,5 @@
 /** Runs drbdadm, drbdsetup, modprobe and dmesg, each with a time limit, so that one that hangs blocks nothing else. */
+import { ownMs } from '../../system/clock.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { drbdEvents } from './events.ts'
@@ -10,7 +11,7 @@ export interface DrbdOperation {
   /** As written in haresources. */
   readonly resource: string
   readonly action: 'start' | 'stop' | 'monitor'
-  /** The deadline of the whole operation, by the monotonic clock. */
+  /** The deadline of the whole operation, in `ownTime`. */
   readonly untilMs: number
 }
 
@@ -26,7 +27,7 @@ export function runCommand(
   args: readonly string[],
   atMostMs: number = usualLimitMs,
 ): Promise<Ran> {
-  const timeoutMs = Math.max(500, Math.min(atMostMs, untilMs - host.clock.nowMs()))
+  const timeoutMs = Math.max(500, Math.min(atMostMs, untilMs - ownMs(host.clock)))
   const from = file.startsWith('drbd') ? drbdPackage : undefined
   return host.run({ resource, action, file, from, args, timeoutMs, graceMs: 500 })
 }

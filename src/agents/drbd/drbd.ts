@@ -1,6 +1,7 @@
 import { advise, toType } from '../../common/advice.ts'
 import type { Outcome } from '../../common/types.ts'
 import { parseDuration } from '../../config/values.ts'
+import { ownMs } from '../../system/clock.ts'
 import { type Agent, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import {
@@ -97,7 +98,7 @@ export const drbd: Agent = {
       host,
       resource,
       action,
-      untilMs: host.clock.nowMs() + limitMs,
+      untilMs: ownMs(host.clock) + limitMs,
     })
     return {
       resource,

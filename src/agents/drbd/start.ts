@@ -1,7 +1,9 @@
 /** Starts a DRBD resource: loads the module, connects the resource, and makes it primary if the state of its disk allows that. */
+
 import { advise, adviseIn, type Step, toType, typed } from '../../common/advice.ts'
 import { wholeSeconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
+import { ownMs } from '../../system/clock.ts'
 import type { Ran } from '../../system/ran.ts'
 import { done, failed, failedBy, failedWith } from '../base/results.ts'
 import { forgetBehind, rememberBehind, whyBehind } from './behind.ts'
@@ -56,17 +58,17 @@ async function waitUntilPromotable(
   | { readonly failed: string; readonly commands?: readonly Step[] }
 > {
   const { clock } = operation.host
-  const beganMs = clock.nowMs()
+  const beganMs = ownMs(clock)
   for (let state = first; ; ) {
     if (state.role === 'Primary') return { state }
-    const waitedMs = clock.nowMs() - beganMs
+    const waitedMs = ownMs(clock) - beganMs
     const split = await isSplit(operation, name, state)
     const progress = sayProgress(progressOf(state, operation.host.read('/proc/drbd')))
     const promotable = mayPromote(name, state, split, progress)
     // The peer may have newer data. DRBD learns that only when the two nodes are connected.
     const awaitsPeer = ((fresh && !reachesAllCopies(state)) || lacksQuorum(state)) && !split && waitedMs < connectWaitMs
     const awaitsSync = promotable.is === 'wait' && waitedMs < syncWaitMs
-    if ((!awaitsPeer && !awaitsSync) || clock.nowMs() >= operation.untilMs)
+    if ((!awaitsPeer && !awaitsSync) || ownMs(clock) >= operation.untilMs)
       return promotable.is === 'yes' ? { state, note: promotable.note } : { ...promotable, failed: promotable.why }
     await waitForChange(operation, name, lookAgainMs)
     const seen = await readState(operation, name)
@@ -98,7 +100,7 @@ async function isSplit(operation: DrbdOperation, name: string, state: DrbdState)
  */
 async function promote(operation: DrbdOperation, name: string, first: DrbdState): Promise<Outcome> {
   const { clock } = operation.host
-  const beganMs = clock.nowMs()
+  const beganMs = ownMs(clock)
   let patienceMs: number | undefined
   for (let state = first; ; ) {
     let refusal: Ran | undefined
@@ -110,8 +112,8 @@ async function promote(operation: DrbdOperation, name: string, first: DrbdState)
       refusal = ran
     }
     patienceMs ??= await configuredPeerTimeoutMs(operation, name)
-    if (clock.nowMs() - beganMs >= patienceMs || clock.nowMs() >= operation.untilMs)
-      return whyGivenUp(name, refusal, clock.nowMs() - beganMs)
+    if (ownMs(clock) - beganMs >= patienceMs || ownMs(clock) >= operation.untilMs)
+      return whyGivenUp(name, refusal, ownMs(clock) - beganMs)
     await waitForChange(operation, name, lookAgainMs)
     const seen = await readState(operation, name)
     if ('state' in seen && seen.state !== undefined) state = seen.state

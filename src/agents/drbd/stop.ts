@@ -1,6 +1,6 @@
 /** Makes a DRBD resource secondary. It stays up, so that the copy on this node still receives what the next primary writes. */
 import type { Outcome } from '../../common/types.ts'
-import { pause } from '../../system/clock.ts'
+import { ownMs, pause } from '../../system/clock.ts'
 import { unescapeOctal } from '../base/mountPaths.ts'
 import { runPerl } from '../base/perl.ts'
 import { done, failed } from '../base/results.ts'
@@ -12,7 +12,7 @@ const retryEveryMs = 500
 
 export async function stopOne(operation: DrbdOperation, name: string): Promise<Outcome> {
   const { clock } = operation.host
-  const beganMs = clock.nowMs()
+  const beganMs = ownMs(clock)
   for (;;) {
     const seen = await readState(operation, name)
     if ('unknown' in seen) return stopUnseen(operation, name, seen.unknown)
@@ -20,7 +20,7 @@ export async function stopOne(operation: DrbdOperation, name: string): Promise<O
     const ran = await setRole(operation, 'secondary', name, seen.state)
     if (ran.ok) return done
     const isHeld = exitCodeOf(ran) === 11 && /held open/.test(ran.output)
-    const late = clock.nowMs() - beganMs >= retryForMs || clock.nowMs() + retryEveryMs >= operation.untilMs
+    const late = ownMs(clock) - beganMs >= retryForMs || ownMs(clock) + retryEveryMs >= operation.untilMs
     if (isHeld && late) {
       const minors = [...seen.state.volumes.values()].flatMap(({ minor }) => minor ?? [])
       return failed(`${name} stays primary: its device is held open by ${await holdersOf(operation, minors)}`)
@@ -74,7 +74,7 @@ print "end\n";
 /** Describes what keeps the devices open, for example `the mount on /data, dd (123)`. */
 async function holdersOf(operation: DrbdOperation, minors: readonly number[]): Promise<string> {
   const { host, resource, action, untilMs } = operation
-  const request = { resource, action, withinMs: Math.max(500, untilMs - host.clock.nowMs()) }
+  const request = { resource, action, withinMs: Math.max(500, untilMs - ownMs(host.clock)) }
   const { output } = await runPerl(host, request, searchProgram, minors.map(String), 5_000)
   const found = output.split('\n').flatMap(line => {
     const [word = '', name = ''] = line.split(' ')

@@ -1,5 +1,6 @@
 import { shellWord } from '../../common/shellWord.ts'
 import type { Resource } from '../../common/types.ts'
+import { ownMs } from '../../system/clock.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { type Agent, type BindContext, type Bound, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
@@ -107,12 +108,12 @@ export function bindFilesystem(
     timeouts: limits,
     lastStop: () => ({ by: 'umount', directory: spec.directory, limitMs: limits.stopMs }),
     start(host) {
-      const untilMs = host.clock.nowMs() + limits.startMs
+      const untilMs = ownMs(host.clock) + limits.startMs
       const place = before && { group: context.group, before }
       return startFilesystem({ host, resource, spec, place, untilMs, hung }, mount => check(host, 'start', mount))
     },
     async stop(host) {
-      const untilMs = host.clock.nowMs() + limits.stopMs
+      const untilMs = ownMs(host.clock) + limits.stopMs
       const outcome = await stopFilesystem({ host, resource, spec, untilMs, hung }, hasTimedOut)
       if (outcome.ok) hasTimedOut = false
       return outcome

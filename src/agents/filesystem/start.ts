@@ -4,7 +4,7 @@
  */
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
-import { pause } from '../../system/clock.ts'
+import { ownMs, pause } from '../../system/clock.ts'
 import { toInstall } from '../../system/installAdvice.ts'
 import { explain, lastLine, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
@@ -149,7 +149,7 @@ export interface FilesystemOperation {
   readonly resource: string
   readonly spec: MountSpec
   readonly place?: Place | undefined
-  /** The deadline of the whole operation, by the monotonic clock. */
+  /** The deadline of the whole operation, in `ownTime`. */
   readonly untilMs: number
   /** Called when a program such as fsck, mount or umount times out. That program might still use the device. */
   hung(): void
@@ -174,10 +174,10 @@ sysopen(my $device, $ARGV[0], O_RDONLY | O_EXCL) ? print "free\n" : print 'error
 `
 
 export async function openExclusively(host: Host, request: PerlRequest, device: string): Promise<DeviceAccess> {
-  for (const untilMs = host.clock.nowMs() + againWithinMs; ; ) {
+  for (const untilMs = ownMs(host.clock) + againWithinMs; ; ) {
     const ran = await runPerl(host, request, openProgram, [device])
     const access = readAccess({ ...ran, command: `opening ${device}` })
-    if (access.is !== 'closed' || !access.again || host.clock.nowMs() >= untilMs) return access
+    if (access.is !== 'closed' || !access.again || ownMs(host.clock) >= untilMs) return access
     await pause(host.clock, againEveryMs)
   }
 }
@@ -248,7 +248,7 @@ async function runForStart(
   file: string,
   args: readonly string[],
 ): Promise<Ran> {
-  const timeoutMs = Math.max(1_000, untilMs - host.clock.nowMs())
+  const timeoutMs = Math.max(1_000, untilMs - ownMs(host.clock))
   // fsck needs time to leave the disk in order after SIGTERM.
   const graceMs = file.startsWith('fsck') ? 5_000 : 1_000
   const ran = await host.run({ resource, action: 'start', file, args, timeoutMs, graceMs })

@@ -1,7 +1,7 @@
 /** Unmounts a file system, together with what is mounted on it, and makes sure that its device is free afterwards. */
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
-import { pause } from '../../system/clock.ts'
+import { ownMs, pause } from '../../system/clock.ts'
 import { explain } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
@@ -64,7 +64,7 @@ async function unmountOurs(operation: FilesystemOperation, before: MountState): 
     const { mounts, ours } = mountsNow(operation, before)
     const [next] = deepestFirst(mounts, ours)
     if (!next) return done
-    if (host.clock.nowMs() > operation.untilMs)
+    if (ownMs(host.clock) > operation.untilMs)
       return failed(`another program mounts ${next.point} again after each umount; stop that program`)
     const hider = hiderOf(mounts, next)
     if (hider)
@@ -100,7 +100,7 @@ async function unmountOne(operation: FilesystemOperation, mount: Mount): Promise
     if (isGone(host, mount)) return done
     if (hangs && (force || !isNetwork)) return failed(`${explain(ran)}; its device or server does not answer`)
     if (!hangs && !/busy/.test(ran.output)) return failed(explain(ran))
-    const nowMs = host.clock.nowMs()
+    const nowMs = ownMs(host.clock)
     busySinceMs ??= nowMs
     lastUserMs ??= nowMs
     const users = await findUsers(host, { resource, action: 'stop' }, mount.point, [mount])
@@ -111,7 +111,7 @@ async function unmountOne(operation: FilesystemOperation, mount: Mount): Promise
       if (isNew)
         host.note(`${resource}: ${mount.point} is busy, so Tandem sends SIG${step.signal} to ${listUsers(step.users)}`)
       await signalUsers(host, resource, step.signal, step.users)
-      lastUserMs = host.clock.nowMs()
+      lastUserMs = ownMs(host.clock)
       if (isNew) sent = { signal: step.signal, atMs: lastUserMs }
     }
     force = isNetwork && (hangs || nowMs - busySinceMs >= forceAfterMs(step))
@@ -126,7 +126,7 @@ function umount(
   force = false,
   atMostMs = Number.POSITIVE_INFINITY,
 ) {
-  const timeoutMs = Math.max(1_000, Math.min(atMostMs, untilMs - host.clock.nowMs()))
+  const timeoutMs = Math.max(1_000, Math.min(atMostMs, untilMs - ownMs(host.clock)))
   // -c: do not resolve the path, which would touch the mount and may hang.
   const args = [...(force ? ['-f'] : []), '-c', '--', point]
   return host.run({ resource, action: 'stop', file: 'umount', args, timeoutMs, graceMs: 1_000 })
@@ -154,14 +154,14 @@ async function waitUntilFree(
   const findNamespaces = async () =>
     (await findUsers(host, { resource, action: 'stop' }, directory, [...ours, ...numbers])).namespaces
   // After umount was killed, the kernel may write back a large cache for minutes. So wait until the time limit of the stop.
-  const untilMs = hangs ? endMs : Math.min(host.clock.nowMs() + releaseWithinMs, endMs)
+  const untilMs = hangs ? endMs : Math.min(ownMs(host.clock) + releaseWithinMs, endMs)
   for (;;) {
     const access = await openExclusively(host, { resource, action: 'stop' }, device)
     if (access.is === 'free' || access.is === 'absent') return done
     if (access.is === 'unknown') return failed(`cannot find out whether ${device} is still in use: ${access.why}`)
     // "drbdadm secondary" follows, and fails if any other program has the device open.
     if (access.is === 'closed' && (await isUnmounted(operation)) && (await findNamespaces()).length === 0) return done
-    if (host.clock.nowMs() >= untilMs) break
+    if (ownMs(host.clock) >= untilMs) break
     await pause(host.clock, retryEveryMs)
   }
   if (hangs)

@@ -1,7 +1,8 @@
 /** On the node that runs the group: gives each change of the folder a new stamp, and delivers it to the other nodes. */
-import { setTimeout as sleep } from 'node:timers/promises'
+
 import type { NodeId } from '../../common/types.ts'
 import { type Holding, isNewer, nextStamp, type Stamp, stampAbove } from '../../resources/keptCopy.ts'
+import { monotonicClock, ownTime } from '../../system/clock.ts'
 import type { Kept } from './folder.ts'
 import type { Answer } from './requests.ts'
 import { scan } from './scan.ts'
@@ -157,7 +158,17 @@ export function startSender(kept: Kept): Sender {
   }
 
   async function push(limitMs: number, giveUp?: AbortSignal): Promise<ReadonlyMap<NodeId, string>> {
-    const late = sleep(limitMs, undefined, { ref: false, signal: giveUp }).catch(() => {})
+    let endWait = (): void => {}
+    const late = new Promise<void>(resolve => {
+      const cancelLimit = ownTime(monotonicClock).after(limitMs, resolve)
+      endWait = () => {
+        cancelLimit()
+        giveUp?.removeEventListener('abort', endWait)
+        resolve()
+      }
+    })
+    giveUp?.addEventListener('abort', endWait)
+    if (giveUp?.aborted) endWait()
     let wanted: Stamp | undefined
     const has = ({ holding }: Lane): boolean => wanted !== undefined && !isNewer(wanted, holding?.stamp)
     const send = async (lane: Lane): Promise<void> => {
@@ -169,7 +180,7 @@ export function startSender(kept: Kept): Sender {
       wanted = stamp
       await Promise.all(lanes.filter(({ peer }) => isAlive(kept, peer)).map(send))
     })
-    await Promise.race([work, late])
+    await Promise.race([work, late]).finally(endWait)
     const whyNot = ({ peer, failure }: Lane): string =>
       refusal ?? (isAlive(kept, peer) ? (failure?.why ?? 'it did not answer in time') : 'it is not up')
     return new Map(lanes.filter(lane => !has(lane) || lane.failure).map(lane => [lane.peer, whyNot(lane)]))

@@ -1,6 +1,6 @@
 /** Makes a primary read-only for every account, so that no transaction is added after the demotion. */
 import type { Outcome } from '../../common/types.ts'
-import { pause } from '../../system/clock.ts'
+import { ownMs, pause } from '../../system/clock.ts'
 import { done, failed } from '../base/results.ts'
 import { type DatabaseState, readState } from './databaseState.ts'
 import { readSchedule, recordOwn, stopEvents } from './events.ts'
@@ -32,8 +32,8 @@ export async function demote(pair: Pair): Promise<Outcome> {
         if (cutOffAtMs !== undefined) host.note(`${resource}: ${endedText(node)}`)
         return done
       }
-      if (error.isCutOff) cutOffAtMs ??= host.clock.nowMs()
-      if (cutOffAtMs === undefined || host.clock.nowMs() - cutOffAtMs >= settings.answerWithinMs)
+      if (error.isCutOff) cutOffAtMs ??= ownMs(host.clock)
+      if (cutOffAtMs === undefined || ownMs(host.clock) - cutOffAtMs >= settings.answerWithinMs)
         return failed(
           `${error.message}. The database may accept writes when it answers again, so kill its process on ${node}: systemctl kill -s KILL mariadb (or mysql)`,
         )

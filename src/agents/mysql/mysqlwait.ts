@@ -3,7 +3,7 @@ import { type Advised, advise, withFix } from '../../common/advice.ts'
 import { exactSeconds } from '../../common/duration.ts'
 
 import { type AgentKey, usualOperations } from '../../config/operations.ts'
-import { pause } from '../../system/clock.ts'
+import { ownMs, pause } from '../../system/clock.ts'
 import { type Agent, type BindContext, type Bound, type DataReport, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { cannot, done, failed, type Hindrance, isProblem, might, type ResourceProblem } from '../base/results.ts'
@@ -192,7 +192,7 @@ async function ask({ use }: Pick<Host, 'use'>, database: Database): Promise<Answ
 
 /** Waits until the database accepts writes or turns Tandem away, and returns undefined. If the time limit passes first, returns an error message. */
 async function waitFor(database: Database, resource: string, limitMs: number, host: Host): Promise<string | undefined> {
-  const untilMs = host.clock.nowMs() + limitMs
+  const untilMs = ownMs(host.clock) + limitMs
   let last: string | undefined
   for (;;) {
     const { notReady, advice } = await ask(host, database)
@@ -206,7 +206,7 @@ async function waitFor(database: Database, resource: string, limitMs: number, ho
     }
     if (notReady !== last) host.note(`${resource}: the start waits until the database accepts writes: ${notReady}`)
     last = notReady
-    if (host.clock.nowMs() + askAgainMs > untilMs)
+    if (ownMs(host.clock) + askAgainMs > untilMs)
       return `the database accepted no writes within start_timeout ${exactSeconds(limitMs)}: ${notReady}`
     await pause(host.clock, askAgainMs)
   }

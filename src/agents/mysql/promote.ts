@@ -3,7 +3,7 @@ import { advise, toType } from '../../common/advice.ts'
 import { exactSeconds } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
-import { pause } from '../../system/clock.ts'
+import { ownMs, pause } from '../../system/clock.ts'
 import { explain } from '../../system/ran.ts'
 import { done, failed } from '../base/results.ts'
 import { hasAbortedSince } from './aborts.ts'
@@ -61,7 +61,7 @@ export function promote(pair: Pair): Promise<Outcome> {
  * after a power loss), or still accepts writes (its node might still be stopping the group).
  */
 async function decide(pair: Pair, own: DatabaseState): Promise<Promotion> {
-  const untilMs = pair.host.clock.nowMs() + pair.settings.drainTimeoutMs
+  const untilMs = ownMs(pair.host.clock) + pair.settings.drainTimeoutMs
   for (;;) {
     const seen = await readOthers(pair)
     const decision = decidePromotion(situationOf(pair, own, seen))
@@ -72,7 +72,7 @@ async function decide(pair: Pair, own: DatabaseState): Promise<Promotion> {
       }
     const why = 'refused' in decision ? decision.refused : undefined
     const waits = why === 'two-primaries' || (why === 'silent' && pair.memory.accepted() === undefined)
-    if (!waits || pair.host.clock.nowMs() >= untilMs) return decision
+    if (!waits || ownMs(pair.host.clock) >= untilMs) return decision
     await pause(pair.host.clock, 500)
   }
 }
@@ -252,14 +252,14 @@ async function stopReplica(pair: Pair, session: Session, { version, flavour }: D
  * for.
  */
 async function applyRest(pair: Pair, session: Session): Promise<'applied' | 'late' | { readonly failure: string }> {
-  const untilMs = pair.host.clock.nowMs() + pair.settings.drainTimeoutMs
+  const untilMs = ownMs(pair.host.clock) + pair.settings.drainTimeoutMs
   for (;;) {
     const state = await readState(session)
     const { replica } = state
     if (replica === undefined || hasAppliedAll(state, replica)) return 'applied'
     if (hasApplierFailed(replica)) return { failure: replicationFailure(replica)! }
     if (replica.applier === 'stopped') return needsRelayFiles(state, replica) ? 'applied' : 'late'
-    if (pair.host.clock.nowMs() >= untilMs) return 'late'
+    if (ownMs(pair.host.clock) >= untilMs) return 'late'
     await pause(pair.host.clock, 20)
   }
 }
@@ -320,7 +320,7 @@ const drainedMs = 2_000
 
 /** Makes the replica apply its relay log up to `target`. Returns why that failed, or undefined. */
 export async function applyRelayLog(pair: Pair, session: Session, target: Target): Promise<string | undefined> {
-  const untilMs = pair.host.clock.nowMs() + pair.settings.drainTimeoutMs
+  const untilMs = ownMs(pair.host.clock) + pair.settings.drainTimeoutMs
   let last = { offset: -1, atMs: 0 }
   let beforeStart: DatabaseState | undefined
   for (;;) {
@@ -328,7 +328,7 @@ export async function applyRelayLog(pair: Pair, session: Session, target: Target
     if (state.replica === undefined) return 'another program has removed the replication settings of the database'
     const step = nextStep(state, state.replica, target)
     if (step === 'done') return undefined
-    const [{ offset }, nowMs] = [state.replica.readTo, pair.host.clock.nowMs()]
+    const [{ offset }, nowMs] = [state.replica.readTo, ownMs(pair.host.clock)]
     if (offset !== last.offset) last = { offset, atMs: nowMs }
     const source = target === 'received' ? undefined : target.state
     if (source && nowMs - last.atMs >= drainedMs && hasAllConfirmed(state, source)) return undefined
@@ -351,7 +351,7 @@ export async function applyRelayLog(pair: Pair, session: Session, target: Target
         ...(step === 'stop-replica' ? [statements.stopReplica] : statements.removeDelay),
       )
     }
-    if (pair.host.clock.nowMs() >= untilMs) return explainTimeout(pair, state, target)
+    if (ownMs(pair.host.clock) >= untilMs) return explainTimeout(pair, state, target)
     await pause(pair.host.clock, checkAgainMs)
   }
 }

@@ -1,8 +1,10 @@
 /** A connection to one database. Queries have a time limit, because a server that hangs may accept connections but not answer. */
+
 import { existsSync, readFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { dirname, join } from 'node:path'
 import { exactSeconds } from '../../common/duration.ts'
+import { againAfterDelay, monotonicClock, ownTime } from '../../system/clock.ts'
 import { lookUp } from '../../system/hostNames.ts'
 
 /** One row of a result: numbers, text, or null for unknown values, by the name of the column. */
@@ -116,7 +118,22 @@ function preferTls(connection: import('mysql2').Connection, options: TlsOptions)
   })
 }
 
+/** A server waits only a few seconds for a login. After a delay, Node.js may also skip the address at which it listens. */
 export const openDatabase: OpenDatabase = async (address, withinMs) => {
+  const result = await againAfterDelay(
+    () => logIn(address, withinMs).catch((error: Error) => error),
+    found =>
+      found instanceof DatabaseError &&
+      (found.isCutOff || found.kind === 'not-running' || found.errno === badHandshake),
+  )
+  if (result instanceof Error) throw result
+  return result
+}
+
+const badHandshake = 1043
+
+const logIn: OpenDatabase = async (address, withinMs) => {
+  const { after } = ownTime(monotonicClock)
   const { createConnection } = await loadDriver()
   const { socket, host, port, user, password } = address
   const ssl = tlsOptions(address)
@@ -127,7 +144,7 @@ export const openDatabase: OpenDatabase = async (address, withinMs) => {
     ...(socket === undefined ? { host, port, stream } : { socketPath: socket }),
     user,
     ...(password === undefined ? {} : { password }),
-    connectTimeout: withinMs + 1_000, // our own time limit (`limited`) expires first, and has a clearer message
+    connectTimeout: 0, // none: that of `limited` leaves out delays of this process, and has a clearer message
     dateStrings: true,
     supportBigNumbers: true,
   })
@@ -141,27 +158,26 @@ export const openDatabase: OpenDatabase = async (address, withinMs) => {
   connection.on('error', () => undefined)
   const limited = <T>(ms: number, work: (end: (error: DriverError | null, value?: T) => void) => void): Promise<T> =>
     new Promise((resolve, reject) => {
-      const timer = setTimeout(() => {
+      const cancel = after(ms, () => {
         drop()
         reject(
           new DatabaseError('silent', `the database at ${textOf(address)} does not answer within ${exactSeconds(ms)}`),
         )
-      }, ms)
+      })
       work((error, value) => {
-        clearTimeout(timer)
+        cancel()
         if (error) reject(toDatabaseError(error, address))
         else resolve(value as T)
       })
     })
   try {
     await limited<void>(withinMs, end => {
-      const late = setTimeout(
-        () => end({ message: `its host does not answer within ${exactSeconds(connectMs)}` }),
-        connectMs,
+      const cancel = after(connectMs, () =>
+        end({ message: `its host does not answer within ${exactSeconds(connectMs)}` }),
       )
-      streamOf()?.once('connect', () => clearTimeout(late))
+      streamOf()?.once('connect', cancel)
       connection.connect(error => {
-        clearTimeout(late)
+        cancel()
         end(error as DriverError | null)
       })
     })

@@ -2,10 +2,12 @@
  * The agent for Nagios, Naemon and Icinga 1, which run as systemd units. It checks their configuration before a start and
  * whether the running daemon answers, and lets the daemon finish its notifications before a stop.
  */
+
 import { basename } from 'node:path'
 import type { Outcome } from '../../common/types.ts'
 import { usualOperations } from '../../config/operations.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
+import { ownMs } from '../../system/clock.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import { type Agent, type BindContext, type Bound, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
@@ -151,7 +153,7 @@ function bound(args: Arguments, context: BindContext): Bound {
 /** Drains the daemon and stops its unit, both together within `limitMs`. A node that is cut off does not drain. */
 async function drainAndStop(args: Arguments, context: BindContext, limitMs: number, host: Host): Promise<Outcome> {
   const { resource, operations = usualOperations } = context
-  const beganMs = host.clock.nowMs()
+  const beganMs = ownMs(host.clock)
   const cancel = host.cutOff()
   // Icinga 1 needs no drain: its main process waits for each notification.
   const config =
@@ -161,7 +163,7 @@ async function drainAndStop(args: Arguments, context: BindContext, limitMs: numb
     config !== undefined &&
     !isProblem(config) &&
     (await drain(host, { ...request, withinMs: limitMs * drainShare, cancel }, config))
-  const drainMs = Math.round(host.clock.nowMs() - beganMs)
+  const drainMs = Math.round(ownMs(host.clock) - beganMs)
   const stopTimeoutMs = Math.max(limitMs - drainMs, limitMs * drainShare)
   const unit = systemd(unitOf(args, host), { ...context, operations: { ...operations, stopTimeoutMs } })
   const outcome = await unit.stop(host)

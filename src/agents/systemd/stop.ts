@@ -1,5 +1,7 @@
 /** Stops a unit, and succeeds only if no process is left: of the unit, of its parts, or of what they trigger. */
+
 import type { Outcome } from '../../common/types.ts'
+import { ownMs } from '../../system/clock.ts'
 import { explain } from '../../system/ran.ts'
 import { done, failed } from '../base/results.ts'
 import { outcomeOf } from '../scripts/scripts.ts'
@@ -57,7 +59,7 @@ async function stopTheRest(work: Work, mode: readonly string[]): Promise<Outcome
     if (names.length === 0) break
     host.note(`${doer.resource}: processes are left after the stop of ${names.join(', ')}; they get SIG${signal}`)
     await systemctl({ ...doer, timeoutMs: asker.timeoutMs }, 'kill', `--signal=${signal}`, ...names)
-    now = await settle({ ...work, beganMs: host.clock.nowMs(), limit: { ms: leftoverMs, isOwn: false } }, leftovers)
+    now = await settle({ ...work, ownBeganMs: ownMs(host.clock), limit: { ms: leftoverMs, isOwn: false } }, leftovers)
   }
   if (isUnknown(now)) return failed(now.unknown)
   const left = notGone(now.family, host)

@@ -3,7 +3,7 @@ import { type Advised, advise, toType } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
-import { pause } from '../../system/clock.ts'
+import { ownMs, ownTime, pause } from '../../system/clock.ts'
 import { type BindContext, type Bound, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { cannot, done, failedBy, might, type Seen, turnedAway } from '../base/results.ts'
@@ -55,6 +55,7 @@ export function systemd(unit: string, context: BindContext): Bound {
       doer,
       limit: { ms, isOwn },
       beganMs: host.clock.nowMs(),
+      ownBeganMs: ownMs(host.clock),
     }
   }
 
@@ -82,19 +83,19 @@ export function systemd(unit: string, context: BindContext): Bound {
   }
 
   async function monitor(host: Host): Promise<Seen> {
-    const untilMs = host.clock.nowMs() + timeouts.monitorMs
+    const untilMs = ownMs(host.clock) + timeouts.monitorMs
     for (;;) {
       const family = await look(host)
       if (isUnknown(family))
         return family.isRefusal
           ? turnedAway(family.unknown, busAdvice(unit))
           : { status: 'unknown', why: family.unknown }
-      if (!broken(family).some(isChanging) || host.clock.nowMs() >= untilMs) {
+      if (!broken(family).some(isChanging) || ownMs(host.clock) >= untilMs) {
         const seen = judgeFamily(family, host)
         const why = seen.status === 'running' ? await deaths.since(asking(host), family) : undefined
         return why === undefined ? seen : { status: 'unknown', why, isBroken: true }
       }
-      await pause(host.clock, lookAgainMs)
+      await pause(ownTime(host.clock), lookAgainMs)
     }
   }
 

@@ -1,5 +1,5 @@
 /** What the start and the stop of a unit share: running `systemctl`, and waiting until systemd has done its work. */
-import { pause } from '../../system/clock.ts'
+import { ownMs, pause } from '../../system/clock.ts'
 import { fileName } from '../../system/logs.ts'
 import type { Family } from './family.ts'
 import type { Limit } from './limits.ts'
@@ -16,6 +16,8 @@ export interface Work {
   readonly doer: Asker
   readonly limit: Limit
   readonly beganMs: number
+  /** The same in `ownTime`, for the limit. */
+  readonly ownBeganMs: number
 }
 
 /** One late answer on a busy host must not fail a start, or block a group. */
@@ -29,14 +31,14 @@ export interface Settled {
 
 /** Looks at the family until `busy` finds no unit, or the time is over. */
 export async function settle(work: Work, busy: (family: Family) => readonly Unit[]): Promise<Settled | Unknown> {
-  const { asker, doer, limit, beganMs } = work
+  const { asker, doer, limit, ownBeganMs } = work
   let unanswered = 0
   for (let pauseMs = 100; ; pauseMs = Math.min(2 * pauseMs, 1_000)) {
     const family = await work.look()
     unanswered = isUnknown(family) ? unanswered + 1 : 0
     if (!isUnknown(family)) {
       const late = busy(family)
-      const hasTime = asker.host.clock.nowMs() < beganMs + limit.ms || (limit.isOwn && late.some(isChanging))
+      const hasTime = ownMs(asker.host.clock) < ownBeganMs + limit.ms || (limit.isOwn && late.some(isChanging))
       if (late.length === 0 || !hasTime || doer.cancel?.aborted) return { family, late }
     } else if (unanswered === asksMax) return family
     await pause(asker.host.clock, pauseMs)

@@ -3,12 +3,14 @@
  * nothing. Only these file modes decide which users may send requests. Nothing that a client sends gives it more rights.
  * The server of the web page has a monitor.sock of its own: see pageFolder.ts.
  */
+
 import { chmodSync, rmSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
 import * as v from 'valibot'
 import { makePageFolder } from '../../protocol/pageFolder.ts'
 import { type ControlRequest, RequestSchema, type Tell, termsOf } from '../../protocol/requests.ts'
+import { monotonicClock, ownTime } from '../../system/clock.ts'
 import { readJsonLines, writeJsonLine } from '../../system/jsonLines.ts'
 import { runBriefly } from '../../system/program.ts'
 
@@ -105,9 +107,9 @@ async function listen(path: string, mode: number, serveClient: (socket: Socket) 
 
 function serve(socket: Socket, respond: Responder, { requestMs, answerMs }: Limits, client: 'reader' | 'root'): void {
   let busy = false
-  let limit = setTimeout(() => socket.destroy(), requestMs)
+  let cancelLimit = ownTime(monotonicClock).after(requestMs, () => socket.destroy())
   socket.on('error', () => socket.destroy())
-  socket.on('close', () => clearTimeout(limit))
+  socket.on('close', () => cancelLimit())
   const end = (line: object): void => {
     writeJsonLine(socket, { ...line, done: true })
     socket.end()
@@ -117,8 +119,8 @@ function serve(socket: Socket, respond: Responder, { requestMs, answerMs }: Limi
     busy = true
     const parsed = v.safeParse(RequestSchema, value)
     const terms = parsed.success ? termsOf(parsed.output) : undefined
-    clearTimeout(limit)
-    limit = setTimeout(() => socket.destroy(), (terms?.from === 'root' ? terms.limitMs : 0) + answerMs)
+    cancelLimit()
+    cancelLimit = monotonicClock.after((terms?.from === 'root' ? terms.limitMs : 0) + answerMs, () => socket.destroy())
     if (!parsed.success) return end({ code: 2, text: `invalid request: ${parsed.issues[0].message}` })
     if (client === 'reader' && terms?.from !== 'reader')
       return end({ code: 4, text: 'this socket is read-only; use control.sock as root' })

@@ -12,6 +12,8 @@ import { endEarlier, type RunProgram, runner } from '../../system/runner.ts'
 
 export interface CallOptions {
   readonly timeoutMs: number
+  /** See `RunRequest`. */
+  readonly isDeadline?: boolean
   /** Ends the program and its child processes early. A program that still waits for its start is not started. */
   readonly cancel?: AbortSignal | undefined
 }
@@ -34,7 +36,7 @@ export function openFencePrograms(logDir: string, clock: Clock): CallDevice {
   // End the fence programs that an earlier tandemd has left running. One might still wait for a slow device, and switch the node
   // off after it has booted again.
   const isFree = endEarlier(logDir, clock)
-  return async (device, action, { timeoutMs, cancel }) => {
+  return async (device, action, { timeoutMs, isDeadline, cancel }) => {
     const command = sayDevice(device)
     try {
       await isFree
@@ -44,7 +46,7 @@ export function openFencePrograms(logDir: string, clock: Clock): CallDevice {
       // "off".
       const request = { resource: command, action: action === 'status' ? 'monitor' : action }
       const input = inputFor(parameters, action)
-      const limits = { timeoutMs, graceMs, mustBelongToRoot: true, ...(cancel && { cancel }) } as const
+      const limits = { timeoutMs, isDeadline, graceMs, mustBelongToRoot: true, ...(cancel && { cancel }) } as const
       const ran = await run({ ...request, file: device.program, args: [], input, ...limits })
       rmSync(join(logDir, logName(request.resource, request.action)), { force: true }) // it may contain the password
       const output = withoutNoise(withoutSecrets(ran.output, device, parameters))

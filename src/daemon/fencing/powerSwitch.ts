@@ -72,7 +72,8 @@ export function openPowerSwitch(node: NodeId, way: FenceWay, { call, proven, clo
     const leftMs = Math.floor((untilMs - clock.nowMs()) / 1000) * 1000
     const timeoutMs = action === 'status' ? Math.min(statusLimitMs, leftMs) : leftMs
     if (timeoutMs <= 0) return { code: undefined, text: `${sayDevice(device)}: there was no time left` }
-    return call(device, action, { timeoutMs, cancel })
+    // A turn ends even while this process stands still. A test of the switch has no deadline.
+    return call(device, action, { timeoutMs, isDeadline: Number.isFinite(untilMs), cancel })
   }
 
   async function askAll(limits: CallLimits): Promise<readonly DeviceAnswer[]> {

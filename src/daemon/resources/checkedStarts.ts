@@ -1,10 +1,12 @@
 /** A resource with a check in agents.ini has started only when that check passes. */
+
 import { failed } from '../../agents/base/results.ts'
 import { untilWorks } from '../../agents/check/check.ts'
 import { type Group, isHealthCheck, type Job, type Outcome } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import { wanted } from '../../core/decide.ts'
 import type { Cluster } from '../../core/state.ts'
+import { ownMs } from '../../system/clock.ts'
 import { type LocalResources, safely } from './localResources.ts'
 
 /** How often a waiting start looks whether its group is still to run here. */
@@ -28,7 +30,7 @@ export function withCheckedStarts(
   }
 
   async function performChecked(job: Job): Promise<Outcome> {
-    const beganMs = host.clock.nowMs()
+    const beganMs = ownMs(host.clock)
     const outcome = await perform(job)
     if (job.op !== 'start' || !outcome.ok) return outcome
     const group = groups.find(({ name }) => name === job.group)!

@@ -2,7 +2,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { createServer } from 'node:http'
+import { createServer, type ServerResponse } from 'node:http'
 import { networkInterfaces, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test, vi } from 'vitest'
@@ -95,10 +95,33 @@ describe('over the network', () => {
   test('a server that gave up during such a stall is asked again', async () => {
     const answers = [{ failure: 'closed' }, {}]
     const attempt = async () => {
-      if (answers.length === 2) stall(60)
+      if (answers.length === 2) stall(700)
       return answers.shift()!
     }
     expect(await inTime(attempt, 50, 'late')).toEqual({})
+  })
+
+  test.each([
+    ['closes the connection', (response: ServerResponse) => response.destroy()],
+    ['answers 408', (response: ServerResponse) => response.writeHead(408).end()],
+  ])('so is one that %s during a stall that is shorter than the limit', async (_, giveUp) => {
+    let requests = 0
+    const server = createServer((_, response) => {
+      if (++requests > 1) return void response.end()
+      stall(700)
+      giveUp(response)
+    })
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    ends.push(() => server.close())
+    expect(await ask(`http://127.0.0.1:${(server.address() as { port: number }).port}/`)).toBeUndefined()
+  })
+
+  test('a server that always fails is found, even if this process stalls each time', async () => {
+    const attempt = async () => {
+      stall(700)
+      return { failure: 'closed' }
+    }
+    expect(await inTime(attempt, 20_000, 'late')).toEqual({ failure: 'closed' })
   })
 })
 

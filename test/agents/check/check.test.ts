@@ -28,6 +28,13 @@ describe('a start', () => {
     return { clock, asked, unwanted, end: () => clock.advance(20_000).then(() => ended) }
   }
 
+  test('does not fail because this process has stood still', async () => {
+    const { clock, end } = start([503, 503, 200])
+    await clock.advance(50)
+    clock.stall(13_000)
+    expect(await end()).toMatchObject({ ok: true })
+  })
+
   test('needs `rise` passes in a row, at the interval, and repeats a failed attempt sooner', async () => {
     const { end, asked } = start([503, 200, 503, 200], { rise: 2 })
     expect(await end()).toMatchObject({ ok: true })

@@ -90,3 +90,15 @@ test('each change leaves the node a second after the copy before it, and not soo
   }
   expect(copies).toHaveLength(3)
 })
+
+test('a stall of this process does not cost a stop its last copy', async () => {
+  const respond = (request: PeerRequest): Ran =>
+    answers(request.verb === 'commit' ? { holding: { ...idle, stamp: request.stamp } } : {})
+  const kept = besideBeta(respond, 'stopped')
+  await openStore(kept)
+  const sender = startSender(kept)
+  onTestFinished(sender.end)
+  const missed = sender.push(3_000)
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3_100)
+  expect(await missed).toEqual(new Map())
+})

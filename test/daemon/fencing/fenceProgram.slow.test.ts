@@ -1,4 +1,5 @@
 /** Real programs with the protocol of fence-agents, which switch a "plug": a file with its state. */
+
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -7,6 +8,7 @@ import type { FenceDevice } from '../../../src/config/settings.ts'
 import { startAttempt } from '../../../src/daemon/fencing/attempt.ts'
 import { type CallDevice, openFencePrograms, sayDevice } from '../../../src/daemon/fencing/fenceProgram.ts'
 import { openPowerSwitch, openProvenFile } from '../../../src/daemon/fencing/powerSwitch.ts'
+import { fakeClock } from '../../agents/fakes.ts'
 import { eventually } from '../../eventually.ts'
 import { skippingClock } from '../../virtualTime.ts'
 import { beta } from '../cores.ts'
@@ -99,6 +101,18 @@ test('a silent program is killed after its time limit, with its children', async
   clock.skip(usual.timeoutMs)
   expect(await answer).toMatchObject({ code: undefined, text: expect.stringContaining('still running after 60 s') })
   await eventually(() => expect(() => process.kill(child, 0)).toThrow())
+})
+
+test('an order ends at its deadline, even if this process has stood still', async () => {
+  const stalling = fakeClock()
+  const order = openFencePrograms(join(dir, 'logs'), stalling)
+  const answer = order(fencePlug({ fault: 'silent' }), 'off', { ...usual, isDeadline: true })
+  const child = await hangingChild()
+  stalling.stall(usual.timeoutMs)
+  await stalling.advance(100)
+  await eventually(() => expect(() => process.kill(child, 0)).toThrow())
+  await stalling.advance(5_000)
+  expect(await answer).toMatchObject({ code: undefined })
 })
 
 test('an order ends when it is cancelled, and a cancelled one does not begin', async () => {
