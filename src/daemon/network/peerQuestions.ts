@@ -4,7 +4,7 @@
  */
 import { type Interface, interfaceNamed, isMine } from '../../common/hostNetwork.ts'
 import { hostUnchecked, listenMs, longestRoundMs } from '../../core/silence.ts'
-import type { Clock } from '../../system/clock.ts'
+import { atDeadline, type Clock, ownTime } from '../../system/clock.ts'
 import { type StartProbe, sshPort, type TryConnect } from '../../system/probe.ts'
 import { isRunning, listNetwork } from './interfaces.ts'
 import {
@@ -200,16 +200,23 @@ export function askAll(
         onBlocked?.(clock.nowMs() - startMs)
       }
     }
+    // After a delay of this process, real time would end the round just as its connections begin.
     cleaners.push(
-      clock.after(limitMs / 4, connect),
-      clock.after(listenMs(limitMs), () => {
+      ownTime(clock).after(limitMs / 4, connect),
+      ownTime(clock).after(listenMs(limitMs), () => {
         stage = 'waiting'
         conclude()
       }),
     )
   }
 
-  cleaners.push(clock.after(longestRoundMs - reserveMs, () => finish(verdict(activeInterfaces()))))
+  function giveUp(): void {
+    const found = verdict(activeInterfaces())
+    const isCutShort = stage === 'listening' && found.is !== 'answered'
+    finish(isCutShort ? unable('tandemd did not run during the check') : found)
+  }
+
+  cleaners.push(atDeadline(clock, longestRoundMs - reserveMs, giveUp))
   begin(all)
   return cancel
 }

@@ -153,11 +153,12 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
     let sentAtMs = beganMs
     let refilledAtMs = Number.NEGATIVE_INFINITY
     let dueAtMs = Number.POSITIVE_INFINITY
+    let lateAtMs = Number.NEGATIVE_INFINITY
     let cancel = (): void => {}
     let isSkipping = before !== undefined
 
     function take(next: Answers, arrivedAtMs: number): void {
-      if (clock.nowMs() - dueAtMs > 2 * retryMs) disturbedAtMs = clock.nowMs()
+      noteLateness()
       const isNewer = next.atMs > answers.atMs
       answers = next
       if (isNewer) count(name, next.atMs, arrivedAtMs)
@@ -203,7 +204,7 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
 
     function probe(): void {
       const nowMs = clock.nowMs()
-      if (nowMs - dueAtMs > 2 * retryMs) disturbedAtMs = nowMs
+      noteLateness()
       lookAtPeer()
       const { needsEcho } = next()
       sentAtMs = Math.max(nowMs, dueAtMs)
@@ -217,9 +218,19 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
       plan()
     }
 
+    /** An answer that has waited for this process says nothing about the round trip, by which all link answers are dated back. */
+    function tripSince(sentAtMs: number): number {
+      noteLateness()
+      return lateAtMs >= sentAtMs ? answers.tripMs : clock.nowMs() - sentAtMs
+    }
+
+    function noteLateness(): void {
+      if (clock.nowMs() - dueAtMs > 2 * retryMs) disturbedAtMs = lateAtMs = clock.nowMs()
+    }
+
     function send(address: string, link: OnLink | undefined, needsEcho: boolean): void {
       if (needsEcho || link === undefined)
-        prober.echo(address, ({ sentAtMs, ttl }) => isClosed || echoed(sentAtMs, clock.nowMs() - sentAtMs, ttl))
+        prober.echo(address, ({ sentAtMs, ttl }) => isClosed || echoed(sentAtMs, tripSince(sentAtMs), ttl))
       if (known !== undefined && ++known.missed > mostMissed) known = undefined
       if (link !== undefined) prober.link({ ...link, address, to: known && (known.hardware || 'one') }, answered)
     }

@@ -118,7 +118,9 @@ function openPing(name: string, address: string, options: PingsOptions): Ping {
   }
 
   function tooMany(): boolean {
-    if (clock.nowMs() - window.fromMs >= intervalMs) window = { fromMs: clock.nowMs(), lines: 0 }
+    const intervals = Math.floor((clock.nowMs() - window.fromMs) / intervalMs)
+    // If this process has stood still, up to two lines wait for each interval, and the newest come last.
+    if (intervals > 0) window = { fromMs: clock.nowMs(), lines: -2 * (intervals - 1) }
     window.lines += 1
     return window.lines > linesMax
   }

@@ -2,12 +2,14 @@
  * One rehearsal of a take-over. While the peer lives, this node sends the probes that it would send to a silent peer, except those to
  * the port of ssh. It finds out who answers them, and from that what the same probes would find after the peer had lost its power.
  */
+
 import { isIP } from 'node:net'
 import { interfaceNamed, isMine, routesTo, subnetOf } from '../../common/hostNetwork.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import { longestRoundMs } from '../../core/silence.ts'
 import { safetyClass } from '../../resources/safetyClass.ts'
+import { ownTime } from '../../system/clock.ts'
 import { comesBack } from '../../system/probe.ts'
 import { isRunning, serviceAddresses, sourceAddress } from './interfaces.ts'
 import { isOwnAnswer, judge, type QuestionTools, startQuestion } from './peerQuestions.ts'
@@ -114,7 +116,7 @@ function newScene(options: RehearseOptions, addresses: readonly string[], tools:
         for (const clean of cleaners) clean()
         resolve(result)
       }
-      const cleaners = [start(end), tools.clock.after(longestRoundMs, giveUp)]
+      const cleaners = [start(end), ownTime(tools.clock).after(longestRoundMs, giveUp)]
       cancel.addEventListener('abort', giveUp)
     })
   }

@@ -58,6 +58,19 @@ test('the core learns of the first answer, of a silence, and of its end', async 
   expect(told()).toEqual({ answered: true })
 })
 
+test('an address is not silent because each round begins before the last answers are read', async () => {
+  const { clock, world, perl, told } = await asking()
+  world.answers = false
+  for (let round = 0; round < 30; round += 1) {
+    const waiting = perl.written.splice(0).join('')
+    clock.stall(3_000)
+    await clock.advance(0)
+    for (const [head, how] of waiting.matchAll(/^\d+ \d+ (\w+)/gm))
+      perl.events!.line(`${head} ${how === 'echo' ? 64 : '02:00:00:00:00:02 0'}`)
+    expect(told()).toEqual({ answered: true })
+  }
+})
+
 test('the next round asks from a new address of this host', async () => {
   const { clock, world, perl } = await asking()
   world.own = '10.0.0.3'

@@ -19,6 +19,8 @@ const usual = {
   ttl: 64,
   isOnLink: true,
   passesIp: true,
+  /** False: only the requests of the prober get an echo. */
+  answersPing: true,
   answersUnicast: true,
   mayFill: true,
   hearsPeer: true,
@@ -33,6 +35,8 @@ let heardAtMs: number
 let truthMs: number
 let toldMs: number
 let probes: number
+/** The echoes that the router has sent for the prober. */
+let echoes: number
 let verdicts: number
 let nodes: PingNodes
 
@@ -41,7 +45,7 @@ beforeEach(() => {
   world = { ...usual }
   notes = new Map()
   heardAtMs = truthMs = toldMs = Number.NEGATIVE_INFINITY
-  probes = verdicts = 0
+  probes = echoes = verdicts = 0
 })
 
 function open(changes: Partial<typeof usual> = {}, timing: Timing = fast): void {
@@ -58,17 +62,21 @@ function open(changes: Partial<typeof usual> = {}, timing: Timing = fast): void 
       then(sentAtMs)
     })
   }
-  let lastLinkMs = 0
+  const linksMs: number[] = []
+  /** The prober reads an answer when it arrives, even if this process stands still. */
+  const lastLinkMs = (sentAtMs: number): number => linksMs.findLast(atMs => atMs <= sentAtMs + world.tripMs)!
   const prober: Prober = {
     echo(_, answered) {
       probes += 1
+      const before = echoedMs
       reply(true, sentAtMs => answered({ sentAtMs, ttl: world.ttl }))
+      if (echoedMs !== before) echoes += 1
     },
     link({ to }, answered) {
       probes += 1
-      lastLinkMs = clock.nowMs()
+      linksMs.push(clock.nowMs())
       if (to === undefined || world.answersUnicast)
-        reply(false, () => answered({ sentAtMs: lastLinkMs, hardware: '02:00:00:00:00:fe', isByOther: false }))
+        reply(false, atMs => answered({ sentAtMs: lastLinkMs(atMs), hardware: '02:00:00:00:00:fe', isByOther: false }))
     },
     close() {},
   }
@@ -83,9 +91,9 @@ function open(changes: Partial<typeof usual> = {}, timing: Timing = fast): void 
       const ping = (): void => {
         cancel = clock.after(1_000 * Number(args[args.indexOf('-i') + 1]) + 4, ping)
         const { tripMs } = world
-        const line = (): string =>
-          `[${(clock.nowMs() / 1_000).toFixed(6)}] 64 bytes from ${address}: icmp_seq=1 ttl=${world.ttl} time=${tripMs} ms`
-        reply(true, () => events.line(line()))
+        const line = (sentAtMs: number): string =>
+          `[${((sentAtMs + tripMs) / 1_000).toFixed(6)}] 64 bytes from ${address}: icmp_seq=1 ttl=${world.ttl} time=${tripMs} ms`
+        if (world.answersPing) reply(true, sentAtMs => events.line(line(sentAtMs)))
       }
       cancel = clock.after(5, ping)
       return { write() {}, kill: () => cancel() }
@@ -140,6 +148,28 @@ test.each([
   expect(probes / 33).toBeLessThan(perSecond)
   world.hearsPeer = false
   expect(await pass(30_000)).toBeLessThan(500)
+  expect(verdicts).toBe(0)
+})
+
+test.each([
+  ['good', {}],
+  ['limited', { limitMs: 1_000 }],
+  ['limited, and answers only the prober,', { limitMs: 1_000, answersPing: false }],
+  ['slow', { tripMs: 300 }],
+])('a router that is %s is neither poor nor lost after this process has stood still', async (_, changes) => {
+  open(changes)
+  await pass(3_000)
+  for (const stallMs of [700, 3_000, 13_000, 700, 3_000, 13_000]) {
+    // The worst moment: an answer is on its way.
+    for (let ms = 0, before = echoes; ms < 3_000 && echoes === before; ms += 1) {
+      heardAtMs = clock.nowMs()
+      await clock.advance(1)
+    }
+    clock.stall(stallMs)
+    heardAtMs = clock.nowMs()
+    await pass(1_500)
+    expect(await pass(3_000)).toBeLessThan(500)
+  }
   expect(verdicts).toBe(0)
 })
 

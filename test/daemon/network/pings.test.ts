@@ -118,6 +118,13 @@ test('many duplicates lead to one event, and are not even read', async () => {
   expect(posted).toHaveLength(2)
 })
 
+test('after this process has stood still, the newest of all waiting answers counts', async () => {
+  open([{ name: 'gw', addresses: ['10.0.0.254'] }], 100)
+  clock.stall(13_000)
+  for (let lagMs = 12_800; lagMs >= 0; lagMs -= 200) children[0]!.events.line(replyLine({ lagMs }))
+  expect(clock.nowMs() - posted.at(-1)!.atMs).toBeLessThan(10)
+})
+
 test('an older answer that arrives later is ignored', async () => {
   gateway()
   await clock.advance(5_000)

@@ -118,6 +118,18 @@ async function failTwice(words: string, output: string, missing = false): Promis
 }
 
 describe('silence', () => {
+  test.each([1_000, 3_000, 13_000])('needs time for a connection, also after a stall of %i ms', async stallMs => {
+    const asking = await open({})
+    asking.ask(beta, [web])
+    await clock.advance(10)
+    for (const probe of probes.of('ping')) probe.end(lastWords(probe.command)!)
+    clock.stall(stallMs)
+    await clock.advance(300)
+    for (const { answered } of knocks) answered('refused')
+    await clock.advance(1_000)
+    expect(outcomes()).toEqual([stallMs < 6_000 ? 'answered' : 'unable'])
+  })
+
   test('is reported within the limit if no question was answered', async () => {
     const asking = await open({})
     const atMs = clock.nowMs()
