@@ -299,6 +299,23 @@ export const StatusSchema = v.object({
     },
     'The heartbeat process of this node.',
   ),
+  manager: optional(
+    object(
+      {
+        graceS: optional(
+          number('How long it may be away before this node gives up its groups. Absent: there is no limit.'),
+        ),
+        delays: object(
+          { count: number(), totalS: number() },
+          'The times since its start in which it did not run for at least 0.25 s and half a keepalive.',
+        ),
+        longestDelay: optional(
+          object({ seconds: number(), time: time('When it began.') }, 'The longest of them in the last hour.'),
+        ),
+      },
+      'The tandemd of this node. Absent in earlier releases.',
+    ),
+  ),
   lease: object(
     {
       seconds: number('0: addresses do not expire.'),
@@ -317,6 +334,7 @@ export const StatusSchema = v.object({
 
 export type Status = TypeOf<typeof StatusSchema>
 export type StatusProblem = TypeOf<typeof problem>
+export type ManagerStatus = NonNullable<Status['manager']>
 export type NodeStatus = TypeOf<typeof node>
 export type NodeState = NodeStatus['state']
 export type LinkStatus = NodeStatus['links'][number]

@@ -35,6 +35,13 @@ export interface TimingReport {
   readonly present: { readonly keepaliveS: number; readonly warntimeS: number; readonly deadtimeS: number }
   readonly peers: readonly PeerTiming[]
   readonly needs: readonly Need[]
+  /** Missing in earlier releases. */
+  readonly manager?: {
+    /** How long tandemd may be away before this node gives up its groups. Missing: there is no limit. */
+    readonly graceS?: number
+    /** The longest time in which tandemd did not run, and its day. */
+    readonly longestDelay?: { readonly seconds: number; readonly day: string }
+  }
   /** The advice needs the stop time of these groups, but this node has never stopped them. */
   readonly unmeasuredGroups: readonly string[]
   /** `unknown`: nothing speaks against the present times, but there are too few measurements to call them safe. */

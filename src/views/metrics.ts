@@ -85,6 +85,31 @@ export const metrics: readonly Metric[] = [
       kind ? [{ labels: { node, kind }, value: exactMs === undefined ? seconds : exactMs / 1000 }] : [],
   },
   {
+    name: 'tandem_manager_grace_seconds',
+    type: 'gauge',
+    help: 'How long the daemon may be away before its node gives up its groups. Without a limit there is no value.',
+    samples: ({ node, manager }) =>
+      manager?.graceS === undefined ? [] : [{ labels: { node }, value: manager.graceS }],
+  },
+  {
+    name: 'tandem_manager_longest_delay_seconds',
+    type: 'gauge',
+    help: 'The longest time in the last hour in which the daemon did not run.',
+    samples: ({ node, manager }) => (manager ? [{ labels: { node }, value: manager.longestDelay?.seconds ?? 0 }] : []),
+  },
+  {
+    name: 'tandem_manager_delay_seconds',
+    type: 'summary',
+    help: 'The times in which the daemon did not run, since its start.',
+    samples: ({ node, manager }) =>
+      manager
+        ? [
+            { suffix: '_sum', labels: { node }, value: manager.delays.totalS },
+            { suffix: '_count', labels: { node }, value: manager.delays.count },
+          ]
+        : [],
+  },
+  {
     name: 'tandem_group_active',
     type: 'gauge',
     help: 'Whether the node in the label "node" runs the whole group. A group that an operator has stopped has no value.',

@@ -50,7 +50,8 @@ describe('the metrics', () => {
         one.name === 'mail' ? { ...one, healthyOn: ['alpha', 'beta'], sickOn: [], checks, answers: true, waits } : one,
       )
     const lease = { seconds: 1, kind: 'exact', exactMs: 850 } as const
-    const text = metricsText({ ...status, nodes, drills, groups, lease, fenceTurn: { seconds: 8 } })
+    const manager = { graceS: 14, delays: { count: 2, totalS: 4.7 }, longestDelay: { seconds: 4, time } }
+    const text = metricsText({ ...status, nodes, drills, groups, lease, manager, fenceTurn: { seconds: 8 } })
     expect(text.replace(/^#.*\n/gm, '')).toBe(`tandem_build_info{cluster="shop",node="alpha",version="0.1.0"} 1
 tandem_updated_timestamp_seconds{cluster="shop",node="alpha"} 1795179731.204
 tandem_node_heard{cluster="shop",node="beta"} 1
@@ -60,6 +61,10 @@ tandem_power_switch_works{cluster="shop",node="beta"} 1
 tandem_fencing_proven_timestamp_seconds{cluster="shop",node="beta"} 1795132800
 tandem_fence_turn_seconds{cluster="shop",node="alpha"} 8
 tandem_lease_seconds{cluster="shop",node="alpha",kind="exact"} 0.85
+tandem_manager_grace_seconds{cluster="shop",node="alpha"} 14
+tandem_manager_longest_delay_seconds{cluster="shop",node="alpha"} 4
+tandem_manager_delay_seconds_sum{cluster="shop",node="alpha"} 4.7
+tandem_manager_delay_seconds_count{cluster="shop",node="alpha"} 2
 tandem_group_active{cluster="shop",group="10.0.0.9/24/eth0",node="alpha"} 1
 tandem_group_active{cluster="shop",group="10.0.0.9/24/eth0",node="beta"} 0
 tandem_group_active{cluster="shop",group="mail",node="alpha"} 0

@@ -1,8 +1,10 @@
 /** Real daemons with the checks of agents.ini, against a web server that can be frozen. */
-import { existsSync, readFileSync } from 'node:fs'
+
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { spawnIn } from '../hosts/host.ts'
+import { signal, wake } from '../hosts/shell.ts'
 import {
   calls,
   configure,
@@ -11,14 +13,18 @@ import {
   log,
   logMark,
   outlast,
+  pidOf,
   restartManager,
   runIn,
   runs,
+  sleep,
   startNodes,
+  status,
   type TestNode,
   type,
   until,
   untilStatus,
+  well,
 } from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
@@ -87,4 +93,57 @@ test('healthy:: keeps a starting group from a sick home, and follows the health'
   await touch(alpha)
   await runIn(beta.host, ['rm', '/run/well'])
   await untilStatus(alpha, 'the move', runs('g', 'alpha'), 60_000)
+})
+
+test('pauses of tandemd fail no check and no monitor, and the status tells of them', async () => {
+  const haresources = 'alpha name=g healthy::program healthy::port svc::web\n'
+  const often = 'monitor_interval = 200ms\nfall = 1\ncheck_timeout = 2s\n'
+  const agentsIni = [
+    `[healthy::program]\ncheck = command sleep 0.2\n${often}`,
+    `[healthy::port]\ncheck = tcp://localhost:83\n${often}`,
+    `[svc::web]\ncheck = http://127.0.0.1:83/\nretries = 0\nmonitor_timeout = 2s\n${often}`,
+  ].join('')
+  // Like a proxy with a short `timeout http-request`. It stops tandemd between its connection and its next request.
+  const [order, pid] = [file(alpha, 'stop-now'), file(alpha, 'pid')]
+  const script = `net.createServer(socket => {
+      socket.on('error', () => {})
+      socket.once('data', () => {
+        if (!fs.existsSync('${order}')) return socket.end('HTTP/1.0 200 OK\\r\\n\\r\\n')
+        process.kill(Number(fs.readFileSync('${order}')), 'SIGSTOP')
+        fs.rmSync('${order}')
+        socket.end('HTTP/1.0 408 Request Timeout\\r\\n\\r\\n')
+      })
+    }).listen(83, () => fs.writeFileSync('${pid}', process.pid + '\\n'))`
+  spawnIn(alpha.host, [process.execPath, '-e', script], 'server.log')
+  await until('the server', 60_000, () => existsSync(pid))
+  const other = await serve(beta, 83)
+  await startNodes(lab, [alpha, beta], { haCf, haresources, agentsIni }, runs('g', 'alpha'))
+  const [logged, manager] = [logMark(alpha), pidOf(alpha, 'tandemd')!]
+  const inHost = /^NSpid:.*\t(\d+)$/m.exec(readFileSync(`/proc/${manager}/status`, 'utf8'))![1]!
+  for (const pauseMs of [700, 1_500, 4_000, 13_000]) {
+    writeFileSync(`${order}.new`, inHost)
+    renameSync(`${order}.new`, order)
+    await until('the pause', 60_000, () => !existsSync(order))
+    await sleep(pauseMs)
+    wake(manager)
+    await outlast(alpha, 500)
+    expect(logged()).not.toMatch(/failed/)
+  }
+  for (let round = 0; round < 15; round += 1) {
+    signal(manager, 'SIGSTOP')
+    await sleep(700)
+    wake(manager)
+    await sleep(10)
+  }
+  await outlast([alpha, beta], 1_000)
+  expect(logged()).not.toMatch(/failed|sick|dead|does not answer/)
+  expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
+
+  expect(await type(alpha, 'reload')).toMatchObject({ code: 0 })
+  await untilStatus(alpha, 'the node after the reload', well)
+  const { problems, manager: delays } = (await status(alpha))!
+  expect(problems).toContainEqual(expect.objectContaining({ level: 'warning', code: 'SLOW-MANAGER' }))
+  expect(delays!.longestDelay!.seconds).toBeGreaterThan(12)
+  expect(await type(alpha, 'status')).toMatchObject({ code: 0, out: expect.stringContaining('did not run for') })
+  await Promise.all([runIn(alpha.host, ['sh', '-c', `kill $(cat ${pid})`]), other('KILL')])
 })

@@ -9,7 +9,6 @@ import {
   toWire,
 } from '../../beat/lines.ts'
 import { readFromBeat } from '../../beat/readLine.ts'
-import { tenths } from '../../common/duration.ts'
 import { bridgeMs, hasAddresses } from '../../common/lease.ts'
 import type { NodeId, Report } from '../../common/types.ts'
 import type { Keys, Settings } from '../../config/settings.ts'
@@ -128,9 +127,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   let heardOf = newHeard()
   let readMark: ReadMark | undefined
   let refusedAtMs = Number.NEGATIVE_INFINITY
-  const openedAtMs = nowMs()
   let readMarkAtMs = Number.NEGATIVE_INFINITY
-  let delayToldAtMs = Number.NEGATIVE_INFINITY
   let ended: (() => void) | undefined
   /** The keys in use. If authkeys has errors when a new heartbeat process starts, that process gets these keys. */
   let keysInUse = heartbeatKeys(options.presentKeys)
@@ -223,7 +220,6 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
    * latest one is held back until the lines that arrived with it are processed: they might show that a peer is alive.
    */
   function takeReadMark(line: ReadMark): void {
-    noteDelay(Math.min(nowMs() - line.atMs, nowMs() - openedAtMs))
     if (nowMs() - line.atMs + line.lateMs > judgeWithinMs(settings.timing)) rest.delay()
     readMarkAtMs = line.atMs
     if (readMark === undefined) queueMicrotask(passReadMark)
@@ -243,13 +239,6 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   function postReadMark(one: ReadMark): void {
     if (trial?.pause) setTimeout(() => post(one), 1.2 * judgeWithinMs(settings.timing))
     else post(one)
-  }
-
-  /** Names the cause of what may follow, such as an expired address. */
-  function noteDelay(delayMs: number): void {
-    if (delayMs < Math.max(1_000, settings.timing.deadtimeMs / 4) || nowMs() - delayToldAtMs < delayMs) return
-    delayToldAtMs = nowMs()
-    journal.say('WARN', `tandemd did not run for ${tenths(delayMs / 1000)}: it was stopped, or this host is overloaded`)
   }
 
   function tellAlive(isCalm: boolean): void {

@@ -1,4 +1,5 @@
 /** Computes from the measurements of this node which deadtime is safe: the answer of `tandem timing`. Pure. */
+import { exactSeconds } from '../../common/duration.ts'
 import { endsWithLease, leaseFor, shortestDeadtimeMs } from '../../common/lease.ts'
 import { suitsPingGap, warntimeForPingGap } from '../../common/pingRule.ts'
 import type { Group, Timing } from '../../common/types.ts'
@@ -22,6 +23,12 @@ const reserve = { warntime: 1.5, deadtime: 2 } as const
 const s = (ms: number): number => Math.round(ms) / 1000
 const roundUp = (ms: number, stepMs: number): number => Math.ceil(Math.round(ms) / stepMs) * stepMs
 const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0)
+
+/** What follows from a delay of tandemd. @param graceS undefined: it has no end. */
+export const graceText = (graceS: number | undefined): string =>
+  graceS === undefined
+    ? 'this node reacts to no failure meanwhile'
+    : `this node gives up its groups if it is away for more than ${exactSeconds(graceS * 1000)}`
 
 type Lease = 'lifetime' | 'exact'
 
@@ -56,6 +63,7 @@ export function timingReport(
   days: readonly Day[],
   stopMs: (group: Group) => number | undefined,
   ping: { readonly gapMs: number; readonly isTooPoor: boolean } = { gapMs: 0, isTooPoor: false },
+  graceS?: number,
 ): TimingReport {
   const { keepaliveMs } = timing
   const peers = nodes.filter(node => node !== self).map(node => peerTiming(node, days))
@@ -63,6 +71,7 @@ export function timingReport(
   const gapMs = 1000 * Math.max(0, ...peers.map(({ longest }) => longest?.gapS ?? 0))
   const beatMs = Math.max(0, ...days.map(day => day.beatDelayMs))
   const managerMs = Math.max(0, ...days.map(day => day.managerDelayMs))
+  const worstDay = days.findLast(day => managerMs > 0 && day.managerDelayMs === managerMs)
 
   const stopsAlone = mustStopWhenIsolated(nodes, pings.length > 0) && self !== witness
   const stops = (stopsAlone ? groups : [])
@@ -133,6 +142,10 @@ export function timingReport(
     present,
     peers,
     needs,
+    manager: {
+      ...(graceS !== undefined && { graceS }),
+      ...(worstDay && { longestDelay: { seconds: s(managerMs), day: worstDay.day } }),
+    },
     unmeasuredGroups,
     verdict,
     ...advice,

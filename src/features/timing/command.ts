@@ -10,7 +10,7 @@ import { listed } from '../../common/words.ts'
 import { writeDuration } from '../../config/values.ts'
 import { keptDays, type Need, type PeerTiming, type TimingReport } from '../../protocol/timing.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
-import { enoughS } from './advice.ts'
+import { enoughS, graceText } from './advice.ts'
 
 const about = `
 A short deadtime makes a fail-over quick. If it is too short, a node that is only busy counts as
@@ -78,7 +78,7 @@ export function renderTiming(report: TimingReport, width: number): string {
       }),
     ),
     '',
-    ...paragraphs([...verdictTexts(report), ...peers.flatMap(outageText)]),
+    ...paragraphs([...verdictTexts(report), ...peers.flatMap(outageText), ...delayText(report)]),
   ]
   return lines.map(line => `${line.trimEnd()}\n`).join('')
 }
@@ -139,3 +139,9 @@ const outageText = ({ node, outages, longestOutageS }: PeerTiming): readonly str
     : [
         `Not counted: ${node} was silent for longer than deadtime ${outages === 1 ? 'once' : `${outages} times`}, for up to ${span(longestOutageS)}. If that was no drill and no real failure, deadtime must be longer than that.`,
       ]
+
+/** The table has shorter delays too. */
+const delayText = ({ manager: { longestDelay, graceS } = {} }: TimingReport): readonly string[] =>
+  longestDelay === undefined || longestDelay.seconds < 0.5
+    ? []
+    : [`The longest delay of tandemd was ${fine(longestDelay.seconds)}, on ${longestDelay.day}; ${graceText(graceS)}.`]

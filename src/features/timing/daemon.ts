@@ -1,10 +1,13 @@
-/** Measures the gaps between heartbeats and the stops of groups. Answers `tandem timing`, and warns of stops that are too slow. */
-import type { Daemon, Feature } from '../../daemon/feature.ts'
+/** Measures the gaps between heartbeats and the stops of groups. Answers `tandem timing`, and warns of slow stops and of a slow tandemd. */
+import { peerReports } from '../../core/state.ts'
+import type { Daemon, Feature, NodeHooks, NodeTools } from '../../daemon/feature.ts'
 import { newStopTimes } from '../../daemon/resources/stopTimes.ts'
+import { ownGraceMs } from '../../membership/grace.ts'
 import type { GapCurves } from '../../protocol/overview.ts'
 import { nowMs } from '../../system/clock.ts'
 import type { HistoryFeature } from '../history/daemon.ts'
 import { timingReport } from './advice.ts'
+import { delayProblems } from './delays.ts'
 import { openGapMeter } from './gapMeter.ts'
 
 export interface TimingFeature extends Feature {
@@ -15,6 +18,28 @@ export function timingFeature({ dirs, say, settings, node }: Daemon, history: Hi
   const gaps = openGapMeter(dirs.stateDir, nowMs, Date.now, text => say('WARN', text))
   const stopTimes = newStopTimes()
   history.giveAll(stopTimes)
+
+  function graceS(): number | undefined {
+    const c = node().state()
+    const ms = ownGraceMs(c.config.timing, peerReports(c))
+    return Number.isFinite(ms) ? ms / 1000 : undefined
+  }
+
+  function join(tools: NodeTools): NodeHooks {
+    const joinedMs = nowMs()
+    return {
+      fromBeat(event) {
+        // A new connection may begin with an older read mark, which has not waited for this node.
+        const own = event.type === 'turn' && event.atMs < joinedMs ? { ...event, atMs: joinedMs } : event
+        gaps.see(own, tools.settings.timing, tools.heartbeat.links)
+      },
+      status(status) {
+        const limitS = graceS()
+        return { ...status, manager: { ...(limitS !== undefined && { graceS: limitS }), ...gaps.delays() } }
+      },
+    }
+  }
+
   return {
     answers: {
       timing: ({ days }) => ({
@@ -23,11 +48,12 @@ export function timingFeature({ dirs, say, settings, node }: Daemon, history: Hi
           gaps.days(days, settings().timing.keepaliveMs),
           stopTimes.of,
           node().pingGaps(),
+          graceS(),
         ),
       }),
     },
-    join: tools => ({ fromBeat: event => gaps.see(event, tools.settings.timing, tools.heartbeat.links) }),
-    problems: () => stopTimes.problems(settings()),
+    join,
+    problems: () => [...delayProblems(gaps.delays(), graceS), ...stopTimes.problems(settings())],
     close: gaps.save,
     curves: gaps.curves,
   }

@@ -1,4 +1,5 @@
 /** Measures the gaps between heartbeats and the delays of this node, and keeps them in STATE_DIR/gaps.json. No decision uses them. */
+
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as v from 'valibot'
@@ -10,6 +11,7 @@ import type { LinkStatus } from '../../protocol/status.ts'
 import { keptDays } from '../../protocol/timing.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
 import { reportUnread } from '../../system/storedFile.ts'
+import { type Delays, newDelays } from './delays.ts'
 import { newGapSamples } from './gapCurves.ts'
 import { type Day, DaySchema, dayAt, dayMs, lastDays, type PeerGaps, rounded } from './gaps.ts'
 
@@ -19,6 +21,7 @@ export interface GapMeter {
   /** The measurements of the last days that were made with this keepalive. */
   days(count: number, keepaliveMs: number): readonly Day[]
   curves(): GapCurves
+  readonly delays: Delays['status']
   /** Never rejects: `tandem status` reports a state folder that cannot be written. */
   save(): Promise<void>
 }
@@ -38,6 +41,7 @@ export function openGapMeter(
   const beganMs = nowMs()
   const last = new Map<NodeId, Pick<Heard, 'boot' | 'atMs'>>()
   const samples = newGapSamples(linksEveryMs / 1000)
+  const delays = newDelays(nowMs, wallMs, say)
   let all = readDays(path, say)
   let [savedMs, linksMs] = [beganMs, beganMs]
   let saving: Promise<void> | undefined
@@ -93,7 +97,9 @@ export function openGapMeter(
       if (event.type !== 'turn') return
       const [day, atMs] = [today(timing.keepaliveMs), nowMs()]
       day.beatDelayMs = Math.max(day.beatDelayMs, Math.round(event.lateMs))
-      day.managerDelayMs = Math.max(day.managerDelayMs, Math.round(atMs - event.atMs))
+      const waitedMs = atMs - event.atMs
+      day.managerDelayMs = Math.max(day.managerDelayMs, Math.round(waitedMs))
+      delays.note(waitedMs, timing)
       if (atMs - savedMs >= saveEveryMs) void save()
       if (atMs - linksMs < linksEveryMs) return
       // Keep the average interval, although read marks come at other times.
@@ -107,6 +113,7 @@ export function openGapMeter(
     },
     days: (count, keepaliveMs) => lastDays(all, count, wallMs()).filter(day => day.keepaliveMs === keepaliveMs),
     curves: samples.curves,
+    delays: delays.status,
     save,
   }
 }
