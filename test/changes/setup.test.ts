@@ -70,9 +70,7 @@ describe('tandem setup', { ...needs(...forCluster, 'nftables', 'dpkg'), timeout:
     expect(cluster.read('beta', 'haresources')).toBe('alpha name=main 10.77.0.100/24/eth0 healthy::main\n')
     await cluster.untilServed()
     await type('tandem check')
-    expect((await cluster.type('alpha', 'tandem timing')).output).toContain(
-      'so that the exact lease is renewed in time',
-    )
+    expect((await cluster.type('alpha', 'tandem timing')).output).toContain('for the exact lease')
     expect((await cluster.type('alpha', `${setup} ${check}`)).output).toContain('with equal files. Nothing was changed')
     expect(await type(`${setup} --check tcp://127.0.0.1:23`, 4)).toContain('do not have "check = tcp://127.0.0.1:23"')
 

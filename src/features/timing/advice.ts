@@ -1,4 +1,5 @@
 /** Computes from the measurements of this node which deadtime is safe: the answer of `tandem timing`. Pure. */
+
 import { exactSeconds } from '../../common/duration.ts'
 import { endsWithLease, leaseFor, shortestDeadtimeMs } from '../../common/lease.ts'
 import { suitsPingGap, warntimeForPingGap } from '../../common/pingRule.ts'
@@ -12,6 +13,7 @@ import {
   deletionMs,
   mustStopWhenIsolated,
 } from '../../config/timing.ts'
+import { agreedGraceMs } from '../../membership/grace.ts'
 import type { Need, PeerTiming, TimingReport } from '../../protocol/timing.ts'
 import type { Day } from './gaps.ts'
 
@@ -32,13 +34,16 @@ export const graceText = (graceS: number | undefined): string =>
 
 type Lease = 'lifetime' | 'exact'
 
-/** The shortest deadtime with which a lease outlasts twice a delay of tandemd, which renews it. */
-const leaseNeeds: Readonly<Record<Lease, (keepaliveMs: number, delayMs: number) => number>> = {
-  lifetime: (keepaliveMs, delayMs) =>
-    Math.max(5 * keepaliveMs, deadtimeForLease(keepaliveMs)) + reserve.deadtime * delayMs,
-  // It counts from the last heartbeat, keeps a margin, and is renewed when a third of it is over.
-  exact: (keepaliveMs, delayMs) =>
-    Math.max(shortestDeadtimeMs('exact', keepaliveMs), 3 * keepaliveMs + 100 + 1.5 * reserve.deadtime * delayMs),
+/** The shortest deadtime with which addresses have that lease. */
+const leaseNeeds: Readonly<Record<Lease, (keepaliveMs: number) => number>> = {
+  lifetime: keepaliveMs => Math.max(5 * keepaliveMs, deadtimeForLease(keepaliveMs)),
+  exact: keepaliveMs => shortestDeadtimeMs('exact', keepaliveMs),
+}
+
+/** The grace must last for twice a delay of tandemd. If the usual one does not, a long deadtime prolongs it. */
+function deadtimeForGrace(delayMs: number, graceS = Number.POSITIVE_INFINITY): number {
+  const neededMs = reserve.deadtime * delayMs
+  return neededMs > Math.min(1000 * graceS, agreedGraceMs([])) ? neededMs : 0
 }
 
 /** The shortest deadtime with which that lease suits these gaps of the ping node. */
@@ -96,7 +101,7 @@ export function timingReport(
       need('gap', gapMs, reserve.deadtime * gapMs),
       need('beat-delay', beatMs, deadtimeForDelay(keepaliveMs, beatMs)),
       {
-        ...need('lease', managerMs, leaseNeeds[lease](keepaliveMs, managerMs)),
+        ...need('lease', managerMs, Math.max(leaseNeeds[lease](keepaliveMs), deadtimeForGrace(managerMs, graceS))),
         ...(lease === 'exact' && { isExact: true }),
       },
       ...(pingGapMs > 0 ? [need('ping', pingGapMs, deadtimeForPingGap(timing, pingGapMs, lease))] : []),

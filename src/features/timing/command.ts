@@ -53,7 +53,7 @@ const needWords: Readonly<Record<Need['code'], (need: Need) => readonly [what: s
   'beat-delay': () => ['delay of tandem-beat', '5 times the delay, plus keepalive'],
   lease: ({ isExact }) => [
     'delay of tandemd',
-    isExact ? 'so that the exact lease is renewed in time' : 'so that addresses can have a lease',
+    `for ${isExact ? 'the exact' : 'a'} lease, and a grace of twice the delay`,
   ],
   stop: ({ group }) => [`stop of ${group}`, 'warntime, 2 keepalives and the stop'],
   ping: () => ['gap of ping answers', 'warntime and the lease must last 1.5 times the gap'],

@@ -29,7 +29,7 @@ function report({
 
 test('deadtime 1 is safe, also if the address is removed slowly', () => {
   expect(report({})).toMatchObject({ verdict: 'safe', advice: { warntimeS: 0.3, deadtimeS: 1 } })
-  expect(renderTiming(report({}), 100)).toMatch(/exact lease is renewed in time.*deadtime 1 s is safe here; keep it/s)
+  expect(renderTiming(report({}), 100)).toMatch(/for the exact lease.*deadtime 1 s is safe here; keep it/s)
 })
 
 test('the status warns of a slow stop only if the lease does not end the group', () => {
@@ -55,17 +55,20 @@ test('a ping node that is too poor gets times that suit it', () => {
 test('a ping node that is slow but good enough changes no verdict', () =>
   expect(report({ ping: { gapMs: 440, isTooPoor: false } }).verdict).toBe('safe'))
 
+test.each([300, 900, 7_000])('a delay of tandemd of %i ms needs no longer deadtime', managerDelayMs =>
+  expect(report({ managerDelayMs })).toMatchObject({ verdict: 'safe', advice: { deadtimeS: 1 } }),
+)
+
 test('without nftables it is too short', () =>
   expect(report({ host: { whyNoExactLease: () => 'nft is missing' } })).toMatchObject({
     verdict: 'too-short',
-    advice: { deadtimeS: 4 },
+    advice: { deadtimeS: 3 },
   }))
 
 test.each([
-  [{ managerDelayMs: 300 }, { warntimeS: 0.3, deadtimeS: 1.3 }],
   [{ gapMs: 600 }, { warntimeS: 0.9, deadtimeS: 1.4 }],
-  // These times have the lease by lifetime, which needs more.
-  [{ managerDelayMs: 900 }, { warntimeS: 1, deadtimeS: 5 }],
+  // Only a long deadtime prolongs the grace.
+  [{ managerDelayMs: 9_000 }, { warntimeS: 1, deadtimeS: 18 }],
 ])('%j is too much; the advice %j passes tandem check', (measured, advice) => {
   expect(report(measured)).toMatchObject({ verdict: 'too-short', advice })
   const haCf = `keepalive 100ms\nwarntime ${advice.warntimeS * 1000}ms\ndeadtime ${advice.deadtimeS * 1000}ms\n${rest}`
@@ -74,5 +77,5 @@ test.each([
 
 test('a group with data is not advised times of which tandem check would warn', () => {
   const advised = (haResources: string) => report({ times: 'deadtime 10', haResources }).advice?.deadtimeS
-  expect([advised(address), advised('alpha Filesystem::/dev/sdb::/srv::ext4\n')]).toEqual([4, 5])
+  expect([advised(address), advised('alpha Filesystem::/dev/sdb::/srv::ext4\n')]).toEqual([3, 5])
 })

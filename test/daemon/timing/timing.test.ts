@@ -83,10 +83,10 @@ test('the longest gap, the delays and the stop each raise the advice', () => {
   expect(report().advice).toEqual({ warntimeS: 7, deadtimeS: 9 })
   turn(2_000, 0)
   expect(report().advice?.deadtimeS).toBe(11)
-  turn(0, 3_000)
-  expect(report().advice?.deadtimeS).toBe(13)
+  turn(0, 7_500)
+  expect(report().advice?.deadtimeS).toBe(15)
   expect(report({ pings: router, stopMs: 8_000 }).advice?.deadtimeS).toBe(17)
-  expect(report({ stopMs: 8_000 }).advice?.deadtimeS, 'without a ping node no stop has a time limit').toBe(13)
+  expect(report({ stopMs: 8_000 }).advice?.deadtimeS, 'without a ping node no stop has a time limit').toBe(15)
 })
 
 test('a stop that counts and was never measured prevents advice', () => {
@@ -141,7 +141,7 @@ test('the text', () => {
     measurement           value   needs deadtime
     longest gap           2.40 s  4.8 s           twice the gap
     delay of tandem-beat  12 ms   1.1 s           5 times the delay, plus keepalive
-    delay of tandemd      40 ms   6.7 s           so that addresses can have a lease
+    delay of tandemd      40 ms   6.6 s           for a lease, and a grace of twice the delay
     stop of web           1.30 s  7.3 s           warntime, 2 keepalives and the stop
 
     deadtime 30 s is safe here. The shortest safe times are:
