@@ -14,7 +14,7 @@ import { readFiles } from '../src/files/readFiles.ts'
 import { installed } from './madeUpHost/host.ts'
 
 // As on a host on which the packages that the recipes name are installed.
-installed({ '/usr/sbin/fence_redfish': '', '/usr/sbin/nft': 'cat >/dev/null' })
+installed({ '/usr/sbin/fence_redfish': '', '/usr/sbin/nft': 'cat >/dev/null', '/usr/bin/perl': '' })
 
 const examples = fileURLToPath(new URL('../etc-examples', import.meta.url))
 const agentsIni = readFileSync(join(examples, 'agents.ini'), 'utf8')

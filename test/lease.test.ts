@@ -88,15 +88,18 @@ describe('the exact lease', () => {
     expect(1_000 * leaseSeconds(times)).toBeGreaterThanOrEqual(leaseMs(times))
   })
 
-  property.prop([anyExact.filter(hasShortTimes)])('has 250 ms left when the survivor goes on without its dead peer', times => {
-    const { keepaliveMs, deadtimeMs } = times
-    // The last heartbeat of the peer came at 0, and acknowledged one that was a keepalive old.
-    const peer = { heardAtMs: 0, safeUntilMs: deadtimeMs - keepaliveMs }
-    const lastMs = holdUntil([peer], times, 0, undefined)
-    const noticedMs = silentAfterMs(times) + keepaliveMs
-    expect(lastMs - noticedMs).toBeGreaterThanOrEqual(250)
-    expect(holdUntil([peer], times, noticedMs, undefined)).toBe(noticedMs + leaseMs(times))
-  })
+  property.prop([anyExact.filter(hasShortTimes)])(
+    'has 250 ms left when the survivor goes on without its dead peer',
+    times => {
+      const { keepaliveMs, deadtimeMs } = times
+      // The last heartbeat of the peer came at 0, and acknowledged one that was a keepalive old.
+      const peer = { heardAtMs: 0, safeUntilMs: deadtimeMs - keepaliveMs }
+      const lastMs = holdUntil([peer], times, 0, undefined)
+      const noticedMs = silentAfterMs(times) + keepaliveMs
+      expect(lastMs - noticedMs).toBeGreaterThanOrEqual(250)
+      expect(holdUntil([peer], times, noticedMs, undefined)).toBe(noticedMs + leaseMs(times))
+    },
+  )
 
   property.prop([anyExact, fc.integer({ min: 0, max: 600_000 })])(
     'after a flush and the death of all processes, the lifetime ends at most 15 s after it',

@@ -204,9 +204,9 @@ export const muteCauses = {
     ...advise('check the switch port and the VLAN of this host'),
   },
   lapses: {
-    what: 'the lease of its address keeps ending before tandemd renews it',
+    what: 'the lease of its address keeps ending before Tandem renews it',
     ...advise({
-      text: 'find out what holds up tandemd on this host, or choose longer times with',
+      text: 'find out what holds up this host, or choose longer times with',
       command: 'tandem timing',
     }),
   },

@@ -49,6 +49,7 @@ export function nodeStatus(
     stepsIn,
     leaseS: resources.leaseS,
     lowestLeaseS: resources.lowestLeaseS(),
+    lockedKiB: resources.leases.lockedMemory()?.lockedKiB,
     sinceMs: groupHistory.sinceMs,
     formerOwner: groupHistory.formerOwner,
     takeovers: groupHistory.takeovers,

@@ -327,8 +327,9 @@ export const StatusSchema = v.object({
       ),
       exactMs: optional(number('The length of an exact lease.')),
       remainingS: optional(number('What is left of the shortest lease on this node.')),
+      lockedMiB: optional(number('The memory that is locked for the heartbeats and the lease. Absent if none is.')),
     },
-    'The kernel removes a service address unless tandemd renews it within this time.',
+    'A service address falls silent unless Tandem renews its lease within this time.',
   ),
 })
 

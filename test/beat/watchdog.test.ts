@@ -23,7 +23,13 @@ describe('how long this node may hold its groups, counted from a heartbeat', () 
   ])('%s', (_what, times, { managerAgeS, ...more }, seconds) => {
     const nowMs = 1_000_000
     const takenAtMs = 'takenInS' in more ? nowMs + more.takenInS * 1_000 : undefined
-    expect(takenInMs({ managerSeenAtMs: nowMs - managerAgeS * 1_000, takenAtMs, graceMs: ownGraceMs(times, [undefined]) }, times, nowMs)).toBe(seconds * 1_000)
+    expect(
+      takenInMs(
+        { managerSeenAtMs: nowMs - managerAgeS * 1_000, takenAtMs, graceMs: ownGraceMs(times, [undefined]) },
+        times,
+        nowMs,
+      ),
+    ).toBe(seconds * 1_000)
   })
 })
 
@@ -42,7 +48,10 @@ test.each([
 
 test('the deadline follows the long grace, but only if every node knows it', () => {
   const leftS = (...longGraces: boolean[]) => {
-    const graceMs = ownGraceMs(timing, longGraces.map(longGrace => ({ longGrace })))
+    const graceMs = ownGraceMs(
+      timing,
+      longGraces.map(longGrace => ({ longGrace })),
+    )
     return takenInMs({ managerSeenAtMs: 0, graceMs }, timing, 15_000) / 1_000
   }
   expect([leftS(true, true, true), leftS(true, true, false)]).toEqual([8, 4])

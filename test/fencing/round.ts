@@ -1,11 +1,11 @@
 /** One round: a healthy cluster gets faulty devices, a node that holds groups fails, and the service must come back. */
 
+import { hasShortTimes } from '../../src/common/lease.ts'
 import type { Group } from '../../src/common/types.ts'
 import { obstacles } from '../../src/core/starting.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import { between, chance, pick, type Random } from '../../src/forecast/hosts/random.ts'
-import { hasShortTimes } from '../../src/common/lease.ts'
 import { act } from '../simulator/faults.ts'
 import { type DeviceFault, failures } from './devices.ts'
 import type { FencedWorld } from './world.ts'
@@ -166,10 +166,7 @@ export class Round {
       'hears nothing': peers.map(peer => `cut ${peer} > ${node}`),
       'frozen host': [`pause node ${node}`],
       // If deadtime is too short for leases, a node with a frozen manager counts as alive as long as its heartbeats arrive.
-      'frozen manager': [
-        `pause manager ${node}`,
-        ...(hasShortTimes(this.world.setting.timing) ? cut : []),
-      ],
+      'frozen manager': [`pause manager ${node}`, ...(hasShortTimes(this.world.setting.timing) ? cut : [])],
     }
     for (const words of actions[incident]) act(this.world, words)
   }

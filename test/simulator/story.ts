@@ -25,7 +25,7 @@ import { Violation } from './law.ts'
 import { checkPromises, statusOn } from './promises.ts'
 import { randomSetting } from './randomSetting.ts'
 import { checkRecovery } from './recovery.ts'
-import { type Schedule } from './schedule.ts'
+import type { Schedule } from './schedule.ts'
 import { SimulatedWorld } from './world.ts'
 
 const divider = '----'

@@ -61,6 +61,7 @@ export interface Surroundings extends GroupSurroundings {
   /** What the last rehearsal of a take-over has found on this node. */
   readonly rehearsed?: Verdict | undefined
   readonly lowestLeaseS: number | undefined
+  readonly lockedKiB?: number | undefined
   /** The fields that describe this node's copies of replicated devices. */
   readonly copies?: Partial<Status>
   readonly agentProblems?: readonly StatusProblem[]
@@ -137,6 +138,7 @@ export function statusOf(c: Cluster, around: Surroundings): Status {
       kind: leaseKind(c.config.timing),
       ...(leaseKind(c.config.timing) === 'exact' && { exactMs: leaseMs(c.config.timing) }),
       ...(around.lowestLeaseS === undefined ? {} : { remainingS: around.lowestLeaseS }),
+      ...(around.lockedKiB ? { lockedMiB: Math.ceil(around.lockedKiB / 1024) } : {}),
     },
   }
 }

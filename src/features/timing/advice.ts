@@ -1,7 +1,7 @@
 /** Computes from the measurements of this node which deadtime is safe: the answer of `tandem timing`. Pure. */
 
 import { exactSeconds } from '../../common/duration.ts'
-import { endsWithLease, leaseFor, shortestDeadtimeMs } from '../../common/lease.ts'
+import { endsWithLease, hasShortLease, hasShortTimes, shortestDeadtimeMs } from '../../common/lease.ts'
 import { suitsPingGap, warntimeForPingGap } from '../../common/pingRule.ts'
 import type { Group, Timing } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -134,9 +134,9 @@ export function timingReport(
     const deadtimeMs = roundUp(Math.max(mostMs(needs), warntimeMs + stepMs, least.deadtimeMs, ...forCheck), stepMs)
     return { needs, warntimeMs, deadtimeMs }
   }
-  // Only a node that has the exact lease knows that it works. It has it no longer once deadtime suffices for the other one.
-  const exact = timing.exactLease && shortestWith('exact')
-  const best = exact && leaseFor({ keepaliveMs, ...exact }, true) === 'exact' ? exact : shortestWith('lifetime')
+  // Times that need the exact lease are advised only where such times are in use: another node may lack nftables.
+  const exact = hasShortLease(timing) && shortestWith('exact')
+  const best = exact && hasShortTimes({ keepaliveMs, ...exact }) ? exact : shortestWith('lifetime')
   const needs = verdict === 'unknown' ? presentNeeds : best.needs
   const advice =
     verdict === 'unknown' ? {} : { advice: { warntimeS: s(best.warntimeMs), deadtimeS: s(best.deadtimeMs) } }
