@@ -213,7 +213,7 @@ const leaseOf = (c: Cluster, peer: Peer): number =>
 
 /**
  * Whether the silent peer has only leased addresses, and these have answered no longer than they do without a manager. A later answer
- * shows a manager that renews them, or addresses without a lease.
+ * shows a node that renews them, or addresses without a lease.
  */
 function isLastLease(c: Cluster, peer: Peer): boolean {
   const { groups, timing, fencing } = c.config

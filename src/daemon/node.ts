@@ -127,7 +127,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     ...nodeOrders(parts, checks),
     state,
     async status() {
-      const [unwritable] = await Promise.all([stateFile.test(), heartbeat.refresh()])
+      const [unwritable] = await Promise.all([stateFile.test(), heartbeat.refresh(), resources.leases.refresh()])
       return nodeStatus(options, parts, checks, unwritable)
     },
     quickStatus: () => nodeStatus(options, parts, checks),

@@ -2,7 +2,7 @@
 import { lstatSync, readFileSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
-import { whyNoExactLease } from '../agents/address/gateTrial.ts'
+import { missingProgram, whyNoExactLease } from '../agents/address/gateTrial.ts'
 import { isProblem } from '../agents/base/results.ts'
 import { agentFacts, builtin } from '../agents/builtins.ts'
 import { earlyContext, isReplaced, resolve, scriptFault } from '../agents/resolve.ts'
@@ -35,7 +35,7 @@ export function readFiles(configDir: string): ConfigFiles {
   }
 }
 
-/** One trial serves the whole process. tandemd reads changed files in a new one. */
+/** One trial serves the whole process, once its programs are installed. tandemd reads changed files in a new one. */
 const leaseTrial = once(() => ({ why: whyNoExactLease() }))
 
 /** The node name is `nodeName` (`--node`), else the first line of `nodeinfo` in the config folder, else `uname -n`. */
@@ -59,7 +59,7 @@ export function hostFacts(configDir: string, hasScript: HostFacts['hasScript'], 
     },
     fileAt: ownedOf,
     watchdog: device => watchdogFacts(device),
-    whyNoExactLease: () => leaseTrial().why,
+    whyNoExactLease: () => missingProgram() ?? leaseTrial().why,
     interfaces: interfaceNames(),
     ...linkFacts(showInterfaces),
     isExecutable,

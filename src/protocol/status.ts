@@ -119,7 +119,7 @@ const group = object({
     object({
       name: text(),
       state: oneOf(['running', 'stopped', 'starting', 'stopping', 'unknown', 'failed']),
-      leaseS: optional(number('The time until the kernel removes this address, unless tandemd renews it.')),
+      leaseS: optional(number('The time until this address stops answering, unless its lease is renewed.')),
       note: optional(text()),
     }),
     'Empty unless the group runs on this node.',

@@ -24,7 +24,7 @@ import { failbackOf } from './travels.ts'
 
 export interface GroupSurroundings {
   readonly nowMs: number
-  /** Seconds until the kernel removes this service address unless tandemd renews it; undefined: the address has no such limit. */
+  /** Seconds until this service address stops answering, unless its lease is renewed; undefined: the address has no such limit. */
   readonly leaseS: (resource: string) => number | undefined
   /** Why no other node could start the group with current data, for example because of DRBD; undefined: not known. */
   readonly lacking?: (group: GroupName) => string | undefined

@@ -40,10 +40,15 @@ function whyFramesFail({ table, number }: Trial): string | undefined {
   return `a renewal fails (${said}); lo must be up, and must not have the flag NOARP`
 }
 
+export function missingProgram(): string | undefined {
+  if (findProgram('nft') === undefined) return notInstalled('nft', 'nftables')
+  return findProgram('perl') === undefined ? notInstalled('perl') : undefined
+}
+
 /** Makes tables of its own, sends them a real renewal, and removes them. Returns why that fails; undefined: it works. */
 export function whyNoExactLease(): string | undefined {
-  if (findProgram('nft') === undefined) return notInstalled('nft', 'nftables')
-  if (findProgram('perl') === undefined) return notInstalled('perl')
+  const missing = missingProgram()
+  if (missing !== undefined) return missing
   const number = 1 + Math.floor(Math.random() * 2 ** 30)
   const trial = { table: `tandem-trial-${number}`, number }
   const whyNoTables = whyNftFails(buildLine(classes, [400], trial))

@@ -140,6 +140,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       await Promise.all([lease?.renew(), needsRepair(state) && repairQueued()])
     },
     usePingNodes: addresses => lease?.usePingNodes(addresses),
+    refresh: async () => held.size > 0 && lease?.look(),
     lockedMemory: () => lease?.memory(),
     whyLeaseFails: () => lease?.whyBroken(),
     look: async wanted => judgeAll(wanted, await lookAround([])),

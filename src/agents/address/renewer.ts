@@ -1,7 +1,7 @@
 /** Finds or starts `bin/lease`, talks to it, and replaces it if it hangs. The program outlives this process. */
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
-import type { Clock } from '../../system/clock.ts'
+import { type Clock, ownTime } from '../../system/clock.ts'
 import {
   longLived,
   type NoAnswer,
@@ -147,7 +147,7 @@ export function openRenewer({ runDir, beatDir, isUnit, leaseMs, clock, spawnChil
     isConnected = false
     onLost(why)
   }
-  const child = longLived({ file: title, args: [], clock, spawnChild: link, onEnd })
+  const child = longLived({ file: title, args: [], clock: ownTime(clock), spawnChild: link, onEnd })
   const ask = patiently(child, clock, () => true)
 
   return {

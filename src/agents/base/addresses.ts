@@ -66,6 +66,8 @@ export interface AddressKeeper {
   resume(wanted: readonly ServiceAddress[]): Promise<void>
   /** See `Lease`. */
   usePingNodes(addresses: readonly string[]): void
+  /** Asks the renewer for the lease that `remaining` reports. It goes on renewing while this process pauses. */
+  refresh(): Promise<unknown>
   /** Undefined until the renewer has answered. */
   lockedMemory(): LockedMemory | undefined
   /** Why the exact lease has been failing for seconds; undefined if it works, or if there is none. */

@@ -22,8 +22,8 @@ Exit codes of "tandem status --plugin":
   2  CRITICAL: a group is down or runs on a sick node, or the daemon does not answer
   3  UNKNOWN: there is no such group, or this user has no permission to read the status
 
-The kernel removes the service addresses of this node if the daemon does not renew them in
-time, for example because it hangs. The "address lease" in the output is the time that is
+The service addresses of this node stop answering if its heartbeats no longer count, for
+example because it is cut off. The "address lease" in the output is the time that is
 left until then. An "exact address lease" ends within milliseconds of its time, because
 nftables silences the address.
 

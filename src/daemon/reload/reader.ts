@@ -1,6 +1,6 @@
 /**
  * Reads and checks the configuration files in a child process. The time that this takes depends on the files and on the disk, and
- * tandemd must renew its leases meanwhile. The child is the program of tandemd under another name.
+ * tandemd must go on deciding meanwhile. The child is the program of tandemd under another name.
  */
 import { exactSeconds } from '../../common/duration.ts'
 import type { ConfigFiles } from '../../config/inputs.ts'

@@ -44,7 +44,7 @@ export interface LocalResources {
   /** Passes on until when the addresses may answer. Those that have disappeared are added again only for the groups in `restore`. */
   renew(effect: Extract<Effect, { type: 'hold' }>): void
   /** See `AddressKeeper`. */
-  readonly leases: Pick<AddressKeeper, 'usePingNodes' | 'lockedMemory' | 'whyLeaseFails'>
+  readonly leases: Pick<AddressKeeper, 'usePingNodes' | 'refresh' | 'lockedMemory' | 'whyLeaseFails'>
   /** See `AddressKeeper`. */
   expect(groups: readonly GroupName[]): Promise<unknown>
   announce(group: GroupName): void

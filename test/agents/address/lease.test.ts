@@ -69,6 +69,14 @@ describe('the lease', () => {
     expect(fake.keeper.remaining('10.9.0.10')).toBe(3)
   })
 
+  test('a refresh shows what the heartbeat process has allowed while the manager paused', async () => {
+    await fake.soon(fake.keeper.add([nine], fake.inMs(3_000)), 1_000)
+    fake.renewer.until.leased = fake.inMs(7_000)
+    expect(fake.keeper.remaining(nine.address)).toBeLessThanOrEqual(3)
+    await fake.soon(fake.keeper.refresh(), 0)
+    expect(fake.keeper.remaining(nine.address)).toBe(7)
+  })
+
   test('some addresses may be held longer than the others, also after a start', async () => {
     await fake.soon(fake.keeper.add([nine, ten], fake.inMs(2_000)), 0)
     const longer = { untilMs: fake.inMs(9_000), covers: (address: string) => address === ten.address }
