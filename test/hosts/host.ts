@@ -20,6 +20,8 @@ export interface Host {
   readonly place: Place
   /** Undefined while the power is off. */
   power: Power | undefined
+  /** A command that runs the words after it. `runIn` and `spawnIn` start their programs through it, before they enter the host. */
+  through?: readonly string[]
 }
 
 interface Power {
@@ -83,7 +85,19 @@ export async function closeHost(host: Host): Promise<void> {
 
 function inHost(host: Host, argv: readonly string[]): string[] {
   if (!host.power) throw new Error(`${host.name} has no power`)
-  return ['nsenter', '-t', String(host.power.init), '-m', '-u', '-i', '-n', '-p', '--', ...argv]
+  return [
+    ...(host.through ?? []),
+    'nsenter',
+    '-t',
+    String(host.power.init),
+    '-m',
+    '-u',
+    '-i',
+    '-n',
+    '-p',
+    '--',
+    ...argv,
+  ]
 }
 
 /** Runs a program inside the host until it ends. Returns its standard output. */

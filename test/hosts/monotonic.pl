@@ -10,6 +10,11 @@ my %calls = (
 my $machine = (POSIX::uname())[4];
 our ($CLOCK_GETTIME, $SETNS) = @{ $calls{$machine} || die "unknown system call numbers for $machine\n" };
 
+my %mlockall = (x86_64 => 151, aarch64 => 230, riscv64 => 230);
+
+# Locks the present memory of this process, if that is allowed.
+sub lock_memory { syscall $mlockall{$machine} // 152, 1 }
+
 sub now {
     my $time = "\0" x 16;
     syscall $CLOCK_GETTIME, 1, $time;

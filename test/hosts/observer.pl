@@ -173,6 +173,7 @@ watch \*STDIN, sub {
     }
 };
 
+lock_memory();    # a wait for the disk would leave a hole in the records
 syswrite STDOUT, "ready\n";
 my ($all, $busy_rounds) = ('', 0);
 vec($all, $_, 1) = 1 for keys %on;

@@ -29,6 +29,8 @@ export async function setUp(options: SetupOptions): Promise<Testbed> {
   return { lab, product: tandem(root), timing, address: serviceAddress, say, live }
 }
 
+export const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+
 /** After SIGINT, SIGTERM or SIGHUP: calls `close`, and then exits with the usual exit code of the signal. */
 export function closeOnSignal(close: () => Promise<void>): void {
   for (const [name, code] of [
