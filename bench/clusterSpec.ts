@@ -55,7 +55,8 @@ export function pendingWork(status: Status | undefined, nodes: number): string |
   if (status === undefined) return 'no answer'
   const up = status.nodes.filter(node => node.state === 'up').length
   if (up !== nodes) return `${up} of ${nodes} nodes up`
-  const group = status.groups.find(one => one.state !== 'running' || one.on.length !== 1 || one.on[0] !== one.owner)
+  const good = ['running', ...(nodes === 1 ? ['alone'] : [])]
+  const group = status.groups.find(one => !good.includes(one.state) || one.on.length !== 1 || one.on[0] !== one.owner)
   if (group) return `${group.name} is ${group.state} on ${group.on.join(' and ') || 'no node'}`
   return status.pings?.every(ping => ping.state === 'up') === false ? 'a ping node does not answer' : undefined
 }

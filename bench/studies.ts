@@ -3,6 +3,9 @@ import { builtRelease, type Release, releases } from '../test/released/releases.
 import { compare } from './againstRelease.ts'
 import { besideBusyLoops, losePower, reloads } from './busy.ts'
 import { coreStart } from './coreStart.ts'
+import { measureHarm } from './harm/harm.ts'
+import { pairNames } from './harm/players.ts'
+import { troubles } from './harm/troubles.ts'
 import { idleCost } from './idleCost.ts'
 import { runManyAddresses, wrongOf } from './manyAddresses.ts'
 import { manyGroups } from './manyGroups.ts'
@@ -27,7 +30,7 @@ export const studyOptions = {
   count: { type: 'string' },
   pairs: { type: 'string' },
   loops: { type: 'string', default: '12' },
-  minutes: { type: 'string', default: '20' },
+  minutes: { type: 'string' },
   release: { type: 'string', default: releases.at(-1)! },
   nodes: { type: 'string', default: '2,4,8,16' },
   groups: { type: 'string', default: '1,10,100' },
@@ -37,6 +40,9 @@ export const studyOptions = {
   parts: { type: 'string', default: parts.join() },
   rows: { type: 'string' },
   faults: { type: 'string' },
+  troubles: { type: 'string' },
+  older: { type: 'string' },
+  systemd: { type: 'boolean' },
 } as const
 
 type Values = Readonly<Record<string, string | boolean | undefined>>
@@ -52,6 +58,10 @@ export const usageOfStudies = `  repeated cases, run only if named:
     peers, or --peers: crashes with keepalived, Pacemaker and Tandem in turns; --runs 20
     faults: each common fault with Tandem and keepalived, a move with Pacemaker; --runs 20
            --faults ${Object.keys(faults).join()}
+    harm: what clients lose although no server is broken, beside keepalived; --runs N rounds of each trouble
+           --troubles ${Object.keys(troubles).join()}
+           --pairs ${pairNames.join()}; --older COMMIT for the last three
+           --systemd: in containers with the packaged units; --minutes N: a watch without troubles; --seconds N of each load
     idleCost: processor time, memory and syncs of an idle pair, beside keepalived and --release; --minutes 20
     status: the processor time of tandem status against that of node -e 0; --count 20
     oneOfMany: one real node among simulated ones; --nodes 2,4,8,16 --groups 1,10,100
@@ -72,9 +82,10 @@ export const studies: Readonly<Record<string, (root: string, values: Values) => 
   addresses1000,
   againstRelease,
   idleCost: async (root, values) =>
-    idleCost({ root, release: await builtRelease(releaseIn(values)), minutes: positive(values, 'minutes', 1440), say }),
+    idleCost({ root, release: await builtRelease(releaseIn(values)), minutes: minutesIn(values), say }),
   peers,
   faults: allFaults,
+  harm,
   status: (root, values) => statusCost(root, positive({ count: '20', ...values }, 'count', 1000)),
   busyLosses: busyStudy(['losses']),
   busyReloads: busyStudy(['reloads']),
@@ -125,7 +136,7 @@ function busyStudy(wanted: readonly ('losses' | 'reloads')[]) {
     const loops = values['loops'] === '0' ? 0 : positive(values, 'loops', 64)
     const count = positive({ count: '30', ...values }, 'count', 10_000)
     const pairs = positive({ pairs: '1', ...values }, 'pairs', 32)
-    const minutes = positive(values, 'minutes', 1440)
+    const minutes = minutesIn(values)
     const runs = {
       losses: () => runTally('losses', losePower, { root, count, pairs, say }),
       reloads: () =>
@@ -141,6 +152,8 @@ function busyStudy(wanted: readonly ('losses' | 'reloads')[]) {
     }
   }
 }
+
+const minutesIn = (values: Values): number => positive({ minutes: '20', ...values }, 'minutes', 1440)
 
 function releaseIn(values: Values): Release {
   const release = releases.find(one => one === values['release'])
@@ -180,6 +193,29 @@ async function allFaults(root: string, values: Values): Promise<Study> {
     throw new Error(`--faults ${values['faults']}: write some of ${Object.keys(faults)}`)
   const figures = await playFaults(names, { root, rounds, say })
   return { figures, ...faultTable(figures, rounds) }
+}
+
+function harm(root: string, values: Values): Promise<Study> {
+  const number = (name: string, most: number) => (name in values ? positive(values, name, most) : undefined)
+  return measureHarm({
+    root,
+    troubles: namesIn(values, 'troubles', Object.keys(troubles)),
+    pairs: namesIn(values, 'pairs', pairNames),
+    older: values['older']?.toString(),
+    isSystemd: values['systemd'] === true,
+    rounds: number('runs', 1000),
+    minutes: number('minutes', 1440),
+    seconds: number('seconds', 600),
+    say,
+  })
+}
+
+/** The words of an option, each once. Undefined if it is not given. */
+function namesIn(values: Values, option: string, known: readonly string[]): string[] | undefined {
+  const names = values[option]?.toString().split(',')
+  if (names?.some(name => !known.includes(name)))
+    throw new Error(`--${option} ${values[option]}: write some of ${known}`)
+  return names && [...new Set(names)]
 }
 
 /** The value of an option that must be one number. */

@@ -11,6 +11,9 @@ interface Daemons {
   readonly all: readonly number[]
 }
 
+/** `kill` ends the manager with SIGKILL, and starts it again. After `stop` it stays away. */
+export type Order = 'kill' | 'restart' | 'reload' | 'stop'
+
 /** A product with its configuration for one case. */
 export interface Contender {
   readonly name: string
@@ -29,7 +32,11 @@ export interface Contender {
   /** Orders a move of the address to this host. */
   moveTo?(host: Host): Promise<unknown>
   /** Called before a fault of the host. No daemon is started again there. */
-  release?(host: Host): void
+  release?(host: Host): unknown
+  /** Does to the manager what a service manager would. It may return before the manager has done its part. */
+  order?(host: Host, order: Order): Promise<unknown>
+  /** A text that changes with each reload. Undefined if there was none, or the manager does not answer. */
+  lastReload?(host: Host): Promise<string | undefined>
   /** Its log, in the folder of a host. */
   readonly log: string
 }

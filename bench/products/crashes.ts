@@ -76,7 +76,7 @@ async function strikeOnce(plan: CrashPlan, contender: Contender, lab: Lab): Prom
     await sleep(settleMs + random() * phaseMs)
     if (isDisturbed()) return undefined
     const active = hostNamed(lab, holder)
-    if (!fault.isRestarted) contender.release?.(active)
+    if (!fault.isRestarted) await contender.release?.(active)
     const struckMs = nowMs()
     await fault.strike({ root, lab, active, contender })
     const twiceMs = async (): Promise<number> => withTwoHolders(await asked.since(struckMs)).length * askEveryMs
@@ -149,7 +149,7 @@ async function startPair(contender: Contender, lab: Lab): Promise<void> {
   await waitUntilReady(contender, lab)
 }
 
-const endsOfLogs = ({ log }: Contender, lab: Lab): string =>
+export const endsOfLogs = ({ log }: Contender, lab: Lab): string =>
   lab.hosts
     .flatMap(({ name, dir }) => [`${name}, ${log}:`, ...(peek(`${dir}/${log}`) ?? '').split('\n').slice(-12)])
     .join('\n')

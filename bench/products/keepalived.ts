@@ -1,14 +1,17 @@
 /** keepalived with an address and a `track_script`. All times are its defaults, unless `advertS` is given. */
 import { writeFileSync } from 'node:fs'
-import type { Host } from '../../test/hosts/host.ts'
-import { peek, run } from '../../test/hosts/shell.ts'
+import { type Host, type Process, processesOf } from '../../test/hosts/host.ts'
+import { patienceMs, peek, run, signal, sleep, until } from '../../test/hosts/shell.ts'
 import { putFile, seal, spawnConfined } from './confinement.ts'
 import { address, type Contender, startWebServer, toInstall } from './contender.ts'
 
 const log = 'keepalived.log'
 
-const configuration = (advertS: number | undefined): string => `vrrp_script web {
-    script "/bin/bash -c ': </dev/tcp/127.0.0.1/80'"
+/** As long as Tandem's unit waits. That of keepalived in Debian does not start it again at all. */
+const restartMs = 100
+
+export const configuration = (advertS?: number, bash = '/bin/bash'): string => `vrrp_script web {
+    script "${bash} -c ': </dev/tcp/127.0.0.1/80'"
 }
 vrrp_instance web {
     interface eth0
@@ -30,6 +33,18 @@ function stateOf(host: Host): string {
   return text.includes('VRRP_Script(web) succeeded') ? (vrrpState(text) ?? 'starting') : 'starting'
 }
 
+function launch(host: Host): void {
+  writeFileSync(`${host.dir}/${log}`, '')
+  spawnConfined(host, ['keepalived', '--dont-fork', '--log-console', '--no-syslog'], log)
+}
+
+function daemons(processes: readonly Process[]) {
+  const all = processes.filter(({ command }) => /^(\S*\/)?keepalived /.test(command)).map(({ pid }) => pid)
+  const parentOf = (pid: number): number => Number(/^PPid:\s*(\d+)/m.exec(peek(`/proc/${pid}/status`) ?? '')?.[1])
+  const main = all.find(pid => !all.includes(parentOf(pid)))
+  return { main, deciding: all.find(pid => parentOf(pid) === main), all }
+}
+
 export const keepalived = (root: string, advertS?: number): Contender => ({
   name: advertS === undefined ? 'keepalived' : `keepalived at ${advertS} s`,
   log,
@@ -42,17 +57,23 @@ export const keepalived = (root: string, advertS?: number): Contender => ({
     await seal(host, ['/etc/keepalived'])
     await putFile(host, '/etc/keepalived/keepalived.conf', configuration(advertS))
     await startWebServer(root, host)
-    writeFileSync(`${host.dir}/${log}`, '')
-    spawnConfined(host, ['keepalived', '--dont-fork', '--log-console', '--no-syslog'], log)
+    launch(host)
   },
-  daemons(processes) {
-    const all = processes.filter(({ command }) => command.startsWith('keepalived ')).map(({ pid }) => pid)
-    const parentOf = (pid: number): number => Number(/^PPid:\s*(\d+)/m.exec(peek(`/proc/${pid}/status`) ?? '')?.[1])
-    const main = all.find(pid => !all.includes(parentOf(pid)))
-    return { main, deciding: all.find(pid => parentOf(pid) === main), all }
+  daemons,
+  async order(host, order) {
+    const { main, all } = daemons(processesOf(host))
+    if (main === undefined) throw new Error(`keepalived does not run on ${host.name}`)
+    if (order === 'reload') return signal(main, 'SIGHUP')
+    // Not the VRRP process alone: its parent waits twice as long after each death, up to a minute.
+    if (order === 'kill') for (const pid of all.toReversed()) signal(pid, 'SIGKILL')
+    else signal(main, 'SIGTERM')
+    await until('the end of keepalived', patienceMs, () => daemons(processesOf(host)).all.length === 0, 50)
+    if (order === 'stop') return
+    await sleep(restartMs)
+    launch(host)
   },
   async pending(all) {
     const states = all.map(stateOf).sort().join(' and ')
-    return states === 'BACKUP and MASTER' ? undefined : `the states are ${states}`
+    return states === (all.length === 1 ? 'MASTER' : 'BACKUP and MASTER') ? undefined : `the states are ${states}`
   },
 })

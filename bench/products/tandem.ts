@@ -4,17 +4,32 @@ import { textsFor, type Wishes } from '../../src/tools/setup/texts.ts'
 import { timesOf } from '../../src/tools/setup/times.ts'
 import type { Host } from '../../test/hosts/host.ts'
 import { clientAddress } from '../../test/hosts/lab.ts'
-import { tandem, writeFiles } from '../../test/hosts/product.ts'
+import { history, tandem, writeFiles } from '../../test/hosts/product.ts'
 import { pendingWork } from '../clusterSpec.ts'
 import { address, type Contender, startWebServer, toInstall } from './contender.ts'
 
-type Choices = Pick<Wishes, 'resources' | 'check' | 'pace'>
+export type Choices = Pick<Wishes, 'resources' | 'check' | 'pace'>
 
 const addressWord = `${address}/24/eth0`
 const probes = { ping: 'iputils-ping', arping: 'iputils-arping' }
+const tcp = 'tcp://127.0.0.1:80'
+const signals = { kill: 'SIGKILL', restart: 'SIGUSR2', reload: 'SIGHUP', stop: 'SIGTERM' } as const
+
+/** The web server runs on both hosts, and only the address moves. */
+export const withCheck = (pace: Choices['pace']): Choices => ({
+  resources: [addressWord, 'healthy::web'],
+  check: { resource: 'healthy::web', text: tcp },
+  pace,
+})
+
+const withService: Choices = { resources: [addressWord, 'demo-web'], pace: 'withoutData' }
+export const withCheckedService: Choices = { ...withService, check: { resource: 'demo-web', text: tcp } }
+
+/** Tandem starts the web server itself. */
+export const hasService = ({ resources }: Choices): boolean => resources.includes('demo-web')
 
 /** The example brings the key, and the script demo-web. */
-function writeSetupFiles(root: string, host: Host, all: readonly Host[], choices: Choices): void {
+export function writeSetupFiles(root: string, host: Host, all: readonly Host[], choices: Choices): void {
   const { haCf, haResources, agentsIni } = textsFor({
     ...choices,
     nodes: all.map(({ name }) => name),
@@ -29,9 +44,17 @@ function writeSetupFiles(root: string, host: Host, all: readonly Host[], choices
   if (agentsIni !== undefined) writeFileSync(`${host.dir}/ha.d/agents.ini`, agentsIni)
 }
 
-function contender(root: string, name: string, choices: Choices, packages: Record<string, string>): Contender {
+/** @param programs the source tree whose built programs run. @param prefix a command that starts tandemd. */
+export function tandemWith(
+  root: string,
+  name: string,
+  choices: Choices,
+  programs = root,
+  prefix: readonly string[] = [],
+): Contender {
+  const packages = { ...probes, ...(choices.pace === 'addresses' && { nft: 'nftables' }) }
   // systemd passes on no variable of a shell, and with this one Node.js reads all certificates before it starts.
-  const product = tandem(root, ['env', '-u', 'NODE_EXTRA_CA_CERTS'])
+  const product = tandem(programs, [...prefix, 'env', '-u', 'NODE_EXTRA_CA_CERTS'])
   const { keepaliveMs, deadtimeMs } = timesOf[choices.pace]
   return {
     name,
@@ -41,7 +64,7 @@ function contender(root: string, name: string, choices: Choices, packages: Recor
       `the files of tandem setup, with a ping node and a direct cable: keepalive ${keepaliveMs}ms, deadtime ${deadtimeMs / 1000}`,
     async start(host, all) {
       writeSetupFiles(root, host, all, choices)
-      if (choices.check) await startWebServer(root, host)
+      if (!hasService(choices)) await startWebServer(root, host)
       product.start(host)
     },
     release: product.release,
@@ -49,8 +72,15 @@ function contender(root: string, name: string, choices: Choices, packages: Recor
       const pids = (name: RegExp): number[] =>
         processes.filter(({ command }) => name.test(command)).map(({ pid }) => pid)
       const [main] = pids(/^(tandemd\b|\S*node .*\/tandemd\.cjs)/)
-      return { main, deciding: main, all: pids(/^(tandem(d|-beat)\b|\S*node .*\/tandem(d|-beat)\.cjs)/) }
+      return { main, deciding: main, all: pids(/^(tandem(d|-beat|-lease)\b|\S*node .*\/tandem(d|-beat)\.cjs)/) }
     },
+    async order(host, order) {
+      const pid = product.manager(host)
+      if (pid === undefined) throw new Error(`tandemd does not run on ${host.name}`)
+      if (order === 'stop') product.release(host)
+      process.kill(pid, signals[order])
+    },
+    lastReload: async host => JSON.stringify((await history(host, ['reloaded'])).at(-1)),
     moveTo: product.takeover,
     async pending(all) {
       for (const host of all) {
@@ -63,11 +93,7 @@ function contender(root: string, name: string, choices: Choices, packages: Recor
   }
 }
 
-export function tandemWithCheck(root: string): Contender {
-  const check = { resource: 'healthy::web', text: 'tcp://127.0.0.1:80' }
-  const choices: Choices = { resources: [addressWord, check.resource], check, pace: 'addresses' }
-  return contender(root, 'Tandem with a check', choices, { ...probes, nft: 'nftables' })
-}
+export const tandemWithCheck = (root: string): Contender =>
+  tandemWith(root, 'Tandem with a check', withCheck('addresses'))
 
-export const tandemWithService = (root: string): Contender =>
-  contender(root, 'Tandem with a service', { resources: [addressWord, 'demo-web'], pace: 'withoutData' }, probes)
+export const tandemWithService = (root: string): Contender => tandemWith(root, 'Tandem with a service', withService)
