@@ -9,6 +9,7 @@ import { troubles } from './harm/troubles.ts'
 import { idleCost } from './idleCost.ts'
 import { runManyAddresses, wrongOf } from './manyAddresses.ts'
 import { manyGroups } from './manyGroups.ts'
+import { builtCommit } from './olderCommit.ts'
 import { type Part, parts, runOneOfMany } from './oneOfMany.ts'
 import { missesOf, oneOfManyText } from './oneOfManyReport.ts'
 import { compareProducts } from './products/compare.ts'
@@ -58,6 +59,7 @@ export const usageOfStudies = `  repeated cases, run only if named:
     peers, or --peers: crashes with keepalived, Pacemaker and Tandem in turns; --runs 20
     faults: each common fault with Tandem and keepalived, a move with Pacemaker; --runs 20
            --faults ${Object.keys(faults).join()}
+           --older COMMIT: beside that Tandem, in place of the other products
     harm: what clients lose although no server is broken, beside keepalived; --runs N rounds of each trouble
            --troubles ${Object.keys(troubles).join()}
            --pairs ${pairNames.join()}; --older COMMIT for the last three
@@ -191,7 +193,8 @@ async function allFaults(root: string, values: Values): Promise<Study> {
   const names = String(values['faults'] ?? Object.keys(faults)).split(',')
   if (!names.every((name): name is FaultName => Object.hasOwn(faults, name)))
     throw new Error(`--faults ${values['faults']}: write some of ${Object.keys(faults)}`)
-  const figures = await playFaults(names, { root, rounds, say })
+  const older = values['older'] === undefined ? undefined : await builtCommit(root, String(values['older']))
+  const figures = await playFaults(names, { root, rounds, say }, older)
   return { figures, ...faultTable(figures, rounds) }
 }
 

@@ -2,7 +2,7 @@
 import { openLab } from '../../test/hosts/lab.ts'
 import { closeOnSignal, endSignals } from '../../test/hosts/setup.ts'
 import { nowMs, run } from '../../test/hosts/shell.ts'
-import { builtRelease, type Release } from '../../test/released/releases.ts'
+import { builtCommit } from '../olderCommit.ts'
 import { endsOfLogs } from '../products/crashes.ts'
 import type { Study } from '../studies.ts'
 import { openMachine } from './machine.ts'
@@ -46,14 +46,6 @@ export function chosenTroubles(plan: Omit<HarmPlan, 'root' | 'say'>): Named[] {
     return [name, { ...one, rounds: plan.rounds ?? one.rounds, ...(seconds && { seconds }) }]
   })
   return plan.minutes === undefined ? sized : [...sized, ['watch', watch(plan.minutes)]]
-}
-
-async function builtCommit(root: string, commit: string): Promise<string> {
-  const argv = ['git', '-C', root, 'rev-parse', '--short=8', '--verify', '--end-of-options', `${commit}^{commit}`]
-  const hash = await run(argv).catch(() => {
-    throw new Error(`--older ${commit}: write a commit of this repository`)
-  })
-  return builtRelease(hash.trim() as Release)
 }
 
 /** Busy loops must not lengthen a pause that this process times. What it starts has the usual priority. */

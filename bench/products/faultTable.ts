@@ -5,10 +5,11 @@ import { type CrashPlan, crashInTurns, type Outages } from './crashes.ts'
 import { type FaultName, faults } from './faults.ts'
 import { keepalived } from './keepalived.ts'
 import { pacemaker } from './pacemaker.ts'
-import { tandemWithCheck } from './tandem.ts'
+import { tandemWith, tandemWithCheck, withCheck } from './tandem.ts'
 
-const columns = ['Tandem', 'keepalived', 'keepalived, advert_int 0.3', 'Pacemaker'] as const
-type Column = (typeof columns)[number]
+const products = ['Tandem', 'keepalived', 'keepalived, advert_int 0.3', 'Pacemaker'] as const
+const versions = ['Tandem', 'older Tandem'] as const
+type Column = (typeof products | typeof versions)[number]
 export type FaultResults = Partial<Record<FaultName, Partial<Record<Column, Outages>>>>
 
 const withVrrp: readonly Column[] = ['Tandem', 'keepalived', 'keepalived, advert_int 0.3']
@@ -22,31 +23,36 @@ const playersOf: Partial<Record<FaultName, readonly Column[]>> = {
 const limits: readonly (readonly [FaultName, figure: 'ms' | 'afterMs', most: number, FaultName, Column])[] = [
   ['crash', 'ms', 0.4, 'crash', 'keepalived'],
   ['cable', 'ms', 0.3, 'crash', 'keepalived'],
-  ['killed', 'ms', 1.5, 'crash', 'Tandem'],
-  ['restarted', 'ms', 0.5, 'crash', 'Tandem'],
+  ['killed', 'ms', 1.2, 'crash', 'Tandem'],
+  ['restarted', 'ms', 0.06, 'crash', 'Tandem'],
   ['allKilled', 'ms', 1.5, 'crash', 'Tandem'],
-  ['frozen', 'ms', 1.5, 'crash', 'Tandem'],
+  ['frozen', 'ms', 1.2, 'crash', 'Tandem'],
   ['move', 'afterMs', 0.8, 'move', 'Pacemaker'],
   ['move', 'ms', 0.1, 'move', 'Pacemaker'],
+  ...(['crash', 'cable', 'allKilled', 'check', 'move'] as const).map(
+    name => [name, 'ms', 1.1, name, 'older Tandem'] as const,
+  ),
 ]
 
-export async function playFaults(names: readonly FaultName[], plan: CrashPlan): Promise<FaultResults> {
+/** @param older the built tree of another commit. It then plays in place of the other products. */
+export async function playFaults(names: readonly FaultName[], plan: CrashPlan, older?: string): Promise<FaultResults> {
   const { root } = plan
   const contenders: Record<Column, Contender> = {
     Tandem: tandemWithCheck(root),
+    'older Tandem': tandemWith(root, 'older Tandem with a check', withCheck('addresses'), older),
     keepalived: keepalived(root),
     'keepalived, advert_int 0.3': keepalived(root, 0.3),
     Pacemaker: pacemaker(root, false),
   }
   const able: Column[] = []
-  for (const column of columns) {
+  for (const column of older === undefined ? products : versions) {
     const obstacle = await contenders[column].obstacle()
     if (obstacle === undefined) able.push(column)
     else plan.say(`going on without ${column}: ${obstacle}`)
   }
   const results: FaultResults = {}
   for (const name of names) {
-    const players = able.filter(one => (playersOf[name] ?? withVrrp).includes(one))
+    const players = able.filter(one => older !== undefined || (playersOf[name] ?? withVrrp).includes(one))
     plan.say(faults[name].what)
     const found = await crashInTurns(
       players.map(one => contenders[one]),
@@ -66,6 +72,7 @@ function outageCell(found: Outages | undefined): string {
 
 export function faultTable(results: FaultResults, rounds: number): { text: string; failures: string[] } {
   const rows = Object.entries(results).map(([name, row]) => [faults[name as FaultName].what, row] as const)
+  const columns: readonly Column[] = rows.some(([, row]) => 'older Tandem' in row) ? versions : products
   const median = (name: FaultName, column: Column, figure: 'ms' | 'afterMs'): number | undefined => {
     const found = results[name]?.[column]
     return found?.[figure] && found.failure === undefined ? spread(found[figure]).median : undefined

@@ -77,8 +77,14 @@ test('the table of faults fails for two holders of Tandem and for a ratio above 
   expect(text).toContain('\nthe host crashes, outage: 0.33 of that of keepalived')
   expect(failures).toEqual([
     'the manager is frozen: Tandem had two holders',
-    'the manager is frozen, outage: 1.60 of that of Tandem (the host crashes); at most 1.5',
+    'the manager is frozen, outage: 1.60 of that of Tandem (the host crashes); at most 1.2',
   ])
+})
+
+test('beside an older Tandem, the table of faults has two columns, and fails for a longer outage', () => {
+  const { text, failures } = faultTable({ check: { Tandem: { ms: [900] }, 'older Tandem': { ms: [800] } } }, 1)
+  expect(text).toContain('| | Tandem | older Tandem |\n')
+  expect(failures).toEqual(['the check fails, outage: 1.13 of that of older Tandem (the check fails); at most 1.1'])
 })
 
 test('the advice names each missing package once', async () => {
