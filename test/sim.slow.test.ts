@@ -85,7 +85,9 @@ describe('a violated rule', () => {
       ]),
     }
     const told = storyOf(small, 'nothing is wrong')
-    expect(told).toContain('world of seed 1\nat 0 start all\nat 5 crash alpha\nrun 110s\nrecover\npromises\n----\n')
+    expect(told).toContain(
+      'world of seed 1 lease=exact\nat 0 start all\nat 5 crash alpha\nrun 110s\nrecover\npromises\n----\n',
+    )
     expect(told).toContain('is dead')
     expect(told).not.toContain('VIOLATION')
   })

@@ -25,7 +25,7 @@ test.each<[keyof typeof models, string, string]>([
   ['pair', 'cut-heartbeats', 'web runs on both alpha and beta.'],
   ['pair', 'kill-daemon-alpha', 'No outage: web stays on alpha.'],
   ['pair', 'freeze-alpha thaw-alpha@5', 'web is out for 5 s, then runs again on alpha.'],
-  ['pair', 'freeze-alpha thaw-alpha@20', 'web is out for 10.5 s, then runs on beta; for 1.5 s it runs on two nodes.'],
+  ['pair', 'freeze-alpha thaw-alpha@20', 'web is out for 10.5 s, then runs on beta; for 1 s it runs on two nodes.'],
   ['pair', 'move-web-beta', 'web is out for 2.1 s, then runs on beta.'],
   ['pair', 'shutdown-alpha', `web is out for 2.1 s, then runs on beta${alone}`],
   ['pair', 'standby-alpha unstandby-alpha@10', 'web is out for 2.1 s, then runs on beta.'],
