@@ -1,6 +1,7 @@
 /** The exact lease with the real kernel, nft and bin/lease: what the tables silence, and what a manager makes of them. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { exactLeaseTrial, whyNoExactLease } from '../../src/agents/address/gateTrial.ts'
+import { lateEndMs, leaseMarginMs } from '../../src/common/lease.ts'
 import { nowMs } from '../../src/system/clock.ts'
 import { timesWithLifetime } from '../agents/address/times.ts'
 import { inNetwork, newPlace } from '../hosts/place.ts'
@@ -205,7 +206,8 @@ test.for([12, 4])(
   async left => {
     await crash()
     await onServer(`ip addr add ${v4.address}/32 dev eth0 valid_lft ${left} preferred_lft 0`)
-    const endMs = nowMs() + 1_000 * left
+    // The peers wait that much longer than any lifetime, because the kernel ends it late.
+    const endMs = nowMs() + 1_000 * left + leaseMarginMs(0) - lateEndMs(timing)
     expect(await newManager([v4])).toEqual(['running'])
     expect((await lookAtRenewer()).untilMs).toBeLessThanOrEqual(endMs)
     keepRenewing()
