@@ -202,6 +202,8 @@ export type Event =
       readonly type: 'asked'
       readonly node: NodeId
       readonly atMs: number
+      /** When the probe ended, if the manager was delayed and may have learnt of that later. */
+      readonly endedAtMs?: number
       readonly outcome: AskOutcome
       readonly by?: string
     }

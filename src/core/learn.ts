@@ -168,14 +168,23 @@ function marked(c: Cluster, { type, group, is }: Extract<Event, { type: 'unready
 
 function asked(
   outside: Outside,
-  { node, atMs, outcome, by }: Extract<Event, { type: 'asked' }>,
+  { node, atMs, endedAtMs, outcome, by }: Extract<Event, { type: 'asked' }>,
   nowMs: number,
 ): Outside {
   const before = outside.inquiries.get(node) ?? neverAsked
   const answeredAtMs = outcome === 'answered' ? nowMs : before.answeredAtMs
   const aliveAtMs = outcome === 'alive' ? nowMs : before.aliveAtMs
   const told = outcome === 'silent' ? before.by : by
-  const inquiry = { ...before, sentAtMs: atMs, tookMs: nowMs - atMs, outcome, answeredAtMs, aliveAtMs, by: told }
+  const inquiry = {
+    ...before,
+    sentAtMs: atMs,
+    tookMs: nowMs - atMs,
+    endedAtMs,
+    outcome,
+    answeredAtMs,
+    aliveAtMs,
+    by: told,
+  }
   return { ...outside, inquiries: new Map(outside.inquiries).set(node, inquiry) }
 }
 

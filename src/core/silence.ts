@@ -199,6 +199,7 @@ function answerOf(c: Cluster, peer: Peer): Silence {
   // The peer may have answered a probe just before this manager started. So probe for a whole deadtime before it counts as off.
   if (readMarkAtMs - bornAtMs < deadtimeMs) return 'asking' // rule: new-manager-waits-for-answers
   if (readMarkAtMs - inquiry.sentAtMs > answerAgeMs(c.config.timing) + delayMs(inquiry)) return 'asking' // rule: inquiry-expires
+  if (readMarkAtMs - (inquiry.endedAtMs ?? readMarkAtMs) > answerAgeMs(c.config.timing)) return 'asking' // rule: pause-makes-probes-old
   if (readMarkAtMs - inquiry.aliveAtMs < deadtimeMs) {
     if (gen === 0) return 'answers' // its host is up but was never heard, so it may be about to start the groups too
     const homeTakesMs = Math.max(answerEndsMs, c.members.traces.get(node)!.heardAtMs + deadtimeMs)

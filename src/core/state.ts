@@ -226,6 +226,8 @@ export interface Inquiry {
   readonly outcome: AskOutcome | undefined
   /** How long that check took. */
   readonly tookMs?: number
+  /** See the event `asked`. */
+  readonly endedAtMs?: number | undefined
   /** When a service address of the peer last answered, and when only its host last did, by the clock of this node. */
   readonly answeredAtMs: number
   readonly aliveAtMs: number

@@ -20,6 +20,7 @@ export const probeMutants: readonly Mutant[] = [
   { name: 'an old round of probes outlasts the stop of an operator', rule: 'order-ends-takeover', becomes: '' },
   { name: 'an old round of probes outlasts the probing', rule: 'takeover-ends-with-probing', becomes: 'return true' },
   { name: 'a slow round of probes never counts', rule: 'slow-round-counts', becomes: 'return 0' },
+  { name: 'probes from before a pause of the manager count', rule: 'pause-makes-probes-old', becomes: '' },
   { name: 'a node without carrier keeps its group beside a silent peer', rule: 'release-without-carrier', becomes: '' },
   {
     name: 'a released group stays down although nobody has taken it',

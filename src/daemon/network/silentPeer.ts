@@ -9,7 +9,7 @@ import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { AskOutcome } from '../../core/events.ts'
 import { longestRoundMs, shortestRoundMs } from '../../core/silence.ts'
-import { type Clock, monotonicClock } from '../../system/clock.ts'
+import { type Clock, monotonicClock, ownMs } from '../../system/clock.ts'
 import { type Probe, realProbe, type StartProbe, sparingly, tryConnect } from '../../system/probe.ts'
 import {
   activeInterfaces,
@@ -38,6 +38,8 @@ export interface AskedEvent {
   readonly type: 'asked'
   readonly node: NodeId
   readonly atMs: number
+  /** Only after a delay of this process: the probes may have ended as early as this. */
+  readonly endedAtMs?: number
   /** `unable`: the probes could not be sent, so nothing is known. `silent`: they were sent, and not answered. */
   readonly outcome: AskOutcome
   /** A short sentence: which answer came, which probes got no answer, or why no probe could be sent. */
@@ -201,9 +203,13 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
     start()
   }
 
+  const delaysMs = (): number => Math.abs(ownMs(clock) - clock.nowMs())
+
   function ask(node: NodeId, groups: readonly GroupName[], released: readonly GroupName[] = []): void {
     if (closed || underWay.has(node) || clock.nowMs() < restsUntilMs) return
     let blockedMs = 0
+    /** All delays of this process until the start of the last probe. */
+    let earlierDelaysMs = delaysMs()
     const check = { cancel(): void {}, mine: new Set<string>() }
     underWay.set(node, check)
 
@@ -211,7 +217,16 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
       underWay.delete(node)
       // On a busy host, rounds without a pause would leave tandemd no time to read heartbeats, or to start the groups.
       if (blockedMs > limitMs / 4) restsUntilMs = clock.nowMs() + Math.min(blockedMs, longestMs)
-      post({ type: 'asked', node, atMs, outcome: finding.is, by: finding.is === 'unable' ? finding.why : finding.by })
+      const lateMs = Math.round(delaysMs() - earlierDelaysMs)
+      const by = finding.is === 'unable' ? finding.why : finding.by
+      post({
+        type: 'asked',
+        node,
+        atMs,
+        ...(lateMs > 0 && { endedAtMs: clock.nowMs() - lateMs }),
+        outcome: finding.is,
+        by,
+      })
     }
 
     function begin(asked: readonly PeerQuestion[]): void {
@@ -219,6 +234,7 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
       const wasMine = (address: string): boolean => check.mine.has(address) || isMine(address, network().interfaces)
       const onBlocked = (ms: number): void => {
         blockedMs += ms
+        earlierDelaysMs = delaysMs()
       }
       check.cancel = askAll(asked, limitMs, tools, finding => end(atMs, finding), { onForeignHost, wasMine, onBlocked })
     }

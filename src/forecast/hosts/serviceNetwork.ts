@@ -177,7 +177,7 @@ export class ServiceNetwork {
       questions.delete(key)
       if (host.manager !== manager) return
       world.rules.peerAsked?.(host, node, outcome)
-      host.feed({ type: 'asked', node, atMs, outcome, by })
+      host.feed({ type: 'asked', node, atMs, endedAtMs: host.localMs, outcome, by })
     }
     const answerForAddress = (): void => answer('answered', `${node} answered ARP for an address`)
     const probe = (): void => {

@@ -130,6 +130,17 @@ describe('silence', () => {
     expect(outcomes()).toEqual([stallMs < 6_000 ? 'answered' : 'unable'])
   })
 
+  test('is as old as the stall after its probes', async () => {
+    const asking = await open({})
+    const atMs = clock.nowMs()
+    asking.ask(beta, [web])
+    await clock.advance(10)
+    clock.stall(3_000)
+    await clock.advance(1_000)
+    expect(outcomes()).toEqual(['silent'])
+    expect(posted[0]!.endedAtMs).toBeLessThan(atMs + 1_000)
+  })
+
   test('is reported within the limit if no question was answered', async () => {
     const asking = await open({})
     const atMs = clock.nowMs()
