@@ -1,6 +1,7 @@
 /** What can happen to the active host of a pair. */
 import { type Host, processesOf, runIn } from '../../test/hosts/host.ts'
 import { crash, cutHeartbeatLink, type Lab, otherThan, unplug } from '../../test/hosts/lab.ts'
+import { signal as signalIfThere } from '../../test/hosts/shell.ts'
 import { type Contender, webServer } from './contender.ts'
 
 interface Scene {
@@ -25,7 +26,8 @@ function signal({ active, contender }: Scene, which: 'main' | 'deciding' | 'all'
   if (pids.length === 0) throw new Error(`no daemon of ${contender.name} was found`)
   // Otherwise one of them could react to the end of another.
   if (which === 'all') for (const pid of pids) process.kill(pid, 'SIGSTOP')
-  for (const pid of pids) process.kill(pid, name)
+  // The children of tandem-lease die with it.
+  for (const pid of pids) signalIfThere(pid, name)
   return Promise.resolve()
 }
 
