@@ -2,7 +2,7 @@
 import { createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import type { BeatEffect, BeatEvent } from '../membership/beatState.ts'
-import { bind, receive, remove } from './managerSocket.ts'
+import { bindOrWarn, receive } from './managerSocket.ts'
 
 export interface LeaseSocket {
   tell(effect: Extract<BeatEffect, { type: 'lease' | 'ping' }>): void
@@ -30,12 +30,7 @@ export async function openLeaseSocket(runDir: string, post: (event: BeatEvent) =
     renewer = socket
     receive(socket, { onLine })
   })
-  try {
-    remove(path)
-    await bind(server, path)
-  } catch (error) {
-    process.stderr.write(`tandem-beat: ${path}: ${(error as Error).message}\n`)
-  }
+  await bindOrWarn(server, path)
   return {
     tell(effect) {
       // If lines pile up, the renewer is frozen, and the manager replaces it.

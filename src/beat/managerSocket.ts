@@ -64,7 +64,7 @@ export async function listen(runDir: string, listener: ManagerListener): Promise
 }
 
 /** Listens on a Unix socket with mode 0600. Uses the umask, because another user could connect before a later chmod. */
-export function bind(server: Server, path: string): Promise<void> {
+function bind(server: Server, path: string): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', reject)
     const before = process.umask(0o177)
@@ -118,10 +118,20 @@ function writePid(path: string): void {
   }
 }
 
-export function remove(path: string): void {
+function remove(path: string): void {
   try {
     unlinkSync(path)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+  }
+}
+
+/** For a socket that the heartbeats do not need: a failure does not end this process. */
+export async function bindOrWarn(server: Server, path: string): Promise<void> {
+  try {
+    remove(path)
+    await bind(server, path)
+  } catch (error) {
+    process.stderr.write(`tandem-beat: ${path}: ${(error as Error).message}\n`)
   }
 }

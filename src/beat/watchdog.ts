@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import type { Timing } from '../common/types.ts'
 import type { Heard } from '../membership/membership.ts'
 import type { HoldLimit } from './lines.ts'
-import { bind, remove } from './managerSocket.ts'
+import { bindOrWarn } from './managerSocket.ts'
 
 export interface LastSigns extends HoldLimit {
   /** When the manager of this node was last active. */
@@ -53,12 +53,7 @@ export async function openWatchdogLink(runDir: string): Promise<WatchdogLink> {
     socket.on('close', () => clients.delete(socket))
     socket.resume() // otherwise 'close' is not emitted when the client ends
   })
-  try {
-    remove(path)
-    await bind(server, path)
-  } catch (error) {
-    process.stderr.write(`tandem-beat: ${path}: ${(error as Error).message}\n`)
-  }
+  await bindOrWarn(server, path)
   return {
     isOpen: () => clients.size > 0,
     tell(inMs, { deadtimeMs }) {
