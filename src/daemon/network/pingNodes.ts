@@ -154,6 +154,7 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
     let refilledAtMs = Number.NEGATIVE_INFINITY
     let dueAtMs = Number.POSITIVE_INFINITY
     let lateAtMs = Number.NEGATIVE_INFINITY
+    let echoArrivedAtMs = Number.NEGATIVE_INFINITY
     let cancel = (): void => {}
     let isSkipping = before !== undefined
 
@@ -170,6 +171,7 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
     }
 
     function echoed(sentAtMs: number, tookMs: number, ttl: number): void {
+      echoArrivedAtMs = sentAtMs + tookMs
       const isNeighbour = address!.includes(':') || hasPassedNoRouter(ttl)
       take(withEcho(answers, { sentAtMs, tookMs, isNeighbour }, timing), sentAtMs + tookMs)
     }
@@ -231,6 +233,8 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
     function send(address: string, link: OnLink | undefined, needsEcho: boolean): void {
       if (needsEcho || link === undefined)
         prober.echo(address, ({ sentAtMs, ttl }) => isClosed || echoed(sentAtMs, tripSince(sentAtMs), ttl))
+      // A ping node that is only slow sends a stream of echoes, which has no gap to fill.
+      if (needsEcho && clock.nowMs() - echoArrivedAtMs < refillMs) return
       if (known !== undefined && ++known.missed > mostMissed) known = undefined
       if (link !== undefined) prober.link({ ...link, address, to: known && (known.hardware || 'one') }, answered)
     }

@@ -140,7 +140,7 @@ test.each([
   ['limited', { limitMs: 1_000 }, 8],
   ['lossy', { loss: 0.1 }, 8],
   ['lossy and behind a router', { loss: 0.1, isOnLink: false }, 8],
-  ['slow', { tripMs: 300 }, 26],
+  ['slow', { tripMs: 300 }, 15],
 ])('a router that is %s leaves no gap, also when the peer falls silent', async (_, changes, perSecond) => {
   open(changes)
   await pass(3_000)
