@@ -80,6 +80,8 @@ export interface Renewal {
   readonly isKnown: boolean
   readonly isKept: boolean
   readonly endsMs: number
+  /** When the renewer said that. It repeats it each second while the manager does not ask it. */
+  readonly heardAtMs: number
   /** The end of the lease that the renewer was told last. */
   readonly toldMs: number
   /** When the ping nodes were last asked, and when the newest request was sent that one has answered. */
@@ -255,6 +257,7 @@ export const newBeat: BeatState = {
     isKnown: false,
     isKept: false,
     endsMs: 0,
+    heardAtMs: 0,
     toldMs: 0,
     askedAtMs: 0,
     pingedAtMs: Number.NEGATIVE_INFINITY,

@@ -36,7 +36,7 @@ export function beatStep(before: BeatState, event: BeatEvent, nowMs: number): Ne
   const { config } = before
   if (config === undefined) {
     if (event.type === 'end' || event.type === 'restart') return [before, [{ type: 'exit' }]]
-    return [event.type === 'kept' ? { ...before, renewal: withNews(before.renewal, event) } : before, nothing]
+    return [event.type === 'kept' ? { ...before, renewal: withNews(before.renewal, event, nowMs) } : before, nothing]
   }
   const lateMs = nowMs - nextReadMarkMs(before)
   if (event.type === 'timer' && nowMs < nextBeatMs(before)) return [before, nothing]
@@ -68,7 +68,7 @@ function handle(step: Step, event: Exclude<BeatEvent, { type: 'settings' }>): vo
   else if (event.type === 'restart' && beginBridge(step)) sendHeartbeat(step)
   else if (event.type === 'end' || event.type === 'restart') leave(step)
   else if (event.type === 'terms' || event.type === 'kept' || event.type === 'pinged')
-    state.renewal = withNews(state.renewal, event)
+    state.renewal = withNews(state.renewal, event, step.nowMs)
 }
 
 function useReport(step: Step, report: Report): void {

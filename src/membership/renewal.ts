@@ -13,6 +13,7 @@ import {
   holdWhileSupported,
   leaseKind,
   leaseMarginMs,
+  lifetimeSeconds,
   silentAfterMs,
   supportOf,
 } from '../common/lease.ts'
@@ -82,13 +83,29 @@ function longLeaseMs({ state, config, nowMs }: Step): number {
   return leftMs > holdWhileAwake(config.timing, 0) && leaseKind(config.timing) !== 'none' ? leftMs : 0
 }
 
+/** A renewer that lives speaks to the manager or to this process within this time. */
+const renewerSilentMs = 2_500
+
+/**
+ * Only the manager and the renewer can remove an address. If both are silent, a flush of the firewall would leave it to its lifetime.
+ * Returns the deadtime that outlasts that lifetime; 0: none is needed.
+ */
+function unguardedDeadtimeMs({ state, config: { timing }, nowMs }: Step): number {
+  const { renewal, managerSeenAtMs, pause } = state
+  const goneMs = Math.max(managerSeenAtMs, renewal.heardAtMs, pause?.wokeAtMs ?? never) + renewerSilentMs
+  if (!timing.exactLease || !renewal.isKept || nowMs < goneMs) return 0 // rule: silent-renewer-prolongs-deadtime
+  const seconds = lifetimeSeconds(timing)
+  const lastCountedMs = Math.min(nowMs, managerSeenAtMs + graceMs(timing, reportsOf(state))) // rule: lifetime-counts-from-end-of-grace
+  return 1_000 * Math.ceil((goneMs + 1_000 * seconds + leaseMarginMs(seconds) - lastCountedMs) / 1_000)
+}
+
 /** The deadtime for the next heartbeat. No peer takes over after a shorter silence, so it must outlast the lease. */
 export function announcedDeadtimeMs(step: Step): number {
   const { timing } = step.config
   const seconds = Math.ceil(longLeaseMs(step) / 1_000)
   const coveringMs = seconds === 0 ? 0 : 1_000 * seconds + leaseMarginMs(seconds) // rule: deadtime-covers-long-lease
   const bridgingMs = step.state.renewal.bridge === undefined ? 0 : bridgeDeadtimeMs(timing)
-  return Math.max(timing.deadtimeMs, coveringMs, bridgingMs)
+  return Math.max(timing.deadtimeMs, coveringMs, bridgingMs, unguardedDeadtimeMs(step))
 }
 
 /** Called after each event. A renewal is worth its cost if it adds a fifth to what is left. */
@@ -113,7 +130,7 @@ export function renew(step: Step): void {
 
 type News = Extract<BeatEvent, { type: 'terms' | 'kept' | 'pinged' }>
 
-export function withNews(before: Renewal, news: News): Renewal {
+export function withNews(before: Renewal, news: News, nowMs: number): Renewal {
   if (news.type === 'terms') return { ...before, terms: news.terms }
   if (news.type === 'pinged') return { ...before, pingedAtMs: Math.max(before.pingedAtMs, news.atMs) }
   const isKept = news.endsMs !== undefined
@@ -122,6 +139,7 @@ export function withNews(before: Renewal, news: News): Renewal {
     isKnown: true,
     isKept,
     endsMs: news.endsMs ?? never,
+    heardAtMs: nowMs,
     toldMs: before.isKept ? before.toldMs : never,
   }
 }

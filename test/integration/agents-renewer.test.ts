@@ -26,6 +26,7 @@ import {
   shown,
   standInForBeat,
   startBriefly,
+  startRenewer,
   timing,
   useLeaseLab,
   v4,
@@ -272,6 +273,36 @@ describe('a process that fails', withNft, () => {
     await sleep(500)
     process.kill(childrenOf(renewerPid())[0]!, 'SIGSTOP')
     await expect.poll(() => isThere(v4.address), { timeout: 10_000 }).toBe(false)
+  })
+
+  test.for(['before', 'after'])(
+    'a renewer that is started again without a manager removes the addresses, with a flush %s its start',
+    async when => {
+      const untilMs = await startBriefly(v4, v6)
+      await onServer(`ip addr add ${other.address}/32 dev eth0 preferred_lft 0`)
+      await crash()
+      if (when === 'before') await onServer('nft flush ruleset')
+      await startRenewer()
+      if (when === 'after') {
+        await onServer('nft flush ruleset')
+        await sleep(untilMs - 1_000 - nowMs())
+        expect(await both()).toEqual([true, true])
+      }
+      await removed(v4.address)
+      await removed(v6.address)
+      expect(await isThere(other.address)).toBe(true)
+    },
+  )
+
+  test('it leaves an address alone that was stopped before', async () => {
+    await startBriefly(v4)
+    await lab.host.addresses.remove([v4])
+    await expect.poll(async () => (await lookAtRenewer()).kept).toEqual([])
+    await crash()
+    await onServer(`nft flush ruleset; ip addr add ${v4.address}/32 dev eth0 preferred_lft 0`)
+    await startRenewer()
+    await sleep(1_500)
+    expect(await isThere(v4.address)).toBe(true)
   })
 
   test('a killed child is replaced', async () => {

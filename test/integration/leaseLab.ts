@@ -4,7 +4,7 @@
  */
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -18,6 +18,7 @@ import type { Timing } from '../../src/common/types.ts'
 import { raisePriority } from '../../src/daemon/host/leaseInUse.ts'
 import { nowMs } from '../../src/system/clock.ts'
 import { readIfThere } from '../../src/system/optionalFiles.ts'
+import { ownProgram } from '../../src/system/program.ts'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
 import { patienceMs, run, sleep, until } from '../hosts/shell.ts'
 import { endChildren, isRenewer, ownChild } from './keeperLab.ts'
@@ -196,6 +197,16 @@ export async function lookAtRenewer(): Promise<RenewerState> {
   const [line] = await once(createInterface({ input: socket }), 'line')
   socket.destroy()
   return JSON.parse(line)
+}
+
+/** Starts a renewer without a manager, as systemd does. */
+export async function startRenewer(): Promise<void> {
+  const options = ['--run-dir', lab.dir, '--beat-dir', lab.dir, '--stay']
+  const ignored = { line() {}, complaint() {}, ended() {} }
+  rmSync(join(lab.dir, 'lease.sock'), { force: true })
+  ownChild('nsenter', [`--net=${lab.server.netns}`, ownProgram('lease'), ...options], ignored)
+  await expect.poll(() => existsSync(join(lab.dir, 'lease.sock'))).toBe(true)
+  await lookAtRenewer()
 }
 
 /** Starts a renewer that can be delayed. Returns a function that sets the Perl code to run before each frame for a `$timer`. */

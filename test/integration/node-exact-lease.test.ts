@@ -240,6 +240,20 @@ describe('the exact lease', { ...needs('nftables'), timeout: isLong ? 3_600_000 
       expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
     })
 
+    test('if tandem-lease hangs after the manager and the rules are flushed, the peer waits for the end of the lifetime', async () => {
+      const beganMs = await start(
+        haCfAt(deadtime)
+          .replace(/^split_policy .*/m, '')
+          .concat('\nsplit_policy take\n'),
+      )
+      freezeManager(alpha)
+      await sleep(10_000)
+      freezeRenewer(alpha)
+      await nft(alpha, 'flush ruleset')
+      await holders.untilOnly('beta', ways, graceMs + patienceMs)
+      expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
+    })
+
     test('without peer and manager, the address answers while the ping node does, and less than a deadtime longer', async () => {
       const beganMs = await start(haCfAt(deadtime).replace(/^ping .*/m, `ping ${await lab.gateway()}`))
       await shutDown(beta, alpha)

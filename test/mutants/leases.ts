@@ -78,6 +78,17 @@ export const leaseMutants: readonly Mutant[] = [
     becomes: 'true',
   },
   {
+    name: 'no peer waits for the lifetime of an address that nobody can remove',
+    rule: 'silent-renewer-prolongs-deadtime',
+    part: 'nowMs < goneMs',
+    becomes: 'true',
+  },
+  {
+    name: 'the deadtime for such an address shrinks after the last heartbeat that counts',
+    rule: 'lifetime-counts-from-end-of-grace',
+    becomes: 'const lastCountedMs = nowMs',
+  },
+  {
     name: 'the lease of the former times is not announced',
     rule: 'old-lease-is-announced',
     part: 'before.isKept ?',

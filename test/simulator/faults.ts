@@ -1,9 +1,11 @@
 /** The faults and operator commands (orders) that a simulation can perform. Each is a line of text such as `cut alpha beta`. */
 
+import { lifetimeSeconds } from '../../src/common/lease.ts'
 import { type GroupName, isHealthCheck, type NodeId } from '../../src/common/types.ts'
 import { damages, type Order, type Scope, type SuspensionOrder } from '../../src/core/events.ts'
 import { sendToBeat } from '../../src/forecast/hosts/beat.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
+import { kernelDelayMs } from '../../src/forecast/hosts/machine.ts'
 import { feed } from '../../src/forecast/hosts/manager.ts'
 import { normalConditions } from '../../src/forecast/hosts/network.ts'
 import { tellKept } from '../../src/forecast/hosts/renewer.ts'
@@ -101,6 +103,16 @@ const actions: Readonly<Record<string, Action>> = {
     const host = world.host(name as NodeId)
     host.tellBeat = () => sendToBeat(host, { type: 'kept', endsMs: undefined })
     tellKept(host)
+    return true
+  },
+  /** `unguard NODE`: its renewer hangs for good just after a renewal, and its firewall is flushed. The lifetimes are left. */
+  unguard(world, [name]) {
+    const { machine, files } = world.host(name as NodeId)
+    const seconds = lifetimeSeconds(files.timing)
+    machine.hasRenewer = false
+    for (const instance of machine.instances.values())
+      if (instance.kept)
+        Object.assign(instance, { kept: false, untilMs: world.nowMs + 1_000 * seconds + kernelDelayMs(seconds) })
     return true
   },
   /** `older NODE`: its heartbeats lack the flag of the long grace, as those of release 0.2.0 do. */

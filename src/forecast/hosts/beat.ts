@@ -6,7 +6,7 @@ import { type Codebook, codebook } from '../../membership/codebook.ts'
 import type { Datagram } from '../../membership/datagram.ts'
 import { beatStep, nextBeatMs } from '../../membership/heartbeat.ts'
 import { decode, encode } from '../../membership/packet.ts'
-import { renewForBeat } from './renewer.ts'
+import { renewForBeat, showAlive } from './renewer.ts'
 import type { Files } from './setting.ts'
 import type { Beat, BeatOrder, Host, SentDatagram } from './types.ts'
 
@@ -106,7 +106,9 @@ function wakeBeat(host: Host, beat: Beat, dueMs: number): void {
   host.world.at(atMs, () => {
     if (host.beat !== beat || beat.wakeAtMs !== atMs) return
     beat.wakeAtMs = Number.POSITIVE_INFINITY
-    if (!beat.paused) stepBeat(host, { type: 'timer' })
+    if (beat.paused) return
+    showAlive(host, beat.state)
+    stepBeat(host, { type: 'timer' })
   })
 }
 

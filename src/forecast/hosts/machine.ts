@@ -29,12 +29,14 @@ export interface Machine {
   allowedMs: number
   /** The peers that this host did not hear when `allowedMs` was set. */
   unheardPeers: ReadonlySet<NodeId>
+  hasRenewer: boolean
 }
 
 export const newMachine = (): Machine => ({
   instances: new Map(),
   allowedMs: Number.NEGATIVE_INFINITY,
   unheardPeers: new Set(),
+  hasRenewer: true,
 })
 
 const notLive = (): Instance => ({
@@ -126,4 +128,4 @@ export function grantedLease(timing: Timing, allowedMs: number): { lastsMs: numb
 }
 
 const exactDelayMs = 40
-const kernelDelayMs = (seconds: number): number => 1_250 + (seconds * 1_000) / 8
+export const kernelDelayMs = (seconds: number): number => 1_250 + (seconds * 1_000) / 8

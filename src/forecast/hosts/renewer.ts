@@ -1,5 +1,6 @@
 /** Simulates the renewer of a host (`bin/lease`). It keeps the addresses for as long as it is told, and outlives both daemons. */
 import { leaseMs } from '../../common/lease.ts'
+import type { BeatState } from '../../membership/beatState.ts'
 import { isLive, lease } from './machine.ts'
 import type { Host } from './types.ts'
 
@@ -34,10 +35,18 @@ export function renewKept(host: Host): void {
     world.after(lengthMs / 3, () => machine.allowedMs === allowedMs && renewKept(host))
 }
 
+const keptUntilMs = (host: Host): number | undefined =>
+  keptOn(host).length > 0 ? host.machine.allowedMs - host.clockZeroMs : undefined
+
 /** Tells the heartbeat process whether addresses are kept, and until when. */
 export function tellKept(host: Host): void {
-  const { machine, world } = host
-  const isKept = keptOn(host).length > 0
-  const endsMs = isKept ? machine.allowedMs - host.clockZeroMs : undefined
-  world.after(0, () => host.tellBeat({ type: 'kept', endsMs }))
+  const endsMs = keptUntilMs(host)
+  host.world.after(0, () => host.tellBeat({ type: 'kept', endsMs }))
+}
+
+/** While no manager asks the renewer, it shows the heartbeat process that it lives. */
+export function showAlive(host: Host, { renewal, managerSeenAtMs }: BeatState): void {
+  if (!host.files.timing.exactLease || !renewal.isKept || !host.machine.hasRenewer) return
+  if (host.localMs - Math.max(managerSeenAtMs, renewal.heardAtMs) > 1_200)
+    host.tellBeat({ type: 'kept', endsMs: keptUntilMs(host) })
 }
