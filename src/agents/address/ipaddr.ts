@@ -76,9 +76,9 @@ async function answersFromLo(
   { family, address }: ServiceAddress,
   { device, mac }: Interface,
 ): Promise<readonly Hindrance[]> {
-  if (family !== 4 || mac === undefined || !host.addresses.answersAnyArp(device)) return []
+  if (family !== 4 || mac === undefined) return []
   const lo = await host.addresses.destination({ family, address, prefix: 32, device: 'lo' })
-  if (!('device' in lo) || addressesOn(lo, address).length === 0) return []
+  if (!('device' in lo) || addressesOn(lo, address).length === 0 || !host.addresses.answersAnyArp(device)) return []
   const settings = ['arp_ignore=1', 'arp_announce=2'].map(one => shellWord(`net/ipv4/conf/${device}/${one}`)).join(' ')
   const text = `${address} is on lo too, so this node answers ARP for it while another node runs it`
   const advice = adviseIn`remove it from lo, or type: ${typed(`sysctl -w ${settings}`)}, and add that to /etc/sysctl.d`

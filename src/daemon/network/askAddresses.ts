@@ -72,8 +72,10 @@ interface Target {
   hangUp(): void
 }
 
-/** With more addresses than this, each is asked less often, and only these few get pings. */
+/** So many addresses get pings, and so many unclear ones are asked at once. */
 const mostAtOnce = 64
+/** With more addresses than this, each that answers is asked less often. Each question is a broadcast. */
+const mostCalm = 32
 /** In a large cluster, only the nodes that are next in line ask. */
 const mostAskers = 2
 /** Hardly any host serves this port, so a connection is refused without a line in a log. */
@@ -277,7 +279,7 @@ export function askAddresses(options: AskOptions): AddressClient {
   function nextBatch<Item>(items: readonly Item[]): readonly Item[] {
     batchAt = batchAt < items.length ? batchAt : 0
     const from = batchAt
-    batchAt += mostAtOnce
+    batchAt += mostCalm
     return items.slice(from, batchAt)
   }
 
