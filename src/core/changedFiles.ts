@@ -12,6 +12,7 @@
  */
 import { contentsOf } from '../common/digest.ts'
 import type { Claim, Group, GroupName, NodeId, Timing } from '../common/types.ts'
+import { isOfFormerGroup } from '../membership/claims.ts'
 import type { Peer } from '../membership/membership.ts'
 import { sameList } from '../membership/report.ts'
 import type { ClusterConfig, Known, Saved } from './events.ts'
@@ -110,6 +111,7 @@ export function hasOtherFiles(c: Cluster, group: Group, peer: Peer): boolean {
   if (isAlike(c, group.name, report.claims.get(group.name))) return false
   const isOther = ([name, claim]: readonly [GroupName, Claim]): boolean =>
     name !== group.name &&
+    !isOfFormerGroup(claim) &&
     !isAlike(c, name, claim) &&
     (claim.state !== 'stopped' || mayStartThere(c, group.name, claim, peer))
   return [...report.claims].some(isOther)

@@ -134,7 +134,7 @@ function differencesOf(
       const contrast = aged(before.get(key), is, saidAtMs, waitMs, oldAfterMs(waitMs, timing), nowMs)
       if (contrast !== noDifference) found.set(key, contrast)
     }
-    const comparable = c.config.ipfail && report.configDigest === c.config.configDigest // rule: compare-only-equal-ping-nodes
+    const comparable = report.configDigest === c.config.configDigest // rule: compare-only-equal-ping-nodes
     // A ping node that answers seldom seems dead now and then, to one node and not to the other.
     const isSteady = !c.flags.has('poorPings') && !report.poorPings
     put(node, comparable && isSteady ? compare(report.pings, mine) : 'level', pingWaitMs(timing))
@@ -205,7 +205,7 @@ export function betterThere(c: Cluster, group: Group, node: NodeId): Better | un
   const { assignment, run } = c.groups.get(group.name)!
   if (peer?.health !== 'up' || run.blocked !== undefined || c.standing.disarmed) return undefined // rule: no-hand-over-while-disarmed
   const { is, age, changedAtMs, because } = differenceTo(c, group, node)
-  if (is !== 'better') return undefined
+  if (is !== 'better' || (because === 'ping-lost' && !c.config.ipfail)) return undefined // rule: ping-nodes-move-only-with-ipfail
   const orderedSinceMs = c.connectivity.ordered.get(group.name)?.hereSinceMs ?? nowhere
   if (assignment.by === 'operator' && changedAtMs <= orderedSinceMs) return undefined // rule: order-outlives-older-differences
   // Without carrier, leased addresses serve nobody here, so one more move costs nothing.

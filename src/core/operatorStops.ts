@@ -5,7 +5,7 @@
  * The owner waits until `tandem start` is on its own disk: otherwise a restart of its manager would find the old `tandem stop`
  * there, and stop the group again.
  */
-import type { Claim, Group, GroupName, Halts } from '../common/types.ts'
+import { type Claim, claimFlags, type Group, type GroupName, type Halts, mostGroups } from '../common/types.ts'
 import { isPlausible } from '../resources/epoch.ts'
 import type { Halt, Order, Saved } from './events.ts'
 import { noGroup, refuse, type Verdict, whyBlocked } from './refusals.ts'
@@ -62,12 +62,38 @@ export const mayStartByDisk = ({ disk, groups }: Cluster, { name }: Group): bool
   !disk.writable || (disk.saved.halts.get(name) ?? neverStopped).count === groups.get(name)!.halt.count // rule: full-disk-prevents-no-start
 
 /** The `tandem stop` and `tandem start` orders to save. Returns the map that is on disk if nothing has changed. */
-export function stopsToSave({ disk, groups }: Cluster): Saved['halts'] {
+export function stopsToSave(c: Cluster): Saved['halts'] {
+  const { disk, groups } = c
   const { halts } = disk.saved
   if (halts.size === 0 && [...groups.values()].every(({ halt }) => halt.count === 0)) return halts
-  const wanted = [...groups].filter(([, { halt }]) => halt.count > 0)
-  const same = wanted.length === halts.size && wanted.every(([name, { halt }]) => halts.get(name) === halt)
-  return same ? halts : new Map(wanted.map(([name, { halt }]) => [name, halt]))
+  const listed = [...groups].flatMap(([name, { halt }]) => (halt.count > 0 ? [[name, halt] as const] : []))
+  const wanted = [...listed, ...(haveAllOurGroups(c) ? [] : stopsOfFormerGroups(c))] // rule: stop-outlives-its-line
+  const same = wanted.length === halts.size && wanted.every(([name, halt]) => halts.get(name) === halt)
+  return same ? halts : new Map(wanted)
+}
+
+const haveAllOurGroups = ({ members, config }: Cluster): boolean =>
+  [...members.peers.values()].every(
+    ({ node, health, report }) =>
+      node === config.witness || (health === 'up' && report?.groupsDigest === config.groupsDigest),
+  )
+
+/** The stops of groups that have left haresources here. A node that was off may still list them, and would start them. */
+const stopsOfFormerGroups = ({ disk, groups }: Cluster): readonly (readonly [GroupName, Halt])[] =>
+  [...disk.saved.halts].filter(([name, { count }]) => isOdd(count) && !groups.has(name))
+
+/** The claims that pass such stops on. Their assignment is the oldest that there can be, so it replaces none. */
+export function claimsOfFormerGroups(c: Cluster): ReadonlyMap<GroupName, Claim> {
+  const stops = stopsOfFormerGroups(c).slice(0, Math.max(0, mostGroups - c.groups.size))
+  const first = c.config.nodes.reduce((a, b) => (b < a ? b : a))
+  const assignment = { owner: first, epoch: { counter: 0, minter: first }, by: 'policy', because: 'home' } as const
+  const flags = Object.fromEntries(claimFlags.map(flag => [flag, false])) as Record<
+    (typeof claimFlags)[number],
+    boolean
+  >
+  return new Map(
+    stops.map(([name, { count }]) => [name, { ...flags, assignment, state: 'stopped', halts: count, contents: 0 }]),
+  )
 }
 
 /** The message for a group that an operator has stopped, with the reason if one was given. */

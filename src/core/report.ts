@@ -13,6 +13,7 @@ import { sharesTurn } from './fenceTurn.ts'
 import { heldLonger, heldUntilMs, isShortLease, nextHoldAtMs } from './heldAddresses.ts'
 import { keptReport } from './learn.ts'
 import type { Note } from './note.ts'
+import { claimsOfFormerGroups } from './operatorStops.ts'
 import { whyOtherFiles } from './refusals.ts'
 import { listsOtherNodes, silence } from './silence.ts'
 import type { Cluster } from './state.ts'
@@ -59,7 +60,14 @@ function claimsOf(c: Cluster, mayDiffer: (group: GroupName) => boolean = () => t
     claims ??= new Map(last)
     claims.set(group.name, claim)
   }
-  return claims ?? last ?? new Map()
+  return withFormerGroups(c, claims ?? last ?? new Map())
+}
+
+function withFormerGroups(c: Cluster, claims: Report['claims']): Report['claims'] {
+  if (c.disk.saved.halts.size === 0 && claims.size === c.groups.size) return claims
+  const former = claimsOfFormerGroups(c)
+  if (claims.size === c.groups.size + former.size && [...former.keys()].every(name => claims.has(name))) return claims
+  return new Map([...[...claims].filter(([name]) => c.groups.has(name)), ...former])
 }
 
 /**
@@ -117,7 +125,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
       sameNodes(idleOf(c), lastReport.idle))
   if (lastReport !== undefined && same && samePeers && sameDetail) return c // rule: report-deaths-at-once
   const mayDiffer = sameDetail ? claimChanged(before, c) : () => true
-  const claims = mayDiffer === undefined ? lastReport?.claims : claimsOf(c, mayDiffer)
+  const claims = mayDiffer === undefined ? lastReport && withFormerGroups(c, lastReport.claims) : claimsOf(c, mayDiffer)
   // `claimsOf` returns another map only if a claim differs, so the maps need not be compared.
   const report = keptReport(claims === lastReport?.claims ? lastReport : undefined, reportOf(c, claims))
   if (report === lastReport) return c

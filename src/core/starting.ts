@@ -7,6 +7,7 @@
 import { exactSeconds } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Claim, Group, NodeId } from '../common/types.ts'
+import { isOfFormerGroup } from '../membership/claims.ts'
 import { deadtimeOf, type Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import { hasOtherFiles, isOnUnlistedNode, mayUnlistedStop, otherFilesText } from './changedFiles.ts'
@@ -273,7 +274,7 @@ const reliesOnFullDisk = (c: Cluster, { gen }: Peer): boolean => !c.disk.writabl
 /** Does the report of a peer (`claim`) show the same owner and the same last move of the group as this node knows? */
 function isAgreed(c: Cluster, { name }: Group, claim: Claim | undefined): boolean {
   const ours = c.groups.get(name)!.assignment
-  const theirs = claim?.assignment ?? ours
+  const theirs = claim === undefined || isOfFormerGroup(claim) ? ours : claim.assignment
   return sameEpoch(theirs.epoch, ours.epoch) && theirs.owner === ours.owner
 }
 

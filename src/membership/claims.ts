@@ -56,6 +56,9 @@ function flagsOf(claim: Claim): number {
   return bits
 }
 
+/** The sender no longer lists the group, and only passes on that an operator has stopped it. */
+export const isOfFormerGroup = ({ contents, halts }: Claim): boolean => contents === 0 && halts > 0
+
 export interface Claims {
   readonly claims: ReadonlyMap<GroupName, Claim>
   /** Groups in maintenance. */
@@ -79,7 +82,7 @@ export function writeClaims(
   for (const [group, claim] of claims) {
     const { assignment, state, halts, contents, failing = 0 } = claim
     const { epoch, because } = assignment
-    const hash = book.groupHash.get(group)
+    const hash = book.groupHash.get(group) ?? (isOfFormerGroup(claim) ? book.hash(group) >>> 0 : undefined)
     const owner = book.indexOf.get(assignment.owner)
     const minter = book.indexOf.get(epoch.minter)
     if (hash === undefined || owner === undefined || minter === undefined) continue

@@ -15,6 +15,7 @@ export interface Codebook {
   readonly nodeOfHash: ReadonlyMap<number, NodeId>
   readonly groupHash: ReadonlyMap<GroupName, number>
   readonly groupOfHash: ReadonlyMap<number, GroupName>
+  readonly hash: Hash
 }
 
 type Hash = (text: string) => number
@@ -41,6 +42,7 @@ export function codebook(
     nodeOfHash: inverse(nodeHash),
     groupHash,
     groupOfHash: inverse(groupHash),
+    hash,
   }
 }
 

@@ -54,6 +54,18 @@ export const mutants: readonly Mutant[] = [
     part: 'fencing',
     becomes: 'false',
   },
+  {
+    name: 'a lost ping node moves a group without ipfail',
+    rule: 'ping-nodes-move-only-with-ipfail',
+    part: '!c.config.ipfail',
+    becomes: 'false',
+  },
+  {
+    name: 'the stop of a group ends with its line',
+    rule: 'stop-outlives-its-line',
+    part: 'haveAllOurGroups(c)',
+    becomes: 'true',
+  },
   { name: 'a lost address stays away beside a dead peer', rule: 'lost-address-needs-probes', becomes: '' },
   // The fencer of the daemon.
   {
@@ -1197,12 +1209,6 @@ export const mutants: readonly Mutant[] = [
     name: 'hand over while disarmed',
     rule: 'no-hand-over-while-disarmed',
     part: ' || c.standing.disarmed',
-    becomes: '',
-  },
-  {
-    name: 'hand over for ping nodes without ipfail',
-    rule: 'compare-only-equal-ping-nodes',
-    part: 'c.config.ipfail && ',
     becomes: '',
   },
   {

@@ -31,13 +31,15 @@ function change(files: Files, what: string, to: string): Files {
         ...files,
         groups: files.groups.map(({ noData: _, ...group }) => (to === 'none' ? { ...group, noData: true } : group)),
       }
+    case 'drop':
+      return { ...files, groups: files.groups.filter(({ name }) => name !== to) }
     case 'move': {
       const [name = '', line = ''] = to.split('>')
       return { ...files, groups: moved(files.groups, name, line) }
     }
     default:
       throw new Error(
-        `"${what}=${to}": write keepalive, warntime, deadtime, nodes, policy, pings, fencing, data or move`,
+        `"${what}=${to}": write keepalive, warntime, deadtime, nodes, policy, pings, fencing, data, drop or move`,
       )
   }
 }
