@@ -14,7 +14,8 @@ import { holdsNothing, type Outcome, type Resource } from '../common/types.ts'
 import { fileName, logName } from '../system/logs.ts'
 import { type BindContext, type Bound, defaultTimeouts, type NoAgent, neverStops } from './base/agent.ts'
 import type { Host } from './base/host.ts'
-import { done, failed, failedWith, isProblem, type Seen } from './base/results.ts'
+import { cannot, done, failed, failedWith, isProblem, type Seen } from './base/results.ts'
+import { checkedStop } from './checkedStop.ts'
 import { agentsFor, builtinFor, mayYield, resolve } from './resolve.ts'
 import { isScript, type Recorded, scriptStatus } from './scripts/scriptStatus.ts'
 import { systemd } from './systemd/systemd.ts'
@@ -31,6 +32,9 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
   const always = !isProblem(first) && ours !== undefined && !mayYield(resource, ours) ? first : undefined
   const record = recordOf(resource.name, host)
   const ofScript = scriptStatus(resource.name, host, record.state)
+  const ofStop = checkedStop(resource.name, host)
+  /** Why the resource could not be stopped, although it was never started here. */
+  let brokenWhy: string | undefined
 
   /** The agents that were found for this resource so far. Their objects are reused, because they keep state between operations. */
   const known = new Map<string, Bound>(isProblem(first) ? [] : [[nameOf(first), first]])
@@ -73,7 +77,13 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     return script !== undefined && record.startedEarlier() ? nameOf(script) : ''
   }
 
-  const isForeign = (): boolean => !isHome && (record.read() ?? (record.startedEarlier() ? 'started' : '')) === ''
+  const hasNoRecord = (): boolean => (record.read() ?? (record.startedEarlier() ? 'started' : '')) === ''
+  const isForeign = (): boolean => !isHome && hasNoRecord()
+  /** A status "stopped" ends the record too, but it may be wrong. Only a stop that succeeds empties this file. */
+  const unstopped = `${fileName(resource.name)}.unstopped`
+  const isUnstarted = (): boolean => hasNoRecord() && !host.sinceBoot.read(unstopped)
+  /** A script that has never given a clear answer may ignore its argument, and start its service. */
+  const mayAsk = (agent: Bound): boolean => !isScript(agent) || ofScript.isProven()
 
   let working = false
   /** Counts starts and stops. If it changes during a status check, the result of that check may be outdated. */
@@ -100,7 +110,10 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     const isTrusted = (agent.kind === 'systemd' || agent.kind === 'ocf') && record.state() === 'started'
     if (seen.advice && isTrusted) return { ...seen, status: 'running' }
     if (!wasWorking && changes === before && seen.status !== 'unknown') {
+      if (seen.status === 'stopped' && !hasNoRecord()) await host.sinceBoot.write(unstopped, 'yes\n')
       await record.write(seen.status === 'running' ? nameOf(agent) : '')
+      brokenWhy = undefined
+      if (mayAsk(agent)) await ofStop.saw(seen)
     }
     return seen
   }
@@ -119,13 +132,17 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     async start(_, options) {
       // If an earlier start is on record, the resource might still run under the agent that started it. `monitor` checks that, and
       // clears the record if the resource has stopped.
-      if (always === undefined && (record.read() ?? '') !== '') await monitor()
+      const wasStarted = record.state() === 'started'
+      const seen = always === undefined && (record.read() ?? '') !== '' ? await monitor() : undefined
+      if (wasStarted && seen?.status === 'running') return done // an address before it in the line is new
+      const wasUnstarted = isUnstarted()
       const agent = find()
       // Without an agent nothing can be started. Report success only if the resource might still be running from an earlier start.
       if (isMissing(agent)) return agent.mayRun ? done : failed(sentence(agent))
       await record.write(nameOf(agent), 'unsure')
       return change(async () => {
         const outcome = await agent.start(host, options)
+        if (!outcome.ok && outcome.isUnstarted && wasUnstarted) await record.write('')
         if (!outcome.ok) return outcome
         await record.write(nameOf(agent))
         if (isScript(agent)) await ofScript.started(agent)
@@ -139,8 +156,16 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
         return agent.mayRun
           ? { ok: false, why: sentence(agent), ...(agent.commands && { commands: agent.commands }) }
           : done
-      const outcome = await change(() => agent.stop(host))
+      const outcome = await change(async () => {
+        const told = await agent.stop(host)
+        return told.ok && mayAsk(agent) ? ofStop.check(told, () => agent.monitor(host, 'probe')) : told
+      })
+      if (outcome.ok && host.sinceBoot.read(unstopped)) await host.sinceBoot.write(unstopped, '')
       if (outcome.ok) await record.write('')
+      else if (isUnstarted() && agent.from !== undefined) {
+        brokenWhy = outcome.why
+        return { ...outcome, isUnstarted: true }
+      }
       if (outcome.ok || !isScript(agent) || ofScript.isProven()) return outcome
       await record.write(nameOf(agent), 'unsure')
       const remedy = adviseIn`the script cannot tell whether the service still runs: check that by hand. To tell Tandem that it is stopped, type: ${forget}`
@@ -149,10 +174,14 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     monitor,
     troubles: () => [
       ...((!isProblem(first) && first.troubles?.()) || []),
+      ...ofStop.troubles(),
       ...(context.operations?.check ? [] : ofScript.troubles()), // a check monitors what the script cannot
     ],
+    tellsStopped: ofStop.isBelieved,
     async ready() {
       const agent = find()
+      if (brokenWhy !== undefined) await monitor()
+      if (brokenWhy !== undefined) return [cannot(`its agent can neither check nor stop it: ${brokenWhy}`)]
       return isMissing(agent) ? [] : ((await agent.ready?.(host)) ?? [])
     },
   }

@@ -346,6 +346,8 @@ export type Outcome =
       readonly why: string
       /** The steps of the advice in `why`. The core and the state file keep only `why`. */
       readonly commands?: readonly Step[]
+      /** Since its boot, this node has neither started the resource nor seen it run. A start that the agent has refused is none. */
+      readonly isUnstarted?: true
     }
 
 /** What an agent adds to its reason if a start was ended at its time limit, and the reason does not say so yet. */

@@ -299,6 +299,9 @@ function checkScript(at: Word, resource: Resource, host: HostFacts, diagnostics:
   const meaning = host.meaning?.(resource)
   if (meaning !== undefined) diagnostics.note('HA224', at, meaning)
   for (const need of host.needs?.(resource) ?? []) diagnostics.warning('HA226', at, need)
+  // A start of tandemd must not wait for agents, and would go on anyway.
+  const faults = diagnostics.isStrict && !open ? host.parameterFaults?.(resource) : undefined
+  for (const fault of faults ?? []) diagnostics[fault.isDoubt ? 'doubt' : 'warning']('HA233', at, fault)
   if (text === undefined) return
   diagnostics.warning('HA210', at, { text, why: 'the group cannot start here', fix: remedyFor(resource, host) })
 }

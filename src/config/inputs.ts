@@ -74,6 +74,11 @@ export interface Parameter {
   readonly obsoletes?: string | undefined
 }
 
+/** A parameter of a resource that its agent does not know, or lacks. */
+export interface ParameterFault extends ProblemText {
+  readonly isDoubt: boolean
+}
+
 /** Why a script cannot run, or may fail, although it seems to be there: Windows line ends, for example. */
 export interface ScriptFault {
   readonly text: string
@@ -100,6 +105,8 @@ export interface HostFacts {
   meaning?(resource: Resource): string | undefined
   /** What will not work, because the agent of the resource needs Pacemaker. */
   needs?(resource: Resource): readonly { readonly text: string; readonly why: string; readonly fix: string }[]
+  /** Runs the agent of the resource, to ask for its description. */
+  parameterFaults?(resource: Resource): readonly ParameterFault[]
   scriptFault?(resource: Resource): ScriptFault | undefined
   programFault?(path: string): ScriptFault | undefined
   /** A program, followed by all its parent folders. Empty if it does not exist or cannot be executed. */

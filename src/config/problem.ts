@@ -288,6 +288,7 @@ export const codes = {
   HA230: 'wrong use of data=none',
   HA231: 'healthy:: without a name or a check',
   HA232: 'notify:: without a name or a command',
+  HA233: 'unknown or missing parameter of an OCF agent',
   HA301: 'invalid line',
   HA302: 'no auth line',
   HA303: 'undefined key',

@@ -250,10 +250,12 @@ export type Event =
   | { readonly type: 'duplicate-address'; readonly group: GroupName; readonly held: boolean }
   | { readonly type: 'order'; readonly id: number; readonly order: Order }
   /**
-   * The new configuration files no longer list some resources of this group. The daemon stops these resources itself, and no
+   * The new configuration files need the stop of some resources of this group. The daemon stops these resources itself, and no
    * other job of the group is started until that is done.
    */
   | { readonly type: 'removing'; readonly group: GroupName }
+  /** The new line of this group stays in force, whether it runs or not. */
+  | { readonly type: 'trial-over'; readonly group: GroupName }
   | { readonly type: 'leave' }
 
 export type Answer =
@@ -345,4 +347,6 @@ export interface ClusterConfig {
    * other node can run.
    */
   readonly oldFiles?: boolean
+  /** The groups that ran here until their lines were changed just now; see `trial` in `Run`. */
+  readonly onTrial?: readonly GroupName[] | undefined
 }

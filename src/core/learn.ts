@@ -4,7 +4,7 @@ import { hasWaited, readMark } from '../membership/judgement.ts'
 import { type Change, type Heard, hear, hearUnproven, hearUnreadable, type Peer } from '../membership/membership.ts'
 import { sameReport } from '../membership/report.ts'
 import { isPlausible, newer } from '../resources/epoch.ts'
-import { afterFailure, begin, claimState, failureLimitsOf, finish, holds } from '../resources/run.ts'
+import { afterFailure, afterTrial, begin, claimState, failureLimitsOf, finish, holds } from '../resources/run.ts'
 import { decisionOf } from './decision.ts'
 import type { Effect, Event } from './events.ts'
 import { successorAfterFailures } from './failures.ts'
@@ -113,6 +113,10 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
         : obey(c, event.id, event.order)
     case 'removing':
       return [withoutJobs(c, event.group), []]
+    case 'trial-over': {
+      const state = c.groups.get(event.group)!
+      return [withGroup(c, event.group, { ...state, run: afterTrial(state.run, groupOf(c, event.group)) }), []]
+    }
     case 'leave': {
       if (c.leaving !== undefined) return [c, []]
       const leaving = { sinceMs: nowMs, leftAtMs: undefined, giveUpAtMs: nowMs }
@@ -128,11 +132,14 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
 function withStrayCopy(c: Cluster, name: GroupName): Cluster {
   const state = c.groups.get(name)
   if (state === undefined || holds(state.run) || state.run.job !== undefined) return c
-  const runsThere = ({ health, report }: Peer): boolean =>
-    health !== 'dead' && ['starting', 'running', 'stuck'].includes(report?.claims.get(name)?.state ?? 'stopped')
-  if (![...c.members.peers.values()].some(runsThere)) return c
-  return withGroup(c, name, { ...state, run: { ...state.run, known: false } })
+  return runsElsewhere(c, name) ? withGroup(c, name, { ...state, run: { ...state.run, known: false } }) : c
 }
+
+const runsElsewhere = (c: Cluster, name: GroupName): boolean =>
+  [...c.members.peers.values()].some(
+    ({ health, report }: Peer) =>
+      health !== 'dead' && ['starting', 'running', 'stuck'].includes(report?.claims.get(name)?.state ?? 'stopped'),
+  )
 
 /** The report of a peer, with the end times of its suspension converted to the clock of this node. */
 function reportHeard(c: Cluster, before: Peer | undefined, heard: Heard): Report {
@@ -242,7 +249,10 @@ function finished(c: Cluster, id: number, outcome: Outcome): Next<Cluster, Effec
   const { name } = group
   const state = c.groups.get(name)!
   const job = state.run.job!
-  const after = finish(state.run, group, outcome)
+  // An agent that fails at every call only makes this node unready, if it was never started here and another node has the group.
+  const isIdle =
+    job.op === 'stop' && !outcome.ok && outcome.isUnstarted && state.run.had === 0 && runsElsewhere(c, name)
+  const after = finish(state.run, group, isIdle ? { ok: true } : outcome)
   const run = job.op === 'start' && !outcome.ok ? withReturn(c, group, after) : after
   const resources = namesOf(
     job,

@@ -12,13 +12,17 @@ import type { Group, GroupName, NodeId, Resource } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
 import type { Saved } from './events.ts'
+import { removed } from './newLines.ts'
 import type { Cluster } from './state.ts'
+import { isInMaintenance } from './suspension.ts'
 
 /** The settings from the new configuration files that this node checks before it accepts them. */
 interface NewFiles {
   readonly self: NodeId
   readonly nodes: readonly NodeId[]
   readonly groups: readonly Group[]
+  /** These are the former files, after a change that has failed. They may lack a whole group that the change has started. */
+  readonly isWayBack?: boolean
 }
 
 const doing = { start: 'started', stop: 'stopped', probe: 'checked' } as const
@@ -41,7 +45,7 @@ export function whyRefused(c: Cluster, next: NewFiles, atMs: number, gone: reado
   for (const group of c.config.groups) {
     const { run } = c.groups.get(group.name)!
     if (run.job !== undefined) return `${group.name} is being ${doing[run.job.op]}; try again when that is over`
-    const why = whyNotRemoved(c, group, next.groups, atMs)
+    const why = whyNotRemoved(c, group, next, atMs)
     if (why !== undefined) return why
   }
   return wouldStart(c.disk.saved, c.config.groups, next.groups, atMs)
@@ -64,44 +68,28 @@ const standsAside = ({ groups, config }: Cluster, { node, health, isReportOld, r
  * the group is gone, that may be a mistake, so the operator must stop the group first. Exception: a group of addresses is named
  * after its first address, so a new address makes it appear under a new name.
  */
-function whyNotRemoved(c: Cluster, group: Group, next: readonly Group[], atMs: number): string | undefined {
+function whyNotRemoved(
+  c: Cluster,
+  group: Group,
+  { groups: next, isWayBack }: NewFiles,
+  atMs: number,
+): string | undefined {
   const { name, resources } = group
   const lost = removed(group, next)
-  if (!holds(c.groups.get(name)!.run) || lost.length === 0) return undefined
+  const { run } = c.groups.get(name)!
+  if (!holds(run) || lost.length === 0) return undefined
+  // The reload repeats the stop that has failed, and goes on only if the resource cannot be running.
+  const dropsBlocker = run.blocked !== undefined && lost.some(at => resources[at]!.name === run.retry.stopOf)
+  if (dropsBlocker && !isInMaintenance(c, name)) return undefined
   const what = resources[lost[0]!]!.name
   const isNew = (one: Group): boolean => !c.config.groups.some(known => known.name === one.name)
   const goesOn = next.some(one => one.name === name || (resources.every(({ address }) => address) && isNew(one)))
-  if (lost.length === resources.length && !goesOn)
+  if (lost.length === resources.length && !goesOn && !isWayBack)
     return `${what} runs here, and the new haresources does not list it; if that is intended, type first: tandem stop ${shellWord(name)}`
   const still = standstills(c.disk.saved, atMs).find(one => one.name === name)
   if (still === undefined) return undefined
   return `${what} may run here, the new haresources does not list it, and ${name} ${still.is}; type first: ${still.type}`
 }
-
-/** The positions of those resources of the group that the new haresources lists in no line at all. */
-function removed({ resources }: Group, next: readonly Group[]): readonly number[] {
-  const listed = new Set(next.flatMap(group => group.resources.map(({ name }) => name)))
-  return resources.flatMap(({ name }, at) => (listed.has(name) ? [] : [at]))
-}
-
-/** Resources of a group that must stop before new files take effect, the last one first. */
-export interface Removal {
-  readonly group: GroupName
-  readonly at: readonly number[]
-}
-
-/**
- * The resources to stop because they run here and the new haresources no longer lists them. An address is stopped alone. Any other
- * resource may be in use by those after it in the line, so these are stopped first, and start again with the new files.
- */
-export const removals = (c: Cluster, next: readonly Group[]): readonly Removal[] =>
-  c.config.groups.flatMap(group => {
-    const lost = removed(group, next)
-    if (!holds(c.groups.get(group.name)!.run) || lost.length === 0) return []
-    const first = lost.find(at => !group.resources[at]!.address) ?? group.resources.length
-    const at = [...group.resources.keys()].filter(one => one >= first || lost.includes(one))
-    return [{ group: group.name, at: at.reverse() }]
-  })
 
 /** A group that must not be started now. */
 interface Standstill {

@@ -8,7 +8,7 @@
  */
 import type { Next } from '../common/types.ts'
 import { join } from '../membership/membership.ts'
-import { forgetAtMs } from '../resources/run.ts'
+import { forgetAtMs, withTrial } from '../resources/run.ts'
 import { assess, judge, standingAtStart } from './assess.ts'
 import { knownAtStart, takingTimes } from './changedFiles.ts'
 import { noConnectivity } from './connectivity.ts'
@@ -46,7 +46,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
         group.name,
         {
           assignment: initialAssignment(group),
-          run: runAtStart(group, saved), // rule: fail-counts-survive-restart
+          run: withTrial(runAtStart(group, saved), config.onTrial?.includes(group.name) === true), // rule: fail-counts-survive-restart
           halt: saved.halts.get(group.name) ?? neverStopped, // rule: operator-stops-survive-restart
         },
       ]),

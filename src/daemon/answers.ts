@@ -9,7 +9,7 @@ import type { Reloader } from './reloader.ts'
 import { parameterOf } from './state/settingsFor.ts'
 import { withHiddenPasswords } from './status/hiddenPasswords.ts'
 
-export function ownAnswers(present: Present, { status }: Daemon, reload: Reloader['reload']): Partial<Answers> {
+export function ownAnswers(present: Present, { status }: Daemon, reloader: Reloader): Partial<Answers> {
   const fence = (request: FenceRequest, tell: Tell) => present.node!.fence(request, note => tell({ note }))
   return {
     async status() {
@@ -21,7 +21,9 @@ export function ownAnswers(present: Present, { status }: Daemon, reload: Reloade
       const [node, order] = [present.node!, withGroupName(request.order, present.settings.groups)]
       return request.dryRun ? node.dryRun(order, tell) : node.order(order, request.wait, request.timeoutMs, tell)
     },
-    reload: ({ isLenient }, tell) => reload(note => tell({ note }), !isLenient),
+    reload: ({ isLenient, assumesStopped }, tell) =>
+      reloader.reload(note => tell({ note }), !isLenient, assumesStopped),
+    'reload-plan': ({ folder }) => reloader.plan(folder),
     'fence-test': fence,
     'fence-off': fence,
     'fence-prove': fence,

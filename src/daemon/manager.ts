@@ -2,10 +2,11 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { withoutExactLease } from '../common/lease.ts'
+import type { GroupName } from '../common/types.ts'
 import type { ConfigFiles } from '../config/inputs.ts'
 import type { ConfigProblem } from '../config/problem.ts'
 import type { Settings } from '../config/settings.ts'
-import { lineOf, notCopiedText, type ReadFiles } from '../files/configuration.ts'
+import { lineOf, notCopiedText, type ReadFiles, type TakenBack, takenBackProblem } from '../files/configuration.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { clocks, monotonicClock } from '../system/clock.ts'
 import { runner } from '../system/runner.ts'
@@ -24,7 +25,7 @@ import { daemonOf, type Present } from './present.ts'
 import { type FileWarnings, newFileWarnings } from './reload/fileWarnings.ts'
 import { savedForNext, untilSaved } from './reload/reload.ts'
 import { watchChanges } from './reload/watchChanges.ts'
-import { newReloader } from './reloader.ts'
+import { newReloader, type TakeBack } from './reloader.ts'
 import type { Startup } from './startup.ts'
 import { savedOf } from './state/savedState.ts'
 import { newGroupHistory } from './status/groupHistory.ts'
@@ -54,8 +55,10 @@ export async function openManager(
   milestone('manager-started', `tandemd started on ${initial.settings.self} (version ${version})`)
   if (initial.from === 'old') milestone('old-files', present.notInForce!.text)
 
-  const { reload, applyChanged, isReloading } = newReloader(startup, present, replaceNode)
-  const respond = responder(present, ownAnswers(present, daemon, reload), features)
+  const reloader = newReloader(startup, present, replaceNode)
+  const { reload, applyChanged, isReloading } = reloader
+  let filesInForce = initial.from === 'new' ? first.files : copy.read()?.files
+  const respond = responder(present, ownAnswers(present, daemon, reloader), features)
   const sockets = await openControl(dirs.runDir, respond).catch((error: Error) => fail(error.message, 1))
   const heldFile = keepHeldFile(dirs.runDir)
   const onSystemdUnits = shutdownOrderOf(startup)
@@ -75,7 +78,7 @@ export async function openManager(
   let lostLease: StatusProblem | undefined
   let changesLease: Present['node']
 
-  function runNode(fileWarnings: FileWarnings, was: Settings, oldFiles: boolean): void {
+  function runNode(fileWarnings: FileWarnings, was: Settings, oldFiles: boolean, onTrial?: readonly GroupName[]): void {
     const { settings } = present
     if (settings.timing.exactLease) raisePriority()
     const aboutLease = leaseLine(settings, fileWarnings.list())
@@ -88,6 +91,7 @@ export async function openManager(
     present.node = startNode(startup, {
       settings,
       oldFiles,
+      onTrial,
       saved: savedForNext(savedOf(stateFile.kept, clocks()), was, settings),
       features,
       groupHistory,
@@ -136,23 +140,37 @@ export async function openManager(
     runNode(present.fileWarnings!, was, node.state().config.oldFiles === true)
   }
 
-  function replaceNode(next: Settings, { problems, files }: ReadFiles): void {
-    lostLease = undefined
-    const was = present.settings
-    present.node!.detach()
-    present.settings = next
-    present.notInForce = undefined
-    journal.use(next.logging)
+  function replaceNode(next: Settings, { problems, files }: ReadFiles, onTrial: readonly GroupName[]): TakeBack {
+    const [was, formerFiles, formerWarnings] = [present.settings, filesInForce, present.fileWarnings!]
+    const hadOldFiles = present.node!.state().config.oldFiles === true
+    useSettings(next, undefined)
     inform('configuration reloaded')
     milestone('reloaded', 'the configuration was reloaded')
-    runNode(warningsOf(startup, problems, files), was, false)
+    runNode(warningsOf(startup, problems, files), was, false, onTrial)
+    changes.noteReload()
     keepCopy(files)
+    return why => {
+      useSettings(was, takenBackProblem(why))
+      milestone('old-files', present.notInForce!.text)
+      runNode(formerWarnings, next, hadOldFiles)
+      if (formerFiles !== undefined) keepCopy(formerFiles, { files, why })
+    }
+  }
+
+  function useSettings(settings: Settings, notInForce: StatusProblem | undefined): void {
+    lostLease = undefined
+    present.node!.detach()
+    present.settings = settings
+    present.notInForce = notInForce
+    journal.use(settings.logging)
   }
 
   /** If the files have errors at a later start, tandemd uses this copy of those that are in use now. */
-  function keepCopy(files: ConfigFiles): void {
-    changes.noteReload()
-    copy.save(files, present.settings).catch((error: Error) => journal.say('WARN', notCopiedText(copy.folder, error)))
+  function keepCopy(files: ConfigFiles, takenBack?: TakenBack): void {
+    filesInForce = files
+    copy
+      .save(files, present.settings, takenBack)
+      .catch((error: Error) => journal.say('WARN', notCopiedText(copy.folder, error)))
   }
 
   function exit(lastWork?: Promise<unknown>): void {
@@ -173,8 +191,10 @@ export async function openManager(
     start() {
       const warnings = warningsOf(startup, initial.problems, initial.from === 'new' ? first.files : undefined)
       runNode(warnings, initial.settings, initial.from === 'old')
-      if (initial.from === 'changed') void applyChanged()
-      else if (first.settings !== undefined) keepCopy(first.files)
+      if (initial.from === 'changed' && initial.takenBack === undefined) void applyChanged()
+      if (initial.from === 'changed' || first.settings === undefined) return
+      changes.noteReload()
+      keepCopy(first.files)
     },
     reload: () => void reload(inform, true),
     shutDown() {

@@ -17,14 +17,17 @@ import { watchHeldGroups } from './host/held.ts'
 import { type NodeOrders, nodeOrders } from './nodeOrders.ts'
 import { type NodeOptions, type NodeParts, openParts } from './nodeParts.ts'
 import { nodeStatus } from './nodeStatus.ts'
+import type { NodeOnTrial } from './reload/newLines.ts'
 import { type ReloadableNode, stopRemoved } from './reload/reload.ts'
 import { peersLostBy } from './reload/trial.ts'
+import type { LocalResources } from './resources/localResources.ts'
 import { startPeriodicChecks } from './resources/periodicChecks.ts'
 import type { Startup } from './startup.ts'
 import { type Loop, loopClock, startLoop } from './state/loop.ts'
 import { coreConfig } from './state/settingsFor.ts'
 
-export interface Node extends ReloadableNode, RunningNode, NodeOrders {
+export interface Node extends ReloadableNode, NodeOnTrial, RunningNode, NodeOrders {
+  readonly validate: LocalResources['validate']
   status(): Promise<Status>
   /** Like `status`, but at once: it does not test the state folder, and does not ask the heartbeat process for new figures. */
   quickStatus(): Status
@@ -108,7 +111,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     resources.close()
   }
 
-  const first = boot(coreConfig(settings, options.oldFiles), options.saved, nowMs())
+  const first = boot({ ...coreConfig(settings, options.oldFiles), onTrial: options.onTrial }, options.saved, nowMs())
   const perform = performer(parts, () => (leaving = true))
   const loop: Loop = startLoop(first, loopClock, perform, settled)
   stateFile.watch(parts.disk.notSaved)
@@ -139,6 +142,9 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     peersLostBy: next => peersLostBy(next, heartbeat, state),
     endTrial: heartbeat.restore,
     stopRemoved: next => stopRemoved(next, resources, loop, text => journal.say('info', text)),
+    validate: resources.validate,
+    monitor: resources.monitor,
+    endLineTrial: group => post({ type: 'trial-over', group }),
     whyLeaseFails: resources.leases.whyLeaseFails,
     lockedMemory: resources.leases.lockedMemory,
     leave: () => post({ type: 'leave' }),

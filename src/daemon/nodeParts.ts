@@ -37,6 +37,8 @@ export interface NodeOptions {
   readonly settings: Settings
   /** True: the present configuration files have errors, so `settings` comes from an older copy of them. */
   readonly oldFiles: boolean
+  /** See `ClusterConfig`. */
+  readonly onTrial?: readonly GroupName[] | undefined
   /** The saved state from the disk, with which the core starts. */
   readonly saved: Saved
   readonly features: readonly Feature[]

@@ -11,6 +11,7 @@ import {
   oldFilesProblem,
   readPresent,
   settingsAtStart,
+  takenBackProblem,
 } from '../files/configuration.ts'
 import { clocks } from '../system/clock.ts'
 import { limitWaitForReader } from '../system/wholeOutput.ts'
@@ -54,7 +55,7 @@ export async function startUp(options: ReturnType<typeof readOptions>) {
   const notInForce = {
     new: () => undefined,
     old: () => oldFilesProblem(first.problems),
-    changed: () => changedFilesProblem(),
+    changed: () => (initial.takenBack === undefined ? changedFilesProblem() : takenBackProblem(initial.takenBack)),
   }[initial.from]()
   if (initial.from !== 'old') journal.say('info', `Configuration validated. Starting tandem ${version}`)
   if (notInForce !== undefined) journal.say(...lineOf(notInForce))
@@ -72,9 +73,9 @@ export async function startUp(options: ReturnType<typeof readOptions>) {
     initial,
     notInForce,
     copy,
-    /** Reads the files again, or checks these texts. */
-    read: (isStrict: boolean, texts?: ConfigFiles) =>
-      readInChild({ configDir: dirs.configDir, node: options.node, isStrict, ...(texts && { texts }) }),
+    /** Reads the files again, or checks these texts, or the files in another folder. */
+    read: (isStrict: boolean, texts?: ConfigFiles, configDir = dirs.configDir) =>
+      readInChild({ configDir, node: options.node, isStrict, ...(texts && { texts }) }),
   }
 }
 

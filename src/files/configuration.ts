@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { mkdir, open, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { adviseIn, typed } from '../common/advice.ts'
-import type { ConfigFiles, SourceFile } from '../config/inputs.ts'
+import type { ConfigFiles, HostFacts, SourceFile } from '../config/inputs.ts'
 import type { ConfigProblem } from '../config/problem.ts'
 import { checkSettings, type Reading, readSettings } from '../config/readSettings.ts'
 import { type Keys, keysAsBefore, type Settings } from '../config/settings.ts'
@@ -14,6 +14,7 @@ import { carriedHalts, wouldStart } from '../core/newFiles.ts'
 import type { Level } from '../core/noteText.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { nowMs } from '../system/clock.ts'
+import { readText } from '../system/optionalFiles.ts'
 import { factsIn, hostFacts, readFiles, scriptFinder } from './readFiles.ts'
 
 export interface ReadFiles extends Reading {
@@ -21,6 +22,8 @@ export interface ReadFiles extends Reading {
 }
 
 export interface StartSettings {
+  /** With `from` 'changed': why these very files were taken back. */
+  readonly takenBack?: string | undefined
   readonly settings: Settings
   /** For `tandem status`: the problems of the files that these settings come from. */
   readonly problems: readonly ConfigProblem[]
@@ -45,6 +48,7 @@ export function readPresent(
   node: string | undefined,
   texts?: ConfigFiles,
   isStrict = false,
+  more: Pick<HostFacts, 'parameterFaults'> = {},
 ): ReadFiles {
   const found = readFiles(configDir)
   const withText = (key: keyof ConfigFiles): SourceFile => ({ ...found[key]!, text: (texts ?? found)[key]?.text })
@@ -55,7 +59,7 @@ export function readPresent(
     agentsIni: withText('agentsIni'),
   }
   const read = isStrict ? checkSettings : readSettings
-  return { files, ...read(files, hostFacts(configDir, scriptFinder(configDir), node)) }
+  return { files, ...read(files, { ...hostFacts(configDir, scriptFinder(configDir), node), ...more }) }
 }
 
 /**
@@ -93,7 +97,8 @@ export function settingsAtStart(
     !holdsResources &&
     wouldStart(saved, was, groups, nowMs()) === undefined &&
     carriedHalts(saved.halts, was, groups) === saved.halts
-  if (present !== undefined && isHarmless(present.settings)) return present
+  const takenBack = kept.takenBack?.files === filesHash(files) ? kept.takenBack.why : undefined
+  if (present !== undefined && takenBack === undefined && isHarmless(present.settings)) return present
   const { keys } = older.settings
   const hasSameKeys = !hasBadKeys && kept.keys === keysHash(keys)
   const isSame = hasSameKeys && sameFiles(files, kept.files)
@@ -104,8 +109,22 @@ export function settingsAtStart(
     problems: isSame ? problems : older.problems,
     from: isSame ? 'new' : present === undefined ? 'old' : 'changed',
     presentKeys: keys,
+    takenBack,
   }
 }
+
+const filesHash = ({ haCf, haResources, agentsIni }: ConfigFiles): string =>
+  createHash('sha256')
+    .update(JSON.stringify([haCf.text, haResources.text, agentsIni?.text]))
+    .digest('hex')
+
+/** The problem that `tandem status` shows after a change has been taken back. */
+export const takenBackProblem = (why: string): StatusProblem => ({
+  level: 'error',
+  code: 'FILES',
+  text: `the changed configuration files are not in force on this node: ${why}`,
+  ...adviseIn`correct haresources or write the former line again, then type "${typed('tandem push')}", or on each node "${typed('tandem reload')}"`,
+})
 
 const sameFiles = (a: ConfigFiles, b: ConfigFiles): boolean =>
   a.haCf.text === b.haCf.text && a.haResources.text === b.haResources.text && a.agentsIni?.text === b.agentsIni?.text
@@ -174,7 +193,13 @@ interface FilesCopy {
   /** Reads the copy; undefined if there is none. */
   read(): StoredFiles | undefined
   /** Rejects with the reason when the copy cannot be written; the previous copy is then still there. */
-  save(files: ConfigFiles, settings: Pick<Settings, 'self' | 'keys'>): Promise<void>
+  save(files: ConfigFiles, settings: Pick<Settings, 'self' | 'keys'>, takenBack?: TakenBack): Promise<void>
+}
+
+/** Files with which a group did not run. A restart does not try them again. */
+export interface TakenBack {
+  readonly files: ConfigFiles
+  readonly why: string
 }
 
 export interface StoredFiles {
@@ -182,6 +207,8 @@ export interface StoredFiles {
   readonly files: ConfigFiles
   /** `keysHash` of the keys that were in force. */
   readonly keys: string | undefined
+  /** The hash of such files, and the reason. */
+  readonly takenBack?: { readonly files: string; readonly why: string }
 }
 
 /** A hash of the keys, with which a change can be detected without storing the keys themselves. */
@@ -191,6 +218,8 @@ const keysText = ({ send, secrets }: Keys): string =>
   JSON.stringify([send, ...[...secrets].sort(([a], [b]) => a - b).map(([id, secret]) => [id, ...secret])])
 
 const keysFile = 'authkeys.sha256'
+/** A line with the hash of the files, then the reason. */
+const takenBackFile = 'taken-back'
 
 export function filesCopy(stateDir: string): FilesCopy {
   const folder = join(stateDir, 'files')
@@ -218,14 +247,21 @@ export function filesCopy(stateDir: string): FilesCopy {
       const found = [folder, former].find(one => existsSync(join(one, 'ha.cf')))
       if (found === undefined) return undefined
       const keys = join(found, keysFile)
-      return { folder: found, files: readFiles(found), keys: existsSync(keys) ? readFileSync(keys, 'utf8') : undefined }
+      const [hash, ...why] = readText(join(found, takenBackFile)).split('\n')
+      return {
+        folder: found,
+        files: readFiles(found),
+        keys: existsSync(keys) ? readFileSync(keys, 'utf8') : undefined,
+        ...(hash && { takenBack: { files: hash, why: why.join(' ') } }),
+      }
     },
-    save({ haCf, haResources, agentsIni }, { self, keys }) {
+    save({ haCf, haResources, agentsIni }, { self, keys }, takenBack) {
       const texts = new Map([
         ['ha.cf', haCf.text ?? ''],
         ['haresources', haResources.text ?? ''],
         ['nodeinfo', `${self}\n`],
         [keysFile, keysHash(keys)],
+        ...(takenBack ? [[takenBackFile, `${filesHash(takenBack.files)}\n${takenBack.why}`] as const] : []),
         ...(agentsIni?.text === undefined ? [] : [['agents.ini', agentsIni.text] as const]),
       ])
       const work = last.then(() => replace(texts))

@@ -18,6 +18,9 @@ import { answerLimitMs } from './update.ts'
 export const holderSearchMs = 30_000
 
 /** The exit code of a command and its last words. tandemd also refuses any request in this form. */
+/** A stop, a start, and both again on the way back, each at the usual time limit of a script. */
+export const reloadLimitMs = 2_460_000
+
 export interface Outcome {
   readonly code: number
   readonly text: string
@@ -125,11 +128,25 @@ const table = [
   ),
   // What a forecast must know of the running cluster, without any secret.
   row('model', {}, { from: 'reader', limitMs: () => 5_000, answer: shape<{ model: Model }>() }),
-  // May try new keys, and stop removed resources. `isLenient`: doubtful lines are only warnings, as at a start.
+  // May try new keys, stop and start resources, and take that back. `isLenient`: doubtful lines are only warnings, as at a start.
   row(
     'reload',
-    { isLenient: v.optional(v.boolean()) },
-    { from: 'root', limitMs: () => 60_000, answer: shape<Outcome & { problems: readonly FileProblem[] }>() },
+    { isLenient: v.optional(v.boolean()), assumesStopped: v.optional(v.boolean()) },
+    {
+      from: 'root',
+      limitMs: () => reloadLimitMs,
+      answer: shape<Outcome & { problems: readonly FileProblem[]; isTakenBack?: boolean }>(),
+    },
+  ),
+  // What a reload would stop and start, one line for each group. `folder`: with the files in that folder.
+  row(
+    'reload-plan',
+    { folder: v.optional(v.string()) },
+    {
+      from: 'root',
+      limitMs: () => 120_000,
+      answer: shape<Outcome & { problems: readonly FileProblem[]; plan: readonly string[] }>(),
+    },
   ),
   // Sends a test message through each `alert` line of ha.cf. The programs run in parallel for up to 30 s.
   row('alert-test', {}, { from: 'root', limitMs: () => 40_000, answer: shape<Outcome>() }),

@@ -51,6 +51,8 @@ export interface Run {
   readonly resumesAt: number | undefined
   /** Storage of the group has been started here, and the group has not run on another node since. */
   readonly usedStorage: boolean
+  /** The line of the group has just been changed. If a start fails, all stays as it is, so that the daemon can take the change back. */
+  readonly trial?: { readonly failed?: { readonly at: number; readonly why: string } } | undefined
 }
 
 export const noRetry: Retry = { attempts: 0 }
@@ -106,7 +108,7 @@ export function nextJob(run: Run, group: Group, want: Want): Draft | undefined {
   if (run.blocked !== undefined) return undefined // rule: blocked-group-waits-for-operator
   if (want === 'stay') return stopDown(run, group, run.givenUp ?? size)
   if (want === 'stop' || run.failed !== undefined) return stopDown(run, group, 0) // rule: no-start-after-failure
-  if (want === 'keep') return undefined
+  if (want === 'keep' || run.trial?.failed !== undefined) return undefined
   if (run.toRestart !== undefined) return stopDown(run, group, run.toRestart) // rule: stop-failed-resource-before-start
   if (run.up === size) return undefined
   return { op: 'start', first: run.up, last: neighbours(group.resources, run.up, 1) }
@@ -154,6 +156,7 @@ export function finish(run: Run, group: Group, outcome: Outcome): Run {
     case 'start': {
       const up = job.last + 1
       if (outcome.ok) return withStorage({ ...idle, up, had: Math.max(run.had, up), stopTries: 0 }, group)
+      if (run.trial !== undefined) return { ...idle, trial: { failed: { at: job.first, why: outcome.why } } }
       const retry = { attempts: run.retry.attempts, startOf: name, killed: wasKilled(outcome.why) }
       return { ...idle, ...failedStart(run, job), failed: outcome.why, retry }
     }
@@ -170,6 +173,18 @@ export function finish(run: Run, group: Group, outcome: Outcome): Run {
         : { ...idle, up, retry, stopTries: 0, blocked: outcome.why } // rule: failed-stop-blocks
     }
   }
+}
+
+export const withTrial = (run: Run, isOnTrial: boolean): Run => (isOnTrial ? { ...run, trial: {} } : run)
+
+/** A start that has failed during the trial now counts like a failed restart: what stands before it goes on running. */
+export function afterTrial(run: Run, { resources }: Group): Run {
+  const failure = run.trial?.failed
+  if (failure === undefined) return { ...run, trial: undefined }
+  const { at, why } = failure
+  const retry = { attempts: run.retry.attempts, startOf: resources[at]!.name, killed: wasKilled(why) }
+  const live = Math.max(run.live, at + 1) // only a stop ends a failed start, whatever a status check has said since
+  return { ...run, trial: undefined, live, failed: why, retry, ...(run.up > 0 ? { givenUp: at } : { had: 0 }) }
 }
 
 const withStorage = (run: Run, { resources }: Group): Run =>

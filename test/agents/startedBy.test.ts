@@ -201,6 +201,7 @@ describe('a name of both a unit and an init script', () => {
         write: async (name: string, text: string) => void pages.set(name, text),
         path: (name: string) => `/run/tandem/agents/${name}`,
       },
+      note() {},
       lasting: { read: () => 'has said running', write: async () => undefined },
       isExecutable: (path: string) => path === '/etc/init.d/nginx',
       exists: (path: string) =>

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ask } from '../../src/cli/frame/client.ts'
-import { calls, peer, powerLoss, runs, status, untilStatus } from '../integration/nodeLab.ts'
+import { behave, calls, misbehave, peer, powerLoss, runs, status, untilStatus } from '../integration/nodeLab.ts'
 import { needs } from '../needs.ts'
 import { forCluster, haresources, openCluster, pair, type RunningCluster, three } from './runningCluster.ts'
 
@@ -82,6 +82,27 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
     await untilStatus(cluster.lab.node('alpha'), 'the death', now => peer(now, 'beta').state === 'dead', 30_000)
     await typeAsShown('alpha', 'tandem node replace beta --yes')
     await expectNoOutage('replace a node', 'alpha', 'beta')
+  })
+
+  test.for(['alpha', 'beta'])('push on %s of a line that does not run is taken back on all nodes', async typist => {
+    await cluster.reset(pair)
+    const [alpha, other] = [cluster.lab.node('alpha'), typist === 'alpha' ? 'beta' : 'alpha']
+    misbehave(alpha, 'db.start-fails')
+    cluster.edit(typist, 'haresources', text => text.replace('svc::web', 'svc::web svc::db'))
+    const output = await type(typist, 'tandem push --yes', 4)
+    expect(output).toContain('web on alpha: start svc::db; clients lose nothing')
+    expect(output).toMatch(/no luck with db.*taken back.*the cluster is in the old state/s)
+    expect([cluster.read(typist, 'haresources'), cluster.read(other, 'haresources')]).toEqual([
+      expect.stringContaining('svc::db'),
+      haresources,
+    ])
+    await cluster.untilWell(other)
+    for (const node of ['alpha', 'beta']) expect((await statusOf(node)).groups[0]!.line).not.toContain('svc::db')
+    expect([calls(alpha), cluster.lostProbes()]).toEqual([['start web', 'start db', 'stop db'], 0])
+    behave(alpha, 'db.start-fails')
+    await type(typist, 'tandem push --yes')
+    await cluster.untilWell('alpha', 'beta')
+    expect([calls(alpha).at(-1), cluster.lostProbes()]).toEqual(['start db', 0])
   })
 
   describe('from a fresh pair', needs('long form'), () => {

@@ -1,4 +1,4 @@
-import { fenceMetaData } from '../../src/cli/agent/metaData.ts'
+import { fenceMetaData } from '../../src/agents/ocf/metaData.ts'
 import type { MetaData } from '../../src/config/inputs.ts'
 import { haCfWith, read } from './reading.ts'
 

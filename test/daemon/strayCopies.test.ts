@@ -20,7 +20,7 @@ function waitingNode(isUnit = true) {
     clock,
     state: core.cluster,
     monitor: async ({ resources }, at) => seen.get(resources[at]!.name) ?? { status: 'running' },
-    isUnit: () => isUnit,
+    findsCopy: () => (isUnit ? 'any' : undefined),
     onCopy: (resource, problem) => shown.set(resource, problem),
     post: core.post,
     say: text => said.push(text),

@@ -206,7 +206,7 @@ cd "$HA_DIR/../svc" || exit 1
 [ -e "$1.$2-fails" ] && { echo "no luck with $1" >&2; exit 1; }
 case $2 in
 start) [ -e "$1.lies" ] || : >"$1.up" ;;
-stop) rm -f "$1.up" ;;
+stop) [ -e "$1.stays" ] || rm -f "$1.up" ;;
 status) if [ -e "$1.up" ]; then echo running; else echo stopped; fi ;;
 esac
 `

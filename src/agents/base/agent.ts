@@ -113,6 +113,10 @@ export interface Bound {
   troubles?(): readonly StatusProblem[]
   /** Checks without changing anything whether the stopped resource could start on this node. Left out if that cannot be checked. */
   ready?(host: Host): Promise<readonly Hindrance[]>
+  /** The agent's own judgement of a resource that is about to be added. Returns why it cannot start here. Changes nothing. */
+  validate?(host: Host): Promise<string | undefined>
+  /** Whether a waiting node may look for a copy: the agent has shown that it can tell a stopped resource. */
+  tellsStopped?(): boolean
   /** Finds mistakes in the configuration of a running or stopped resource, for `tandem check --live`. */
   advice?(host: Host): Promise<readonly Advice[]>
   /** The files that the resource runs or loads, as far as this node can read its configuration. Nodes compare them. */

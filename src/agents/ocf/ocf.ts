@@ -7,6 +7,7 @@ import { cannot, done, failed, might, type ResourceProblem, type Seen, thenCheck
 import { type Action, lastStopOf, limitOf, outcomeOf, runScript, type Script } from '../scripts/scripts.ts'
 import { type InstanceRecord, instanceNames, instanceRecord, lastingParameters } from './instance.ts'
 import { needsOf, refusalOf, sentenceOf } from './needs.ts'
+import { agentText, callsCloud } from './text.ts'
 
 export const ocfRoot = '/usr/lib/ocf'
 
@@ -125,7 +126,14 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
       const ran = typeof instance === 'string' ? await runScript(host, scriptAs(instance), 'start') : instance
       refused = isRefusal(ran)
       shouldRun = ran.ok
-      return outcomeOf(ran, explainOcf)
+      return endsWith(ran, wrongParameters)
+        ? { ok: false, why: explainOcf(ran), isUnstarted: true }
+        : outcomeOf(ran, explainOcf)
+    },
+    async validate(host) {
+      if (callsCloud(agent.type, agentText(file))) return undefined
+      const ran = await runScript(host, scriptAs(names.short), 'validate-all')
+      return isRefusal(ran) || endsWith(ran, wrongParameters) ? explainOcf(ran) : refusal()
     },
     async stop(host) {
       changes += 1
@@ -153,7 +161,9 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
   }
 }
 
-const isRefusal = ({ end }: Ran): boolean => end.by === 'exit' && end.code === 5
+const endsWith = ({ end }: Ran, wanted: readonly number[]): boolean => end.by === 'exit' && wanted.includes(end.code)
+const isRefusal = (ran: Ran): boolean => endsWith(ran, [5])
+const wrongParameters = [2, 6]
 
 /** Environment variables that some OCF agents need under Tandem, by agent type. Parameters in haresources override them. */
 const needed: Readonly<Record<string, Readonly<Record<string, string>>>> = {

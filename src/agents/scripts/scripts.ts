@@ -18,7 +18,7 @@ import {
 import type { Host } from '../base/host.ts'
 import { done, failed, type Hindrance, type Seen, startsAtBoot, thenCheck } from '../base/results.ts'
 
-export type Action = 'start' | 'stop' | 'monitor'
+export type Action = 'start' | 'stop' | 'monitor' | 'validate-all'
 
 export interface Script {
   readonly resource: string
@@ -101,7 +101,7 @@ export const lastStopOf = ({ file, timeouts, args, env }: Script): LastStop => (
 })
 
 export const limitOf = ({ startMs, stopMs, monitorMs }: Timeouts, action: Action): number =>
-  ({ start: startMs, stop: stopMs, monitor: monitorMs })[action]
+  ({ start: startMs, stop: stopMs, monitor: monitorMs, 'validate-all': monitorMs })[action]
 
 export function outcomeOf(ran: Ran, why: (ran: Ran) => string = explain): Outcome {
   return ran.ok ? done : failed(why(ran))

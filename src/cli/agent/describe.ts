@@ -1,12 +1,10 @@
 /** `tandem agent describe`: what an agent does, its usage in haresources, and its keys for agents.ini. */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { existsSync } from 'node:fs'
 import { createColors } from 'picocolors'
 import { type Bound, type Kind, scriptTimeouts, type Timeouts } from '../../agents/base/agent.ts'
 import { builtin } from '../../agents/builtins.ts'
-import { ocfRoot, usageOf } from '../../agents/ocf/ocf.ts'
-import { agentText, callsCloud, writtenMetaData } from '../../agents/ocf/text.ts'
+import { ocfMetaData } from '../../agents/ocf/metaData.ts'
+import { usageOf } from '../../agents/ocf/ocf.ts'
 import { builtinFor, unusedScript } from '../../agents/resolve.ts'
 import { unitTimeouts } from '../../agents/systemd/limits.ts'
 import { unitFolders } from '../../agents/systemd/lookup.ts'
@@ -17,13 +15,10 @@ import type { Parameter } from '../../config/inputs.ts'
 import { type AgentKey, checkKeys, healthIntervalMs, operationKeys } from '../../config/operations.ts'
 import { closestWord } from '../../config/problem.ts'
 import { type SafetyClass, safetyClass } from '../../resources/safetyClass.ts'
-import { monotonicClock } from '../../system/clock.ts'
 import { namesIn, readText } from '../../system/optionalFiles.ts'
 import { filesHere } from '../../system/program.ts'
-import { runner } from '../../system/runner.ts'
 import { failOn, type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { type AgentOptions, type AgentSource, catalog } from './list.ts'
-import { readMetaData } from './metaData.ts'
 import { readTyped } from './typedResource.ts'
 
 /** The output of `tandem agent describe --json`. */
@@ -59,13 +54,13 @@ export interface Description {
  * @param name an agent, or a resource as written in haresources. Exit code 2 if there is no such agent.
  */
 export async function agentDescribe(name: string, options: AgentOptions, terminal: Terminal): Promise<ExitCode> {
-  const found = await describe(name, options.configDir)
+  const found = describe(name, options.configDir)
   if ('problem' in found) return failOn(terminal)(exit.usage, found.problem)
   terminal.out(options.json ? jsonText(found) : renderDescription(found, layoutOf(terminal, options.color)))
   return exit.done
 }
 
-async function describe(words: string, configDir: string): Promise<Description | { readonly problem: string }> {
+function describe(words: string, configDir: string): Description | { readonly problem: string } {
   const sources = catalog(configDir, { ...filesHere, names: namesIn })
   const listed = sources.find(source => nameIn(source, words) !== undefined)
   if (listed) return describeAgent(nameIn(listed, words)!, listed)
@@ -88,11 +83,11 @@ function nameIn({ written, names }: AgentSource, words: string): string | undefi
 }
 
 /** Describes the agent of a resource that the operator typed. */
-async function describeBound(
+function describeBound(
   resource: Resource,
   bound: Bound,
   sources: readonly AgentSource[],
-): Promise<Description | { problem: string }> {
+): Description | { problem: string } {
   const { agent } = resource
   const source = sources.find(({ kind, names, from }) =>
     bound.kind === 'ocf'
@@ -107,12 +102,12 @@ async function describeBound(
 
 const baseName = (path: string): string => path.slice(path.lastIndexOf('/') + 1).replace(/\.service$/, '')
 
-async function describeAgent(name: string, source: AgentSource): Promise<Description> {
+function describeAgent(name: string, source: AgentSource): Description {
   const ours = source.kind === 'built in' ? builtin(name) : undefined
   const usual: Timeouts = ours?.meta.timeouts ?? (source.kind === 'systemd' ? unitTimeouts : scriptTimeouts)
   const path = source.kind === 'systemd' ? unitPath(name) : source.from && `${source.from}/${name}`
   const unused = source.kind === 'systemd' && source.written === 'NAME' ? unusedScript(name, filesHere) : undefined
-  const meta = source.kind === 'ocf' ? await metaDataOf(path!) : undefined
+  const meta = source.kind === 'ocf' ? ocfMetaData(path!) : undefined
   const written = source.written.replace('NAME', name)
   const resource = resourceOf(name, source)
   const bare = ours || source.translated || !written.includes('::') || source.kind === 'resource.d'
@@ -172,27 +167,6 @@ function summaryIn(path: string | undefined): string {
   if (path === undefined) return ''
   const head = readText(path).slice(0, 16_384)
   return /^(?:#\s*Short-Description:|Description=)\s*(.*)$/m.exec(head)?.[1]?.trim() ?? ''
-}
-
-async function metaDataOf(file: string): Promise<ReturnType<typeof readMetaData>> {
-  const text = agentText(file)
-  if (callsCloud(baseName(file), text)) return readMetaData(writtenMetaData(text))
-  const dir = mkdtempSync(join(tmpdir(), 'tandem-describe-'))
-  try {
-    const run = runner(dir, monotonicClock)
-    const env = { OCF_ROOT: ocfRoot }
-    const ran = await run({
-      resource: 'describe',
-      action: 'meta-data',
-      file,
-      args: ['meta-data'],
-      env,
-      timeoutMs: 10_000,
-    })
-    return readMetaData(ran.output)
-  } finally {
-    rmSync(dir, { recursive: true, force: true })
-  }
 }
 
 const kinds: Readonly<Partial<Record<Kind, string>>> = {

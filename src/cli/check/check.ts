@@ -1,8 +1,11 @@
 /** `tandem check`: the problems of the configuration files, and the settings that Tandem has read from them. */
+
 import { isProblem } from '../../agents/base/results.ts'
 import { builtin } from '../../agents/builtins.ts'
+import { fenceMetaData } from '../../agents/ocf/metaData.ts'
 import { needsOf } from '../../agents/ocf/needs.ts'
 import { ocfPath, parseOcf } from '../../agents/ocf/ocf.ts'
+import { parameterJudge } from '../../agents/ocf/parameters.ts'
 import { earlyContext, meaningOf, resolve } from '../../agents/resolve.ts'
 import { sayDuration as say } from '../../common/duration.ts'
 import type { Group, NodeId, Resource, SplitPolicy } from '../../common/types.ts'
@@ -15,7 +18,6 @@ import { type FenceDevice, isUnfenced, type Settings } from '../../config/settin
 import { hostFacts, readFiles } from '../../files/readFiles.ts'
 import { isStorage } from '../../resources/safetyClass.ts'
 import { filesHere } from '../../system/program.ts'
-import { fenceMetaData } from '../agent/metaData.ts'
 
 export interface CheckOptions {
   readonly configDir: string
@@ -55,6 +57,7 @@ function factsFor(configDir: string, node: string | undefined): HostFacts {
   return {
     ...facts,
     fenceMetaData,
+    parameterFaults: parameterJudge(),
     hindrance(resource) {
       const found = resolve(resource, contextOf(resource), filesHere)
       return isProblem(found) ? found.problem : undefined

@@ -111,7 +111,7 @@ function checkLive(settings: Settings, options: LiveOptions): Promise<LiveResult
     const mine = await gatherFacts(host, settings, configDir, theirs)
     const compared = peers.map(({ node, found }) => compareWith(node, mine, found))
     const wrongFiles = given.flatMap(({ file, found }) => wrongFile(file, found, settings))
-    const lacks = await shortagesHere(host.read, stateDir)
+    const lacks = await shortagesHere(host.read, stateDir, '/run')
     const slowStops = await findSlowStops(settings, stateDir)
     const slowSwitches = (await shortTurnProblems(settings, stateDir)).map(findingOf)
     return { node: settings.self, resources, host: [...lacks, ...slowStops, ...slowSwitches, ...wrongFiles], compared }

@@ -31,8 +31,11 @@ export const isReader = (): boolean => process.argv0 === readerName
 /** The main program of the child. */
 export function answerAsReader(): void {
   resetNice(process.pid)
-  process.once('message', ({ configDir, node, texts, isStrict }: Question) => {
-    const answer: Answer = { ...readPresent(configDir, node, texts, isStrict), version }
+  process.once('message', async ({ configDir, node, texts, isStrict }: Question) => {
+    // It needs an XML parser, which tandemd itself can do without.
+    const { parameterJudge } = await import('../../agents/ocf/parameters.ts')
+    const more = { parameterFaults: parameterJudge() }
+    const answer: Answer = { ...readPresent(configDir, node, texts, isStrict, more), version }
     process.send!(answer, () => process.exit())
   })
 }

@@ -8,7 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Job, LinkName, NodeId, Resource } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Saved } from '../../core/events.ts'
-import { carriedHalts, removals, whyRefused } from '../../core/newFiles.ts'
+import { carriedHalts, whyRefused } from '../../core/newFiles.ts'
+import { failuresAfter, removals } from '../../core/newLines.ts'
 import { stopsToSave } from '../../core/operatorStops.ts'
 import { type Cluster, groupOf } from '../../core/state.ts'
 import { keysHash } from '../../files/configuration.ts'
@@ -17,6 +18,13 @@ import type { LocalResources } from '../resources/localResources.ts'
 import type { Loop } from '../state/loop.ts'
 import { storedHalts } from '../state/savedState.ts'
 import type { StateFile } from '../state/stateFile.ts'
+
+export interface NextSettings extends Settings {
+  /** See `NewFiles` in core/newFiles.ts. */
+  readonly isWayBack?: boolean
+  /** The operator has checked by hand that the resources which leave the files are stopped. */
+  readonly assumesStopped?: boolean
+}
 
 /** What a reload needs of the running node. */
 export interface ReloadableNode {
@@ -30,7 +38,7 @@ export interface ReloadableNode {
   /** Returns to the old settings after a trial in which no peer was lost. */
   endTrial(): void
   /** Stops the resources that the new configuration files remove from running groups; see the function `stopRemoved`. */
-  stopRemoved(next: Settings): Promise<string | undefined>
+  stopRemoved(next: NextSettings): Promise<string | undefined>
 }
 
 /**
@@ -43,7 +51,7 @@ export async function whyNotNow(
   node: ReloadableNode,
   stateFile: Pick<StateFile, 'save'>,
   was: Settings,
-  next: Settings,
+  next: NextSettings,
   tell: (text: string) => void,
 ): Promise<string | undefined> {
   const changes = connectionChanges(was, next)
@@ -79,9 +87,9 @@ export function whyTooLarge(was: Settings, next: Settings): string | undefined {
   return `${size.of(next).length} ${size.what} are too many for a reload: the limit is ${size.most}; if the file is correct, type "systemctl stop tandemd", then "systemctl start tandemd"`
 }
 
-async function whyRefusedWhenIdle(
+export async function whyRefusedWhenIdle(
   node: Pick<ReloadableNode, 'state' | 'missingScripts'>,
-  next: Settings,
+  next: NextSettings,
 ): Promise<string | undefined> {
   await untilIdle(node)
   await untilSaved(node)
@@ -107,7 +115,11 @@ async function carryHalts(c: Cluster, next: Settings, stateFile: Pick<StateFile,
  * `carryHalts` has done that on disk already, but tandemd might have saved its state with the old names again since.
  */
 export function savedForNext(saved: Saved, was: Pick<Settings, 'groups'>, next: Pick<Settings, 'groups'>): Saved {
-  return { ...saved, halts: carriedHalts(saved.halts, was.groups, next.groups) }
+  return {
+    ...saved,
+    halts: carriedHalts(saved.halts, was.groups, next.groups),
+    failures: was === next ? saved.failures : failuresAfter(saved.failures, was.groups, next.groups),
+  }
 }
 
 const isIdle = ({ groups }: Cluster): boolean =>
@@ -189,12 +201,12 @@ const overlapKeys =
   'write the new key as another line of authkeys on all nodes and type "tandem reload" on each; then write its number in the line "auth" on all nodes, and reload each again; remove the old key last'
 
 /**
- * Stops resources that the new configuration files no longer list. Until the new files are in force, nothing else starts or stops
+ * Stops resources that the new configuration files no longer list, or list in another place. Until the new files are in force, nothing else starts or stops
  * in their groups. Returns an error text if a stop failed, or if the reload has become impossible meanwhile. The old settings then
  * stay in force, and this node checks again which resources of these groups are running.
  */
 export async function stopRemoved(
-  next: Settings,
+  next: NextSettings,
   { perform }: Pick<LocalResources, 'perform'>,
   { state, post }: Pick<Loop, 'state' | 'post'>,
   say?: (text: string) => void,
@@ -211,7 +223,14 @@ export async function stopRemoved(
         const { name } = groupOf(state(), group).resources[one]!
         say?.(`Running ${name} stop, because the line of ${group} in haresources has changed`)
         const outcome = await perform({ ...jobs[nth]!, op: 'stop', first: one, last: one })
-        if (!outcome.ok) return `a resource that is no longer in haresources could not be stopped: ${outcome.why}`
+        if (outcome.ok) continue
+        if (next.groups.some(({ resources }) => resources.some(other => other.name === name)))
+          return `a resource that the changed line must restart could not be stopped: ${outcome.why}`
+        if (!outcome.isUnstarted && !next.assumesStopped)
+          return `a resource that is no longer in haresources could not be stopped: ${outcome.why}; ${next.isWayBack ? 'write the former line again, ' : ''}stop it by hand, then type: tandem reload --assume-stopped`
+        say?.(
+          `${outcome.why}; it counts as stopped, because ${outcome.isUnstarted ? 'it was never started here' : 'an operator says so'}`,
+        )
       }
     }
     return undefined

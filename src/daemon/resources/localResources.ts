@@ -6,11 +6,11 @@ import type { AddressKeeper } from '../../agents/base/addresses.ts'
 import type { Bound, DataReport, GroupPresence, LastStop, NoAgent } from '../../agents/base/agent.ts'
 import { type Copies, joinCopies } from '../../agents/base/copies.ts'
 import type { Host } from '../../agents/base/host.ts'
-import { failed, type Hindrance, might, type Seen } from '../../agents/base/results.ts'
+import { failed, type Hindrance, isProblem, might, type Seen } from '../../agents/base/results.ts'
 import { builtins } from '../../agents/builtins.ts'
 import { createHost, type HostOptions } from '../../agents/host.ts'
 import { performJob } from '../../agents/perform.ts'
-import { bindContext } from '../../agents/resolve.ts'
+import { bindContext, resolve } from '../../agents/resolve.ts'
 import { bindHere } from '../../agents/startedBy.ts'
 import { scoped } from '../../common/hostNetwork.ts'
 import { lifetimeSeconds } from '../../common/lease.ts'
@@ -21,6 +21,7 @@ import type { StatusProblem } from '../../protocol/status.ts'
 import { addressReturns } from './addressReturns.ts'
 import { keepAdvice } from './failureAdvice.ts'
 import { whyNoUmount } from './heldMounts.ts'
+import type { CopyEvidence } from './monitors.ts'
 import { type Shortage, shortagesHere } from './readiness.ts'
 
 export interface LocalResources {
@@ -68,8 +69,10 @@ export interface LocalResources {
   missingScripts(): readonly string[]
   /** The systemd units among the resources. */
   systemdUnits(): readonly string[]
-  /** Whether the resource is a systemd unit that no other resource uses. */
-  isUnit(group: Group, at: number): boolean
+  /** How far the status of the resource shows a copy on a node where its group does not run; see `MonitorOptions`. */
+  findsCopy(group: Group, at: number): CopyEvidence | undefined
+  /** Asks the agent of a resource of other settings why it could not start here. Never rejects. */
+  validate(resource: Resource, group: Group, next: Settings): Promise<string | undefined>
   /** Tells the agents whether this node is cut off. If so, they end all waiting that a stop does not need. */
   setCutOff(is: boolean): void
   close(): void
@@ -290,7 +293,7 @@ export function openLocalResources(
     },
     lastStops,
     copies,
-    shortages: () => shortagesHere(host.read, dirs.stateDir ?? dirs.runDir),
+    shortages: () => shortagesHere(host.read, dirs.stateDir ?? dirs.runDir, dirs.runDir),
     troubles: () => [
       ...host.addresses.troubles().map(text => ({ level: 'error', code: 'ADDRESS', text }) as const),
       ...all.flatMap(({ troubles }) => troubles?.() ?? []),
@@ -304,10 +307,23 @@ export function openLocalResources(
         ...(commands && { commands }),
       })),
     missingScripts: () => withoutAgent().flatMap(({ resource, why, mayRun }) => (mayRun ? `${resource}: ${why}` : [])),
-    isUnit(group, at) {
-      const unit = unitOf(boundAt(group, at))
-      return unit !== undefined && all.filter(bound => unitOf(bound) === unit).length === 1
+    findsCopy(group, at) {
+      const own = boundAt(group, at)
+      const unit = unitOf(own)
+      if (unit !== undefined) return all.filter(bound => unitOf(bound) === unit).length === 1 ? 'any' : undefined
+      // These agents look after their resources on each node themselves.
+      if (own.tending || own.prepare || own.serve) return undefined
+      const isShared = all.some(bound => bound !== own && bound.resource === own.resource)
+      return own.tellsStopped?.() && !isShared ? 'running' : undefined
     },
+    validate: (resource, group, next) =>
+      safely(
+        () => {
+          const found = resolve(resource, bindContext(resource, group, next, dirs.configDir), host)
+          return isProblem(found) ? undefined : found.validate?.(host)
+        },
+        () => undefined,
+      ),
     systemdUnits: () =>
       [...bounds.keys()].flatMap(group => lastStops(group)).flatMap(stop => (stop.by === 'unit' ? stop.unit : [])),
     setCutOff(is) {

@@ -1,6 +1,6 @@
 /**
  * Checks the running resources, each at its own interval (agents.ini), and tells the core which of them failed. Where a group does
- * not run, looks at its systemd units instead: a package upgrade or a socket may have started a second copy.
+ * not run, looks for a second copy instead: a package upgrade, a socket or an administrator may have started one.
  */
 
 import type { Refusal, Seen } from '../../agents/base/results.ts'
@@ -15,6 +15,9 @@ import { holds, type Run } from '../../resources/run.ts'
 import type { Clock } from '../../system/clock.ts'
 import { ending, onEnd, repeat } from './repeat.ts'
 
+/** `any`: also a status that stays unclear, as that of a systemd unit. `running`: only that answer, because a script may simply be broken. */
+export type CopyEvidence = 'any' | 'running'
+
 export interface MonitorOptions {
   readonly groups: readonly Group[]
   /** The settings in agents.ini, by resource. Resources that are not in it have the defaults. */
@@ -25,8 +28,8 @@ export interface MonitorOptions {
   monitor(group: Group, at: number): Promise<Seen>
   /** Calls back as soon as the resource may have stopped; returns a function that ends this. */
   follow?(group: Group, at: number, mayHaveFailed: () => void): () => void
-  /** Whether to look for a copy of the resource while its group does not run here. */
-  isUnit?(group: Group, at: number): boolean
+  /** Which status shows a copy of the resource while its group does not run here; undefined: none does. */
+  findsCopy?(group: Group, at: number): CopyEvidence | undefined
   /** Called when such a copy is found, and with undefined when it is gone. */
   onCopy?(resource: string, problem: StatusProblem | undefined): void
   /** Called when a check is turned away, and with undefined when that is over. */
@@ -85,7 +88,7 @@ function watch(options: MonitorOptions, { group, at, everyMs }: Watched, firstMs
   /** Why the resource could not be checked; logged once. */
   let blindWhy: string | undefined
   let told = false
-  const lookForCopy = options.isUnit?.(group, at) ? copyFinder(options, group, at, ended) : undefined
+  const lookForCopy = copyFinder(options, group, at, ended)
   const running = (): Run | undefined => steadyRun(options.state(), group, at)
 
   async function look(): Promise<number> {
@@ -96,7 +99,7 @@ function watch(options: MonitorOptions, { group, at, everyMs }: Watched, firstMs
       unclearResults = 0
       options.onRefusal?.(name, undefined)
     } else judge(before, await options.monitor(group, at))
-    await lookForCopy?.()
+    await lookForCopy()
     told ||= wasTold && unclearResults > 0 && unclearResults < mostUnclear
     return told ? secondLookMs : everyMs
   }
@@ -143,15 +146,17 @@ function copyFinder(options: MonitorOptions, group: Group, at: number, ended: Ab
     const { run } = state.groups.get(group.name)!
     return holds(run) || run.job !== undefined || isInMaintenance(state, group.name) ? undefined : run
   }
+  let evidence: CopyEvidence | undefined
   return async () => {
     const before = idle()
-    const seen = before && (await options.monitor(group, at))
+    evidence ??= before && options.findsCopy?.(group, at)
+    const seen = before && evidence && (await options.monitor(group, at))
     if (ended.aborted) return
     const mayRun = seen !== undefined && idle() === before && seen.status !== 'stopped' && !seen.blind
     unclearResults = mayRun ? unclearResults + 1 : 0
-    const isSure = seen?.status === 'running' || seen?.isBroken === true
+    const isSure = seen?.status === 'running' || (evidence === 'any' && seen?.isBroken === true)
     const wasFound = isFound
-    isFound = mayRun && (isSure || unclearResults >= mostUnclear)
+    isFound = mayRun && (isSure || (evidence === 'any' && unclearResults >= mostUnclear))
     if (!isFound) return wasFound ? options.onCopy?.(name, undefined) : undefined
     const detail = seen?.why === undefined ? '' : ` (${seen.why})`
     const text = `${name} of ${group.name} ${isSure ? 'runs' : 'might run'} on this node, but Tandem has not started it${detail}`

@@ -45,7 +45,7 @@ const healthMemory: HealthMemory = new Map()
 export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChecks {
   const { settings, resources, state, post, say } = options
   const { groups, operations } = settings
-  const { copies, monitor, follow, ready, isUnit } = resources
+  const { copies, monitor, follow, ready, findsCopy } = resources
   const shared = { clock: monotonicClock, state, say }
   /**
    * The latest warnings (flags) of the disk and memory check, and of the check of the copies. Both are kept here, because each `flags` event
@@ -84,7 +84,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
       operations,
       monitor,
       follow,
-      isUnit,
+      findsCopy,
       onCopy: keepIn(strays),
       onRefusal: keepIn(refusals),
       post,

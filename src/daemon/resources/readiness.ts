@@ -6,6 +6,7 @@
 import { statfs } from 'node:fs/promises'
 import type { Hindrance } from '../../agents/base/results.ts'
 import type { Group, GroupName, NodeFlag } from '../../common/types.ts'
+import { listed } from '../../common/words.ts'
 import type { Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
@@ -212,8 +213,29 @@ const leastAvailableShare = 0.05
 export async function shortagesHere(
   read: (path: string) => string | undefined,
   stateDir: string,
+  runDir: string,
 ): Promise<readonly Shortage[]> {
-  return [...(await diskShortage(stateDir)), ...memoryShortage(read('/proc/meminfo') ?? '')]
+  const ofState = await diskShortage(stateDir)
+  const ofStarts = ofState.length > 0 ? [] : await fullFolders([runDir, ...foldersOfStarts])
+  return [...ofState, ...ofStarts, ...memoryShortage(read('/proc/meminfo') ?? '')]
+}
+
+/** Services write their pid files, sockets, logs and data there. */
+const foldersOfStarts = ['/run', '/tmp', '/var/tmp', '/var/log', '/var/lib']
+const leastBytesForStart = 2 ** 18
+
+async function fullFolders(folders: readonly string[]): Promise<readonly Shortage[]> {
+  const full: string[] = []
+  for (const folder of new Set(folders)) {
+    const room = await statfs(folder).catch(() => undefined)
+    // Some file systems count neither blocks nor inodes. The blocks that are reserved for root do not help a service.
+    if (room === undefined || room.blocks === 0) continue
+    if (room.bavail * room.bsize < leastBytesForStart || (room.files > 0 && room.ffree < 16)) full.push(folder)
+  }
+  if (full.length === 0) return []
+  const text = `${listed(full)} ${full.length > 1 ? 'are' : 'is'} full, so a group that moves here might fail to start; to see what is used up, type: df -h --output ${full[0]}`
+  // Nearly every service writes its pid file or its socket to /run.
+  return [{ level: full.includes('/run') ? 'error' : 'warning', text, flag: 'lowDisk' }]
 }
 
 async function diskShortage(stateDir: string): Promise<readonly Shortage[]> {
@@ -242,6 +264,7 @@ export function memoryShortage(meminfo: string): readonly Shortage[] {
   ]
 }
 
+const shortageEveryMs = 30_000
 const shortageAgainMs = 10_000
 
 const flagsOf = (shortages: readonly Shortage[]): readonly NodeFlag[] => shortages.flatMap(({ flag }) => flag ?? [])
@@ -269,7 +292,7 @@ export function startShortageChecks(
     for (const shortage of found.filter(isNew)) say(shortage.text)
     const flags = flagsOf(found)
     if (flags.join() !== flagsOf(before).join()) post({ type: 'flags', flags })
-    return found.length > 0 ? shortageAgainMs : everyMs
+    return found.length > 0 ? shortageAgainMs : shortageEveryMs
   })
   return { found: () => found, end }
 }

@@ -1,6 +1,7 @@
 /** Finds out which files each node needs, whether its own may be replaced, and whether the new ones work there. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { exit } from '../../common/exitCodes.ts'
+import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { type Change, sameDigests } from '../../files/change.ts'
 import { sinceLastEqual } from '../../files/pastVersions.ts'
@@ -102,7 +103,9 @@ async function showDifferences(all: readonly Compared[], { terminal }: Session):
 
 function judge(checks: ReadonlyMap<string, Checked>, witness: string | undefined, { terminal }: Session): void {
   const all = [...checks].sort(([a], [b]) => a.localeCompare(b))
-  const errors = all.flatMap(([node, { errors }]) => errors.map(line => `  ${node}: ${line}\n`))
+  const errors = all.flatMap(([node, { errors, invalid }]) =>
+    [...errors, ...(invalid ? [invalid] : [])].map(line => `  ${node}: ${line}\n`),
+  )
   if (errors.length > 0)
     throw new Failure(`the new files have errors:\n${errors.join('')}Nothing was changed.`, exit.failed)
   for (const [node, { cutsOff }] of all)
@@ -120,6 +123,7 @@ function judge(checks: ReadonlyMap<string, Checked>, witness: string | undefined
     for (const line of warnings) if (!known.includes(withoutPlace(line))) terminal.out(`${node}: ${line}\n`)
   }
   terminal.out(`The files were checked on ${listed(all.map(([node]) => node))}: no errors.\n`)
+  for (const line of all.flatMap(([, { plan = [] }]) => plan)) terminal.out(`${clean(line)}\n`)
 }
 
 /** Names the files; many scripts are only counted. */

@@ -1,6 +1,8 @@
 /** A node that takes part in a change: this host, or another node over ssh. */
+
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import type { Folders } from '../../common/folders.ts'
+import { reloadLimitMs } from '../../protocol/requests.ts'
 import { failureOf, notFinished, type Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { type Answer, type Arguments, type Outcome, orderMs, perform, type Snapshot, type Verb } from './nodeSide.ts'
@@ -42,7 +44,12 @@ export const askHere =
 export const askThere =
   ({ name, run }: Remote): Ask =>
   async (verb, args) => {
-    const timeoutMs = ['order', 'stop', 'retire'].includes(verb) ? orderMs + 10_000 : 120_000
+    const timeoutMs =
+      verb === 'install'
+        ? reloadLimitMs + 20_000
+        : ['order', 'stop', 'retire'].includes(verb)
+          ? orderMs + 10_000
+          : 120_000
     const result = await run(['tandem', 'change-step', verb], { input: JSON.stringify(args), timeoutMs })
     if (result.code === notFinished.lost || result.code === notFinished.timedOut)
       throw new Lost(`${name} does not answer`, exit.failed)

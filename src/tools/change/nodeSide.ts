@@ -49,6 +49,10 @@ export interface Checked {
   readonly before?: Digests | undefined
   /** Why a node with the new files and one with the present files would not hear each other. */
   readonly cutsOff?: string | undefined
+  /** What the reload would stop and start there. Missing if tandemd does not run, or is of release 0.2.0. */
+  readonly plan?: readonly string[] | undefined
+  /** Why an agent there refuses a new resource. */
+  readonly invalid?: string | undefined
 }
 
 /** How long a handover of groups may take. */
@@ -87,7 +91,7 @@ export const requests = {
   },
 
   /** Checks the files in a copy of the configuration folder. */
-  async check({ configDir, stateDir }: Folders, { files }: { files: FileSet }): Promise<Checked> {
+  async check({ configDir, stateDir, runDir }: Folders, { files }: { files: FileSet }): Promise<Checked> {
     await mkdir(stateDir, { recursive: true, mode: 0o750 })
     const folder = await mkdtemp(join(stateDir, 'check-'))
     try {
@@ -95,7 +99,14 @@ export const requests = {
       const before = await checkIn(folder, configDir, true)
       await writeShared(folder, files)
       const after = await checkIn(folder, configDir)
+      const reply = after.settings && (await ask(runDir, { verb: 'reload-plan', folder }))
+      const planned = reply?.ok ? reply.answer : undefined
       return {
+        plan: planned?.plan,
+        invalid:
+          planned?.code === exit.failed && planned.problems?.every(({ level }) => level !== 'error')
+            ? planned.text
+            : undefined,
         errors: after.lines('error'),
         warnings: after.lines('warning'),
         warningsBefore: before.lines('warning'),
@@ -124,6 +135,9 @@ export const requests = {
       await askDaemon(runDir, { verb: 'reload', isLenient: true })
     } catch (error) {
       await writeShared(configDir, former)
+      // Otherwise tandemd would go on saying that the files are not in force.
+      if (error instanceof TakenBack && Object.keys(files).length > 0)
+        await ask(runDir, { verb: 'reload', isLenient: true })
       throw error
     }
     // The next node must not reload before this one knows again which nodes are up and what runs here.
@@ -197,10 +211,13 @@ async function checkIn(folder: string, shownAs: string, isLenient = false) {
   }
 }
 
+class TakenBack extends Error {}
+
 /** Does nothing if tandemd does not run. */
 async function askDaemon(runDir: string, request: ControlRequest<'reload' | 'order'>): Promise<void> {
   const reply = await ask(runDir, request)
   if (!reply.ok && reply.code !== exit.notRunning) throw new Error(reply.why)
+  if (reply.ok && 'isTakenBack' in reply.answer) throw new TakenBack(reply.answer.text)
   if (reply.ok && (reply.answer.code ?? exit.done) !== exit.done)
     throw new Error(reply.answer.text?.replace(/; the old settings stay$/, ''))
 }

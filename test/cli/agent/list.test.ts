@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { isProblem } from '../../../src/agents/base/results.ts'
+import { readMetaData } from '../../../src/agents/ocf/metaData.ts'
 import { resolve } from '../../../src/agents/resolve.ts'
 import { type AgentFiles, catalog } from '../../../src/cli/agent/list.ts'
-import { readMetaData } from '../../../src/cli/agent/metaData.ts'
 import type { GroupName, NodeId } from '../../../src/common/types.ts'
 import { installed } from '../../madeUpHost/host.ts'
 

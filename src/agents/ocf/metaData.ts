@@ -1,10 +1,10 @@
-/**
- * Reads the XML in which OCF agents and fence programs describe themselves (ra-api-1). Only the command line imports this file, so
- * that the daemons do not load an XML parser.
- */
-import { XMLParser } from 'fast-xml-parser'
+/** Gets and reads the XML in which OCF agents and fence programs describe themselves (ra-api-1). */
+import { basename } from 'node:path'
+import { type X2jOptions, XMLParser } from 'fast-xml-parser'
 import type { MetaData, Parameter } from '../../config/inputs.ts'
-import { fixedEnvironment, outputNow } from '../../system/program.ts'
+import { fixedEnvironment, outputNow, resultNow } from '../../system/program.ts'
+import { ocfRoot } from './ocf.ts'
+import { agentText, callsCloud, writtenMetaData } from './text.ts'
 
 /** An XML element: its attributes in `$`, its text in `_`, and a list of children for each tag. */
 type Element = { readonly $?: Readonly<Record<string, string>>; readonly _?: string } & {
@@ -12,7 +12,7 @@ type Element = { readonly $?: Readonly<Record<string, string>>; readonly _?: str
 }
 type Tag = 'resource-agent' | 'shortdesc' | 'parameters' | 'parameter' | 'content' | 'option' | 'actions' | 'action'
 
-const parser = new XMLParser({
+const options: X2jOptions = {
   ignoreAttributes: false,
   attributeNamePrefix: '',
   attributesGroupName: '$',
@@ -21,7 +21,7 @@ const parser = new XMLParser({
   parseTagValue: false,
   isArray: (_tag, _path, _isLeaf, isAttribute) => !isAttribute,
   stopNodes: ['*.longdesc'], // do not parse <longdesc>: it is not needed, and some agents have a bare "<" in it
-})
+}
 
 /** Parses the XML in which an agent or fence program describes itself. Returns undefined for any other text. */
 export function readMetaData(xml: string): MetaData | undefined {
@@ -38,7 +38,7 @@ export function readMetaData(xml: string): MetaData | undefined {
 
 function parse(xml: string): Element {
   try {
-    return parser.parse(xml)
+    return new XMLParser(options).parse(xml)
   } catch {
     return {}
   }
@@ -69,4 +69,16 @@ const summaryOf = ({ shortdesc }: Element): string => oneLine(shortdesc?.[0]?._)
 export function fenceMetaData(path: string): MetaData | undefined {
   const output = outputNow(path, [], { input: 'action=metadata\n', cwd: '/', env: fixedEnvironment(), timeout: 20_000 })
   return output === undefined ? undefined : readMetaData(output)
+}
+
+/** Runs an OCF agent to get its description. It gets no network if that can be had: an agent of a cloud may call out at any time. */
+export function ocfMetaData(file: string): MetaData | undefined {
+  const text = agentText(file)
+  const how = { cwd: '/', env: { ...fixedEnvironment(), OCF_ROOT: ocfRoot }, timeout: 10_000 }
+  const ask = (program: string, ...args: string[]): MetaData | undefined =>
+    readMetaData(resultNow(program, [...args, 'meta-data'], how).stdout ?? '')
+  const asRoot = process.getuid?.() === 0 ? [] : ['--map-root-user']
+  const askOffline = (): MetaData | undefined => ask('unshare', ...asRoot, '--net', file)
+  if (callsCloud(basename(file), text)) return readMetaData(writtenMetaData(text)) ?? askOffline()
+  return askOffline() ?? ask(file)
 }

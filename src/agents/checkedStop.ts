@@ -1,0 +1,70 @@
+/**
+ * Asks the agent after a stop whether the resource has really stopped. Some scripts say "running" whatever happens. So only an
+ * agent is believed that has said "stopped" on this node since its boot; any other causes a warning.
+ */
+import { exactSeconds } from '../common/duration.ts'
+import type { Outcome } from '../common/types.ts'
+import type { StatusProblem } from '../protocol/status.ts'
+import { ownMs, pause } from '../system/clock.ts'
+import { fileName } from '../system/logs.ts'
+import type { Host } from './base/host.ts'
+import { failed, type Seen } from './base/results.ts'
+
+/** A script may end while its service is still going down. */
+const goesDownMs = 10_000
+const againMs = 200
+
+export interface CheckedStop {
+  /** Call this with each answer about a resource that should not run. */
+  saw(seen: Seen): Promise<void>
+  /** The agent can tell a stopped resource from a running one. */
+  isBelieved(): boolean
+  /** Returns the outcome of a stop that the agent has called a success. */
+  check(outcome: Outcome, ask: () => Promise<Seen>): Promise<Outcome>
+  troubles(): readonly StatusProblem[]
+}
+
+export function checkedStop(resource: string, host: Host): CheckedStop {
+  const file = `${fileName(resource)}.said-stopped`
+  let isKnown = false
+  let isDoubtful = false
+  const isBelieved = (): boolean => (isKnown ||= host.sinceBoot.read(file) !== undefined)
+  const runs = ({ status, blind }: Seen): boolean => status === 'running' && !blind
+  const doubt = `${resource} still says that it runs, although its stop has succeeded`
+
+  async function saw({ status, blind }: Seen): Promise<void> {
+    if (status !== 'stopped' || blind) return
+    isDoubtful = false
+    if (!isBelieved()) await host.sinceBoot.write(file, '')
+  }
+
+  return {
+    saw,
+    isBelieved,
+    async check(outcome, ask) {
+      const untilMs = ownMs(host.clock) + goesDownMs
+      let seen = await ask()
+      for (; runs(seen) && isBelieved() && ownMs(host.clock) < untilMs; seen = await ask())
+        await pause(host.clock, againMs)
+      if (runs(seen) && isBelieved())
+        return failed(
+          `its stop has ended without an error, but ${exactSeconds(goesDownMs)} later its status still says that it runs`,
+        )
+      if (runs(seen) && !isDoubtful) host.note(doubt)
+      isDoubtful = runs(seen)
+      await saw(seen)
+      return outcome
+    },
+    troubles: () =>
+      isDoubtful
+        ? [
+            {
+              level: 'warning',
+              code: 'STATUS',
+              text: `${doubt}. Its agent has never said "stopped" here, so Tandem believes the stop`,
+              fix: 'check by hand that it has stopped, and correct the status of its script',
+            },
+          ]
+        : [],
+  }
+}

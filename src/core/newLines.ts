@@ -1,0 +1,183 @@
+/**
+ * What a change of haresources does to the groups that run on this node. Afterwards each runs as a fresh start of its new line would
+ * leave it. The plan that an operator sees and the stops of the reload both come from `removals`.
+ */
+import { identityOf } from '../common/digest.ts'
+import { type Group, type GroupName, holdsNothing, type Resource } from '../common/types.ts'
+import { holds } from '../resources/run.ts'
+import { isStorage } from '../resources/safetyClass.ts'
+import type { Saved } from './events.ts'
+import { isStoppedByOperator } from './operatorStops.ts'
+import type { Cluster } from './state.ts'
+import { isInMaintenance } from './suspension.ts'
+
+/** A service may use those before it in its line. Addresses, checks and hooks can come and go beside it. */
+const isService = (resource: Resource): boolean => !resource.address && !holdsNothing(resource)
+
+/** For each service, the one before it in its line; '' for the first. */
+const predecessors = (groups: readonly Group[]): ReadonlyMap<string, string> =>
+  new Map(
+    groups.flatMap(({ resources }) =>
+      resources.filter(isService).map(({ name }, at, all) => [name, all[at - 1]?.name ?? ''] as const),
+    ),
+  )
+
+const namesIn = (groups: readonly Group[]): ReadonlySet<string> =>
+  new Set(groups.flatMap(({ resources }) => resources.map(({ name }) => name)))
+
+/** The positions of those resources of the group that the new haresources lists in no line at all. */
+export function removed({ resources }: Group, next: readonly Group[]): readonly number[] {
+  const listed = namesIn(next)
+  return resources.flatMap(({ name }, at) => (listed.has(name) ? [] : [at]))
+}
+
+/** The resources that go to the line of a group that runs elsewhere. They run on here until that node has the new files too. */
+function handedOver(c: Cluster, { name, resources }: Group, next: readonly Group[]): readonly Resource[] {
+  const own = namesIn(next.filter(group => group.name === name))
+  const others = resources.filter(one => !own.has(one.name))
+  if (others.length === 0) return []
+  const elsewhere = namesIn(next.filter(group => c.groups.has(group.name) && !holds(c.groups.get(group.name)!.run)))
+  return others.filter(one => elsewhere.has(one.name))
+}
+
+/** Resources of a group that must stop before new files take effect, the last one first. */
+export interface Removal {
+  readonly group: GroupName
+  readonly at: readonly number[]
+}
+
+/**
+ * The resources to stop before the new files take effect. An address, check or hook that leaves is stopped alone. A service that
+ * leaves, or gets another one before it, is stopped with all that stands after it. What the new files list starts again.
+ */
+export function removals(c: Cluster, next: readonly Group[]): readonly Removal[] {
+  const [before, after] = [predecessors(c.config.groups), predecessors(next)]
+  return c.config.groups.flatMap(group => {
+    const { run } = c.groups.get(group.name)!
+    if (!holds(run)) return []
+    const lost = new Set(removed(group, next))
+    const mayRestart = run.blocked === undefined && !isInMaintenance(c, group.name)
+    const leaving = handedOver(c, group, next)
+    const first = group.resources.findIndex(
+      (one, at) =>
+        isService(one) &&
+        (lost.has(at) || (mayRestart && !leaving.includes(one) && before.get(one.name) !== after.get(one.name))),
+    )
+    const live = run.known ? run.live : group.resources.length
+    const at = [...group.resources.keys()].filter(one => one < live && (lost.has(one) || (first >= 0 && one >= first)))
+    return at.length === 0 ? [] : [{ group: group.name, at: at.reverse() }]
+  })
+}
+
+const runsWhole = (c: Cluster, { name, resources }: Group): boolean => {
+  const { run } = c.groups.get(name)!
+  return run.up === resources.length && run.failed === undefined && run.blocked === undefined
+}
+
+/** The new lines of the groups that run here. A line with a new name counts if it shares a resource with one of them. */
+function linesForHere(c: Cluster, next: readonly Group[]): readonly Group[] {
+  const running = c.config.groups.filter(group => runsWhole(c, group) && !isInMaintenance(c, group.name))
+  const things = new Set(running.flatMap(({ resources }) => resources.map(identityOf)))
+  const isHeir = ({ name, resources }: Group): boolean =>
+    c.groups.has(name)
+      ? running.some(one => one.name === name) && !isStoppedByOperator(c, name)
+      : resources.some(one => things.has(identityOf(one)))
+  return next.filter(group => group.homes.includes(c.config.self) && isHeir(group))
+}
+
+/** What new files stop and start in one group on this node, in that order. */
+export interface LinePlan {
+  readonly group: GroupName
+  readonly stops: readonly string[]
+  readonly starts: readonly string[]
+  /** Something stops that may serve clients. */
+  readonly isNoticed: boolean
+  /** The group runs here now. If it does not run with its new line, the change is taken back. */
+  readonly isOnTrial: boolean
+}
+
+export function planOf(c: Cluster, next: readonly Group[]): readonly LinePlan[] {
+  const stopping = new Map(removals(c, next).map(({ group, at }) => [group, new Set(at)]))
+  for (const group of c.config.groups.filter(one => runsWhole(c, one)))
+    for (const one of handedOver(c, group, next).toReversed())
+      stopping.set(group.name, (stopping.get(group.name) ?? new Set<number>()).add(group.resources.indexOf(one)))
+  const staying = new Set(
+    c.config.groups.flatMap(({ name, resources }) =>
+      resources
+        .slice(0, c.groups.get(name)!.run.up)
+        .flatMap((one, at) => (stopping.get(name)?.has(at) ? [] : one.name)),
+    ),
+  )
+  const tried = linesForHere(c, next)
+  const known = namesIn(c.config.groups)
+  const isNewHere = ({ name, homes, resources }: Group): boolean =>
+    !c.groups.has(name) && homes[0] === c.config.self && !c.standby && resources.every(one => !known.has(one.name))
+  const starting = new Map(
+    [...tried, ...next.filter(isNewHere)].map(({ name, resources }) => [
+      name,
+      resources.filter(one => !staying.has(one.name) && !holdsNothing(one)),
+    ]),
+  )
+  return [...new Set([...stopping.keys(), ...starting.keys()])].flatMap(group => {
+    const { resources = [] } = c.config.groups.find(({ name }) => name === group) ?? {}
+    const stops = [...(stopping.get(group) ?? [])].map(at => resources[at]!).filter(one => !holdsNothing(one))
+    const starts = starting.get(group) ?? []
+    if (stops.length + starts.length === 0) return []
+    return {
+      group,
+      stops: stops.map(({ name }) => name),
+      starts: starts.map(({ name }) => name),
+      isNoticed: stops.length > 0,
+      isOnTrial: starts.length > 0 && tried.some(({ name }) => name === group),
+    }
+  })
+}
+
+/**
+ * A service that has run here on other storage than the former files gave it. What it has written there would be left behind if
+ * they came back.
+ */
+export function serviceOnOtherStorage(
+  c: Cluster,
+  plans: readonly LinePlan[],
+  former: readonly Group[],
+): string | undefined {
+  const storageIn = (resources: readonly Resource[]): string =>
+    resources.flatMap(one => (isStorage(one) ? one.name : [])).join(' ')
+  for (const { name, resources } of c.config.groups) {
+    const starts = plans.find(({ group, isOnTrial }) => isOnTrial && group === name)?.starts ?? []
+    for (const [at, one] of resources.slice(0, c.groups.get(name)!.run.up).entries()) {
+      if (!starts.includes(one.name) || !isService(one) || isStorage(one)) continue
+      const line = former.find(group => group.resources.some(old => old.name === one.name))
+      const place = line?.resources.findIndex(old => old.name === one.name)
+      const was = line?.resources.slice(0, place) ?? former.find(group => group.name === name)?.resources ?? []
+      const is = line === undefined ? resources : resources.slice(0, at)
+      if (storageIn(was) !== storageIn(is) && (line !== undefined || resources.slice(0, at).some(isStorage)))
+        return one.name
+    }
+  }
+  return undefined
+}
+
+/**
+ * A changed line ends a failure if it changes the failed resource, or one before it. A failed stop ends only with its resource: the
+ * reload has stopped that, or has made sure that it does not run.
+ */
+export function failuresAfter(
+  failures: Saved['failures'],
+  was: readonly Group[],
+  next: readonly Group[],
+): Saved['failures'] {
+  const listed = namesIn(next)
+  const upTo = (groups: readonly Group[], name: GroupName, resource: string | undefined): string => {
+    const names = groups.find(group => group.name === name)?.resources.map(one => one.name) ?? []
+    return names.slice(0, names.indexOf(resource ?? '') + 1).join(' ')
+  }
+  const left = [...failures].filter(([name, { blocked, givenUp, retry }]) => {
+    if (blocked !== undefined) return retry?.stopOf === undefined || listed.has(retry.stopOf)
+    const failed = givenUp ?? retry?.startOf
+    if (retry?.killed === true && listed.has(failed ?? '')) return true // its data may need a person
+    return upTo(was, name, failed) === upTo(next, name, failed)
+  })
+  return left.length === failures.size ? failures : new Map(left)
+}

@@ -1,0 +1,268 @@
+/** Real daemons: a changed line of haresources is shown, tried, and taken back if its group does not run with it. */
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { signal } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
+import {
+  behave,
+  calls,
+  forgetCalls,
+  group,
+  hasAddress,
+  log,
+  logMark,
+  misbehave,
+  outlast,
+  patienceMs,
+  pidOf,
+  quickPair,
+  restartManager,
+  runIn,
+  runs,
+  serves,
+  shutDown,
+  startDaemon,
+  startNodes,
+  status,
+  type TestNode,
+  type,
+  until,
+  untilStatus,
+  well,
+} from './nodeLab.ts'
+import { alpha, beta, lab, useNodes } from './useNodes.ts'
+
+useNodes({ eachTest: 'clean hosts' })
+
+const address = '10.77.0.100'
+const lineOf = (rest: string): string => `alpha name=shop ${address}/24/eth0 ${rest}\n`
+const edit = (node: TestNode, rest: string): void => writeFileSync(join(node.configDir, 'haresources'), lineOf(rest))
+const problemsOf = async (node: TestNode): Promise<string> => JSON.stringify((await status(node))?.problems)
+
+async function start(rest = 'svc::web', agentsIni?: string): Promise<void> {
+  await startNodes(lab, [alpha, beta], { haCf: quickPair, haresources: lineOf(rest), ...(agentsIni && { agentsIni }) })
+  forgetCalls(alpha)
+}
+
+async function untilWell(): Promise<void> {
+  for (const node of [alpha, beta]) await untilStatus(node, 'all well', now => well(now) && runs('shop', 'alpha')(now))
+}
+
+/** Reloads the waiting node, then the active one. */
+async function change(rest: string) {
+  for (const node of [alpha, beta]) edit(node, rest)
+  expect(await type(beta, 'reload')).toMatchObject({ code: 0 })
+  return type(alpha, 'reload')
+}
+
+/** Installs the OCF agent ocf::test:own on both nodes. */
+async function installAgent(script: string): Promise<void> {
+  for (const node of [alpha, beta]) {
+    const folder = join(node.host.dir, 'ocf')
+    mkdirSync(join(folder, 'test'), { recursive: true })
+    writeFileSync(join(folder, 'test', 'own'), `#!/bin/sh\ncd ${node.host.dir}/svc\n${script}\n`, { mode: 0o755 })
+    await runIn(node.host, ['mount', '--bind', folder, '/usr/lib/ocf/resource.d'])
+  }
+}
+const removeAgent = () =>
+  Promise.all([alpha, beta].map(node => runIn(node.host, ['sh', '-c', 'umount /usr/lib/ocf/resource.d || true'])))
+
+describe('with agents that work, plan and action are equal', () => {
+  test.each([
+    ['a service at the end', 'svc::web svc::db svc::extra', [], ['extra']],
+    ['a service in the middle', 'svc::web svc::extra svc::db', ['db'], ['extra', 'db']],
+    ['another order', 'svc::db svc::web', ['db', 'web'], ['db', 'web']],
+    ['an address before the services', '10.77.0.101/24/eth0 svc::web svc::db', [], []],
+  ])('%s', async (_, rest, stops, starts) => {
+    await start('svc::web svc::db')
+    edit(alpha, rest)
+    const planned = await type(alpha, 'reload', '--dry-run')
+    const named = (verb: string) =>
+      new RegExp(`${verb} (.*?)(, then|;)`).exec(planned.out)?.[1]?.match(/(?<=svc::)\w+/g) ?? []
+    expect([planned.code, named('stop'), named('start'), calls(alpha)]).toEqual([0, stops, starts, []])
+    expect(planned.out).toContain(stops.length > 0 ? 'clients will notice' : 'clients lose nothing')
+    expect(await change(rest)).toMatchObject({ code: 0, out: `${planned.out.split('\n')[0]}\nreloaded\n` })
+    await untilWell()
+    expect(calls(alpha)).toEqual([...stops.map(one => `stop ${one}`), ...starts.map(one => `start ${one}`)])
+    expect(calls(beta)).toEqual([])
+  })
+})
+
+describe('a line that does not run', () => {
+  test('is taken back; what ran goes on, the edit stays, and a restart does not try it again', async () => {
+    await start()
+    for (const node of [alpha, beta]) misbehave(node, 'extra.start-fails')
+    const since = logMark(alpha)
+    const { code, err } = await change('svc::web svc::extra')
+    expect([code, err]).toEqual([
+      1,
+      expect.stringMatching(/no luck with extra.*taken back, and shop runs with the former line/),
+    ])
+    await restartManager(lab, alpha)
+    await untilStatus(alpha, 'shop runs', runs('shop', 'alpha'))
+    await outlast([alpha, beta], 2_000)
+    expect([calls(alpha), calls(beta)]).toEqual([['start extra', 'stop extra'], []])
+    expect(since()).not.toContain(`${address}/24/eth0 stop`)
+    expect(await problemsOf(alpha)).toMatch(/not in force on this node: shop does not run with its new line.*no luck/)
+    expect(readFileSync(join(alpha.configDir, 'haresources'), 'utf8')).toContain('svc::extra')
+    behave(alpha, 'extra.start-fails')
+    expect(await type(alpha, 'reload')).toMatchObject({ code: 0 })
+    await untilWell()
+    expect(serves(alpha, 'extra')).toBe(true)
+  })
+
+  test('after SIGHUP too, and the service that was stopped for it starts again', async () => {
+    await start()
+    misbehave(alpha, 'extra.start-fails')
+    edit(alpha, 'svc::extra svc::web')
+    signal(pidOf(alpha, 'tandemd')!, 'SIGHUP')
+    await until('the way back', patienceMs, () => calls(alpha).length >= 4)
+    expect(calls(alpha)).toEqual(['stop web', 'start extra', 'stop extra', 'start web'])
+    edit(alpha, 'svc::web')
+    expect(await type(alpha, 'reload')).toMatchObject({ code: 0 })
+    await untilWell()
+    expect(calls(beta)).toEqual([])
+  })
+
+  test('a start that succeeds without its service counts as failed', async () => {
+    await start()
+    misbehave(alpha, 'extra.lies')
+    const { code, err } = await change('svc::web svc::extra')
+    expect([code, err]).toEqual([1, expect.stringMatching(/svc::extra has started, but .*taken back/)])
+    expect([serves(alpha, 'web'), await hasAddress(alpha, address)]).toEqual([true, true])
+  })
+
+  test('a failed stop blocks the way back, and the advice leads out', async () => {
+    await start()
+    for (const how of ['start', 'stop']) misbehave(alpha, `extra.${how}-fails`)
+    const { code, err } = await change('svc::web svc::extra')
+    expect([code, err]).toEqual([
+      1,
+      expect.stringMatching(/the new line stays in force.*tandem reload --assume-stopped/),
+    ])
+    await untilStatus(alpha, 'blocked', now => group(now, 'shop').state === 'blocked')
+    expect([serves(alpha, 'web'), serves(beta, 'web')]).toEqual([true, false])
+    expect((await change('svc::web')).code).toBe(1)
+    expect(await type(alpha, 'reload', '--assume-stopped')).toMatchObject({ code: 0 })
+    await untilWell()
+    expect(calls(alpha)).not.toContain('stop web')
+  })
+})
+
+describe('OCF agents', needs('resource-agents'), () => {
+  test('a misspelt parameter is refused before anything stops', async () => {
+    await start()
+    edit(alpha, 'ocf::heartbeat:symlink::link=/srv/current::traget=/srv/shop svc::web')
+    const { code, err } = await type(alpha, 'reload')
+    expect([code, err, calls(alpha)]).toEqual([1, expect.stringMatching(/no parameter traget\s+fix: write target/), []])
+  })
+
+  test('so is what the validation of the agent refuses', async ({ onTestFinished }) => {
+    onTestFinished(async () => void (await removeAgent()))
+    await installAgent('echo "ocf-exit-reason:size must be even"; exit 6')
+    await start()
+    edit(alpha, 'ocf::test:own::size=3 svc::web')
+    const { code, err } = await type(alpha, 'reload')
+    expect([code, err, calls(alpha)]).toEqual([1, expect.stringContaining('size must be even'), []])
+  })
+
+  test('one that refuses each call is taken back, and blocks no node', async ({ onTestFinished }) => {
+    onTestFinished(async () => void (await removeAgent()))
+    await installAgent('[ "$1" = validate-all ] || exit 6')
+    await start()
+    expect(await change('svc::web ocf::test:own')).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('taken back'),
+    })
+    expect(await change('svc::web')).toMatchObject({ code: 0 })
+    await untilWell()
+    expect(calls(alpha)).toEqual([])
+  })
+
+  test('one that fails only on the waiting node does not keep the active node from a repair', async ({
+    onTestFinished,
+  }) => {
+    onTestFinished(async () => void (await removeAgent()))
+    await installAgent(`[ ! -e own.broken ] || exit 1
+case $1 in start) : >own.up ;; stop) rm -f own.up ;; monitor) [ -e own.up ] || exit 7 ;; esac`)
+    await start('ocf::test:own svc::web', '[svc::web]\nmonitor_interval = 500ms\n')
+    await shutDown(beta, alpha)
+    misbehave(beta, 'own.broken')
+    const since = logMark(beta)
+    startDaemon(lab, beta)
+    await until('the failed stop', patienceMs, () => /ocf::test:own stop.*fail/.test(since()))
+    await outlast([alpha, beta], 1_000)
+    rmSync(join(alpha.host.dir, 'svc', 'web.up'))
+    await until('the restart', patienceMs, () => serves(alpha, 'web'))
+    await untilStatus(beta, 'a warning', now => /can neither check nor stop/.test(JSON.stringify(now.problems)), 60_000)
+    expect(runs('shop', 'alpha')((await status(beta))!)).toBe(true)
+    behave(beta, 'own.broken')
+    await untilWell()
+    rmSync(join(alpha.host.dir, 'svc', 'own.up'))
+  }, 120_000)
+})
+
+test('a group that was stopped and removed does not come back with a node that was off', async () => {
+  const both = `${lineOf('svc::web')}beta name=old svc::db\n`
+  await startNodes(lab, [alpha, beta], { haCf: quickPair, haresources: both })
+  await shutDown(beta, alpha)
+  await untilStatus(alpha, 'old runs', runs('old', 'alpha'))
+  expect((await type(alpha, 'stop', 'old')).code).toBe(0)
+  edit(alpha, 'svc::web')
+  expect((await type(alpha, 'reload')).code).toBe(0)
+  await restartManager(lab, alpha)
+  forgetCalls(beta)
+  const since = logMark(beta)
+  startDaemon(lab, beta)
+  await untilStatus(beta, 'shop runs', runs('shop', 'alpha'))
+  await outlast([alpha, beta], 2_000)
+  expect([calls(beta), since()]).toEqual([[], expect.stringMatching(/old .*operator|operator .*old/)])
+  // Once all nodes have the same files, the name is free again.
+  edit(beta, 'svc::web')
+  expect((await type(beta, 'reload')).code).toBe(0)
+  await untilWell()
+  for (const node of [alpha, beta])
+    await until(
+      'the end of the order',
+      patienceMs,
+      () => !readFileSync(join(node.stateDir, 'state.json'), 'utf8').includes('"old"'),
+    )
+})
+
+describe('a stop is checked', () => {
+  test('a service that outlives its stop is started nowhere else', async () => {
+    await start()
+    misbehave(alpha, 'web.stays')
+    expect((await type(alpha, 'move', 'shop', '--to', 'beta')).code).not.toBe(0)
+    await untilStatus(alpha, 'blocked', now => group(now, 'shop').state === 'blocked')
+    expect([log(alpha), serves(beta, 'web')]).toEqual([
+      expect.stringContaining('its status still says that it runs'),
+      false,
+    ])
+    behave(alpha, 'web.stays')
+  }, 120_000)
+
+  test('the waiting node stops a copy of a script', async () => {
+    await start('svc::web', '[svc::web]\nmonitor_interval = 500ms\n')
+    misbehave(beta, 'web.up')
+    await until('the end of the copy', patienceMs, () => !serves(beta, 'web'))
+    await untilWell()
+    expect([calls(alpha), calls(beta)]).toEqual([[], ['stop web']])
+  })
+})
+
+test('a full /run on the waiting node is named on both nodes', async ({ onTestFinished }) => {
+  await start()
+  onTestFinished(
+    async () => void (await runIn(beta.host, ['sh', '-c', 'rm /run/full; mount -o remount,size=50% /run'])),
+  )
+  await runIn(beta.host, ['sh', '-c', 'mount -o remount,size=4m /run && ! cat /dev/zero >/run/full'])
+  await untilStatus(
+    beta,
+    'the error',
+    now => !well(now) && JSON.stringify(now.problems).includes('/run is full'),
+    60_000,
+  )
+  await untilStatus(alpha, 'the warning', now => now.problems.some(({ code }) => code === 'ROOM'))
+}, 120_000)
