@@ -57,6 +57,7 @@ export async function openManager(
 
   const reloader = newReloader(startup, present, replaceNode)
   const { reload, applyChanged, isReloading } = reloader
+  let isTakenBack = initial.takenBack !== undefined
   let filesInForce = initial.from === 'new' ? first.files : copy.read()?.files
   const respond = responder(present, ownAnswers(present, daemon, reloader), features)
   const sockets = await openControl(dirs.runDir, respond).catch((error: Error) => fail(error.message, 1))
@@ -69,6 +70,7 @@ export async function openManager(
     settings: daemon.settings,
     state,
     reload: () => reload(inform),
+    isTakenBack: () => isTakenBack,
     say: journal.say,
   })
   const groupHistory = newGroupHistory()
@@ -157,11 +159,12 @@ export async function openManager(
     }
   }
 
-  function useSettings(settings: Settings, notInForce: StatusProblem | undefined): void {
+  function useSettings(settings: Settings, takenBack: StatusProblem | undefined): void {
     lostLease = undefined
     present.node!.detach()
     present.settings = settings
-    present.notInForce = notInForce
+    present.notInForce = takenBack
+    isTakenBack = takenBack !== undefined
     journal.use(settings.logging)
   }
 

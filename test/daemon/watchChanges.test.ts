@@ -16,7 +16,7 @@ afterEach(() => {
   rmSync(dir, { recursive: true })
 })
 
-async function interrupted(files: FileSet, reload: () => readonly object[] = () => []) {
+async function interrupted(files: FileSet, reload: () => readonly object[] = () => [], isTakenBack = false) {
   const nodes = ['alpha', 'beta']
   const digests = { nodeCount: 2, configDigest: 2, groupsDigest: 1 }
   const alpha = { node: 'alpha', health: 'up', boot: 'first', report: { ...digests, nodes } }
@@ -28,6 +28,7 @@ async function interrupted(files: FileSet, reload: () => readonly object[] = () 
     settings: () => ({ nodes, configDigest: 1, groupsDigest: 1 }) as never,
     state: () => ({ members: { peers: new Map([['alpha', alpha]]) } }) as never,
     reload: async () => ({ problems: reload() as never }),
+    isTakenBack: () => isTakenBack,
     say: (_, text) => said.push(text),
   })
   const prepared = { files, from: {}, digests }
@@ -42,6 +43,13 @@ test('beta leaves the change to the command, until alpha has restarted, also if 
   alpha.boot = 'second'
   await vi.advanceTimersByTimeAsync(2_000)
   expect(said).toEqual(['alpha uses the files of the interrupted change "push"; this node installs them too'])
+})
+
+test('beta does not try again what it has taken back', async () => {
+  const { alpha, said } = await interrupted({}, undefined, true)
+  alpha.boot = 'second'
+  await vi.advanceTimersByTimeAsync(200_000)
+  expect(said).toEqual([])
 })
 
 test('beta gets its files back if its release cannot read the new ones', async () => {

@@ -27,6 +27,8 @@ interface Surroundings {
   readonly state: () => Cluster | undefined
 
   readonly reload: () => Promise<{ readonly problems: readonly ConfigProblem[] }>
+  /** The last change did not run here. Each further attempt could stop services again. */
+  readonly isTakenBack: () => boolean
   readonly say: (level: Level, text: string) => void
 }
 
@@ -44,7 +46,15 @@ const abandonedMs = 120_000
 /** After a refused reload, the next attempt waits this long. */
 const againMs = 30_000
 
-export function watchChanges({ configDir, stateDir, settings, state, reload, say }: Surroundings): ChangeWatch {
+export function watchChanges({
+  configDir,
+  stateDir,
+  settings,
+  state,
+  reload,
+  isTakenBack,
+  say,
+}: Surroundings): ChangeWatch {
   let loaded: Versions = {}
   /** From when this node may catch up with the change of this id. Until then its command decides, and may still undo it. */
   let due = { id: readChange(stateDir)?.id, atMs: 0 }
@@ -76,7 +86,7 @@ export function watchChanges({ configDir, stateDir, settings, state, reload, say
 
   async function catchUp(): Promise<void> {
     const change = readChange(stateDir)
-    if (change?.prepared === undefined || !isDueHere(change)) return
+    if (change?.prepared === undefined || !isDueHere(change) || isTakenBack()) return
     const { files, from, digests } = change.prepared
     if (sameDigests({ ...settings(), nodeCount: settings().nodes.length }, digests)) return
     const [ahead] = [...peersUp()].find(([node, theirs]) => node !== change.node && sameDigests(theirs, digests)) ?? []
