@@ -1,4 +1,6 @@
 /** The exact lease with the real kernel, nft and bin/lease: what the tables silence, and what a manager makes of them. */
+import { connect } from 'node:net'
+import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { exactLeaseTrial, whyNoExactLease } from '../../src/agents/address/gateTrial.ts'
 import { lateEndMs, leaseMarginMs } from '../../src/common/lease.ts'
@@ -173,6 +175,31 @@ test('in maintenance an address has the longer lease, and the others do not', wi
   await crash()
   await past(untilMs)
   expect(await Promise.all([pings(v4.address), pings(other.address)])).toEqual([false, true])
+})
+
+test('the last moments of a lease are no lapse, for this address or one with the longer lease', withNft, async () => {
+  const untilMs = await startInMaintenance()
+  // The timer ends a little before the lease, and a renewal in between cannot set it again.
+  const manager = connect(join(lab.dir, 'lease.sock'))
+  const renewals = setInterval(() => manager.write('again\n'), 3)
+  await past(untilMs)
+  clearInterval(renewals)
+  manager.destroy()
+  await lab.host.addresses.refresh()
+  await expect.poll(changes).toContain('expired')
+  expect(changes()).toEqual(['expired'])
+})
+
+test('a lapse of the shorter lease is not reported for an address with the longer one', withNft, async () => {
+  await lab.host.addresses.add([v4, other], whole())
+  const longer = { untilMs: nowMs() + 11_000, covers: (address: string) => address === other.address }
+  await lab.host.addresses.renew(whole(), () => false, longer)
+  await onServer(`nft delete element inet tandem leases '{ ${leaseKey} }'`)
+  await expect.poll(() => lab.host.addresses.renew(whole(), () => false, longer).then(changes)).toContain('restored')
+  expect(lab.reports.filter(({ type }) => type !== 'note')).toMatchObject([
+    { type: 'expired', address: v4.address },
+    { type: 'restored', address: v4.address },
+  ])
 })
 
 test('the longer lease outlasts a new renewer, and a new manager', withNft, async () => {

@@ -141,7 +141,7 @@ describe('without a manager', withNft, () => {
     const all = [renewerPid(), ...childrenOf(renewerPid())]
     lab.host.close()
     await past(untilMs)
-    await expect.poll(() => all.map(isAlive)).toEqual([false, false])
+    await expect.poll(() => all.map(isAlive)).toEqual([false, false, false])
     expect(await isThere(v4.address)).toBe(false)
   })
 })
@@ -232,7 +232,7 @@ describe('a process that fails', withNft, () => {
     process.kill(all[0]!, signal)
     await past(untilMs)
     await renewed(v4.address)
-    expect([await pings(v4.address), changes(), all.map(isAlive)]).toEqual([true, [], [false, false]])
+    expect([await pings(v4.address), changes(), all.map(isAlive)]).toEqual([true, [], [false, false, false]])
     expect(lab.reports).toContainEqual({
       type: 'note',
       text: expect.stringMatching(/^tandem-lease .* starts it again$/),
@@ -305,6 +305,17 @@ describe('a process that fails', withNft, () => {
     expect(await isThere(v4.address)).toBe(true)
   })
 
+  test('a run folder on a disk that hangs delays no renewal', async () => {
+    await crash()
+    lab.launcher = ['perl', '-e', 'BEGIN { *CORE::GLOBAL::sysseek = sub (*$$) { sleep 60 } } do shift']
+    await newManager()
+    const untilMs = await startBriefly(v4)
+    const first = renewerPid()
+    keepRenewing()
+    await past(untilMs)
+    expect([await pings(v4.address), changes(), renewerPid()]).toEqual([true, [], first])
+  })
+
   test('a killed child is replaced', async () => {
     await leaveToBeat(v4)
     process.kill(childrenOf(renewerPid())[0]!, 'SIGKILL')
@@ -347,7 +358,8 @@ describe('memory', withNft, () => {
     await start([])
     await expect.poll(() => lab.host.addresses.lockedMemory()?.lockedKiB).toBeGreaterThan(20_000)
     const locked = [renewerPid(), ...childrenOf(renewerPid())].map(lockedKiB)
-    expect(locked.map(kiB => kiB > 0)).toEqual([true, true, true])
+    // Nothing waits for the child that writes the list.
+    expect(locked.map(kiB => kiB > 0)).toEqual([true, true, false, true])
     expect(Math.max(...locked)).toBeGreaterThan(20_000)
     expect(lab.host.addresses.lockedMemory()?.whyUnlocked).toBeUndefined()
   })

@@ -164,7 +164,9 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
       endedAtMs.set(key, state.endedAtMs || clock.nowMs())
     }
     if (ended.length > 0) listener.ended()
-    if (state.silentAtMs > 0 && isExact) listener.silent([...kept.keys()], state.silentAtMs, state.reopenedAtMs)
+    if (state.silentAtMs === 0 || !isExact) return
+    const silent = [...kept.values()].flatMap(one => (state.silentClasses.includes(one.class) ? one.key : []))
+    listener.silent(silent, state.silentAtMs, state.reopenedAtMs)
   }
 
   /** A renewer that does not know these addresses goes on with the lease that the kernel shows, or else with `otherwiseMs`. */

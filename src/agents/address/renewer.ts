@@ -37,6 +37,8 @@ export interface RenewerState {
   /** When a timer of the kernel ran out before it was renewed, if that has happened since its last answer. */
   readonly silentAtMs: number
   readonly reopenedAtMs: number
+  /** The classes of the addresses whose packets the gate has dropped meanwhile. */
+  readonly silentClasses: readonly string[]
   readonly lockedKiB: number
   readonly whyUnlocked: string
   /** Only in the answer to `hello`. */

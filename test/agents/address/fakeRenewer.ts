@@ -85,6 +85,7 @@ export function fakeRenewer(clock: Clock, { entries }: ReturnType<typeof fakeKer
       endedAtMs: renewer.endedAtMs,
       silentAtMs: 0,
       reopenedAtMs: 0,
+      silentClasses: [],
       lockedKiB: 0,
       whyUnlocked: '',
       kept,

@@ -185,7 +185,7 @@ describe('the order', () => {
     const silences: unknown[] = []
     lease.serve({ ended() {}, silent: (...told) => silences.push(told), inKernel: key => key })
     const { says } = renewer
-    renewer.says = { ...says, silentAtMs: 5, reopenedAtMs: 15 }
+    renewer.says = { ...says, silentAtMs: 5, reopenedAtMs: 15, silentClasses: ['leased'] }
     await rounds(1)
     renewer.says = says
     await rounds(3)
