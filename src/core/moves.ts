@@ -271,8 +271,11 @@ function runsOtherLines(c: Cluster, group: Group): NodeId | undefined {
 }
 
 /** True if that node could start the group, and lists the same resources for it. Optional moves, such as a failback, need that. */
-const isReady = (c: Cluster, group: Group, node: NodeId): boolean =>
-  !claimOf(c, group, node)?.unready && !describesOtherwise(c, group, c.members.peers.get(node)!) // rule: no-optional-move-to-other-line
+function isReady(c: Cluster, group: Group, node: NodeId): boolean {
+  const claim = claimOf(c, group, node)
+  if (claim?.outdated) return false // rule: no-optional-move-to-outdated-data
+  return !claim?.unready && !describesOtherwise(c, group, c.members.peers.get(node)!) // rule: no-optional-move-to-other-line
+}
 
 /**
  * A group leaves a sick node for the best one that is healthy or less sick, at once and however often: `rise` and `fall` have done
@@ -326,7 +329,6 @@ function oneThatAnswers(c: Cluster, group: Group): NodeId | undefined {
     c.members.peers.get(node)!.health === 'up' &&
     !isMute(c, group, node) && // rule: no-move-to-mute-node
     !lacksCarrier(c, group, node) &&
-    !claimOf(c, group, node)?.outdated &&
     isReady(c, group, node) &&
     isNoSicker(c, group, node, self)
   return successors(c, group).find(canDoBetter)

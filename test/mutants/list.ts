@@ -1342,7 +1342,12 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'failback goes to a node with another line for the group',
     rule: 'no-optional-move-to-other-line',
-    becomes: '!claimOf(c, group, node)?.unready',
+    becomes: 'return !claim?.unready',
+  },
+  {
+    name: 'failback goes to a node with outdated data',
+    rule: 'no-optional-move-to-outdated-data',
+    becomes: '',
   },
   {
     name: 'a takeover stops a group that another line keeps from starting',
