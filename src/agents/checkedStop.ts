@@ -27,14 +27,21 @@ export interface CheckedStop {
 export function checkedStop(resource: string, host: Host): CheckedStop {
   const file = `${fileName(resource)}.said-stopped`
   let isKnown = false
-  let isDoubtful = false
+  /** Why the last stop could not be checked. */
+  let doubt: string | undefined
   const isBelieved = (): boolean => (isKnown ||= host.sinceBoot.read(file) !== undefined)
   const runs = ({ status, blind }: Seen): boolean => status === 'running' && !blind
-  const doubt = `${resource} still says that it runs, although its stop has succeeded`
+
+  function doubtAfter(seen: Seen): string | undefined {
+    if (runs(seen))
+      return `${resource} still says that it runs, although its stop has succeeded. Its agent has never said "stopped" here`
+    const isUnclear = seen.status === 'unknown' && !seen.blind && !seen.advice
+    return isUnclear ? `the status of ${resource} was unknown after its stop (${seen.why})` : undefined
+  }
 
   async function saw({ status, blind }: Seen): Promise<void> {
     if (status !== 'stopped' || blind) return
-    isDoubtful = false
+    doubt = undefined
     if (!isBelieved()) await host.sinceBoot.write(file, '')
   }
 
@@ -50,18 +57,19 @@ export function checkedStop(resource: string, host: Host): CheckedStop {
         return failed(
           `its stop has ended without an error, but ${exactSeconds(goesDownMs)} later its status still says that it runs`,
         )
-      if (runs(seen) && !isDoubtful) host.note(doubt)
-      isDoubtful = runs(seen)
+      const was = doubt
+      doubt = doubtAfter(seen)
+      if (doubt !== undefined && doubt !== was) host.note(doubt)
       await saw(seen)
       return outcome
     },
     troubles: () =>
-      isDoubtful
+      doubt !== undefined
         ? [
             {
               level: 'warning',
               code: 'STATUS',
-              text: `${doubt}. Its agent has never said "stopped" here, so Tandem believes the stop`,
+              text: `${doubt}, so Tandem believes the stop`,
               fix: 'check by hand that it has stopped, and correct the status of its script',
             },
           ]

@@ -156,6 +156,9 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
         return agent.mayRun
           ? { ok: false, why: sentence(agent), ...(agent.commands && { commands: agent.commands }) }
           : done
+      // Another resource of its line was found here. This one has nothing to stop, and its stop could only fail.
+      const isIdle = agent.from !== undefined && isUnstarted() && ofStop.isBelieved() && mayAsk(agent)
+      if (isIdle && (await monitor(host, 'probe')).status === 'stopped') return done
       const outcome = await change(async () => {
         const told = await agent.stop(host)
         return told.ok && mayAsk(agent) ? ofStop.check(told, () => agent.monitor(host, 'probe')) : told

@@ -109,10 +109,12 @@ export function hasOtherFiles(c: Cluster, group: Group, peer: Peer): boolean {
   const { report } = peer
   if (report === undefined || report.groupsDigest === c.config.groupsDigest) return false
   if (isAlike(c, group.name, report.claims.get(group.name))) return false
+  const { apartFrom = [] } = c.groups.get(group.name)!.run.trial ?? {}
   const isOther = ([name, claim]: readonly [GroupName, Claim]): boolean =>
     name !== group.name &&
     !isOfFormerGroup(claim) &&
     !isAlike(c, name, claim) &&
+    !apartFrom.some(contents => contents === claim.contents) &&
     (claim.state !== 'stopped' || mayStartThere(c, group.name, claim, peer))
   return [...report.claims].some(isOther)
 }

@@ -7,7 +7,7 @@ import { leaseSeconds, shortestLeaseMs } from '../common/lease.ts'
 import type { Group, GroupName, Job, Next, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { sameReport } from '../membership/report.ts'
-import { begin, nextJob, type Want } from '../resources/run.ts'
+import { afterTrial, begin, isHere, nextJob, type Want } from '../resources/run.ts'
 import { isOnlyHere, sameKnown } from './changedFiles.ts'
 import type { Effect, Event, Saved } from './events.ts'
 import { expireFailures, failuresToSave, successorAfterFailures } from './failures.ts'
@@ -92,7 +92,7 @@ export function wanted(c: Cluster, group: Group): Want {
     return against !== undefined && mustStopPartialGroup(c, group) ? 'stop' : 'keep'
   }
   // The group was already running here when this manager started. Keep it running until it is clear which node should run it.
-  const isUndecided = run.live > 0 && isUnmoved(c, group) && (isAnyUnseen(c) || runsOnlyHere(c, group) !== undefined)
+  const isUndecided = isHere(run) && isUnmoved(c, group) && (isAnyUnseen(c) || runsOnlyHere(c, group) !== undefined)
   if (isUndecided) return 'keep' // rule: keep-running-until-peers-are-known
   // A group that has lost its address here serves no client, and as long as it runs here, its owner cannot start it.
   const isUseless = c.lapsed.has(group.name) && whyOtherFiles(c, group) !== undefined // rule: group-without-address-is-released
@@ -119,6 +119,8 @@ const mayPassOn = (c: Cluster, group: Group): boolean =>
 function advance(c: Cluster, group: Group, nowMs: number, effects: Effect[]): Cluster {
   const want = wanted(c, group)
   const before = c.groups.get(group.name)!
+  if (want === 'stop' && before.run.known && before.run.trial !== undefined)
+    return advance(withGroup(c, group.name, { ...before, run: afterTrial(before.run, group) }), group, nowMs, effects)
   // The group is stopped, and will not be restarted here. Reset `had`, so that other nodes may take the group.
   const staysStopped = want === 'stop' && before.run.live === 0 && before.run.had > 0 && before.run.job === undefined
   if (staysStopped) return withGroup(c, group.name, { ...before, run: { ...before.run, had: 0 } })

@@ -20,6 +20,7 @@ import type {
   Timing,
 } from '../common/types.ts'
 import type { Heard } from '../membership/membership.ts'
+import type { Trial } from '../resources/run.ts'
 import type { Note } from './note.ts'
 
 /**
@@ -348,5 +349,7 @@ export interface ClusterConfig {
    */
   readonly oldFiles?: boolean
   /** The groups that ran here until their lines were changed just now; see `trial` in `Run`. */
-  readonly onTrial?: readonly GroupName[] | undefined
+  readonly onTrial?: Trials | undefined
 }
+
+export type Trials = ReadonlyMap<GroupName, Trial>

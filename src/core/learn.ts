@@ -310,6 +310,8 @@ function resourceFailed(
   const { run } = state
   if (run.job !== undefined || at >= run.up || run.toRestart !== undefined || run.failed !== undefined) return [c, []]
   const group = groupOf(c, name)
+  // The reload is about to judge the new line. A restart or a move would come before its way back.
+  if (run.trial !== undefined && run.up === group.resources.length) return [c, []]
   const resource = group.resources[at]!
   const after = afterFailure(run, group, at, why, nowMs, isFinal)
   const again = after.failures.filter(failure => failure.at === at).length

@@ -5,7 +5,7 @@
 import type { Reason } from '../common/reasons.ts'
 import type { Assignment, Group, GroupName, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
-import { forgetFailures, holds, type Run, waitsAfterKill } from '../resources/run.ts'
+import { forgetFailures, holds, isHere, type Run, waitsAfterKill } from '../resources/run.ts'
 import { describesOtherwise, isOnlyHere, isOnUnlistedNode, otherLines } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
 import { betterThere, isAsGood, lacksCarrier, pingsReachedBy } from './connectivity.ts'
@@ -122,7 +122,7 @@ const ownerOf = (c: Cluster, group: Group): NodeId => c.groups.get(group.name)!.
 export function runsOnlyHere(c: Cluster, group: Group): NodeId | undefined {
   const { run, assignment } = c.groups.get(group.name)!
   const { self } = c.config
-  if (!run.known || run.live === 0 || assignment.owner === self || !isUnmoved(c, group) || isAnyUnseen(c))
+  if (!run.known || !isHere(run) || assignment.owner === self || !isUnmoved(c, group) || isAnyUnseen(c))
     return undefined
   const elsewhere = [...c.members.peers.values()].some(peer => {
     const state = peer.report?.claims.get(group.name)?.state

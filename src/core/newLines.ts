@@ -2,12 +2,13 @@
  * What a change of haresources does to the groups that run on this node. Afterwards each runs as a fresh start of its new line would
  * leave it. The plan that an operator sees and the stops of the reload both come from `removals`.
  */
-import { identityOf } from '../common/digest.ts'
-import { type Group, type GroupName, holdsNothing, type Resource } from '../common/types.ts'
-import { holds } from '../resources/run.ts'
+import { contentsOf, identityOf } from '../common/digest.ts'
+import { type Group, type GroupName, holdsNothing, type NodeId, type Resource } from '../common/types.ts'
+import { holds, type Trial } from '../resources/run.ts'
 import { isStorage } from '../resources/safetyClass.ts'
-import type { Saved } from './events.ts'
+import type { Saved, Trials } from './events.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
+import { mayBeStale } from './starting.ts'
 import type { Cluster } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
 
@@ -31,7 +32,7 @@ export function removed({ resources }: Group, next: readonly Group[]): readonly 
   return resources.flatMap(({ name }, at) => (listed.has(name) ? [] : [at]))
 }
 
-/** The resources that go to the line of a group that runs elsewhere. They run on here until that node has the new files too. */
+/** The resources that go to the line of a group that runs elsewhere. An address stays here until that node has the new files too. */
 function handedOver(c: Cluster, { name, resources }: Group, next: readonly Group[]): readonly Resource[] {
   const own = namesIn(next.filter(group => group.name === name))
   const others = resources.filter(one => !own.has(one.name))
@@ -61,7 +62,7 @@ export function removals(c: Cluster, next: readonly Group[]): readonly Removal[]
     const first = group.resources.findIndex(
       (one, at) =>
         isService(one) &&
-        (lost.has(at) || (mayRestart && !leaving.includes(one) && before.get(one.name) !== after.get(one.name))),
+        (lost.has(at) || (mayRestart && (leaving.includes(one) || before.get(one.name) !== after.get(one.name)))),
     )
     const live = run.known ? run.live : group.resources.length
     const at = [...group.resources.keys()].filter(one => one < live && (lost.has(one) || (first >= 0 && one >= first)))
@@ -69,14 +70,16 @@ export function removals(c: Cluster, next: readonly Group[]): readonly Removal[]
   })
 }
 
-const runsWhole = (c: Cluster, { name, resources }: Group): boolean => {
-  const { run } = c.groups.get(name)!
-  return run.up === resources.length && run.failed === undefined && run.blocked === undefined
-}
+/** The groups of which all runs on this node. */
+export const runningGroups = (c: Cluster): readonly Group[] =>
+  c.config.groups.filter(({ name, resources }) => {
+    const { run } = c.groups.get(name)!
+    return run.up === resources.length && run.failed === undefined && run.blocked === undefined
+  })
 
 /** The new lines of the groups that run here. A line with a new name counts if it shares a resource with one of them. */
 function linesForHere(c: Cluster, next: readonly Group[]): readonly Group[] {
-  const running = c.config.groups.filter(group => runsWhole(c, group) && !isInMaintenance(c, group.name))
+  const running = runningGroups(c).filter(group => !isInMaintenance(c, group.name))
   const things = new Set(running.flatMap(({ resources }) => resources.map(identityOf)))
   const isHeir = ({ name, resources }: Group): boolean =>
     c.groups.has(name)
@@ -98,7 +101,7 @@ export interface LinePlan {
 
 export function planOf(c: Cluster, next: readonly Group[]): readonly LinePlan[] {
   const stopping = new Map(removals(c, next).map(({ group, at }) => [group, new Set(at)]))
-  for (const group of c.config.groups.filter(one => runsWhole(c, one)))
+  for (const group of runningGroups(c))
     for (const one of handedOver(c, group, next).toReversed())
       stopping.set(group.name, (stopping.get(group.name) ?? new Set<number>()).add(group.resources.indexOf(one)))
   const staying = new Set(
@@ -110,8 +113,15 @@ export function planOf(c: Cluster, next: readonly Group[]): readonly LinePlan[] 
   )
   const tried = linesForHere(c, next)
   const known = namesIn(c.config.groups)
-  const isNewHere = ({ name, homes, resources }: Group): boolean =>
-    !c.groups.has(name) && homes[0] === c.config.self && !c.standby && resources.every(one => !known.has(one.name))
+  const mayStart = (node: NodeId): boolean => {
+    const peer = c.members.peers.get(node)
+    return node === c.config.self ? !c.standby : peer?.health !== 'dead' && peer?.report?.standby !== true
+  }
+  const isNewHere = (group: Group): boolean =>
+    !c.groups.has(group.name) &&
+    group.homes.find(mayStart) === c.config.self &&
+    group.resources.every(one => !known.has(one.name)) &&
+    ![...c.members.peers.values()].some(peer => mayBeStale(c, group, peer))
   const starting = new Map(
     [...tried, ...next.filter(isNewHere)].map(({ name, resources }) => [
       name,
@@ -131,6 +141,30 @@ export function planOf(c: Cluster, next: readonly Group[]): readonly LinePlan[] 
       isOnTrial: starts.length > 0 && tried.some(({ name }) => name === group),
     }
   })
+}
+
+/** The trials of these groups of the next files. */
+export function trialsOf(c: Cluster, next: readonly Group[], names: readonly GroupName[]): Trials {
+  const thingsIn = (groups: readonly Group[]): ReadonlySet<string> =>
+    new Set(groups.flatMap(({ resources }) => resources.map(identityOf)))
+  const [before, after] = [thingsIn(c.config.groups), thingsIn(next)]
+  const hasOther = ({ resources }: Group, known: ReadonlySet<string>): boolean =>
+    resources.some(one => isService(one) && !known.has(identityOf(one)))
+  const isOurs = ({ name }: Group): boolean => {
+    const { run, assignment } = c.groups.get(name)!
+    return assignment.owner === c.config.self && holds(run)
+  }
+  const dead = [...c.members.peers.values()].flatMap(({ node, health }) => (health === 'dead' ? node : []))
+  function trialOf(line: Group): Trial {
+    const [things, hasNew] = [thingsIn([line]), hasOther(line, before)]
+    // A new resource may be one that has left the other line, with other parameters.
+    const isApart = (old: Group): boolean =>
+      !old.resources.some(one => !holdsNothing(one) && things.has(identityOf(one))) && !(hasNew && hasOther(old, after))
+    const apart = new Set(c.config.groups.filter(isApart))
+    const isAlone = c.config.groups.every(old => apart.has(old) || isOurs(old))
+    return { apartFrom: [...apart].map(contentsOf), silent: isAlone ? dead : [] }
+  }
+  return new Map(next.flatMap(line => (names.includes(line.name) ? [[line.name, trialOf(line)] as const] : [])))
 }
 
 /**

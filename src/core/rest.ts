@@ -38,6 +38,7 @@ const hasTrouble = (run: Run): boolean =>
   run.givenUp !== undefined ||
   run.toRestart !== undefined ||
   run.stopsAgain ||
+  run.trial !== undefined ||
   run.retry !== noRetry ||
   (run.usedStorage && run.live === 0)
 

@@ -241,10 +241,17 @@ function ownObstacles(c: Cluster, group: Group, goesOn: boolean): readonly Obsta
   const found: Obstacle[] = []
   const supportedMs = supportedAtMs(c)
   for (const peer of c.members.peers.values()) {
+    if (wasSilentBeforeChange(c, group, peer)) continue
     const constraint = against(caseOf(c, group, peer, goesOn, supportedMs), goesOn)
     if (constraint !== undefined) found.push({ ...constraint, node: peer.node })
   }
   return found
+}
+
+/** The group ran here beside that dead peer until a reload stopped a part of it, and nothing has been heard of the peer since. */
+function wasSilentBeforeChange({ groups, members }: Cluster, { name }: Group, { node, health }: Peer): boolean {
+  if (health !== 'dead' || !groups.get(name)!.run.trial?.silent.includes(node)) return false
+  return members.traces.get(node)!.arrivedAtMs <= members.bornAtMs
 }
 
 function caseOf(c: Cluster, group: Group, peer: Peer, goesOn: boolean, supportedMs: number): Case {
@@ -295,12 +302,12 @@ function awaitsVerdict(c: Cluster, group: Group, peer: Peer): boolean {
 }
 
 /** Might the peer have newer data? After both nodes of a pair were off, the peer may be the one that ran last. */
-function mayBeStale(c: Cluster, group: Group, peer: Peer): boolean {
+export function mayBeStale(c: Cluster, group: Group, peer: Peer): boolean {
   const { splitPolicy, witness } = c.config
   if (!isPair(c.config) || peer.node === witness || peer.gen > 0) return false
   if (splitPolicy === 'take' && witness === undefined) return false // rule: witness-keeps-old-data-from-starting
   if (c.disk.saved.newestData.includes(group.name) && isRecordCurrent(c, group)) return false
-  return mayHaveData(c, group) && c.groups.get(group.name)!.run.up === 0
+  return mayHaveData(c, group) && !c.groups.get(group.name)?.run.up
 }
 
 /** A node that cannot write could not remove its record of the newest data either, when its peer came back. */

@@ -32,10 +32,11 @@ import { nextYieldMs } from './yielding.ts'
 /** The state when the manager starts: no other node has been heard yet, and every group may still be running here. */
 export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluster {
   const others = config.nodes.filter(node => node !== config.self)
+  const silent = [...(config.onTrial?.values() ?? [])].flatMap(trial => trial.silent)
   const known = knownAtStart(config, saved)
   const cluster: Cluster = {
     config,
-    members: join(takingTimes(config.timing, known), others, nowMs),
+    members: join(takingTimes(config.timing, known), others, nowMs, silent),
     known,
     outside: nothingKnown,
     standing: standingAtStart(config, known, nowMs),
@@ -46,7 +47,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
         group.name,
         {
           assignment: initialAssignment(group),
-          run: withTrial(runAtStart(group, saved), config.onTrial?.includes(group.name) === true), // rule: fail-counts-survive-restart
+          run: withTrial(runAtStart(group, saved), config.onTrial?.get(group.name)), // rule: fail-counts-survive-restart
           halt: saved.halts.get(group.name) ?? neverStopped, // rule: operator-stops-survive-restart
         },
       ]),

@@ -2,10 +2,10 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { withoutExactLease } from '../common/lease.ts'
-import type { GroupName } from '../common/types.ts'
 import type { ConfigFiles } from '../config/inputs.ts'
 import type { ConfigProblem } from '../config/problem.ts'
 import type { Settings } from '../config/settings.ts'
+import type { Trials } from '../core/events.ts'
 import { lineOf, notCopiedText, type ReadFiles, type TakenBack, takenBackProblem } from '../files/configuration.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { clocks, monotonicClock } from '../system/clock.ts'
@@ -80,7 +80,7 @@ export async function openManager(
   let lostLease: StatusProblem | undefined
   let changesLease: Present['node']
 
-  function runNode(fileWarnings: FileWarnings, was: Settings, oldFiles: boolean, onTrial?: readonly GroupName[]): void {
+  function runNode(fileWarnings: FileWarnings, was: Settings, oldFiles: boolean, onTrial?: Trials): void {
     const { settings } = present
     if (settings.timing.exactLease) raisePriority()
     const aboutLease = leaseLine(settings, fileWarnings.list())
@@ -142,7 +142,7 @@ export async function openManager(
     runNode(present.fileWarnings!, was, node.state().config.oldFiles === true)
   }
 
-  function replaceNode(next: Settings, { problems, files }: ReadFiles, onTrial: readonly GroupName[]): TakeBack {
+  function replaceNode(next: Settings, { problems, files }: ReadFiles, onTrial: Trials): TakeBack {
     const [was, formerFiles, formerWarnings] = [present.settings, filesInForce, present.fileWarnings!]
     const hadOldFiles = present.node!.state().config.oldFiles === true
     useSettings(next, undefined)
@@ -151,10 +151,10 @@ export async function openManager(
     runNode(warningsOf(startup, problems, files), was, false, onTrial)
     changes.noteReload()
     keepCopy(files)
-    return why => {
+    return (why, again) => {
       useSettings(was, takenBackProblem(why))
       milestone('old-files', present.notInForce!.text)
-      runNode(formerWarnings, next, hadOldFiles)
+      runNode(formerWarnings, next, hadOldFiles, again)
       if (formerFiles !== undefined) keepCopy(formerFiles, { files, why })
     }
   }

@@ -8,7 +8,7 @@ import { textOf } from '../core/noteText.ts'
 import type { Cluster } from '../core/state.ts'
 import { boot } from '../core/step.ts'
 import type { Status } from '../protocol/status.ts'
-import { nowMs } from '../system/clock.ts'
+import { monotonicClock, nowMs } from '../system/clock.ts'
 import { performer } from './effects.ts'
 import type { RunningNode } from './feature.ts'
 import type { OperatorFencing } from './fencing/operatorFencing.ts'
@@ -128,6 +128,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
 
   const node: Node = {
     ...nodeOrders(parts, checks),
+    clock: monotonicClock,
     state,
     async status() {
       const [unwritable] = await Promise.all([stateFile.test(), heartbeat.refresh(), resources.leases.refresh()])
@@ -141,7 +142,8 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     missingScripts: resources.missingScripts,
     peersLostBy: next => peersLostBy(next, heartbeat, state),
     endTrial: heartbeat.restore,
-    stopRemoved: next => stopRemoved(next, resources, loop, text => journal.say('info', text)),
+    stopRemoved: next =>
+      stopRemoved(next, resources, { ...loop, clock: monotonicClock }, text => journal.say('info', text)),
     validate: resources.validate,
     monitor: resources.monitor,
     endLineTrial: group => post({ type: 'trial-over', group }),

@@ -4,7 +4,7 @@ import { hasAddresses } from '../common/lease.ts'
 import type { GroupName, NodeFlag, NodeId } from '../common/types.ts'
 import type { Settings } from '../config/settings.ts'
 import { restUntilMs } from '../core/calm.ts'
-import type { Event, Saved } from '../core/events.ts'
+import type { ClusterConfig, Event, Saved } from '../core/events.ts'
 import type { Note } from '../core/note.ts'
 import type { Cluster } from '../core/state.ts'
 import { isInMaintenance } from '../core/suspension.ts'
@@ -38,7 +38,7 @@ export interface NodeOptions {
   /** True: the present configuration files have errors, so `settings` comes from an older copy of them. */
   readonly oldFiles: boolean
   /** See `ClusterConfig`. */
-  readonly onTrial?: readonly GroupName[] | undefined
+  readonly onTrial?: ClusterConfig['onTrial']
   /** The saved state from the disk, with which the core starts. */
   readonly saved: Saved
   readonly features: readonly Feature[]

@@ -129,7 +129,13 @@ export type Change =
   | { readonly code: 'node-left'; readonly node: NodeId }
   | { readonly code: 'paused'; readonly lateMs: number }
 
-export function join(timing: Timing, others: readonly NodeId[], nowMs: number): Membership {
+/** @param silent peers that were dead a moment ago, before a reload. They get no new initdead. */
+export function join(
+  timing: Timing,
+  others: readonly NodeId[],
+  nowMs: number,
+  silent: readonly NodeId[] = [],
+): Membership {
   const peer = (node: NodeId): Peer => ({
     node,
     health: 'unseen',
@@ -168,7 +174,9 @@ export function join(timing: Timing, others: readonly NodeId[], nowMs: number): 
     wokeAtMs: Number.NEGATIVE_INFINITY,
     twinAtMs: Number.NEGATIVE_INFINITY,
     peers: new Map(others.map(node => [node, peer(node)])),
-    traces: new Map(others.map(node => [node, trace])),
+    traces: new Map(
+      others.map(node => [node, silent.includes(node) ? { ...trace, heardAtMs: nowMs - timing.initdeadMs } : trace]),
+    ),
   }
 }
 

@@ -11,6 +11,7 @@ import {
   type Group,
   holdsNothing,
   type Job,
+  type NodeId,
   type Outcome,
   type Resource,
   type Retry,
@@ -51,8 +52,19 @@ export interface Run {
   readonly resumesAt: number | undefined
   /** Storage of the group has been started here, and the group has not run on another node since. */
   readonly usedStorage: boolean
-  /** The line of the group has just been changed. If a start fails, all stays as it is, so that the daemon can take the change back. */
-  readonly trial?: { readonly failed?: { readonly at: number; readonly why: string } } | undefined
+  /**
+   * The group ran here, and its line has just been changed. It stays this node's, even if the change has stopped all of it. If a start
+   * fails, all stays as it is, so that the daemon can take the change back.
+   */
+  readonly trial?: (Trial & { readonly failed?: { readonly at: number; readonly why: string } }) | undefined
+}
+
+/** What the node knew just before the change. Without it, the services that the change has stopped would wait for no reason. */
+export interface Trial {
+  /** The hashes of the former lines that have nothing in common with the new line of this group. */
+  readonly apartFrom: readonly number[]
+  /** The nodes that were dead, and had no group with anything in common with it. */
+  readonly silent: readonly NodeId[]
 }
 
 export const noRetry: Retry = { attempts: 0 }
@@ -77,16 +89,19 @@ export const unknown: Run = {
 
 const stopTriesMax = 2
 
+/** A part of the group may be running here, or has been stopped only for a change of its line. */
+export const isHere = ({ live, trial }: Run): boolean => live > 0 || trial !== undefined
+
 /** May any part of the group be running here? */
 export const holds = (run: Run): boolean =>
-  !run.known || run.live > 0 || run.had > 0 || run.job?.op === 'start' || run.blocked !== undefined
+  !run.known || isHere(run) || run.had > 0 || run.job?.op === 'start' || run.blocked !== undefined
 
 export function claimState(run: Run, size: number): ClaimState {
   if (run.blocked !== undefined) return 'blocked'
   if (!run.known) return 'unknown' // rule: unknown-is-held
   if (run.job?.op === 'start') return 'starting'
   if (run.job?.op === 'stop') return 'stopping'
-  if (run.live === 0) return run.had > 0 ? 'starting' : 'stopped'
+  if (run.live === 0) return holds(run) ? 'starting' : 'stopped'
   if (run.givenUp !== undefined && run.live <= run.givenUp) return 'stuck'
   return run.up === size ? 'running' : run.failed === undefined ? 'starting' : 'stopping'
 }
@@ -156,7 +171,8 @@ export function finish(run: Run, group: Group, outcome: Outcome): Run {
     case 'start': {
       const up = job.last + 1
       if (outcome.ok) return withStorage({ ...idle, up, had: Math.max(run.had, up), stopTries: 0 }, group)
-      if (run.trial !== undefined) return { ...idle, trial: { failed: { at: job.first, why: outcome.why } } }
+      if (run.trial !== undefined)
+        return { ...idle, trial: { ...run.trial, failed: { at: job.first, why: outcome.why } } }
       const retry = { attempts: run.retry.attempts, startOf: name, killed: wasKilled(outcome.why) }
       return { ...idle, ...failedStart(run, job), failed: outcome.why, retry }
     }
@@ -175,7 +191,7 @@ export function finish(run: Run, group: Group, outcome: Outcome): Run {
   }
 }
 
-export const withTrial = (run: Run, isOnTrial: boolean): Run => (isOnTrial ? { ...run, trial: {} } : run)
+export const withTrial = (run: Run, trial: Trial | undefined): Run => (trial ? { ...run, trial } : run)
 
 /** A start that has failed during the trial now counts like a failed restart: what stands before it goes on running. */
 export function afterTrial(run: Run, { resources }: Group): Run {

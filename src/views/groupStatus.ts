@@ -15,6 +15,7 @@ import { isFree } from '../core/silence.ts'
 import { obstacles, obstacleText, whyNotTaken, whyOnlyByOrder } from '../core/starting.ts'
 import type { Cluster } from '../core/state.ts'
 import { isLongSilent, type Outlook, takerAmong } from '../core/takeover.ts'
+import type { Peer } from '../membership/membership.ts'
 import type { CheckStatus, GroupStatus, ResourceStatus } from '../protocol/status.ts'
 import { failureLimitsOf, recentFailures } from '../resources/run.ts'
 import { healthOf, isSickFor, whyUnproven } from './sickness.ts'
@@ -207,10 +208,13 @@ function whyGroup(
     const [first] = obstacles(c, group)
     return first && obstacleText(c, group, first)
   }
-  if (state === 'failed')
-    return run.failed === undefined
-      ? undefined
-      : `${c.config.self} failed to run it: ${run.failed}${whyItWaits(c, group)}`
+  if (state === 'failed' && run.failed !== undefined)
+    return `${c.config.self} failed to run it: ${run.failed}${whyItWaits(c, group)}`
+  if (state === 'failed') {
+    // A living node on which the group has failed says why in its own status.
+    const canTell = ({ health, report }: Peer): boolean => health !== 'dead' && !!report?.claims.get(group.name)?.failed
+    return [...c.members.peers.values()].some(canTell) ? undefined : whyStopped(c, group, successor)
+  }
   return state === 'stopped' || (state === 'unknown' && on.length === 0) ? whyStopped(c, group, successor) : undefined
 }
 

@@ -1,9 +1,10 @@
 /** What a changed line of haresources stops and starts, and when the former one may come back. */
 import { expect, test } from 'vitest'
+import { contentsOf } from '../../src/common/digest.ts'
 import type { Group, GroupName } from '../../src/common/types.ts'
-import type { GroupFailures } from '../../src/core/events.ts'
-import { failuresAfter, planOf, serviceOnOtherStorage } from '../../src/core/newLines.ts'
-import { alpha, beta, newCore, web } from '../daemon/cores.ts'
+import type { GroupFailures, Trials } from '../../src/core/events.ts'
+import { failuresAfter, planOf, serviceOnOtherStorage, trialsOf } from '../../src/core/newLines.ts'
+import { alpha, beta, db, newCore, web } from '../daemon/cores.ts'
 
 /** `web: a b, db: c`. Words that begin with a digit are addresses. */
 const lines = (text: string): readonly Group[] =>
@@ -16,7 +17,7 @@ const lines = (text: string): readonly Group[] =>
     return { name, homes: [alpha, beta], resources }
   })
 
-function running(text: string, onTrial: readonly GroupName[] = []) {
+function running(text: string, onTrial?: Trials) {
   const groups = lines(text)
   const core = newCore([], { groups, onTrial })
   core.hear(Object.fromEntries(groups.map(({ name }) => [name, { state: 'stopped' }])))
@@ -46,13 +47,64 @@ test.each([
 ])('%s becomes %s: %s', (was, next, plan) => expect(planned(was, next)).toBe(plan))
 
 test('a failed start stops nothing during the trial, and only what follows it afterwards', () => {
-  const core = running('web: a b', [web])
+  const core = running('web: a b', new Map([[web, { apartFrom: [], silent: [] }]]))
   core.finish(web, { ok: true, statuses: ['running', 'stopped'] })
   core.finish(web, { ok: false, why: 'b: no' })
   const run = () => core.cluster().groups.get(web)!.run
   expect(run()).toMatchObject({ job: undefined, failed: undefined, up: 1, live: 2 })
   core.post({ type: 'trial-over', group: web })
   expect(run()).toMatchObject({ failed: 'b: no', givenUp: 1, job: { op: 'stop', first: 1 } })
+})
+
+/** The line of db has beta as its home. */
+const spread = (text: string) => lines(text).map(one => (one.name === db ? { ...one, homes: [beta, alpha] } : one))
+
+/** alpha has run web, and beta db. Returns alpha after the reload, which has stopped all of web. */
+function reloaded(was: string, next: string, isBetaDead: boolean) {
+  const before = newCore([], { groups: spread(was), fencing: true })
+  before.hear({ web: { state: 'stopped' }, db: { state: 'running' } })
+  before.obey()
+  if (isBetaDead) before.silence(60_000)
+  const groups = spread(next)
+  const core = newCore([], { groups, fencing: true, onTrial: trialsOf(before.cluster(), groups, [web]) })
+  const starts = (): boolean => {
+    core.obey()
+    return core.cluster().groups.get(web)!.run.up > 0
+  }
+  return { ...core, starts }
+}
+
+const changes = [
+  ['web: a b, db: c', 'web: x a b, db: c', true],
+  ['web: a b, db: c', 'web: b a, db: c::new', true],
+  ['web: a b, db: c d', 'web: d a b, db: c', false],
+  ['web: a b, db: c d', 'web: d::new a b, db: c', false],
+] as const
+
+test.each(changes)('%s becomes %s: web starts beside a dead node that is not fenced: %s', (was, next, starts) => {
+  const core = reloaded(was, next, true)
+  core.silence(1_000)
+  expect(core.starts()).toBe(starts)
+})
+
+test('a node that dies only after the reload must be fenced first', () => {
+  for (const wasDead of [false, true]) {
+    const core = reloaded('web: a b, db: c', 'web: x a b, db: c', wasDead)
+    core.silence(1)
+    core.hear({ web: { state: 'running' }, db: { state: 'running' } })
+    core.silence(60_000)
+    expect(core.starts()).toBe(false)
+  }
+})
+
+test.each(changes)('%s becomes %s: web starts while beta runs the former line of db: %s', (was, next, starts) => {
+  const core = reloaded(was, next, false)
+  const [ours, theirs] = spread(was).map(contentsOf)
+  core.hear(
+    { web: { state: 'stopped', contents: ours }, db: { state: 'running', contents: theirs } },
+    { groupsDigest: 7 },
+  )
+  expect(core.starts()).toBe(starts)
 })
 
 test.each([

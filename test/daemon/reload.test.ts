@@ -8,6 +8,7 @@ import { nothingSaved } from '../../src/core/state.ts'
 import { connectionChanges, type ReloadableNode, stopRemoved, whyNotNow } from '../../src/daemon/reload/reload.ts'
 import { mustPause, peersLostBy, trialMs } from '../../src/daemon/reload/trial.ts'
 import type { StoredState } from '../../src/daemon/state/stateFile.ts'
+import { monotonicClock } from '../../src/system/clock.ts'
 import { eventually } from '../eventually.ts'
 import { alpha, beta, type Core, db, groups, newCore, web, wellCore } from './cores.ts'
 
@@ -124,7 +125,11 @@ describe('while a removed resource is being stopped', () => {
       if (op === 'stop') meanwhile()
       return op === 'probe' ? { ok: true, statuses: ['running', 'stopped'] } : { ok: true }
     }
-    return stopRemoved(shorter as unknown as Settings, { perform }, { state: core.cluster, post: core.post })
+    return stopRemoved(
+      shorter as unknown as Settings,
+      { perform },
+      { state: core.cluster, post: core.post, clock: monotonicClock },
+    )
   }
   const jobs = (core: Core) => core.effects.flatMap(effect => (effect.type === 'run' ? effect.job : []))
 
@@ -184,6 +189,7 @@ test('a trial ends before any resource is stopped: during a trial this node noti
   const core = wellCore()
   const done: string[] = []
   const node: ReloadableNode = {
+    clock: monotonicClock,
     state: core.cluster,
     missingScripts: () => [],
     async peersLostBy() {
@@ -233,6 +239,7 @@ test('saving the new name of a stopped group does not undo a stop of another gro
   const onDisk: string[] = []
   let isWriting = false
   const node = {
+    clock: monotonicClock,
     state() {
       const c = core.cluster()
       return isWriting ? { ...c, disk: { ...c.disk, saved, asked: c.disk.saved } } : c
@@ -319,7 +326,7 @@ test('the log has a line for each resource that a reload stops', async () => {
   await stopRemoved(
     shorter as unknown as Settings,
     { perform: async () => ({ ok: true }) },
-    { state: core.cluster, post: core.post },
+    { state: core.cluster, post: core.post, clock: monotonicClock },
     text => said.push(text),
   )
   expect(said).toEqual(['Running web stop, because the line of web in haresources has changed'])

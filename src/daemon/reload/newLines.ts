@@ -1,13 +1,11 @@
 /** What a reload asks of the agents before it changes a line of haresources, and how it finds out whether the new line runs. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Seen } from '../../agents/base/results.ts'
 import type { Group, GroupName, NodeId, Resource } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
-import { wanted } from '../../core/decide.ts'
 import type { LinePlan } from '../../core/newLines.ts'
 import { obstacles } from '../../core/starting.ts'
 import { type Cluster, groupOf } from '../../core/state.ts'
-import { nowMs } from '../../system/clock.ts'
+import { type Clock, pause } from '../../system/clock.ts'
 
 /** Long lists are addresses, of which a line may have a thousand. */
 const some = (names: readonly string[]): string =>
@@ -39,6 +37,7 @@ export function judgeable(
 
 /** What the trial of new lines needs of the node that runs them. */
 export interface NodeOnTrial {
+  readonly clock: Clock
   state(): Cluster
   monitor(group: Group, at: number): Promise<Seen>
   /** From now on, a failed start of the group has its usual effects. */
@@ -54,14 +53,14 @@ export interface LineFailure {
 const comesUpMs = 10_000
 
 async function whyNotUp(node: NodeOnTrial, group: Group, starts: readonly string[]): Promise<string | undefined> {
-  const untilMs = nowMs() + comesUpMs
+  const untilMs = node.clock.nowMs() + comesUpMs
   for (const [at, { name, address }] of group.resources.entries()) {
     if (address || !starts.includes(name)) continue
     for (;;) {
       const { status, isBroken, why = 'it does not run' } = await node.monitor(group, at)
       if (status !== 'stopped' && !isBroken) break
-      if (nowMs() >= untilMs) return `${name} has started, but ${why}`
-      await sleep(200)
+      if (node.clock.nowMs() >= untilMs) return `${name} has started, but ${why}`
+      await pause(node.clock, 200)
     }
   }
   return undefined
@@ -74,13 +73,14 @@ async function whyNotUp(node: NodeOnTrial, group: Group, starts: readonly string
  */
 export async function tryLines(
   node: NodeOnTrial,
-  plans: readonly LinePlan[],
+  plans: readonly Pick<LinePlan, 'group' | 'starts'>[],
   isOver: () => boolean,
-  onWaiting: (why: string) => void,
+  onWaiting: (group: GroupName, cause: string) => void,
 ): Promise<LineFailure | undefined> {
-  const open = new Set(plans.filter(({ isOnTrial }) => isOnTrial))
-  const patienceMs = 3_000 + 5 * node.state().config.timing.keepaliveMs
-  let busyAtMs = nowMs()
+  const open = new Set(plans)
+  const { keepaliveMs } = node.state().config.timing
+  const patienceMs = 3_000 + 5 * keepaliveMs
+  let busyAtMs = node.clock.nowMs()
   let hasTold = false
   while (open.size > 0 && !isOver()) {
     for (const plan of open) {
@@ -90,34 +90,18 @@ export async function tryLines(
       const why = run.trial?.failed?.why ?? run.failed ?? (isUp ? await whyNotUp(node, group, plan.starts) : undefined)
       if (isOver()) return undefined
       if (why !== undefined) return { group: plan.group, why }
-      if (isUp || run.job !== undefined) busyAtMs = nowMs()
-      const isWaiting = nowMs() - busyAtMs > patienceMs
-      if (isUp || (isWaiting && wanted(c, group) === 'stop')) open.delete(plan)
+      if (isUp || run.job !== undefined) busyAtMs = node.clock.nowMs()
+      // The next step of `tandem push` ends that obstacle.
+      const [first] = obstacles(c, group)
+      const isWaiting = node.clock.nowMs() - busyAtMs > (first?.code === 'other-files' ? 2 * keepaliveMs : patienceMs)
+      if (isUp || run.trial === undefined) open.delete(plan)
       else if (isWaiting && !hasTold) {
-        const [first] = obstacles(c, group)
-        onWaiting(
-          `${plan.group} does not run with its new line yet${first ? `: ${first.says(c, first.node, group)}` : ''}`,
-        )
+        onWaiting(plan.group, first ? `: ${first.says(c, first.node, group)}` : '')
         hasTold = true
       }
       if (!open.has(plan)) node.endLineTrial(plan.group)
     }
-    if (open.size > 0) await sleep(hasTold ? 500 : 20)
+    if (open.size > 0) await pause(node.clock, hasTold ? 500 : 20)
   }
   return undefined
-}
-
-/** Resolves to the groups that do not run again soon after their former lines have come back. */
-export async function notRunningAgain(
-  node: Pick<NodeOnTrial, 'state'>,
-  groups: readonly GroupName[],
-  isOver: () => boolean,
-): Promise<readonly GroupName[]> {
-  const patienceMs = 3_000 + 5 * node.state().config.timing.keepaliveMs
-  for (let busyAtMs = nowMs(); ; await sleep(20)) {
-    const c = node.state()
-    const down = groups.filter(name => c.groups.get(name)!.run.up < groupOf(c, name).resources.length)
-    if (down.some(name => c.groups.get(name)!.run.job !== undefined)) busyAtMs = nowMs()
-    if (down.length === 0 || isOver() || nowMs() - busyAtMs > patienceMs) return down
-  }
 }

@@ -4,7 +4,6 @@
  *
  * New keys, links or a new cluster name get a trial first (`trial.ts`).
  */
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Job, LinkName, NodeId, Resource } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Saved } from '../../core/events.ts'
@@ -13,7 +12,7 @@ import { failuresAfter, removals } from '../../core/newLines.ts'
 import { stopsToSave } from '../../core/operatorStops.ts'
 import { type Cluster, groupOf } from '../../core/state.ts'
 import { keysHash } from '../../files/configuration.ts'
-import { nowMs } from '../../system/clock.ts'
+import { type Clock, pause } from '../../system/clock.ts'
 import type { LocalResources } from '../resources/localResources.ts'
 import type { Loop } from '../state/loop.ts'
 import { storedHalts } from '../state/savedState.ts'
@@ -28,6 +27,7 @@ export interface NextSettings extends Settings {
 
 /** What a reload needs of the running node. */
 export interface ReloadableNode {
+  readonly clock: Clock
   state(): Cluster
   /** Describes a fencing of another node that is in progress, if any. A reload now could leave that node switched off. */
   fencingUnderWay?(): string | undefined
@@ -40,6 +40,8 @@ export interface ReloadableNode {
   /** Stops the resources that the new configuration files remove from running groups; see the function `stopRemoved`. */
   stopRemoved(next: NextSettings): Promise<string | undefined>
 }
+
+type Waiting = Pick<ReloadableNode, 'state' | 'clock'>
 
 /**
  * Returns a sentence that says why a reload is refused now, or undefined if it is allowed. If the new files rename a group that an
@@ -58,10 +60,10 @@ export async function whyNotNow(
   const why = node.fencingUnderWay?.() ?? (await whyRefusedWhenIdle(node, next))
   if (why !== undefined) return why
   if (changes.length > 0) {
-    while (!knowsPeers(node.state())) await sleep(100)
-    const timer = setTimeout(() => tell(waitingText), 1_000)
+    while (!knowsPeers(node)) await pause(node.clock, 100)
+    const cancel = node.clock.after(1_000, () => tell(waitingText))
     const lost = await node.peersLostBy(next)
-    clearTimeout(timer)
+    cancel()
     if (lost.length > 0) return cutOffText(lost, changes)
   }
   // Check again: a start, stop or move of a group might have begun while the new settings were tried or the state was saved.
@@ -88,12 +90,12 @@ export function whyTooLarge(was: Settings, next: Settings): string | undefined {
 }
 
 export async function whyRefusedWhenIdle(
-  node: Pick<ReloadableNode, 'state' | 'missingScripts'>,
+  node: Waiting & Pick<ReloadableNode, 'missingScripts'>,
   next: NextSettings,
 ): Promise<string | undefined> {
   await untilIdle(node)
   await untilSaved(node)
-  return whyRefused(node.state(), next, nowMs(), node.missingScripts())
+  return whyRefused(node.state(), next, node.clock.nowMs(), node.missingScripts())
 }
 
 /**
@@ -128,20 +130,27 @@ const isIdle = ({ groups }: Cluster): boolean =>
 /** A reload waits until no group is being started or stopped. After this time it is refused, and the operator must retry. */
 const idleLimitMs = 10_000
 
-async function untilIdle(node: Pick<ReloadableNode, 'state'>): Promise<void> {
-  const untilMs = nowMs() + idleLimitMs
-  while (!isIdle(node.state()) && node.state().leaving === undefined && nowMs() < untilMs) await sleep(20)
+async function untilIdle(node: Waiting): Promise<void> {
+  const untilMs = node.clock.nowMs() + idleLimitMs
+  while (!isIdle(node.state()) && node.state().leaving === undefined && node.clock.nowMs() < untilMs)
+    await pause(node.clock, 20)
 }
 
 /** Resolves when this node knows what runs here, is not starting or stopping a group, and knows which peers are up. */
-export async function untilSettled(node: Pick<ReloadableNode, 'state'>): Promise<void> {
-  while (!isIdle(node.state()) || !knowsPeers(node.state())) await sleep(100)
+export async function untilSettled(node: Waiting): Promise<void> {
+  while (!isIdle(node.state()) || !knowsPeers(node)) await pause(node.clock, 100)
 }
 
 /** Whether this node knows which peers are up: each is heard or dead, or a deadtime has passed since the start or reload. */
-const knowsPeers = ({ members, config }: Cluster): boolean =>
-  nowMs() >= members.bornAtMs + config.timing.deadtimeMs ||
-  [...members.peers.values()].every(({ health, isReportOld }) => health === 'dead' || (health === 'up' && !isReportOld))
+function knowsPeers({ state, clock }: Waiting): boolean {
+  const { members, config } = state()
+  return (
+    clock.nowMs() >= members.bornAtMs + config.timing.deadtimeMs ||
+    [...members.peers.values()].every(
+      ({ health, isReportOld }) => health === 'dead' || (health === 'up' && !isReportOld),
+    )
+  )
+}
 
 /** A restart or a reload waits at most this long for a slow disk. */
 const saveLimitMs = 2_000
@@ -150,13 +159,13 @@ const saveLimitMs = 2_000
  * Waits until the state of this node is on disk, or cannot be written. After a reload or a restart, tandemd reads its state from
  * disk. Without this wait it could forget, for example, that a resource has just failed to stop.
  */
-export async function untilSaved(node: Pick<ReloadableNode, 'state'>): Promise<void> {
-  const untilMs = nowMs() + saveLimitMs
+export async function untilSaved(node: Waiting): Promise<void> {
+  const untilMs = node.clock.nowMs() + saveLimitMs
   const isWriting = (): boolean => {
     const { asked, writable } = node.state().disk
     return asked !== undefined && writable
   }
-  while (isWriting() && nowMs() < untilMs) await sleep(10)
+  while (isWriting() && node.clock.nowMs() < untilMs) await pause(node.clock, 10)
 }
 
 const waitingText = 'waiting until this node and every node that is up hear each other with the new settings'
@@ -208,14 +217,14 @@ const overlapKeys =
 export async function stopRemoved(
   next: NextSettings,
   { perform }: Pick<LocalResources, 'perform'>,
-  { state, post }: Pick<Loop, 'state' | 'post'>,
+  { state, post, clock }: Pick<Loop, 'post'> & Waiting,
   say?: (text: string) => void,
 ): Promise<string | undefined> {
   const wanted = removals(state(), next.groups)
   if (wanted.length === 0) return undefined
   for (const { group } of wanted) post({ type: 'removing', group })
   const jobs = wanted.map(({ group }) => state().groups.get(group)!.run.job!)
-  const others = { state: () => withJobsEnded(state(), jobs), missingScripts: () => [] }
+  const others = { clock, state: () => withJobsEnded(state(), jobs), missingScripts: () => [] }
 
   async function stop(): Promise<string | undefined> {
     for (const [nth, { group, at }] of wanted.entries()) {

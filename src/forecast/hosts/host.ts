@@ -1,7 +1,7 @@
 /** Simulates a host: its power, its disk, and the service manager that starts the manager and the heartbeat process. */
 import { bridgeMs, leaseSeconds } from '../../common/lease.ts'
 import type { Group, GroupName, LinkName, NodeId } from '../../common/types.ts'
-import type { Event } from '../../core/events.ts'
+import type { Event, Saved, Trials } from '../../core/events.ts'
 import { boot } from '../../core/step.ts'
 import { type BeatConfig, type BeatEvent, newBeat } from '../../membership/beatState.ts'
 import { killAgents } from './agents.ts'
@@ -151,7 +151,8 @@ export class SimulatedHost implements Host {
     this.feed({ type: 'tick' })
   }
 
-  startManager(): void {
+  /** @param more what a reload changes in the start of its new manager. */
+  startManager(more?: { readonly onTrial: Trials | undefined; saved(saved: Saved): Saved }): void {
     const { filesOnDisk, node, serviceNetwork, world } = this
     if (!this.powered || this.manager !== undefined) return
     if (!filesOnDisk.nodes.includes(node)) return // the real manager exits if ha.cf does not list this node
@@ -160,8 +161,9 @@ export class SimulatedHost implements Host {
     this.resumeLeases()
     const settings = settingsOf(world.setting, filesOnDisk, node)
     const config = this.configDiffers ? { ...settings, configDigest: 2 } : settings
+    const saved = savedState(this)
     this.manager = {
-      cluster: boot(config, savedState(this), this.localMs),
+      cluster: boot({ ...config, onTrial: more?.onTrial }, more?.saved(saved) ?? saved, this.localMs),
       paused: false,
       unread: [],
       disconnected: false,

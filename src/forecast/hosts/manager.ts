@@ -81,7 +81,7 @@ function perform(host: Host, manager: Manager, effect: Effect): void {
       return
     case 'run':
       world.rules.jobBegins(host, effect.job)
-      return runJob(host, manager, effect.job)
+      return (world.runJob ?? runJob)(host, manager, effect.job)
     case 'hold':
       return renewAddresses(host, effect)
     case 'save':

@@ -34,6 +34,8 @@ export interface World {
   readonly powerSwitches: { look(by: Host): void }
   /** How long a start, stop or check takes. */
   jobMs(job: Job, host: Host): number
+  /** Performs the jobs in place of the simulated agents. */
+  runJob?: (host: Host, manager: Manager, job: Job) => void
   host(node: NodeId): Host
   groupOf(name: GroupName): Group
   at(atMs: number, run: () => void): void

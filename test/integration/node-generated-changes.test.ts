@@ -1,0 +1,37 @@
+/** Generated changes of haresources on real daemons, several pairs side by side. `TANDEM_CHANGE=N` plays only that seed. */
+import { expect, test } from 'vitest'
+import { generate, nodes } from '../generatedChanges/generate.ts'
+import { play } from '../generatedChanges/play.ts'
+import { realPair } from '../generatedChanges/realPair.ts'
+import { seedsOf, tally } from '../generatedChanges/tally.ts'
+import { needs } from '../needs.ts'
+import { isLong } from '../size.ts'
+import { clean, logMark, openNodes, switchOn } from './nodeLab.ts'
+
+const pairs = isLong ? 5 : 2
+const longestFaultMs = 3_000
+
+test('a change runs, is taken back, or is explained; the advice always ends in "all well"', {
+  ...needs('resource-agents'),
+  timeout: 0,
+}, async () => {
+  const seeds = seedsOf({ short: 6, long: 200 })
+  const results = tally()
+  async function playOnOnePair(): Promise<void> {
+    const lab = await openNodes()
+    try {
+      for (let seed = seeds.shift(); seed !== undefined; seed = seeds.shift()) {
+        await switchOn(lab)
+        await clean(lab)
+        const [change, typed] = [generate(seed), [] as string[]]
+        const logs = nodes.map(node => logMark(lab.node(node)))
+        const pair = realPair(lab, text => typed.push(`${new Date().toISOString()} ${text}`))
+        await results.add(change, play(pair, change, longestFaultMs), () => [...typed, ...logs.map(log => log())])
+      }
+    } finally {
+      await lab.close()
+    }
+  }
+  await Promise.all(Array.from({ length: Math.min(pairs, seeds.length) }, playOnOnePair))
+  expect(results.end().failures).toEqual([])
+})
