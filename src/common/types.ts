@@ -110,6 +110,9 @@ export const isHook = ({ agent, facts }: Pick<Resource, 'agent' | 'facts'>): boo
 export const holdsNothing = (resource: Pick<Resource, 'agent' | 'facts'>): boolean =>
   isHealthCheck(resource) || isHook(resource)
 
+/** A service may use those before it in its line. Addresses, checks and hooks can come and go beside it. */
+export const isService = (resource: Resource): boolean => !resource.address && !holdsNothing(resource)
+
 /** Resources that run together on one node; started from left to right, stopped from right to left. */
 export interface Group {
   readonly name: GroupName

@@ -7,7 +7,7 @@ import { leaseSeconds, shortestLeaseMs } from '../common/lease.ts'
 import type { Group, GroupName, Job, Next, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { sameReport } from '../membership/report.ts'
-import { afterTrial, begin, isHere, nextJob, type Want } from '../resources/run.ts'
+import { afterTrial, begin, closingGap, isHere, nextJob, type Want } from '../resources/run.ts'
 import { isOnlyHere, sameKnown } from './changedFiles.ts'
 import type { Effect, Event, Saved } from './events.ts'
 import { expireFailures, failuresToSave, successorAfterFailures } from './failures.ts'
@@ -124,7 +124,7 @@ function advance(c: Cluster, group: Group, nowMs: number, effects: Effect[]): Cl
   // The group is stopped, and will not be restarted here. Reset `had`, so that other nodes may take the group.
   const staysStopped = want === 'stop' && before.run.live === 0 && before.run.had > 0 && before.run.job === undefined
   if (staysStopped) return withGroup(c, group.name, { ...before, run: { ...before.run, had: 0 } })
-  const state = before
+  const state = want === 'run' && before.run.gap !== undefined ? { ...before, run: closingGap(before.run) } : before
   const draft = nextJob(state.run, group, want)
   // Maintenance forbids starts and stops, but not status checks.
   if (draft !== undefined && draft.op !== 'probe' && isInMaintenance(c, group.name)) return c // rule: no-jobs-in-maintenance

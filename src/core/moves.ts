@@ -78,7 +78,7 @@ export function assign(c: Cluster, group: Group, nowMs: number): readonly [Clust
   const now: Assignment = {
     ...move!,
     epoch: { counter, minter: c.config.self },
-    by: byWhom(state.assignment, move!.because),
+    by: byWhom(c, group, move!.because),
   }
   const decision = decisionOf(c, group, now)
   const note: Note = { code: 'assigned', group: group.name, was: state.assignment, now, mintedHere: true, decision }
@@ -94,9 +94,11 @@ const isHeldBySharer = (c: Cluster, group: Group): boolean =>
       (ownerOf(c, group) === c.config.self && !leaderOf(c, group) && startsHereFirst(c, one)),
   )
 
-/** An earlier release sends a follower home without its leader, again and again. It leaves the move of an operator alone. */
-const byWhom = (was: Assignment, because: Reason): Assignment['by'] =>
-  because === 'same-device' && was.because === 'failback' ? 'operator' : 'policy'
+function byWhom({ groups, config }: Cluster, { name }: Group, because: Reason): Assignment['by'] {
+  if (because === 'adopted' && config.onTrial?.get(name)?.isOrdered) return 'operator'
+  // An earlier release sends a follower home without its leader, again and again. It leaves the move of an operator alone.
+  return because === 'same-device' && groups.get(name)!.assignment.because === 'failback' ? 'operator' : 'policy'
+}
 
 const withoutReturn = (run: Run): Run =>
   run.retry.returnTo === undefined ? run : { ...run, retry: { ...run.retry, returnTo: undefined } }

@@ -3,17 +3,14 @@
  * leave it. The plan that an operator sees and the stops of the reload both come from `removals`.
  */
 import { contentsOf, identityOf } from '../common/digest.ts'
-import { type Group, type GroupName, holdsNothing, type NodeId, type Resource } from '../common/types.ts'
+import { type Group, type GroupName, holdsNothing, isService, type NodeId, type Resource } from '../common/types.ts'
 import { holds, type Trial } from '../resources/run.ts'
 import { isStorage } from '../resources/safetyClass.ts'
-import type { Saved, Trials } from './events.ts'
+import type { ClusterConfig, Saved, Trials } from './events.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
 import { mayBeStale } from './starting.ts'
-import type { Cluster } from './state.ts'
+import { type Cluster, groupOf } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
-
-/** A service may use those before it in its line. Addresses, checks and hooks can come and go beside it. */
-const isService = (resource: Resource): boolean => !resource.address && !holdsNothing(resource)
 
 /** For each service, the one before it in its line; '' for the first. */
 const predecessors = (groups: readonly Group[]): ReadonlyMap<string, string> =>
@@ -64,7 +61,9 @@ export function removals(c: Cluster, next: readonly Group[]): readonly Removal[]
         isService(one) &&
         (lost.has(at) || (mayRestart && (leaving.includes(one) || before.get(one.name) !== after.get(one.name)))),
     )
-    const live = run.known ? run.live : group.resources.length
+    // A status "stopped" does not end a failed stop.
+    const blocker = group.resources.findIndex(one => run.blocked !== undefined && one.name === run.retry.stopOf)
+    const live = run.known ? Math.max(run.live, blocker + 1) : group.resources.length
     const at = [...group.resources.keys()].filter(one => one < live && (lost.has(one) || (first >= 0 && one >= first)))
     return at.length === 0 ? [] : [{ group: group.name, at: at.reverse() }]
   })
@@ -77,15 +76,50 @@ export const runningGroups = (c: Cluster): readonly Group[] =>
     return run.up === resources.length && run.failed === undefined && run.blocked === undefined
   })
 
-/** The new lines of the groups that run here. A line with a new name counts if it shares a resource with one of them. */
-function linesForHere(c: Cluster, next: readonly Group[]): readonly Group[] {
-  const running = runningGroups(c).filter(group => !isInMaintenance(c, group.name))
-  const things = new Set(running.flatMap(({ resources }) => resources.map(identityOf)))
-  const isHeir = ({ name, resources }: Group): boolean =>
-    c.groups.has(name)
-      ? running.some(one => one.name === name) && !isStoppedByOperator(c, name)
-      : resources.some(one => things.has(identityOf(one)))
-  return next.filter(group => group.homes.includes(c.config.self) && isHeir(group))
+/** The groups that run here, or did until a change that is still on trial. */
+const ownGroups = (c: Cluster): readonly Group[] => {
+  const running = new Set(runningGroups(c))
+  return c.config.groups.filter(group => running.has(group) || c.groups.get(group.name)!.run.trial !== undefined)
+}
+
+/**
+ * For each new line, the groups of this node that it continues. A line with a new name continues those with which it shares a resource.
+ * A group of addresses is named after the first one, so a line in which all is new continues such a group that has gone.
+ */
+function heirsOf(c: Cluster, next: readonly Group[]): ReadonlyMap<Group, readonly Group[]> {
+  const own = ownGroups(c).filter(({ name }) => !isStoppedByOperator(c, name))
+  const [before, after] = [thingsIn(c.config.groups), thingsIn(next)]
+  const isGone = (old: Group): boolean =>
+    !next.some(({ name }) => name === old.name) &&
+    old.resources.every(one => one.address && !after.has(identityOf(one)))
+  const gone = c.config.groups.filter(isGone)
+  function formerOf(line: Group): readonly Group[] {
+    if (c.groups.has(line.name)) return own.filter(({ name }) => name === line.name)
+    if (hasAny(line, before)) return own.filter(old => hasAny(old, thingsIn([line])))
+    const alike = gone.filter(({ homes }) => homes[0] === line.homes[0])
+    return (alike.length > 0 ? alike : gone).filter(old => own.includes(old))
+  }
+  const heirs = next.filter(({ homes }) => homes.includes(c.config.self)).map(line => [line, formerOf(line)] as const)
+  return new Map(heirs.filter(([, former]) => former.length > 0))
+}
+
+const thingsIn = (groups: readonly Group[]): ReadonlySet<string> =>
+  new Set(groups.flatMap(({ resources }) => resources.flatMap(one => (holdsNothing(one) ? [] : identityOf(one)))))
+
+const hasAny = ({ resources }: Group, things: ReadonlySet<string>): boolean =>
+  resources.some(one => things.has(identityOf(one)))
+
+/** See `restartAt` in `Trial`. */
+function lateRestart(c: Cluster, line: Group): number | undefined {
+  const old = c.config.groups.find(({ name }) => name === line.name)
+  if (old === undefined || !isInMaintenance(c, line.name)) return undefined
+  const [before, after] = [predecessors([old]), predecessors([line])]
+  const { toRestart = old.resources.length } = c.groups.get(old.name)!.run
+  const due = old.resources.slice(toRestart).map(({ name }) => name)
+  const at = line.resources.findIndex(
+    ({ name }) => before.has(name) && (before.get(name) !== after.get(name) || due.includes(name)),
+  )
+  return at < 0 ? undefined : at
 }
 
 /** What new files stop and start in one group on this node, in that order. */
@@ -93,26 +127,36 @@ export interface LinePlan {
   readonly group: GroupName
   readonly stops: readonly string[]
   readonly starts: readonly string[]
-  /** Something stops that may serve clients. */
-  readonly isNoticed: boolean
+  /** The group is in maintenance, so all that comes only afterwards. */
+  readonly isLater: boolean
   /** The group runs here now. If it does not run with its new line, the change is taken back. */
   readonly isOnTrial: boolean
 }
 
+/** A group that only gets another name has a plan without stops and starts. */
 export function planOf(c: Cluster, next: readonly Group[]): readonly LinePlan[] {
-  const stopping = new Map(removals(c, next).map(({ group, at }) => [group, new Set(at)]))
-  for (const group of runningGroups(c))
-    for (const one of handedOver(c, group, next).toReversed())
-      stopping.set(group.name, (stopping.get(group.name) ?? new Set<number>()).add(group.resources.indexOf(one)))
+  const stopping = new Map<GroupName, readonly Resource[]>()
+  const stop = (group: GroupName, resources: readonly Resource[]): void => {
+    if (resources.length > 0) stopping.set(group, [...new Set([...(stopping.get(group) ?? []), ...resources])])
+  }
+  for (const { group, at } of removals(c, next))
+    stop(
+      group,
+      at.map(one => groupOf(c, group).resources[one]!),
+    )
+  for (const group of runningGroups(c)) stop(group.name, handedOver(c, group, next).toReversed())
+  const tried = [...heirsOf(c, next).keys()]
+  const known = namesIn(c.config.groups)
+  for (const line of tried) {
+    const later = line.resources.slice(lateRestart(c, line) ?? line.resources.length)
+    stop(line.name, later.filter(({ name }) => known.has(name)).reverse())
+  }
+  const stopped = new Set([...stopping.values()].flat().map(({ name }) => name))
   const staying = new Set(
     c.config.groups.flatMap(({ name, resources }) =>
-      resources
-        .slice(0, c.groups.get(name)!.run.up)
-        .flatMap((one, at) => (stopping.get(name)?.has(at) ? [] : one.name)),
+      resources.slice(0, c.groups.get(name)!.run.up).flatMap(one => (stopped.has(one.name) ? [] : one.name)),
     ),
   )
-  const tried = linesForHere(c, next)
-  const known = namesIn(c.config.groups)
   const mayStart = (node: NodeId): boolean => {
     const peer = c.members.peers.get(node)
     return node === c.config.self ? !c.standby : peer?.health !== 'dead' && peer?.report?.standby !== true
@@ -125,28 +169,32 @@ export function planOf(c: Cluster, next: readonly Group[]): readonly LinePlan[] 
   const starting = new Map(
     [...tried, ...next.filter(isNewHere)].map(({ name, resources }) => [
       name,
-      resources.filter(one => !staying.has(one.name) && !holdsNothing(one)),
+      resources.filter(one => !staying.has(one.name)),
     ]),
   )
+  const shown = (resources: readonly Resource[] = []): readonly string[] =>
+    resources.flatMap(one => (holdsNothing(one) ? [] : one.name))
   return [...new Set([...stopping.keys(), ...starting.keys()])].flatMap(group => {
-    const { resources = [] } = c.config.groups.find(({ name }) => name === group) ?? {}
-    const stops = [...(stopping.get(group) ?? [])].map(at => resources[at]!).filter(one => !holdsNothing(one))
-    const starts = starting.get(group) ?? []
-    if (stops.length + starts.length === 0) return []
-    return {
-      group,
-      stops: stops.map(({ name }) => name),
-      starts: starts.map(({ name }) => name),
-      isNoticed: stops.length > 0,
-      isOnTrial: starts.length > 0 && tried.some(({ name }) => name === group),
-    }
+    const [stops, starts] = [shown(stopping.get(group)), shown(starting.get(group))]
+    const isOnTrial = tried.some(({ name }) => name === group) && (starts.length > 0 || !c.groups.has(group))
+    if (stops.length + starts.length === 0 && !isOnTrial) return []
+    return { group, stops, starts, isLater: c.groups.has(group) && isInMaintenance(c, group), isOnTrial }
   })
+}
+
+/** The groups of this node that `auto_failback` will send away with the new files, and would not without them. */
+export function newlyHomeward(c: Cluster, next: Pick<ClusterConfig, 'groups' | 'autoFailback'>): readonly Group[] {
+  const stays = (old: Group): boolean => c.groups.get(old.name)!.assignment.by === 'operator'
+  const wasHomeward = (old: Group): boolean => c.config.autoFailback && old.homes[0] !== c.config.self
+  return [...heirsOf(c, next.groups)].flatMap(([line, former]) =>
+    next.autoFailback && line.homes[0] !== c.config.self && !former.some(old => stays(old) || wasHomeward(old))
+      ? line
+      : [],
+  )
 }
 
 /** The trials of these groups of the next files. */
 export function trialsOf(c: Cluster, next: readonly Group[], names: readonly GroupName[]): Trials {
-  const thingsIn = (groups: readonly Group[]): ReadonlySet<string> =>
-    new Set(groups.flatMap(({ resources }) => resources.map(identityOf)))
   const [before, after] = [thingsIn(c.config.groups), thingsIn(next)]
   const hasOther = ({ resources }: Group, known: ReadonlySet<string>): boolean =>
     resources.some(one => isService(one) && !known.has(identityOf(one)))
@@ -154,15 +202,21 @@ export function trialsOf(c: Cluster, next: readonly Group[], names: readonly Gro
     const { run, assignment } = c.groups.get(name)!
     return assignment.owner === c.config.self && holds(run)
   }
+  const heirs = heirsOf(c, next)
   const dead = [...c.members.peers.values()].flatMap(({ node, health }) => (health === 'dead' ? node : []))
   function trialOf(line: Group): Trial {
     const [things, hasNew] = [thingsIn([line]), hasOther(line, before)]
     // A new resource may be one that has left the other line, with other parameters.
-    const isApart = (old: Group): boolean =>
-      !old.resources.some(one => !holdsNothing(one) && things.has(identityOf(one))) && !(hasNew && hasOther(old, after))
+    const isApart = (old: Group): boolean => !hasAny(old, things) && !(hasNew && hasOther(old, after))
     const apart = new Set(c.config.groups.filter(isApart))
     const isAlone = c.config.groups.every(old => apart.has(old) || isOurs(old))
-    return { apartFrom: [...apart].map(contentsOf), silent: isAlone ? dead : [] }
+    const isOrdered = heirs.get(line)?.some(({ name }) => c.groups.get(name)!.assignment.by === 'operator') === true
+    return {
+      apartFrom: [...apart].map(contentsOf),
+      silent: isAlone ? dead : [],
+      isOrdered,
+      restartAt: lateRestart(c, line),
+    }
   }
   return new Map(next.flatMap(line => (names.includes(line.name) ? [[line.name, trialOf(line)] as const] : [])))
 }

@@ -21,8 +21,9 @@ export function ownAnswers(present: Present, { status }: Daemon, reloader: Reloa
       const [node, order] = [present.node!, withGroupName(request.order, present.settings.groups)]
       return request.dryRun ? node.dryRun(order, tell) : node.order(order, request.wait, request.timeoutMs, tell)
     },
-    reload: ({ isLenient, assumesStopped }, tell) =>
-      reloader.reload(note => tell({ note }), !isLenient, assumesStopped),
+    reload: (request, tell) => reloader.reload(note => tell({ note }), !request.isLenient, request),
+    'reload-result': ({ id }) => reloader.resultOf(id),
+    'reload-undo': ({ id, why }) => reloader.undo(id, why),
     'reload-plan': ({ folder }) => reloader.plan(folder),
     'fence-test': fence,
     'fence-off': fence,

@@ -152,10 +152,12 @@ export async function openManager(
     changes.noteReload()
     keepCopy(files)
     return (why, again) => {
+      const failedFiles = filesInForce!
+      const failed = present.settings
       useSettings(was, takenBackProblem(why))
       milestone('old-files', present.notInForce!.text)
-      runNode(formerWarnings, next, hadOldFiles, again)
-      if (formerFiles !== undefined) keepCopy(formerFiles, { files, why })
+      runNode(formerWarnings, failed, hadOldFiles, again)
+      if (formerFiles !== undefined) keepCopy(formerFiles, { files: failedFiles, why })
     }
   }
 

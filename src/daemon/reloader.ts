@@ -10,17 +10,25 @@ import type { Settings } from '../config/settings.ts'
 import type { Trials } from '../core/events.ts'
 import { type LinePlan, planOf, runningGroups, serviceOnOtherStorage, trialsOf } from '../core/newLines.ts'
 import { changedFilesProblem, oldFilesProblem, problemLine, type ReadFiles } from '../files/configuration.ts'
-import type { Outcome } from '../protocol/requests.ts'
+import type { ControlRequest, Outcome, TrialResult } from '../protocol/requests.ts'
 import { pause } from '../system/clock.ts'
 import type { Node } from './node.ts'
 import type { Present } from './present.ts'
-import { judgeable, type LineFailure, planText, tryLines } from './reload/newLines.ts'
-import { untilSettled, whyNotNow, whyRefusedWhenIdle, whyTooLarge } from './reload/reload.ts'
+import { judgeable, planLines, tryLines, whenWaiting } from './reload/newLines.ts'
+import { connectionChanges, untilSettled, whyNotNow, whyRefusedWhenIdle, whyTooLarge } from './reload/reload.ts'
 import type { Startup } from './startup.ts'
 
 export interface Reloader {
   /** @param isStrict refuse doubtful lines. Only an operator's reload does: files that start tandemd must also take effect. */
-  reload(tell: (text: string) => void, isStrict?: boolean, assumesStopped?: boolean): Promise<Reloaded>
+  reload(
+    tell: (text: string) => void,
+    isStrict?: boolean,
+    more?: Pick<ReloadRequest, 'assumesStopped' | 'id'>,
+  ): Promise<Reloaded>
+  /** The result of the reload with that id, after the other nodes have reloaded too. */
+  resultOf(id: string): Promise<Judged>
+  /** Returns to the settings before the reload with that id, because the change has failed on another node. */
+  undo(id: string, why: string): Promise<Outcome>
   /** What a reload would do, with the files in that folder or in the usual one. Changes nothing. */
   plan(folder?: string): Promise<Reloaded & { readonly plan: readonly string[] }>
   /**
@@ -31,12 +39,9 @@ export interface Reloader {
   isReloading(): boolean
 }
 
-interface Reloaded extends Outcome {
-  readonly problems: readonly ConfigProblem[]
-  readonly isTakenBack?: boolean
-}
-
-type Judged = Omit<Reloaded, 'problems'>
+type ReloadRequest = ControlRequest<'reload'>
+type Judged = Outcome & TrialResult
+type Reloaded = Judged & { readonly problems: readonly ConfigProblem[] }
 
 /** Ends the node with the new settings, and starts one with the former ones. */
 export type TakeBack = (why: string, onTrial: Trials) => void
@@ -50,6 +55,7 @@ export function newReloader(
   let reloading = false
   /** The reloads read the files one after the other, so that the last one has the newest files. */
   let reading: Promise<unknown> = Promise.resolve()
+  let last: Applied | undefined
 
   const sleep = (ms: number): Promise<void> => pause(present.node!.clock, ms)
 
@@ -77,7 +83,11 @@ export function newReloader(
     return invalid === undefined ? undefined : { code: 1, text: invalid }
   }
 
-  async function reload(tell: (text: string) => void, isStrict = false, assumesStopped = false): Promise<Reloaded> {
+  async function reload(
+    tell: (text: string) => void,
+    isStrict = false,
+    { assumesStopped, id }: Pick<ReloadRequest, 'assumesStopped' | 'id'> = {},
+  ): Promise<Reloaded> {
     if (reloading) return underWay()
     const mine = reading.then(() => readForReload(isStrict))
     reading = mine
@@ -100,51 +110,65 @@ export function newReloader(
       const why = await whyNotNow(old, stateFile, was, next, tell)
       if (why !== undefined) return refuse(4, why)
       const plans = planOf(old.state(), next.groups)
-      for (const one of plans) tell(planText(one, was.self))
+      for (const line of planLines(old.state(), next, plans)) tell(line)
       const ran = runningGroups(old.state()).map(({ name }) => name)
-      const trouble = await old.stopRemoved({ ...next, assumesStopped })
+      // Lines that have not run yet are nothing to return to.
+      const untried = last?.node === old && last.result === undefined ? last.wayBack : undefined
+      const trouble = await old.stopRemoved({ ...next, assumesStopped: assumesStopped === true })
       if (trouble !== undefined) return refuse(1, trouble)
       if (present.isEnding) return ending()
       const tried = plans.filter(({ isOnTrial }) => isOnTrial)
       const names = tried.map(({ group }) => group)
       const takeBack = replace(next, found, trialsOf(old.state(), next.groups, names))
-      return { ...(await judge({ was, tried, ran, takeBack }, tell)), problems }
+      last = { id, node: present.node!, tried, wayBack: untried ?? { was, ran, takeBack }, tell, isAwaited: true }
+      void judge(last)
+      const result = await untilJudged(last, false)
+      last.isAwaited = false
+      return { ...result, ...(was.groupsDigest !== next.groupsDigest && { hasNewLines: true }), problems }
     } finally {
       reloading = false
     }
   }
 
-  /** If a start has to wait, the reload ends, and the trial goes on without it. */
-  function judge(change: Change, tell: (text: string) => void): Promise<Judged> {
-    const node = present.node!
-    const isOver = (): boolean => present.node !== node || present.isEnding === true
-    return new Promise(resolve => {
-      let isAlone = false
-      function onWaiting(group: GroupName, cause: string): void {
-        isAlone = true
-        resolve({ code: 0, text: `reloaded, but ${group} does not run with its new line yet${cause}` })
-      }
-      void tryLines(node, change.tried, isOver, onWaiting).then(async failure => {
-        if (failure === undefined) return resolve({ code: 0, text: 'reloaded' })
-        while (isAlone && reloading) await sleep(50)
-        if (isOver()) return resolve({ code: 1, text: failure.why })
-        reloading = true
-        resolve(await goBack(node, change, failure, isAlone ? () => {} : tell))
-        if (isAlone) reloading = false
-      })
-    })
+  const isReplaced = (node: Node): boolean => present.node !== node || present.isEnding === true
+
+  async function judge(applied: Applied): Promise<void> {
+    const failure = await tryLines(applied.node, applied.tried, () => isReplaced(applied.node))
+    if (failure === undefined) applied.result ??= { code: 0, text: 'reloaded' }
+    else await goBackOnce(applied, `${failure.group} does not run with its new line: ${failure.why}`)
   }
 
-  async function goBack(
-    node: Node,
-    { was, tried, ran, takeBack }: Change,
-    { group, why }: LineFailure,
-    tell: (text: string) => void,
-  ): Promise<Judged> {
-    const cause = `${group} does not run with its new line: ${why}`
+  /** If a start has to wait, the command ends, and the trial goes on without it. */
+  async function untilJudged(applied: Applied, awaitsPeers: boolean): Promise<Judged> {
+    const isOver = (): boolean => applied.result !== undefined || applied.isGoingBack === true
+    const waiting = await whenWaiting(applied.node, awaitsPeers, isOver)
+    if (waiting !== undefined) return { code: 0, text: `reloaded, but ${waiting}`, isWaiting: true }
+    while (applied.result === undefined || applied.isGoingBack) await sleep(20)
+    return applied.result
+  }
+
+  async function goBackOnce(applied: Applied, cause: string): Promise<void> {
+    while (reloading && !applied.isAwaited) await sleep(50)
+    if (isReplaced(applied.node)) {
+      applied.result ??= { code: 1, text: cause }
+      return
+    }
+    const { isAwaited } = applied
+    reloading = applied.isGoingBack = true
+    try {
+      applied.result = await goBack(applied, cause)
+    } finally {
+      applied.isGoingBack = false
+      if (!isAwaited) reloading = false
+    }
+  }
+
+  async function goBack({ node, tried, wayBack, ...applied }: Applied, cause: string): Promise<Judged> {
+    const { was, ran, takeBack } = wayBack
     await untilSettled(node)
     const former = { ...was, isWayBack: true }
     const service = serviceOnOtherStorage(node.state(), tried, was.groups)
+    const tell = applied.isAwaited ? applied.tell : () => {}
     const against =
       service === undefined
         ? ((await whyNotNow(node, stateFile, present.settings, former, tell)) ?? (await node.stopRemoved(former)))
@@ -161,24 +185,32 @@ export function newReloader(
     const down = await notRunningAgain(present.node!, ran)
     const result =
       down.length === 0
-        ? `${ran.includes(group) ? group : listed(ran)} runs with the former line`
+        ? `${listed(ran)} ${ran.length === 1 ? 'runs with the former line' : 'run with the former lines'}`
         : `${listed(down)} does not run here again yet; to see why, type: tandem status`
     return { code: 1, text: `${cause}; the change was taken back, and ${result}`, isTakenBack: true }
   }
 
   /** The former lines get a trial too, so that their groups stay on this node. There is no way back from it. */
   async function notRunningAgain(node: Node, ran: readonly GroupName[]): Promise<readonly GroupName[]> {
-    const isOver = (): boolean => present.node !== node || present.isEnding === true
-    const tryAgain = (group: GroupName): Promise<void> =>
-      new Promise(resolve => {
-        void tryLines(node, [{ group, starts: [] }], isOver, () => resolve()).then(failure => {
-          if (failure !== undefined) node.endLineTrial(group)
-          resolve()
-        })
+    let open = ran.length
+    for (const group of ran)
+      void tryLines(node, [{ group, starts: [] }], () => isReplaced(node)).then(failure => {
+        if (failure !== undefined) node.endLineTrial(group)
+        open--
       })
-    await Promise.all(ran.map(tryAgain))
+    await whenWaiting(node, false, () => open === 0)
     const running = runningGroups(node.state())
     return ran.filter(group => !running.some(({ name }) => name === group))
+  }
+
+  const resultOf = async (id: string): Promise<Judged> =>
+    last?.id === id ? untilJudged(last, true) : { code: 0, text: 'reloaded' }
+
+  async function undo(id: string, why: string): Promise<Outcome> {
+    const applied = last
+    if (applied?.id !== id) return { code: 0, text: '' }
+    await goBackOnce(applied, why)
+    return isReplaced(applied.node) ? { code: 0, text: '' } : applied.result!
   }
 
   async function plan(folder?: string): ReturnType<Reloader['plan']> {
@@ -188,7 +220,11 @@ export function newReloader(
     if (next === undefined) return { code: 1, text: 'the files have errors', problems, plan: [] }
     const node = present.node!
     const { code = 0, text = '' } = (await whyNotEvenTried(node, next, true)) ?? {}
-    return { code, text, problems, plan: planOf(node.state(), next.groups).map(one => planText(one, next.self)) }
+    const connection = connectionChanges(present.settings, next).map(
+      ({ what }) => `${next.self} first tries ${what}, and refuses the reload if a running node is not heard then`,
+    )
+    const lines = planLines(node.state(), next, planOf(node.state(), next.groups))
+    return { code, text, problems, plan: [...connection, ...lines] }
   }
 
   async function applyChanged(): Promise<void> {
@@ -200,17 +236,23 @@ export function newReloader(
     if (code !== 0) present.notInForce = changedFilesProblem(text)
   }
 
-  return { reload, plan, applyChanged, isReloading: () => reloading }
+  return { reload, resultOf, undo, plan, applyChanged, isReloading: () => reloading }
 }
 
 /** A reload that has replaced the node. */
-interface Change {
-  readonly was: Settings
+interface Applied {
+  /** That of the `tandem push` to which it belongs. */
+  readonly id: string | undefined
+  readonly node: Node
   /** The plans of the groups on trial. */
   readonly tried: readonly LinePlan[]
-  /** The groups that ran here before. */
-  readonly ran: readonly GroupName[]
-  readonly takeBack: TakeBack
+  /** `ran`: the groups that ran here with the settings `was`. */
+  readonly wayBack: { readonly was: Settings; readonly ran: readonly GroupName[]; readonly takeBack: TakeBack }
+  readonly tell: (text: string) => void
+  /** The reload has not answered yet. */
+  isAwaited: boolean
+  isGoingBack?: boolean
+  result?: Judged
 }
 
 async function whyInvalid(node: Node, next: Settings): Promise<string | undefined> {

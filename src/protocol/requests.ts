@@ -17,10 +17,18 @@ import { answerLimitMs } from './update.ts'
 /** How long an order waits for the search for holders of file systems. It starts several programs, on a host that may be busy. */
 export const holderSearchMs = 30_000
 
-/** The exit code of a command and its last words. tandemd also refuses any request in this form. */
 /** A stop, a start, and both again on the way back, each at the usual time limit of a script. */
 export const reloadLimitMs = 2_460_000
 
+/** What has come of changed lines of haresources. */
+export interface TrialResult {
+  readonly hasNewLines?: boolean
+  /** A group does not run with its new line yet. It may still fail. */
+  readonly isWaiting?: boolean
+  readonly isTakenBack?: boolean
+}
+
+/** The exit code of a command and its last words. tandemd also refuses any request in this form. */
 export interface Outcome {
   readonly code: number
   readonly text: string
@@ -131,12 +139,23 @@ const table = [
   // May try new keys, stop and start resources, and take that back. `isLenient`: doubtful lines are only warnings, as at a start.
   row(
     'reload',
-    { isLenient: v.optional(v.boolean()), assumesStopped: v.optional(v.boolean()) },
+    { isLenient: v.optional(v.boolean()), assumesStopped: v.optional(v.boolean()), id: v.optional(v.string()) },
     {
       from: 'root',
       limitMs: () => reloadLimitMs,
-      answer: shape<Outcome & { problems: readonly FileProblem[]; isTakenBack?: boolean }>(),
+      answer: shape<Outcome & TrialResult & { problems: readonly FileProblem[] }>(),
     },
+  ),
+  // For `tandem push`, which names its reloads by `id`: waits for the trial of the new lines, or takes them back.
+  row(
+    'reload-result',
+    { id: v.string() },
+    { from: 'root', limitMs: () => reloadLimitMs, answer: shape<Outcome & TrialResult>() },
+  ),
+  row(
+    'reload-undo',
+    { id: v.string(), why: v.string() },
+    { from: 'root', limitMs: () => reloadLimitMs, answer: shape<Outcome>() },
   ),
   // What a reload would stop and start, one line for each group. `folder`: with the files in that folder.
   row(

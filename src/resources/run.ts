@@ -10,11 +10,13 @@ import {
   type FailureLimits,
   type Group,
   holdsNothing,
+  isService,
   type Job,
   type NodeId,
   type Outcome,
   type Resource,
   type Retry,
+  type Status,
   wasKilled,
 } from '../common/types.ts'
 import { hasData, isStorage } from './safetyClass.ts'
@@ -47,6 +49,8 @@ export interface Run {
    * it, the resources before this position keep running here.
    */
   readonly givenUp: number | undefined
+  /** The position of a service that was found stopped, while one after it ran. That one is restarted, because it may need the first. */
+  readonly gap?: number | undefined
   readonly retry: Retry
   /** During a new attempt: the resource that was given up, while those before it have kept running. */
   readonly resumesAt: number | undefined
@@ -65,6 +69,10 @@ export interface Trial {
   readonly apartFrom: readonly number[]
   /** The nodes that were dead, and had no group with anything in common with it. */
   readonly silent: readonly NodeId[]
+  /** An operator has moved the group here, perhaps under another name. */
+  readonly isOrdered?: boolean
+  /** The position of the first service that the reload could not stop for its restart, because the group is in maintenance. */
+  readonly restartAt?: number | undefined
 }
 
 export const noRetry: Retry = { attempts: 0 }
@@ -166,8 +174,12 @@ export function finish(run: Run, group: Group, outcome: Outcome): Run {
   const idle: Run = { ...run, job: undefined, resumesAt: undefined }
   const { name } = group.resources[job.first]!
   switch (job.op) {
-    case 'probe':
-      return withStorage({ ...idle, known: true, toRestart: undefined, ...seen(group, outcome) }, group)
+    case 'probe': {
+      const found = seen(group, outcome)
+      const { restartAt = found.live } = (!run.known && run.trial) || {}
+      const toRestart = restartAt < found.live ? restartAt : undefined
+      return withStorage({ ...idle, known: true, toRestart, ...found }, group)
+    }
     case 'start': {
       const up = job.last + 1
       if (outcome.ok) return withStorage({ ...idle, up, had: Math.max(run.had, up), stopTries: 0 }, group)
@@ -237,7 +249,7 @@ const stoppedTo = (
   toRestart: toRestart !== undefined && first <= toRestart ? undefined : toRestart,
 })
 
-function seen(group: Group, outcome: Outcome): Pick<Run, 'up' | 'live' | 'had'> {
+function seen(group: Group, outcome: Outcome): Pick<Run, 'up' | 'live' | 'had' | 'gap'> {
   const size = group.resources.length
   const statuses = outcome.ok ? outcome.statuses : undefined
   if (statuses === undefined) return { up: 0, live: size, had: 0 } // rule: failed-probe-counts-as-running
@@ -248,7 +260,16 @@ function seen(group: Group, outcome: Outcome): Pick<Run, 'up' | 'live' | 'had'> 
   if (group.resources.slice(0, up).every(holdsNothing)) up = 0 // rule: check-shows-no-running-group
   let live = size
   while (live > up && (isEmpty(live - 1) || statuses[live - 1] === 'stopped')) live-- // rule: unknown-resource-counts-as-running
-  return { up, live, had: up }
+  const find = (status: Status, from: number): number =>
+    group.resources.findIndex((one, at) => at >= from && isService(one) && statuses[at] === status)
+  const gap = find('stopped', up)
+  return { up, live, had: up, gap: gap >= 0 && find('running', gap) >= 0 ? gap : undefined }
+}
+
+/** Called when this node may start the group. If the service at the gap is next, those after it stop first. */
+export function closingGap(run: Run): Run {
+  if (run.job !== undefined || run.gap !== run.up) return run
+  return { ...run, gap: undefined, toRestart: run.toRestart ?? (run.live > run.up + 1 ? run.up + 1 : undefined) } // rule: later-service-restarts
 }
 
 /** Forgets the failures of a group, so that this node may start it again. */

@@ -152,7 +152,8 @@ function stateOf(
   if (on.length === 0) return failedOn.length > 0 ? 'failed' : mayRunUnheard(c, group) ? 'unknown' : 'stopped'
   if (states.includes('stuck')) return 'stuck'
   if (states.includes('running')) return successor === undefined && c.config.nodes.length > 1 ? 'alone' : 'running'
-  if (states.includes('starting')) return 'starting'
+  // In maintenance nothing starts, and nobody looks what the operator has started since.
+  if (states.includes('starting')) return c.standing.maintained.has(group.name) ? 'unknown' : 'starting'
   if (states.includes('stopping')) return 'stopping'
   return 'unknown'
 }

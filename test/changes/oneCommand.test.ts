@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ask } from '../../src/cli/frame/client.ts'
-import { behave, calls, misbehave, peer, powerLoss, runs, status, untilStatus } from '../integration/nodeLab.ts'
+import { behave, calls, misbehave, peer, powerLoss, runs, serves, status, untilStatus } from '../integration/nodeLab.ts'
 import { needs } from '../needs.ts'
 import { forCluster, haresources, openCluster, pair, type RunningCluster, three } from './runningCluster.ts'
 
@@ -103,6 +103,36 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
     await type(typist, 'tandem push --yes')
     await cluster.untilWell('alpha', 'beta')
     expect([calls(alpha).at(-1), cluster.lostProbes()]).toEqual(['start db', 0])
+  })
+
+  const mail = 'beta name=mail 10.77.0.101/24/eth0'
+
+  test('push takes back a service that fails on the node to which it has gone', async () => {
+    await cluster.reset(pair)
+    const [alpha, beta] = [cluster.lab.node('alpha'), cluster.lab.node('beta')]
+    const before = `${haresources.replace('svc::web', 'svc::web svc::db')}${mail}\n`
+    cluster.edit('alpha', 'haresources', () => before)
+    await type('alpha', 'tandem push --yes')
+    await cluster.untilWell('alpha', 'beta')
+    misbehave(beta, 'db.start-fails')
+    cluster.edit('alpha', 'haresources', () => `${haresources}${mail} svc::db\n`)
+    expect(await type('alpha', 'tandem push --yes', 4)).toMatch(/no luck with db.*the cluster is in the old state/s)
+    await cluster.untilWell('beta')
+    expect([serves(alpha, 'db'), cluster.read('beta', 'haresources'), cluster.lostProbes()]).toEqual([true, before, 0])
+    behave(beta, 'db.start-fails')
+  })
+
+  test('push takes back a group that it has added on another node', async () => {
+    await cluster.reset(pair)
+    misbehave(cluster.lab.node('alpha'), 'db.start-fails')
+    cluster.edit('alpha', 'haresources', text => `${text.replace('svc::web', 'svc::web svc::db')}${mail} svc::extra\n`)
+    expect(await type('alpha', 'tandem push --yes', 4)).toContain('the cluster is in the old state')
+    await cluster.untilWell('beta')
+    expect([calls(cluster.lab.node('beta')), cluster.read('beta', 'haresources')]).toEqual([
+      ['start extra', 'stop extra'],
+      haresources,
+    ])
+    behave(cluster.lab.node('alpha'), 'db.start-fails')
   })
 
   describe('from a fresh pair', needs('long form'), () => {

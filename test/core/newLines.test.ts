@@ -28,7 +28,10 @@ function planned(was: string, next: string): string {
   const core = running(was)
   core.obey()
   const plans = planOf(core.cluster(), lines(next))
-  return plans.map(({ group, stops, starts }) => `${group}: -${stops.join(' -')} +${starts.join(' +')}`).join(', ')
+  return plans
+    .filter(one => one.stops.length + one.starts.length > 0)
+    .map(({ group, stops, starts }) => `${group}: -${stops.join(' -')} +${starts.join(' +')}`)
+    .join(', ')
 }
 
 test.each([

@@ -45,6 +45,7 @@ export async function play(pair: Pair, change: Change, longestFaultMs = Number.P
   if (fault === undefined) {
     // The last node cannot know what one with other lines has run last, so it may ask a person.
     const mayAsk = away?.how === 'dies' || (away?.how === 'unseen' && change.edits.includes('add group'))
+    if (mayAsk && away.how === 'unseen') await pair.wait(12_000) // initdead
     await until(pair, 'the new lines', async () =>
       mayAsk && whyNotAsWritten(pair, after) ? whyUntrue(pair) : whyNotAsWritten(pair, after),
     )

@@ -132,8 +132,9 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
     use(next, undefined)
     runNode(was, onTrial)
     return (why: string, again: Trials) => {
+      const failed = present.settings
       use(was, { text: files, settings: was, problem: takenBackProblem(why) })
-      runNode(next, again)
+      runNode(failed, again)
     }
   }
 
@@ -223,7 +224,9 @@ export function withSimulatedPair<T>(seed: number, use: (pair: Pair) => Promise<
     const said: string[] = []
     if (verb === 'reload') {
       const { reload } = parts.get(node)!.daemon.reloader
-      const { code, text } = await reload(line => said.push(line), true, group === '--assume-stopped')
+      const { code, text } = await reload(line => said.push(line), true, {
+        assumesStopped: group === '--assume-stopped',
+      })
       return { code, text: [...said, text].join('\n') }
     }
     let answer: Answer | undefined

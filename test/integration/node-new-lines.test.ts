@@ -150,6 +150,69 @@ describe('a line that does not run', () => {
   })
 })
 
+describe('in maintenance', () => {
+  async function changeInMaintenance(...lines: string[]) {
+    expect((await type(alpha, 'maintenance', 'on', 'shop', '--for', '10m')).code).toBe(0)
+    const answers = []
+    for (const rest of lines) answers.push(await change(rest))
+    await outlast(alpha, 500, now => expect(now.state).not.toBe('down'))
+    expect(calls(alpha)).toEqual([])
+    await type(alpha, 'maintenance', 'off', 'shop')
+    return answers[0]!
+  }
+
+  test('the restart comes afterwards', async () => {
+    await start('svc::web svc::db')
+    const { code, out } = await changeInMaintenance('svc::db svc::web')
+    expect([code, out]).toEqual([0, expect.stringMatching(/after its maintenance: stop .*yet: it is in maintenance/s)])
+    await until('the restart', patienceMs, () => calls(alpha).length >= 4)
+    await untilWell()
+    expect(calls(alpha)).toEqual(['stop web', 'stop db', 'start db', 'start web'])
+  })
+
+  test('so does the trial, and its way back leads to the line that ran', async () => {
+    await start()
+    misbehave(alpha, 'extra.start-fails')
+    await changeInMaintenance('svc::web svc::extra', 'svc::web svc::extra svc::db')
+    await untilStatus(alpha, 'the way back', now => group(now, 'shop').line.length === 2 && runs('shop', 'alpha')(now))
+    expect([calls(alpha), calls(beta)]).toEqual([['start extra', 'stop extra'], []])
+  })
+})
+
+describe('a group that gets another name', () => {
+  async function rewrite(line: string) {
+    for (const node of [alpha, beta]) writeFileSync(join(node.configDir, 'haresources'), `${line}\n`)
+    return [await type(alpha, 'reload'), await type(beta, 'reload')]
+  }
+
+  test('stays where an operator has moved it, in spite of auto_failback', async () => {
+    const haCf = quickPair.replace('failback off', 'failback on')
+    await startNodes(lab, [alpha, beta], { haCf, haresources: lineOf('svc::web') })
+    expect((await type(alpha, 'move', 'shop', '--to', 'beta')).code).toBe(0)
+    forgetCalls(beta)
+    await rewrite(lineOf('svc::web').replace('shop', 'store'))
+    await untilStatus(alpha, 'all well', well)
+    await outlast([alpha, beta], 4_000)
+    expect([calls(beta), group((await status(alpha))!, 'store').by]).toEqual([[], 'operator'])
+  })
+
+  test('by an address that cannot be added gets the former one back', async () => {
+    await startNodes(lab, [alpha, beta], { haCf: quickPair, haresources: `alpha ${address}/24/eth0\n` })
+    const [onAlpha] = await rewrite('alpha 10.77.0.101/24/eth7')
+    expect([onAlpha!.code, onAlpha!.err]).toEqual([1, expect.stringContaining('taken back')])
+    expect(await hasAddress(alpha, address)).toBe(true)
+  })
+})
+
+test('the plan names a move to a new home, and a trial of the connection', async () => {
+  await start()
+  writeFileSync(join(alpha.configDir, 'ha.cf'), `udpport 695\n${quickPair.replace('failback off', 'failback on')}`)
+  writeFileSync(join(alpha.configDir, 'haresources'), lineOf('svc::web').replace('alpha', 'beta'))
+  expect((await type(alpha, 'reload', '--dry-run')).out).toMatch(
+    /^alpha first tries the port .*\nshop on alpha: auto_failback moves it to beta later; clients will notice\n/,
+  )
+})
+
 describe('OCF agents', needs('resource-agents'), () => {
   test('a misspelt parameter is refused before anything stops', async () => {
     await start()

@@ -1345,6 +1345,11 @@ export const mutants: readonly Mutant[] = [
     becomes: 'return !claim?.unready',
   },
   {
+    name: 'a service runs on while one before it is started',
+    rule: 'later-service-restarts',
+    becomes: 'return { ...run, gap: undefined }',
+  },
+  {
     name: 'failback goes to a node with outdated data',
     rule: 'no-optional-move-to-outdated-data',
     becomes: '',

@@ -212,6 +212,8 @@ function headlineOf(
   if (sick !== undefined) return `DEGRADED: ${sick} is sick`
   const group = groups.find(one => !isWell(one))
   if (group?.state === 'alone') return `DEGRADED: ${group.name} runs, but no other node could take it`
+  if (group?.state === 'unknown' && c.standing.maintained.has(group.name as GroupName))
+    return `DEGRADED: ${group.name} is in maintenance`
   if (group?.state === 'halted') return `DEGRADED: ${stoppedText(c, group.name as GroupName)}`
   if (group?.state === 'running') return `DEGRADED: ${group.name} might run on both ${group.on.join(' and ')}`
   if (group !== undefined) return `DEGRADED: ${group.name} is ${group.state}`

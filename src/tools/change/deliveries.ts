@@ -6,6 +6,7 @@ import { listed } from '../../common/words.ts'
 import { type Change, sameDigests } from '../../files/change.ts'
 import { sinceLastEqual } from '../../files/pastVersions.ts'
 import { type FileSet, isScript, versionOf, versionsOf } from '../../files/sharedFiles.ts'
+import type { TrialResult } from '../../protocol/requests.ts'
 import { differenceOf } from './difference.ts'
 import { Failure, Lost, type Member } from './member.ts'
 import type { Checked } from './nodeSide.ts'
@@ -138,19 +139,27 @@ function filesText(files: FileSet): string {
  *
  * @param undoMs how long `undo` repeats a refused reload.
  */
-export function installStep({ to, files, present }: Omit<Delivery, 'record'>, undoMs = 0): Step {
+export function installStep(
+  { to, files, present }: Omit<Delivery, 'record'>,
+  undoMs = 0,
+): Step & { result(): TrialResult | null } {
   const names = Object.keys(files)
   const actions = [...(names.length > 0 ? [`write ${filesText(files)}`] : []), ...(to.status ? ['reload'] : [])]
+  let result: TrialResult | null = null
   return {
     on: to,
+    result: () => result,
     text: actions.join(', ') || 'nothing to do',
-    run: id => to.ask('install', { id, files, from: versionsOf(present) }),
+    async run(id) {
+      result = await to.ask('install', { id, files, from: versionsOf(present) })
+    },
     async undo(id) {
       const now = await to.ask('read', { more: names })
       if (names.every(name => versionOf(now.files[name]) !== versionOf(files[name]))) return
       for (const endMs = performance.now() + undoMs; ; await sleep(1000)) {
         try {
-          return await to.ask('install', { id, files: pick(present, names), from: versionsOf(files) })
+          await to.ask('install', { id, files: pick(present, names), from: versionsOf(files) })
+          return
         } catch (error) {
           if (error instanceof Lost || performance.now() >= endMs) throw error
         }

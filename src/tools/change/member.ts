@@ -44,12 +44,11 @@ export const askHere =
 export const askThere =
   ({ name, run }: Remote): Ask =>
   async (verb, args) => {
-    const timeoutMs =
-      verb === 'install'
-        ? reloadLimitMs + 20_000
-        : ['order', 'stop', 'retire'].includes(verb)
-          ? orderMs + 10_000
-          : 120_000
+    const timeoutMs = ['install', 'result', 'takeBack'].includes(verb)
+      ? reloadLimitMs + 20_000
+      : ['order', 'stop', 'retire'].includes(verb)
+        ? orderMs + 10_000
+        : 120_000
     const result = await run(['tandem', 'change-step', verb], { input: JSON.stringify(args), timeoutMs })
     if (result.code === notFinished.lost || result.code === notFinished.timedOut)
       throw new Lost(`${name} does not answer`, exit.failed)

@@ -18,7 +18,7 @@ import { filesCopy, keysHash, readPresent } from '../../files/configuration.ts'
 import { forgetVersions, noteEqualVersions, type PastVersions, readPastVersions } from '../../files/pastVersions.ts'
 import { hostFacts } from '../../files/readFiles.ts'
 import { editedSince, type FileSet, readShared, type Versions, writeShared } from '../../files/sharedFiles.ts'
-import type { ControlRequest } from '../../protocol/requests.ts'
+import type { ControlRequest, TrialResult } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, thisHost } from '../../remote/remote.ts'
 import { whyNotHeard } from './contact.ts'
@@ -122,17 +122,21 @@ export const requests = {
   begin: ({ stateDir }: Folders, { change }: { change: Change }): Promise<void> => saveChange(stateDir, change),
 
   /** Writes the files, and reloads if tandemd runs. If tandemd refuses them, the former files come back. */
-  async install(folders: Folders, { id, files, from }: { id: string; files: FileSet; from: Versions }): Promise<void> {
+  async install(
+    folders: Folders,
+    { id, files, from }: { id: string; files: FileSet; from: Versions },
+  ): Promise<TrialResult | null> {
     const { configDir, stateDir, runDir } = folders
     if (readChange(stateDir)?.id !== id) throw new Error('another command has begun to change the files')
     const edited = editedSince(configDir, from, files)
     if (edited !== undefined) throw new Error(`${edited} was edited while this command ran`)
     const present = readShared(configDir, Object.keys(files))
     const former = Object.fromEntries(Object.keys(files).map(name => [name, present[name] ?? null]))
+    let result: TrialResult | null
     try {
       await writeShared(configDir, files)
       // The request `check` refuses doubtful lines. An undo, or a new key in place of a doubtful one, must work with them.
-      await askDaemon(runDir, { verb: 'reload', isLenient: true })
+      result = await askDaemon(runDir, { verb: 'reload', isLenient: true, id })
     } catch (error) {
       await writeShared(configDir, former)
       // Otherwise tandemd would go on saying that the files are not in force.
@@ -144,6 +148,18 @@ export const requests = {
     await until(runDir, 10_000, ({ nodes, groups }) =>
       [...nodes, ...groups].every(({ state }) => !['unseen', 'late', 'unknown'].includes(state)),
     )
+    return result
+  },
+
+  /** Waits until the lines run that `install` has left waiting. Returns a sentence if they still do not. */
+  async result({ runDir }: Folders, { id }: { id: string }): Promise<string | null> {
+    const result = await askDaemon(runDir, { verb: 'reload-result', id })
+    return result?.isWaiting ? result.text! : null
+  },
+
+  /** Lets tandemd return to the lines before `install`. The files stay. */
+  async takeBack({ runDir }: Folders, { id, why }: { id: string; why: string }): Promise<void> {
+    await askDaemon(runDir, { verb: 'reload-undo', id, why })
   },
 
   /** Waits until this node hears that one. */
@@ -154,8 +170,9 @@ export const requests = {
     )
   },
 
-  order: ({ runDir }: Folders, { verb }: { verb: 'standby' | 'unstandby' }): Promise<void> =>
-    askDaemon(runDir, { verb: 'order', order: { verb }, wait: true, timeoutMs: orderMs }),
+  async order({ runDir }: Folders, { verb }: { verb: 'standby' | 'unstandby' }): Promise<void> {
+    await askDaemon(runDir, { verb: 'order', order: { verb }, wait: true, timeoutMs: orderMs })
+  },
 
   async start({ runDir }: Folders, _: object): Promise<void> {
     await systemctl('enable', '--now', 'tandemd')
@@ -214,12 +231,16 @@ async function checkIn(folder: string, shownAs: string, isLenient = false) {
 class TakenBack extends Error {}
 
 /** Does nothing if tandemd does not run. */
-async function askDaemon(runDir: string, request: ControlRequest<'reload' | 'order'>): Promise<void> {
+async function askDaemon(
+  runDir: string,
+  request: ControlRequest<'reload' | 'reload-result' | 'reload-undo' | 'order'>,
+): Promise<(TrialResult & { readonly text?: string | undefined }) | null> {
   const reply = await ask(runDir, request)
   if (!reply.ok && reply.code !== exit.notRunning) throw new Error(reply.why)
   if (reply.ok && 'isTakenBack' in reply.answer) throw new TakenBack(reply.answer.text)
   if (reply.ok && (reply.answer.code ?? exit.done) !== exit.done)
     throw new Error(reply.answer.text?.replace(/; the old settings stay$/, ''))
+  return reply.ok ? reply.answer : null
 }
 
 /** Whether the status meets the condition in time. Without tandemd the result is false at once, unless `waits` is given. */

@@ -14,6 +14,8 @@ export interface Step {
   /** Both get the id of the change. `undo` must also work if `run` has failed. */
   run(id: string): Promise<void>
   undo?(id: string): Promise<void>
+  /** Called when all steps of the phase are done. Rejects if this one has failed after all. */
+  check?(id: string): Promise<void>
 }
 
 export interface Plan {
@@ -61,6 +63,7 @@ export async function carryOut(plan: Plan, { terminal, flags, here }: Session): 
         if (await unlessLost(step.on, progress, () => step.run(change.id)))
           terminal.out(`Step ${steps.indexOf(step) + 1} of ${steps.length} is done.\n`)
       }
+      for (const step of phase.steps) await unlessLost(step.on, progress, async () => step.check?.(change.id))
     }
   } catch (error) {
     if (!(error instanceof Failure)) throw error

@@ -1,12 +1,13 @@
 /** `tandem push`: brings the files of this node to all others. */
 import { exit } from '../../common/exitCodes.ts'
 import { shellWord } from '../../common/shellWord.ts'
+import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { isScript, textOf, versionOf } from '../../files/sharedFiles.ts'
 import { installStep, prepareDeliveries, travelling } from './deliveries.ts'
 import { nodesIn } from './editNodes.ts'
 import { Failure, inSafeOrder, type Member } from './member.ts'
-import { carryOut, refuseIfBusy } from './plan.ts'
+import { carryOut, refuseIfBusy, type Step } from './plan.ts'
 import { isEarlier, refuseUnreadable } from './releases.ts'
 import type { Session } from './session.ts'
 
@@ -40,7 +41,7 @@ export async function push(session: Session): Promise<void> {
     return terminal.out(`Nothing to do: ${names} use the same files.\n`)
   }
 
-  // This node comes last, because its reload cannot be undone: its former files are gone.
+  // This node comes last, because its former files are gone: only tandemd can still return to their lines.
   const order = [...inSafeOrder(members.filter(node => node !== here)), here]
   const deliveries = await prepareDeliveries(order, { filesFor, witness }, session)
   const command = ['tandem push', ...named.map(shellWord), ...(session.flags.overwrite ? ['--overwrite'] : [])].join(
@@ -51,11 +52,27 @@ export async function push(session: Session): Promise<void> {
     {
       change: { name: 'push', advice: `type on ${here.name}: ${command}` },
       nodes: new Map(deliveries.map(({ to, record }) => [to, record])),
-      phases: [{ steps: deliveries.filter(({ to }) => needsWork(to)).map(one => installStep(one)) }],
+      phases: [{ steps: deliveries.filter(({ to }) => needsWork(to)).map(one => tried(installStep(one), session)) }],
       result: `${names} have the same files.${stopped.length > 0 ? ` tandemd does not run on ${listed(stopped)}.` : ''}`,
     },
     session,
   )
+}
+
+/** A new line may start only after the other nodes have reloaded, and fail then. A node of release 0.2.0 tells nothing of that. */
+function tried(step: ReturnType<typeof installStep>, { terminal }: Session): Step {
+  const { on } = step
+  return {
+    ...step,
+    async check(id) {
+      const waiting = step.result()?.isWaiting && (await on.ask('result', { id }))
+      if (waiting) terminal.out(`${on.name}: ${clean(waiting)}\n`)
+    },
+    async undo(id) {
+      if (step.result()?.hasNewLines) await on.ask('takeBack', { id, why: '"tandem push" has failed on another node' })
+      await step.undo!(id)
+    },
+  }
 }
 
 /** Adding and removing a node change the majority, so they need steps in another order. */
