@@ -124,7 +124,10 @@ function advance(c: Cluster, group: Group, nowMs: number, effects: Effect[]): Cl
   // The group is stopped, and will not be restarted here. Reset `had`, so that other nodes may take the group.
   const staysStopped = want === 'stop' && before.run.live === 0 && before.run.had > 0 && before.run.job === undefined
   if (staysStopped) return withGroup(c, group.name, { ...before, run: { ...before.run, had: 0 } })
-  const state = want === 'run' && before.run.gap !== undefined ? { ...before, run: closingGap(before.run) } : before
+  const hasGap = before.run.gap !== undefined
+  if (hasGap && isInMaintenance(c, group.name) && before.run.known)
+    return before.run.gap === 'old' ? c : withGroup(c, group.name, { ...before, run: { ...before.run, gap: 'old' } })
+  const state = hasGap && want === 'run' ? { ...before, run: closingGap(before.run) } : before
   const draft = nextJob(state.run, group, want)
   // Maintenance forbids starts and stops, but not status checks.
   if (draft !== undefined && draft.op !== 'probe' && isInMaintenance(c, group.name)) return c // rule: no-jobs-in-maintenance

@@ -8,9 +8,10 @@
  */
 import { identityOf } from '../common/digest.ts'
 import { shellWord } from '../common/shellWord.ts'
-import type { Group, GroupName, NodeId, Resource } from '../common/types.ts'
+import { type Group, type GroupName, holdsNothing, isService, type NodeId, type Resource } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
+import { holders } from './claims.ts'
 import type { Saved } from './events.ts'
 import { removed } from './newLines.ts'
 import type { Cluster } from './state.ts'
@@ -45,7 +46,7 @@ export function whyRefused(c: Cluster, next: NewFiles, atMs: number, gone: reado
   for (const group of c.config.groups) {
     const { run } = c.groups.get(group.name)!
     if (run.job !== undefined) return `${group.name} is being ${doing[run.job.op]}; try again when that is over`
-    const why = whyNotRemoved(c, group, next, atMs)
+    const why = whyNotRemoved(c, group, next, atMs) ?? (next.isWayBack ? undefined : whyNotRearranged(c, group, next))
     if (why !== undefined) return why
   }
   return wouldStart(c.disk.saved, c.config.groups, next.groups, atMs)
@@ -89,6 +90,25 @@ function whyNotRemoved(
   const still = standstills(c.disk.saved, atMs).find(one => one.name === name)
   if (still === undefined) return undefined
   return `${what} may run here, the new haresources does not list it, and ${name} ${still.is}; type first: ${still.type}`
+}
+
+function whyNotRearranged(c: Cluster, group: Group, { groups: next }: NewFiles): string | undefined {
+  const { name } = group
+  if (holders(c, group).length === 0) return undefined
+  const things = new Set(group.resources.flatMap(one => (holdsNothing(one) ? [] : identityOf(one))))
+  const line = next.find(one => one.name === name)
+  if (line === undefined || sharedOf(line, things) === undefined) {
+    // The nodes know by its name where a group runs.
+    const heir = next.find(one => c.groups.has(one.name) && sharedOf(one, things) !== undefined)
+    if (heir === undefined || sharedOf(heir, thingsOf(c.config.groups, heir.name)) !== undefined) return undefined
+    return `the resources of ${name} would get the name ${heir.name}, which another group has now; first rename or remove that group, and reload`
+  }
+  const orderIn = (one: Group, other: Group): string =>
+    one.resources
+      .flatMap(its => (isService(its) && other.resources.some(({ name }) => name === its.name) ? its.name : []))
+      .join(' ')
+  if (!isInMaintenance(c, name) || orderIn(group, line) === orderIn(line, group)) return undefined
+  return `another order of the services needs a restart, and ${name} is in maintenance; type first: tandem maintenance off ${shellWord(name)}`
 }
 
 /** A group that must not be started now. */

@@ -109,17 +109,14 @@ const thingsIn = (groups: readonly Group[]): ReadonlySet<string> =>
 const hasAny = ({ resources }: Group, things: ReadonlySet<string>): boolean =>
   resources.some(one => things.has(identityOf(one)))
 
-/** See `restartAt` in `Trial`. */
-function lateRestart(c: Cluster, line: Group): number | undefined {
+/** In maintenance a reload stops nothing. Returns the resources that restart afterwards, because of a `gap` before them. */
+function restartedLater(c: Cluster, line: Group): readonly Resource[] {
   const old = c.config.groups.find(({ name }) => name === line.name)
-  if (old === undefined || !isInMaintenance(c, line.name)) return undefined
-  const [before, after] = [predecessors([old]), predecessors([line])]
-  const { toRestart = old.resources.length } = c.groups.get(old.name)!.run
-  const due = old.resources.slice(toRestart).map(({ name }) => name)
-  const at = line.resources.findIndex(
-    ({ name }) => before.has(name) && (before.get(name) !== after.get(name) || due.includes(name)),
-  )
-  return at < 0 ? undefined : at
+  if (old === undefined || !isInMaintenance(c, line.name)) return []
+  const known = namesIn([old])
+  const gap = line.resources.findIndex(one => isService(one) && !known.has(one.name))
+  const later = gap < 0 ? [] : line.resources.slice(gap).filter(({ name }) => known.has(name))
+  return later.some(isService) ? later : []
 }
 
 /** What new files stop and start in one group on this node, in that order. */
@@ -147,10 +144,7 @@ export function planOf(c: Cluster, next: readonly Group[]): readonly LinePlan[] 
   for (const group of runningGroups(c)) stop(group.name, handedOver(c, group, next).toReversed())
   const tried = [...heirsOf(c, next).keys()]
   const known = namesIn(c.config.groups)
-  for (const line of tried) {
-    const later = line.resources.slice(lateRestart(c, line) ?? line.resources.length)
-    stop(line.name, later.filter(({ name }) => known.has(name)).reverse())
-  }
+  for (const line of tried) stop(line.name, restartedLater(c, line).toReversed())
   const stopped = new Set([...stopping.values()].flat().map(({ name }) => name))
   const staying = new Set(
     c.config.groups.flatMap(({ name, resources }) =>
@@ -215,7 +209,6 @@ export function trialsOf(c: Cluster, next: readonly Group[], names: readonly Gro
       apartFrom: [...apart].map(contentsOf),
       silent: isAlone ? dead : [],
       isOrdered,
-      restartAt: lateRestart(c, line),
     }
   }
   return new Map(next.flatMap(line => (names.includes(line.name) ? [[line.name, trialOf(line)] as const] : [])))

@@ -23,7 +23,7 @@ import { startNode } from './node.ts'
 import type { NodeOptions } from './nodeParts.ts'
 import { daemonOf, type Present } from './present.ts'
 import { type FileWarnings, newFileWarnings } from './reload/fileWarnings.ts'
-import { savedForNext, untilSaved } from './reload/reload.ts'
+import { type NextSettings, savedForNext, untilSaved } from './reload/reload.ts'
 import { watchChanges } from './reload/watchChanges.ts'
 import { newReloader, type TakeBack } from './reloader.ts'
 import type { Startup } from './startup.ts'
@@ -80,7 +80,13 @@ export async function openManager(
   let lostLease: StatusProblem | undefined
   let changesLease: Present['node']
 
-  function runNode(fileWarnings: FileWarnings, was: Settings, oldFiles: boolean, onTrial?: Trials): void {
+  function runNode(
+    fileWarnings: FileWarnings,
+    was: Settings,
+    oldFiles: boolean,
+    onTrial?: Trials,
+    next: NextSettings = present.settings,
+  ): void {
     const { settings } = present
     if (settings.timing.exactLease) raisePriority()
     const aboutLease = leaseLine(settings, fileWarnings.list())
@@ -94,7 +100,7 @@ export async function openManager(
       settings,
       oldFiles,
       onTrial,
-      saved: savedForNext(savedOf(stateFile.kept, clocks()), was, settings),
+      saved: savedForNext(savedOf(stateFile.kept, clocks()), was, next),
       features,
       groupHistory,
       notInForce: () => present.notInForce,
@@ -151,12 +157,12 @@ export async function openManager(
     runNode(warningsOf(startup, problems, files), was, false, onTrial)
     changes.noteReload()
     keepCopy(files)
-    return (why, again) => {
+    return (why, former, again) => {
       const failedFiles = filesInForce!
       const failed = present.settings
       useSettings(was, takenBackProblem(why))
       milestone('old-files', present.notInForce!.text)
-      runNode(formerWarnings, failed, hadOldFiles, again)
+      runNode(formerWarnings, failed, hadOldFiles, again, former)
       if (formerFiles !== undefined) keepCopy(formerFiles, { files: failedFiles, why })
     }
   }

@@ -9,13 +9,21 @@ import type { ConfigProblem } from '../config/problem.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Trials } from '../core/events.ts'
 import { type LinePlan, planOf, runningGroups, serviceOnOtherStorage, trialsOf } from '../core/newLines.ts'
+import { stopsToSave } from '../core/operatorStops.ts'
 import { changedFilesProblem, oldFilesProblem, problemLine, type ReadFiles } from '../files/configuration.ts'
 import type { ControlRequest, Outcome, TrialResult } from '../protocol/requests.ts'
 import { pause } from '../system/clock.ts'
 import type { Node } from './node.ts'
 import type { Present } from './present.ts'
 import { judgeable, planLines, tryLines, whenWaiting } from './reload/newLines.ts'
-import { connectionChanges, untilSettled, whyNotNow, whyRefusedWhenIdle, whyTooLarge } from './reload/reload.ts'
+import {
+  connectionChanges,
+  type NextSettings,
+  untilSettled,
+  whyNotNow,
+  whyRefusedWhenIdle,
+  whyTooLarge,
+} from './reload/reload.ts'
 import type { Startup } from './startup.ts'
 
 export interface Reloader {
@@ -44,7 +52,7 @@ type Judged = Outcome & TrialResult
 type Reloaded = Judged & { readonly problems: readonly ConfigProblem[] }
 
 /** Ends the node with the new settings, and starts one with the former ones. */
-export type TakeBack = (why: string, onTrial: Trials) => void
+export type TakeBack = (why: string, former: NextSettings, onTrial: Trials) => void
 
 /** @param replace ends the present node, and starts one with the settings that have passed all checks. */
 export function newReloader(
@@ -120,7 +128,14 @@ export function newReloader(
       const tried = plans.filter(({ isOnTrial }) => isOnTrial)
       const names = tried.map(({ group }) => group)
       const takeBack = replace(next, found, trialsOf(old.state(), next.groups, names))
-      last = { id, node: present.node!, tried, wayBack: untried ?? { was, ran, takeBack }, tell, isAwaited: true }
+      last = {
+        id,
+        node: present.node!,
+        tried,
+        wayBack: untried ?? { was: { ...was, formerHalts: stopsToSave(old.state()) }, ran, takeBack },
+        tell,
+        isAwaited: true,
+      }
       void judge(last)
       const result = await untilJudged(last, false)
       last.isAwaited = false
@@ -181,7 +196,11 @@ export function newReloader(
       return { code: 1, text }
     }
     journal.say('ERROR', `${cause}; Tandem takes the change back`)
-    takeBack(`${cause}; so the former lines of haresources are in force again`, trialsOf(node.state(), was.groups, ran))
+    takeBack(
+      `${cause}; so the former lines of haresources are in force again`,
+      former,
+      trialsOf(node.state(), was.groups, ran),
+    )
     const down = await notRunningAgain(present.node!, ran)
     const result =
       down.length === 0
@@ -247,7 +266,7 @@ interface Applied {
   /** The plans of the groups on trial. */
   readonly tried: readonly LinePlan[]
   /** `ran`: the groups that ran here with the settings `was`. */
-  readonly wayBack: { readonly was: Settings; readonly ran: readonly GroupName[]; readonly takeBack: TakeBack }
+  readonly wayBack: { readonly was: NextSettings; readonly ran: readonly GroupName[]; readonly takeBack: TakeBack }
   readonly tell: (text: string) => void
   /** The reload has not answered yet. */
   isAwaited: boolean

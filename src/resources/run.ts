@@ -49,8 +49,11 @@ export interface Run {
    * it, the resources before this position keep running here.
    */
   readonly givenUp: number | undefined
-  /** The position of a service that was found stopped, while one after it ran. That one is restarted, because it may need the first. */
-  readonly gap?: number | undefined
+  /**
+   * The position of a service that was found stopped, while one after it ran. That one is restarted, because it may need the first.
+   * `old`: it was found in maintenance, so an operator may have closed it since.
+   */
+  readonly gap?: number | 'old' | undefined
   readonly retry: Retry
   /** During a new attempt: the resource that was given up, while those before it have kept running. */
   readonly resumesAt: number | undefined
@@ -71,8 +74,6 @@ export interface Trial {
   readonly silent: readonly NodeId[]
   /** An operator has moved the group here, perhaps under another name. */
   readonly isOrdered?: boolean
-  /** The position of the first service that the reload could not stop for its restart, because the group is in maintenance. */
-  readonly restartAt?: number | undefined
 }
 
 export const noRetry: Retry = { attempts: 0 }
@@ -174,12 +175,8 @@ export function finish(run: Run, group: Group, outcome: Outcome): Run {
   const idle: Run = { ...run, job: undefined, resumesAt: undefined }
   const { name } = group.resources[job.first]!
   switch (job.op) {
-    case 'probe': {
-      const found = seen(group, outcome)
-      const { restartAt = found.live } = (!run.known && run.trial) || {}
-      const toRestart = restartAt < found.live ? restartAt : undefined
-      return withStorage({ ...idle, known: true, toRestart, ...found }, group)
-    }
+    case 'probe':
+      return withStorage({ ...idle, known: true, toRestart: undefined, ...seen(group, outcome) }, group)
     case 'start': {
       const up = job.last + 1
       if (outcome.ok) return withStorage({ ...idle, up, had: Math.max(run.had, up), stopTries: 0 }, group)
@@ -268,6 +265,7 @@ function seen(group: Group, outcome: Outcome): Pick<Run, 'up' | 'live' | 'had' |
 
 /** Called when this node may start the group. If the service at the gap is next, those after it stop first. */
 export function closingGap(run: Run): Run {
+  if (run.job === undefined && run.gap === 'old') return { ...run, gap: undefined, known: false }
   if (run.job !== undefined || run.gap !== run.up) return run
   return { ...run, gap: undefined, toRestart: run.toRestart ?? (run.live > run.up + 1 ? run.up + 1 : undefined) } // rule: later-service-restarts
 }

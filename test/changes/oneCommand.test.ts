@@ -133,6 +133,9 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
       haresources,
     ])
     behave(cluster.lab.node('alpha'), 'db.start-fails')
+    cluster.edit('alpha', 'haresources', () => haresources)
+    await type('alpha', 'tandem push --yes')
+    await cluster.untilWell('alpha', 'beta')
   })
 
   describe('from a fresh pair', needs('long form'), () => {

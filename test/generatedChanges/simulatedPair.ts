@@ -73,7 +73,7 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
   const kept = disk.takenBack?.text === disk.text ? disk.takenBack : undefined
   const present = { settings: kept?.settings ?? read(disk.text), notInForce: kept?.problem } as Present
 
-  function runNode(was: Settings, onTrial?: Trials): void {
+  function runNode(was: Settings, onTrial?: Trials, next: Settings = present.settings): void {
     const { settings } = present
     const { groups, operations } = settings
     const agents = agentsHost(host, machine, clock)
@@ -90,7 +90,7 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
     host.manager = undefined
     for (const instance of host.machine.instances.values()) instance.renewed = false
     daemons.set(host, { perform })
-    host.startManager({ onTrial, saved: saved => savedForNext(saved, was, settings) })
+    host.startManager({ onTrial, saved: saved => savedForNext(saved, was, next) })
     const manager = host.manager!
     const post = (event: Event): void => void (host.manager === manager && host.feed(event))
     const say = (text: string): void => world.log(`${host.node}: ${text}`)
@@ -131,10 +131,10 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
     }
     use(next, undefined)
     runNode(was, onTrial)
-    return (why: string, again: Trials) => {
+    return (why: string, former: Settings, again: Trials) => {
       const failed = present.settings
       use(was, { text: files, settings: was, problem: takenBackProblem(why) })
-      runNode(failed, again)
+      runNode(failed, again, former)
     }
   }
 

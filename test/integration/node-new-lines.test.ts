@@ -133,6 +133,20 @@ describe('a line that does not run', () => {
     expect([serves(alpha, 'web'), await hasAddress(alpha, address)]).toEqual([true, true])
   })
 
+  test('a stopped group that the change has removed is still stopped afterwards', async () => {
+    await startNodes(lab, [alpha, beta], {
+      haCf: quickPair,
+      haresources: `${lineOf('svc::web')}alpha name=old svc::db\n`,
+    })
+    expect((await type(alpha, 'stop', 'old')).code).toBe(0)
+    forgetCalls(alpha)
+    for (const how of ['slow', 'fails']) misbehave(alpha, `extra.start-${how}`)
+    expect((await change('svc::web svc::extra')).err).toContain('taken back')
+    await restartManager(lab, alpha)
+    await untilStatus(alpha, 'the stop', now => group(now, 'old').state === 'halted')
+    expect(calls(alpha)).toEqual(['start extra', 'stop extra'])
+  })
+
   test('a failed stop blocks the way back, and the advice leads out', async () => {
     await start()
     for (const how of ['start', 'stop']) misbehave(alpha, `extra.${how}-fails`)
@@ -151,29 +165,39 @@ describe('a line that does not run', () => {
 })
 
 describe('in maintenance', () => {
-  async function changeInMaintenance(...lines: string[]) {
-    expect((await type(alpha, 'maintenance', 'on', 'shop', '--for', '10m')).code).toBe(0)
-    const answers = []
-    for (const rest of lines) answers.push(await change(rest))
-    await outlast(alpha, 500, now => expect(now.state).not.toBe('down'))
-    expect(calls(alpha)).toEqual([])
-    await type(alpha, 'maintenance', 'off', 'shop')
-    return answers[0]!
-  }
-
-  test('the restart comes afterwards', async () => {
+  test('the restart comes afterwards, even after a restart of tandemd; another order is refused', async () => {
     await start('svc::web svc::db')
-    const { code, out } = await changeInMaintenance('svc::db svc::web')
-    expect([code, out]).toEqual([0, expect.stringMatching(/after its maintenance: stop .*yet: it is in maintenance/s)])
-    await until('the restart', patienceMs, () => calls(alpha).length >= 4)
+    await type(alpha, 'maintenance', 'on', 'shop', '--for', '10m')
+    edit(alpha, 'svc::db svc::web')
+    expect(await type(alpha, 'reload')).toMatchObject({ code: 4, err: expect.stringContaining('maintenance off shop') })
+    const { code, out } = await change('svc::web svc::extra svc::db')
+    expect([code, out]).toEqual([0, expect.stringMatching(/after its maintenance: stop svc::db, .*in maintenance/s)])
+    await restartManager(lab, alpha)
+    await untilStatus(alpha, 'the status check', now => group(now, 'shop').resources[1]?.state === 'running')
+    await type(alpha, 'maintenance', 'off', 'shop')
     await untilWell()
-    expect(calls(alpha)).toEqual(['stop web', 'stop db', 'start db', 'start web'])
+    expect(calls(alpha)).toEqual(['stop db', 'start extra', 'start db'])
   })
 
-  test('so does the trial, and its way back leads to the line that ran', async () => {
+  test('what an operator has stopped and started meanwhile causes no restart', async () => {
+    await start('svc::db svc::web')
+    await type(alpha, 'maintenance', 'on', 'shop', '--for', '10m')
+    behave(alpha, 'db.up')
+    await type(alpha, 'reload')
+    await untilStatus(alpha, 'the status check', now => group(now, 'shop').resources[0]?.state === 'running')
+    misbehave(alpha, 'db.up')
+    await type(alpha, 'maintenance', 'off', 'shop')
+    await untilWell()
+    expect(calls(alpha)).toEqual([])
+  })
+
+  test('the trial comes afterwards, and its way back leads to the line that ran', async () => {
     await start()
     misbehave(alpha, 'extra.start-fails')
-    await changeInMaintenance('svc::web svc::extra', 'svc::web svc::extra svc::db')
+    await type(alpha, 'maintenance', 'on', 'shop', '--for', '10m')
+    for (const rest of ['svc::web svc::extra', 'svc::web svc::extra svc::db']) await change(rest)
+    await outlast(alpha, 500, now => expect([now.state, calls(alpha)]).toEqual(['degraded', []]))
+    await type(alpha, 'maintenance', 'off', 'shop')
     await untilStatus(alpha, 'the way back', now => group(now, 'shop').line.length === 2 && runs('shop', 'alpha')(now))
     expect([calls(alpha), calls(beta)]).toEqual([['start extra', 'stop extra'], []])
   })
@@ -194,6 +218,13 @@ describe('a group that gets another name', () => {
     await untilStatus(alpha, 'all well', well)
     await outlast([alpha, beta], 4_000)
     expect([calls(beta), group((await status(alpha))!, 'store').by]).toEqual([[], 'operator'])
+  })
+
+  test('is refused if another group has that name', async () => {
+    const two = (a: string, b: string) => `alpha name=${a} svc::web\nbeta name=${b} svc::db`
+    await startNodes(lab, [alpha, beta], { haCf: quickPair, haresources: `${two('one', 'two')}\n` })
+    for (const { code, err } of await rewrite(two('two', 'one')))
+      expect([code, err]).toEqual([4, expect.stringContaining('which another group has now')])
   })
 
   test('by an address that cannot be added gets the former one back', async () => {

@@ -78,8 +78,7 @@ async function whyNotUp(node: NodeOnTrial, group: Group, starts: readonly string
   return undefined
 }
 
-const isUp = ({ resources }: Group, { job, up, toRestart }: Run): boolean =>
-  job === undefined && toRestart === undefined && up === resources.length
+const isUp = ({ resources }: Group, { job, up }: Run): boolean => job === undefined && up === resources.length
 
 /** Resolves when each group on trial runs with its new line or is no longer wanted here, or when one has failed. */
 export async function tryLines(

@@ -21,6 +21,8 @@ import type { StateFile } from '../state/stateFile.ts'
 export interface NextSettings extends Settings {
   /** See `NewFiles` in core/newFiles.ts. */
   readonly isWayBack?: boolean
+  /** On the way back: the stops of operators before the change. Those of the groups that it has removed count again. */
+  readonly formerHalts?: Saved['halts']
   /** The operator has checked by hand that the resources which leave the files are stopped. */
   readonly assumesStopped?: boolean
 }
@@ -102,9 +104,13 @@ export async function whyRefusedWhenIdle(
  * If the new files rename a group that an operator has stopped, saves the stop order for the new name too, so that the group stays
  * stopped. Returns an error text if that cannot be saved.
  */
-async function carryHalts(c: Cluster, next: Settings, stateFile: Pick<StateFile, 'save'>): Promise<string | undefined> {
+async function carryHalts(
+  c: Cluster,
+  next: NextSettings,
+  stateFile: Pick<StateFile, 'save'>,
+): Promise<string | undefined> {
   const present = stopsToSave(c) // includes stop orders that are still being saved, so that this write keeps them
-  const halts = carriedHalts(present, c.config.groups, next.groups)
+  const halts = haltsFor(present, c.config, next)
   if (halts === present) return undefined
   return stateFile.save({ halts: storedHalts(halts) }).then(
     () => undefined,
@@ -112,14 +118,22 @@ async function carryHalts(c: Cluster, next: Settings, stateFile: Pick<StateFile,
   )
 }
 
+type Lines = Pick<NextSettings, 'groups' | 'formerHalts'>
+
+function haltsFor(present: Saved['halts'], was: Lines, { groups, formerHalts }: Lines): Saved['halts'] {
+  const halts = carriedHalts(present, was.groups, groups)
+  const lost = [...(formerHalts ?? [])].filter(([name]) => !halts.has(name))
+  return lost.length === 0 ? halts : new Map([...halts, ...lost])
+}
+
 /**
  * The state with which tandemd continues after the reload. Stop orders of operators are carried over to renamed groups.
  * `carryHalts` has done that on disk already, but tandemd might have saved its state with the old names again since.
  */
-export function savedForNext(saved: Saved, was: Pick<Settings, 'groups'>, next: Pick<Settings, 'groups'>): Saved {
+export function savedForNext(saved: Saved, was: Lines, next: Lines): Saved {
   return {
     ...saved,
-    halts: carriedHalts(saved.halts, was.groups, next.groups),
+    halts: haltsFor(saved.halts, was, next),
     failures: was === next ? saved.failures : failuresAfter(saved.failures, was.groups, next.groups),
   }
 }

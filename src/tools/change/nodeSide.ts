@@ -33,7 +33,7 @@ export interface Snapshot {
   readonly change: Change | undefined
   /** Undefined if tandemd does not run. */
   readonly status: Status | undefined
-  /** False if the files were edited since the last reload. */
+  /** False if the files were edited since the last reload, or that reload was taken back. */
   readonly isLoaded: boolean
   /** The IP addresses of each interface, with or without carrier, under each of its names. */
   readonly addresses: Readonly<Record<string, readonly string[]>>
@@ -68,6 +68,7 @@ export const requests = {
     const isLoaded =
       settings !== undefined &&
       copy?.keys === keysHash(settings.keys) &&
+      copy.takenBack === undefined &&
       (['haCf', 'haResources', 'agentsIni'] as const).every(
         one => (files[one]?.text ?? '') === (copy.files[one]?.text ?? ''),
       )
