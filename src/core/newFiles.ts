@@ -13,7 +13,7 @@ import type { Peer } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
 import { holders } from './claims.ts'
 import type { Saved } from './events.ts'
-import { removed } from './newLines.ts'
+import { removed, thingsIn } from './newLines.ts'
 import type { Cluster } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
 
@@ -84,8 +84,9 @@ function whyNotRemoved(
   if (dropsBlocker && !isInMaintenance(c, name)) return undefined
   const what = resources[lost[0]!]!.name
   const isNew = (one: Group): boolean => !c.config.groups.some(known => known.name === one.name)
-  const goesOn = next.some(one => one.name === name || (resources.every(({ address }) => address) && isNew(one)))
-  if (lost.length === resources.length && !goesOn && !isWayBack)
+  const goesOn = next.some(one => one.name === name || (!resources.some(isService) && isNew(one)))
+  const isAllLost = resources.every((one, at) => lost.includes(at) || holdsNothing(one))
+  if (isAllLost && !goesOn && !isWayBack)
     return `${what} runs here, and the new haresources does not list it; if that is intended, type first: tandem stop ${shellWord(name)}`
   const still = standstills(c.disk.saved, atMs).find(one => one.name === name)
   if (still === undefined) return undefined
@@ -95,7 +96,7 @@ function whyNotRemoved(
 function whyNotRearranged(c: Cluster, group: Group, { groups: next }: NewFiles): string | undefined {
   const { name } = group
   if (holders(c, group).length === 0) return undefined
-  const things = new Set(group.resources.flatMap(one => (holdsNothing(one) ? [] : identityOf(one))))
+  const things = thingsIn([group])
   const line = next.find(one => one.name === name)
   if (line === undefined || sharedOf(line, things) === undefined) {
     // The nodes know by its name where a group runs.
@@ -111,6 +112,22 @@ function whyNotRearranged(c: Cluster, group: Group, { groups: next }: NewFiles):
   return `another order of the services needs a restart, and ${name} is in maintenance; type first: tandem maintenance off ${shellWord(name)}`
 }
 
+/**
+ * A way back restores all settings. So while the trial of a line waits for the end of a maintenance, only that line may change.
+ *
+ * @param hasOtherChanges more than haresources has changed.
+ */
+export function whyNotBesideTrial(c: Cluster, next: readonly Group[], hasOtherChanges: boolean): string | undefined {
+  const isWaiting = ({ name }: Group): boolean => c.groups.get(name)?.run.trial !== undefined
+  const waiting = c.config.groups.find(group => isWaiting(group) && isInMaintenance(c, group.name))
+  const others = (groups: readonly Group[]): string =>
+    JSON.stringify(
+      groups.flatMap(one => (isWaiting(one) ? [] : [[one.name, one.homes, one.resources.map(({ name }) => name)]])),
+    )
+  if (waiting === undefined || (!hasOtherChanges && others(c.config.groups) === others(next))) return undefined
+  return `the new line of ${waiting.name} has not run yet, and if it fails, this change would be taken back with it; type first: tandem maintenance off ${shellWord(waiting.name)}`
+}
+
 /** A group that must not be started now. */
 interface Standstill {
   readonly name: GroupName
@@ -118,6 +135,7 @@ interface Standstill {
   /** The command that permits the start. */
   readonly type: string
   readonly isHalt?: boolean
+  readonly isMaintenance?: boolean
 }
 
 function standstills({ halts, failures, suspension }: Saved, nowMs: number): readonly Standstill[] {
@@ -132,7 +150,12 @@ function standstills({ halts, failures, suspension }: Saved, nowMs: number): rea
       isHalt: true,
     })),
     ...blocked.map(name => ({ name, is: 'could not be stopped', type: `tandem clear ${shellWord(name)}` })),
-    ...maintained.map(name => ({ name, is: 'is in maintenance', type: `tandem maintenance off ${shellWord(name)}` })),
+    ...maintained.map(name => ({
+      name,
+      is: 'is in maintenance',
+      isMaintenance: true,
+      type: `tandem maintenance off ${shellWord(name)}`,
+    })),
   ]
 }
 
@@ -160,13 +183,13 @@ export function carriedHalts(halts: Saved['halts'], was: readonly Group[], next:
 /** Does the new line only inherit addresses from the former one, while each has services of its own? Then it is no new name. */
 function isOtherService(was: readonly Group[], name: GroupName, next: Group): boolean {
   const servicesOf = (group: Group | undefined): readonly string[] =>
-    group?.resources.filter(({ address }) => !address).map(identityOf) ?? []
+    group?.resources.filter(isService).map(identityOf) ?? []
   const [former, present] = [servicesOf(was.find(group => group.name === name)), servicesOf(next)]
   return former.length > 0 && present.length > 0 && !present.some(one => former.includes(one))
 }
 
 const thingsOf = (groups: readonly Group[], name: GroupName): ReadonlySet<string> =>
-  new Set(groups.find(group => group.name === name)?.resources.map(identityOf))
+  thingsIn(groups.filter(group => group.name === name))
 
 const sharedOf = ({ resources }: Group, things: ReadonlySet<string>): Resource | undefined =>
   resources.find(resource => things.has(identityOf(resource)))
@@ -184,13 +207,14 @@ export function wouldStart(
   nowMs: number,
 ): string | undefined {
   const still = standstills({ ...saved, halts: carriedHalts(saved.halts, was, next) }, nowMs)
-  for (const { name, is, type, isHalt } of still) {
+  for (const { name, is, type, isHalt, isMaintenance } of still) {
     const things = thingsOf(was, name)
     for (const other of next) {
       const resource = sharedOf(other, things)
       if (isHalt && !next.some(one => one.name === name) && isOtherService(was, name, other)) continue
-      if (resource === undefined || still.some(one => one.name === other.name)) continue
-      return `${name} ${is}, and the new haresources lists ${resource.name} in the line of ${other.name}, so Tandem would start it; leave ${resource.name} in the line of ${name}, or type first: ${type}`
+      const there = still.filter(one => one.name === other.name)
+      if (resource === undefined || there.some(one => one.isMaintenance || !isMaintenance)) continue
+      return `${name} ${is}, and the new haresources lists ${resource.name} in the line of ${other.name}, so Tandem would ${there.length > 0 ? 'stop' : 'start'} it; leave ${resource.name} in the line of ${name}, or type first: ${type}`
     }
   }
   return undefined

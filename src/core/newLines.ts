@@ -91,7 +91,7 @@ function heirsOf(c: Cluster, next: readonly Group[]): ReadonlyMap<Group, readonl
   const [before, after] = [thingsIn(c.config.groups), thingsIn(next)]
   const isGone = (old: Group): boolean =>
     !next.some(({ name }) => name === old.name) &&
-    old.resources.every(one => one.address && !after.has(identityOf(one)))
+    old.resources.every(one => !isService(one) && !after.has(identityOf(one)))
   const gone = c.config.groups.filter(isGone)
   function formerOf(line: Group): readonly Group[] {
     if (c.groups.has(line.name)) return own.filter(({ name }) => name === line.name)
@@ -103,7 +103,8 @@ function heirsOf(c: Cluster, next: readonly Group[]): ReadonlyMap<Group, readonl
   return new Map(heirs.filter(([, former]) => former.length > 0))
 }
 
-const thingsIn = (groups: readonly Group[]): ReadonlySet<string> =>
+/** Several groups may have the same check or hook, so those do not count. */
+export const thingsIn = (groups: readonly Group[]): ReadonlySet<string> =>
   new Set(groups.flatMap(({ resources }) => resources.flatMap(one => (holdsNothing(one) ? [] : identityOf(one)))))
 
 const hasAny = ({ resources }: Group, things: ReadonlySet<string>): boolean =>

@@ -8,8 +8,10 @@ import { listed } from '../common/words.ts'
 import type { ConfigProblem } from '../config/problem.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Trials } from '../core/events.ts'
+import { whyNotBesideTrial } from '../core/newFiles.ts'
 import { type LinePlan, planOf, runningGroups, serviceOnOtherStorage, trialsOf } from '../core/newLines.ts'
 import { stopsToSave } from '../core/operatorStops.ts'
+import { restoreScripts } from '../files/change.ts'
 import { changedFilesProblem, oldFilesProblem, problemLine, type ReadFiles } from '../files/configuration.ts'
 import type { ControlRequest, Outcome, TrialResult } from '../protocol/requests.ts'
 import { pause } from '../system/clock.ts'
@@ -56,7 +58,7 @@ export type TakeBack = (why: string, former: NextSettings, onTrial: Trials) => v
 
 /** @param replace ends the present node, and starts one with the settings that have passed all checks. */
 export function newReloader(
-  { journal, stateFile, read }: Startup,
+  { dirs, journal, stateFile, read }: Startup,
   present: Present,
   replace: (next: Settings, found: ReadFiles, onTrial: Trials) => TakeBack,
 ): Reloader {
@@ -84,8 +86,13 @@ export function newReloader(
 
   /** What speaks against settings that have no errors, as far as this node can tell without touching anything. */
   async function whyNotEvenTried(node: Node, next: Settings, isStrict: boolean): Promise<Outcome | undefined> {
+    const was = present.settings
+    const hasOtherChanges = was.configDigest !== next.configDigest || connectionChanges(was, next).length > 0
     const why =
-      whyTooLarge(present.settings, next) ?? node.fencingUnderWay?.() ?? (await whyRefusedWhenIdle(node, next))
+      whyTooLarge(was, next) ??
+      whyNotBesideTrial(node.state(), next.groups, hasOtherChanges) ??
+      node.fencingUnderWay?.() ??
+      (await whyRefusedWhenIdle(node, next))
     if (why !== undefined) return { code: 4, text: why }
     const invalid = isStrict ? await whyInvalid(node, next) : undefined
     return invalid === undefined ? undefined : { code: 1, text: invalid }
@@ -196,6 +203,10 @@ export function newReloader(
       return { code: 1, text }
     }
     journal.say('ERROR', `${cause}; Tandem takes the change back`)
+    if (applied.id !== undefined)
+      await restoreScripts(dirs, applied.id).catch((error: Error) =>
+        journal.say('ERROR', `the former scripts cannot be written: ${error.message}`),
+      )
     takeBack(
       `${cause}; so the former lines of haresources are in force again`,
       former,

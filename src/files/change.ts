@@ -4,11 +4,12 @@
  * each node which state the cluster is in, and the command can go on where it stopped.
  */
 import { advise } from '../common/advice.ts'
+import type { Folders } from '../common/folders.ts'
 import { listed } from '../common/words.ts'
 import type { Keys } from '../config/settings.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { textFiles } from '../system/durableFiles.ts'
-import type { FileSet, Versions } from './sharedFiles.ts'
+import { type FileSet, isScript, type Versions, writeShared } from './sharedFiles.ts'
 
 /** What heartbeats tell about the files of their sender. */
 export interface Digests {
@@ -50,7 +51,25 @@ export function readChange(stateDir: string): Change | undefined {
 export const saveChange = (stateDir: string, change: Change): Promise<void> =>
   textFiles(stateDir).write(fileName, JSON.stringify(change))
 
-export const removeChange = (stateDir: string): void => textFiles(stateDir).remove(fileName)
+export function removeChange(stateDir: string): void {
+  for (const name of [fileName, scriptsFile]) textFiles(stateDir).remove(name)
+}
+
+const scriptsFile = 'former-scripts.json'
+
+/** Keeps the scripts among the files that a change replaces. The former lines may not run with the new ones. */
+export async function keepScripts(stateDir: string, id: string, present: FileSet): Promise<void> {
+  const files = Object.entries(present).filter(([name, file]) => isScript(name) && file !== null)
+  await textFiles(stateDir).write(scriptsFile, JSON.stringify({ id, files: Object.fromEntries(files) }))
+}
+
+export async function restoreScripts(
+  { stateDir, configDir }: Pick<Folders, 'stateDir' | 'configDir'>,
+  id: string,
+): Promise<void> {
+  const kept = JSON.parse(textFiles(stateDir).read(scriptsFile) ?? '{}') as { id?: string; files: FileSet }
+  if (kept.id === id) await writeShared(configDir, kept.files)
+}
 
 export const sameDigests = (a: Digests, b: Digests): boolean =>
   a.nodeCount === b.nodeCount && a.configDigest === b.configDigest && a.groupsDigest === b.groupsDigest

@@ -122,6 +122,17 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
     behave(beta, 'db.start-fails')
   })
 
+  test('push takes back a broken script before the former line starts', async () => {
+    await cluster.reset(pair)
+    cluster.edit('beta', 'resource.d/svc', text => text.replace('start) [', 'start) exit 1; ['))
+    cluster.edit('beta', 'haresources', text => text.replace('svc::web', 'svc::extra svc::web'))
+    expect(await type('beta', 'tandem push --yes', 4)).toContain('the cluster is in the old state')
+    expect([calls(cluster.lab.node('alpha')).slice(1), cluster.lostProbes()]).toEqual([
+      ['stop web', 'start extra', 'stop extra', 'start web'],
+      0,
+    ])
+  })
+
   test('push takes back a group that it has added on another node', async () => {
     await cluster.reset(pair)
     misbehave(cluster.lab.node('alpha'), 'db.start-fails')

@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest'
 import { contentsOf } from '../../src/common/digest.ts'
 import type { Group, GroupName } from '../../src/common/types.ts'
-import type { GroupFailures, Trials } from '../../src/core/events.ts'
+import type { GroupFailures, Order, Trials } from '../../src/core/events.ts'
+import { whyRefused } from '../../src/core/newFiles.ts'
 import { failuresAfter, planOf, serviceOnOtherStorage, trialsOf } from '../../src/core/newLines.ts'
 import { alpha, beta, db, newCore, web } from '../daemon/cores.ts'
 
@@ -134,4 +135,34 @@ test.each<[string, Partial<GroupFailures>, string, boolean]>([
 ])('%s of b (%j) outlasts the line %s: %s', (_, failure, next, stays) => {
   const failures = new Map([[web, { failed: 'no', failures: [], ...failure } as GroupFailures]])
   expect(failuresAfter(failures, lines('web: a b c'), lines(next)).has(web)).toBe(stays)
+})
+
+test.each([
+  ['web: 1 healthy::x', 'shop: 2 healthy::x', '', undefined],
+  ['web: 1 healthy::x a, db: 2 healthy::x b', 'web: 1 healthy::x a', '', /type first: tandem stop db$/],
+  ['web: 1 healthy::x a, db: 2 healthy::x b', 'web: 1 healthy::x a', 'stop db', undefined],
+  ['web: 1 healthy::x a, db: 2 healthy::x b', 'web: 1 healthy::x a c, db: 2 healthy::x b', 'stop db', undefined],
+  ['web: 1 a b, db: 2 c', 'web: 1 a, db: 2 c b', 'stop db, maintenance-on web', /would stop it.*maintenance off web$/],
+])('%s becomes %s after "%s": refused by %s', (was, next, orders, refusal) => {
+  const core = running(was)
+  for (const { name } of lines(was)) core.post({ type: 'health', group: name, why: undefined })
+  core.obey()
+  for (const [verb, group] of orders
+    .split(', ')
+    .filter(Boolean)
+    .map(one => one.split(' '))) {
+    core.order({ verb, group, forMs: 600_000 } as Order)
+    core.obey()
+  }
+  const why = whyRefused(core.cluster(), { self: alpha, nodes: [alpha, beta], groups: lines(next) }, core.nowMs())
+  expect(why).toEqual(refusal && expect.stringMatching(refusal))
+})
+
+test('a group of an address and a check goes on with another address, and is on trial', () => {
+  const core = running('web: 1 healthy::x')
+  core.post({ type: 'health', group: web, why: undefined })
+  core.obey()
+  expect(planOf(core.cluster(), lines('shop: 2 healthy::x'))).toContainEqual(
+    expect.objectContaining({ group: 'shop', starts: ['2'], isOnTrial: true }),
+  )
 })

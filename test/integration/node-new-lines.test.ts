@@ -196,6 +196,8 @@ describe('in maintenance', () => {
     misbehave(alpha, 'extra.start-fails')
     await type(alpha, 'maintenance', 'on', 'shop', '--for', '10m')
     for (const rest of ['svc::web svc::extra', 'svc::web svc::extra svc::db']) await change(rest)
+    edit(alpha, 'svc::web svc::extra svc::db\nalpha name=mail 10.77.0.101/24/eth0')
+    expect(await type(alpha, 'reload')).toMatchObject({ code: 4, err: expect.stringContaining('has not run yet') })
     await outlast(alpha, 500, now => expect([now.state, calls(alpha)]).toEqual(['degraded', []]))
     await type(alpha, 'maintenance', 'off', 'shop')
     await untilStatus(alpha, 'the way back', now => group(now, 'shop').line.length === 2 && runs('shop', 'alpha')(now))

@@ -202,13 +202,14 @@ export function groupRows(status: Status, level: Detail): GroupRow[] {
 
 function groupSentences(status: Status, group: GroupStatus, level: Detail): Toned[] {
   const { tone, means } = groupStates[group.state]
+  const isMaintained = status.suspended?.maintenance?.groups.includes(group.name) === true
   const troubles = [
     group.on.length > 1 ? `RUNS ON ${listed(group.on)}` : '',
     group.why ?? means,
     group.failedOn.length > 0 && !group.why?.includes('failed to start')
       ? `it has failed on ${listed(group.failedOn)}`
       : '',
-    group.on.length > 0 && group.state !== 'blocked' && !group.on.includes(group.owner)
+    group.on.length > 0 && group.state !== 'blocked' && !group.on.includes(group.owner) && !isMaintained
       ? `moving to ${group.owner}`
       : '',
     attemptWords(group),

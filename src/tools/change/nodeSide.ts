@@ -13,7 +13,7 @@ import { readStatus } from '../../cli/status/statusCommand.ts'
 import { exit } from '../../common/exitCodes.ts'
 import type { Folders } from '../../common/folders.ts'
 import { readInterfaces } from '../../common/hostNetwork.ts'
-import { type Change, type Digests, readChange, removeChange, saveChange } from '../../files/change.ts'
+import { type Change, type Digests, keepScripts, readChange, removeChange, saveChange } from '../../files/change.ts'
 import { filesCopy, keysHash, readPresent } from '../../files/configuration.ts'
 import { forgetVersions, noteEqualVersions, type PastVersions, readPastVersions } from '../../files/pastVersions.ts'
 import { hostFacts } from '../../files/readFiles.ts'
@@ -133,6 +133,7 @@ export const requests = {
     if (edited !== undefined) throw new Error(`${edited} was edited while this command ran`)
     const present = readShared(configDir, Object.keys(files))
     const former = Object.fromEntries(Object.keys(files).map(name => [name, present[name] ?? null]))
+    await keepScripts(stateDir, id, former)
     let result: TrialResult | null
     try {
       await writeShared(configDir, files)

@@ -4,6 +4,7 @@ import { exit } from '../../common/exitCodes.ts'
 import { listed } from '../../common/words.ts'
 import type { Change } from '../../files/change.ts'
 import { confirm } from '../../remote/questions.ts'
+import { isDown, isServing } from '../../views/verdicts.ts'
 import { Failure, Lost, type Member, notConfirmed } from './member.ts'
 import type { Session } from './session.ts'
 
@@ -114,9 +115,22 @@ async function retreat(progress: Progress): Promise<string> {
     // An earlier run of the command may have done steps that this one cannot undo.
     if ([...plan.nodes.keys()].some(node => node.change !== undefined)) return unfinished
     for (const node of plan.nodes.keys()) await node.ask('end', { id: change.id, equal: {} })
-    return 'All steps were undone: the cluster is in the old state.'
+    const down = await downSince(plan)
+    if (down.length === 0) return 'All steps were undone: the cluster is in the old state.'
+    return `All steps were undone, but ${listed(down)} does not run; to see why, type: tandem status`
   } catch (error) {
     if (!(error instanceof Failure)) throw error
     return `A step could not be undone: ${error.message}\n${unfinished}`
   }
+}
+
+/** The groups that ran before the change, and that no node runs or is starting now. */
+async function downSince({ nodes }: Plan): Promise<readonly string[]> {
+  const running = [...nodes.keys()].flatMap(({ status }) => status?.groups.filter(isServing) ?? [])
+  const down = new Set(running.map(({ name }) => name))
+  for (const node of [...nodes.keys()].filter(({ status }) => status !== undefined))
+    for (const group of (await node.ask('read', { more: [] })).status?.groups ?? [])
+      if (!isDown(group) || (group.state === 'starting' && group.why === undefined && group.failedOn.length === 0))
+        down.delete(group.name)
+  return [...down]
 }
