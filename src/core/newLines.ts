@@ -29,7 +29,7 @@ export function removed({ resources }: Group, next: readonly Group[]): readonly 
   return resources.flatMap(({ name }, at) => (listed.has(name) ? [] : [at]))
 }
 
-/** The resources that go to the line of a group that runs elsewhere. An address stays here until that node has the new files too. */
+/** The resources that go to the line of a group that runs elsewhere. Unless a restart stops them, they run on here until that node has the new files too. */
 function handedOver(c: Cluster, { name, resources }: Group, next: readonly Group[]): readonly Resource[] {
   const own = namesIn(next.filter(group => group.name === name))
   const others = resources.filter(one => !own.has(one.name))
@@ -56,10 +56,12 @@ export function removals(c: Cluster, next: readonly Group[]): readonly Removal[]
     const lost = new Set(removed(group, next))
     const mayRestart = run.blocked === undefined && !isInMaintenance(c, group.name)
     const leaving = handedOver(c, group, next)
+    const isNeededByLater = (at: number): boolean =>
+      group.resources.slice(at).some(one => isService(one) && !leaving.includes(one))
+    const mustRestart = (one: Resource, at: number): boolean =>
+      leaving.includes(one) ? isNeededByLater(at) : before.get(one.name) !== after.get(one.name)
     const first = group.resources.findIndex(
-      (one, at) =>
-        isService(one) &&
-        (lost.has(at) || (mayRestart && (leaving.includes(one) || before.get(one.name) !== after.get(one.name)))),
+      (one, at) => isService(one) && (lost.has(at) || (mayRestart && mustRestart(one, at))),
     )
     // A status "stopped" does not end a failed stop.
     const blocker = group.resources.findIndex(one => run.blocked !== undefined && one.name === run.retry.stopOf)

@@ -296,11 +296,16 @@ export function logMark(node: TestNode): () => string {
  */
 export async function killAll(node: TestNode, { withRenewer = false } = {}): Promise<void> {
   // By the namespace, not by the parents: a process that has lost its parent must not live on into the next test.
+  const isRenewer = (words: readonly string[]): boolean =>
+    words[0] === 'tandem-lease' || words.some(word => word.endsWith('/bin/lease'))
   const isMeant = (words: readonly string[]): boolean =>
-    isProgram(words, 'tandemd') || isProgram(words, 'tandem-beat') || (withRenewer && words[0] === 'tandem-lease')
-  const pids = processesOf(node.host).flatMap(({ pid, command }) => (isMeant(command.split(' ')) ? pid : []))
-  for (const pid of pids) signal(pid, 'SIGKILL')
-  for (const pid of pids) await until(`end of ${pid} on ${node.name}`, patienceMs, () => !lives(pid))
+    isProgram(words, 'tandemd') || isProgram(words, 'tandem-beat') || (withRenewer && isRenewer(words))
+  const found = () => processesOf(node.host).flatMap(({ pid, command }) => (isMeant(command.split(' ')) ? pid : []))
+  // tandemd may start one of the others just before its end.
+  for (let pids = found(); pids.length > 0; pids = found().filter(lives)) {
+    for (const pid of pids) signal(pid, 'SIGKILL')
+    for (const pid of pids) await until(`end of ${pid} on ${node.name}`, patienceMs, () => !lives(pid))
+  }
 }
 
 /** The processes of `tandem-lease`, as seen from outside the host. */
