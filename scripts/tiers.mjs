@@ -40,7 +40,7 @@ export const change = [
 ]
 
 const databaseParts =
-  'crashes,switchovers,refusals,returns,reseeds,demotes,hang,settings,cases,nodes,administration,rounds,move-times,standstill,four-nodes,compare'
+  'crashes,switchovers,refusals,returns,reseeds,demotes,hang,settings,cases,nodes,administration,departures,rounds,move-times,standstill,four-nodes,compare'
 const short = ['--short']
 
 /**

@@ -93,7 +93,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     orders.abandon(
       `${settings.self} was shut down; to see the progress of the order, type on another node: tandem status`,
     )
-    heartbeat.end(() => {
+    void Promise.all([checks.leave(), new Promise<void>(heartbeat.end)]).then(() => {
       resources.close()
       journal.say('info', `${settings.self} Heartbeat shutdown complete.`)
       options.onExit()

@@ -1,6 +1,7 @@
 /** A pair of real MariaDB or MySQL servers with each kind of fault, N times. */
 import { execFileSync } from 'node:child_process'
 import { beforeAll, describe, expect, test } from 'vitest'
+import { log } from '../integration/nodeLab.ts'
 import { chosen, needs, program } from '../needs.ts'
 import { history, latestRelease } from '../released/releases.ts'
 import { options } from '../suite.ts'
@@ -9,6 +10,7 @@ import { cases } from './cases.ts'
 import { compare, describeAll, isSafe } from './compare.ts'
 import { crashes } from './crashes.ts'
 import { demotes } from './demotes.ts'
+import { departures } from './departures.ts'
 import { duties } from './duties.ts'
 import { fourNodes } from './fourNodes.ts'
 import { hang } from './hang.ts'
@@ -104,6 +106,21 @@ const parts: typeof usualParts = {
           await scene.run(pair)
           await untilWell(pair)
           expect(await lostRows(pair)).toEqual([])
+        } finally {
+          await pair.close()
+        }
+      })
+  },
+  departures() {
+    for (const scene of departures.filter(({ name }) => words.some((word: string) => name.includes(word))))
+      test(scene.name, needs('root', ...(scene.needsRelease ? [history(latestRelease)] : [])), async () => {
+        const pair = await openWholePair(scene.keys)
+        try {
+          shown(await scene.run(pair, times))
+          expect(await lostRows(pair)).toEqual([])
+        } catch (error) {
+          for (const { node } of pair.members) print(log(node).split('\n').slice(-40).join('\n'))
+          throw error
         } finally {
           await pair.close()
         }

@@ -174,6 +174,10 @@ export interface Tending {
   readonly mayRefuse?: true
   /** Checks the resource, repairs what this node may repair, and returns a report. Each step has a time limit. */
   tend(host: Host, stand: () => GroupPresence): Promise<DataReport>
+  /** Called after the last `tend` at a shutdown of Tandem, if the group is `not-held`. The shutdown waits a few seconds for it. */
+  leave?(host: Host): Promise<void>
+  /** The systemd units that `leave` needs. At a shutdown of the host they stop after Tandem. */
+  readonly units?: readonly string[]
 }
 
 /** A problem of the data, or only its text. */

@@ -217,7 +217,8 @@ function semiSyncOf(
   return {
     names,
     sourceEnabled: isOn(variables.get(names.sourceEnabled)),
-    sourceOn: isOn(status.get(names.sourceOn)),
+    // The status is read after the GTIDs. Had the wait begun in between, they could lack commits that did not wait.
+    sourceOn: isOn(status.get(names.sourceOn)) && isOn(variables.get(names.sourceEnabled)),
     clients: Number(status.get(names.clients) ?? 0),
     replicaEnabled: isOn(variables.get(names.replicaEnabled)),
     replicaOn: isOn(status.get(names.replicaOn)),

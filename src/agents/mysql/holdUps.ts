@@ -46,6 +46,8 @@ export interface Watch {
   isAskingDisks: boolean
   /** Why the primary on this node should give the group away. */
   stuck: string | undefined
+  /** The databases that answered at the last check. */
+  states: ReadonlyMap<string, DatabaseState>
   /** The last trial of the replication account on each other node. */
   readonly trials: Map<string, { readonly atMs: number; readonly why: string | undefined }>
 }
@@ -56,6 +58,7 @@ export const newWatch = (): Watch => ({
   folders: [],
   isAskingDisks: false,
   stuck: undefined,
+  states: new Map(),
   trials: new Map(),
 })
 

@@ -100,6 +100,13 @@ export interface MemoryFiles {
   /** Removes the sighting when the database is promoted or rebuilt, because it says nothing about the next primary. */
   forgetSighting(): void
   saveSighting(sighting: Sighting): Promise<void>
+  /**
+   * Saves that commits on `source` may go on without this node, and removes the sighting: without one, no release takes over from a
+   * dead primary. Rejects, and keeps the sighting, if the state folder cannot be written.
+   */
+  leave(source: string): Promise<void>
+  /** The primary that this node has left, if it has seen none since. */
+  left(): string | undefined
   /** For each other node: when its database last answered while this node ran the primary (monotonic clock). */
   answers(): Readonly<Record<string, number>>
   saveAnswers(answers: Readonly<Record<string, number>>): Promise<void>
@@ -118,6 +125,7 @@ export function memoryFiles(
   const acceptance = `mysqlrole-${name}.accepted.json`
   const answers = `mysqlrole-${name}.answers.json`
   const outdated = `mysqlrole-${name}.outdated`
+  const left = `mysqlrole-${name}.left`
   // Without a state folder both records are the same file, so each may be found in place of the other. That is no damage.
   const isRecord = (found: Fields): found is Fields => isMemory(found) || isSighting(found)
   const memory = (): Memory => {
@@ -148,6 +156,9 @@ export function memoryFiles(
       throw error
     }
   }
+  const forgetSighting = (): void => {
+    if (typeof read(sinceBoot, file, isMemory) !== 'object') sinceBoot.remove(file)
+  }
   return {
     memory,
     risks,
@@ -167,10 +178,20 @@ export function memoryFiles(
       return version === undefined && sighting.has.length > surelyWhole ? { ...sighting, mayBeCutOff: true } : sighting
     },
     damagedSighting: () => (read(sinceBoot, file, isRecord) === 'damaged' ? sinceBoot.path(file) : undefined),
-    forgetSighting() {
-      if (typeof read(sinceBoot, file, isMemory) !== 'object') sinceBoot.remove(file)
+    forgetSighting,
+    async saveSighting(sighting) {
+      await sinceBoot.write(file, `${JSON.stringify({ version: 2, ...sighting })}\n`)
+      try {
+        if (lasting.read(left) !== undefined) lasting.remove(left)
+      } catch {
+        // The folder is read-only. That record counts only while there is no sighting.
+      }
     },
-    saveSighting: sighting => sinceBoot.write(file, `${JSON.stringify({ version: 2, ...sighting })}\n`),
+    async leave(source) {
+      await lasting.write(left, `${source}\n`)
+      forgetSighting()
+    },
+    left: () => lasting.read(left)?.trim(),
     answers() {
       const found = read(sinceBoot, answers, isAnswers)
       if (found !== 'damaged') return found ?? {}

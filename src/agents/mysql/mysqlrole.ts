@@ -18,10 +18,11 @@ import { optionFileDoubts } from './credentials.ts'
 import { adviceFor, readState } from './databaseState.ts'
 import { demote } from './demote.ts'
 import { newWatch } from './holdUps.ts'
+import { leave } from './leaving.ts'
 import { isAfterBoot, memoryFiles } from './memory.ts'
 import { type Pair, readOthers, situationOf, withOwn } from './pair.ts'
 import { promote } from './promote.ts'
-import { explainDamage, findPrimary, type Situation } from './promotionRule.ts'
+import { canBeOverridden, decidePromotion, explainDamage, findPrimary, type Situation } from './promotionRule.ts'
 import { accessDenied, tryReplicationLogin, whyPasswordIsTooLong } from './replicationAccount.ts'
 import { DatabaseError } from './session.ts'
 import { keys, type MysqlSettings, readAddresses, readMysqlSettings, usage } from './settings.ts'
@@ -101,6 +102,8 @@ function bound(settings: MysqlSettings | undefined, context: BindContext): Bound
           tending: {
             everyMs: settings.lookEveryMs,
             mayRefuse: true,
+            units: ['mariadb.service', 'mysql.service', 'mysqld.service'],
+            leave: host => leave(pairOn(host)),
             async tend(host, stand) {
               const report = await tend(pairOn(host), stand, watch)
               return { ...report, problems: [...report.problems, ...shortTimeout(settings, context)] }
@@ -165,7 +168,7 @@ export async function readiness(pair: Pair): Promise<readonly Hindrance[]> {
           `the database of ${pair.node} would not be promoted while that of ${node} answers with an error: ${error}`,
         ),
       ),
-      ...(primary === undefined ? [] : checkPromotion(situation, primary)),
+      ...(primary === undefined ? checkWithoutPrimary(situation) : checkPromotion(situation, primary)),
       ...(login === undefined ? [] : [might(login)]),
       ...checkPrograms(situation.own.version),
     ]
@@ -190,6 +193,13 @@ function checkServer({ own, node, settings, memory }: Situation): Hindrance[] {
     ...(memory.damaged === undefined ? [] : [cannot(explainDamage(node, memory.damaged))]),
     ...(own.readOnly ? [] : [might(`the database of ${node} accepts writes, but its group does not run there`)]),
   ]
+}
+
+/** A refusal counts as a failed start. The manager forgets that by itself when this check has seen its cause come and go. */
+function checkWithoutPrimary(situation: Situation): Hindrance[] {
+  const decision = situation.own.replica && decidePromotion(situation)
+  if (decision === undefined || !('refused' in decision) || !canBeOverridden(decision.refused)) return []
+  return [cannot(`the database of ${situation.node} would not be promoted: ${decision.why}`)]
 }
 
 function checkPromotion(situation: Situation, primary: string): Hindrance[] {

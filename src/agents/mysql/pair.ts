@@ -8,7 +8,7 @@ import { type DatabaseAddress, DatabaseError, databaseClient, type OpenDatabase,
 import type { MysqlSettings } from './settings.ts'
 import type { Statement } from './statements.ts'
 
-export type PairHost = Pick<Host, 'clock' | 'run' | 'livedUntilMs' | 'lasting' | 'sinceBoot' | 'note'> & {
+export type PairHost = Pick<Host, 'clock' | 'run' | 'livedUntilMs' | 'cluster' | 'lasting' | 'sinceBoot' | 'note'> & {
   use(tool: typeof databaseClient): OpenDatabase
 }
 
@@ -89,6 +89,7 @@ export const situationOf = (
   memory: memory.memory(),
   sighting: memory.sighting(),
   damagedSighting: memory.damagedSighting(),
+  left: memory.left(),
   records: memory.risks.records([...settings.addresses.keys()]),
   nowMs: host.clock.nowMs(),
   isAfterBoot: isAfterBoot(memory),

@@ -138,14 +138,16 @@ async function compareWithSource(
   return `replication has caught up, but ${source} is at ${old.position} and ${pair.node} at ${own.position}: a client writes although both databases are read-only; find it with SHOW PROCESSLIST on both nodes`
 }
 
-/** After a restart in place, the replica still takes each commit for one that has waited for it. */
+/** After a restart in place, the replica still takes each commit for one that has waited for it, unless it had left. */
 async function hasReplica(pair: Pair): Promise<boolean> {
+  const { successors } = pair.memory.memory()
   const follows = ({ replica, semiSync }: DatabaseState): boolean =>
     replica !== undefined &&
     sourceNode(pair, replica) === pair.node &&
     replicationFailure(replica) === undefined &&
     semiSync?.replicaEnabled === true
-  return [...(await readOthers(pair)).others.values()].some(other => other && follows(other))
+  const { others } = await readOthers(pair)
+  return [...others].some(([node, other]) => other && follows(other) && successors?.includes(node) !== false)
 }
 
 /** Promotes in spite of the refusal if an operator has accepted a loss of data. */

@@ -39,12 +39,16 @@ export interface Situation extends OthersSeen {
   readonly sighting: Sighting | undefined
   /** The path of the file of the sighting, if that file is damaged. */
   readonly damagedSighting?: string | undefined
+  /** See `MemoryFiles`. */
+  readonly left?: string | undefined
   readonly nowMs?: number
   /** See `isAfterBoot` in memory.ts. */
   readonly isAfterBoot?: boolean
   /** What holds up each database, and the replicas that are behind only for that reason. */
   readonly holdUps?: readonly HoldUp[]
   readonly excused?: ReadonlySet<string>
+  /** The states at the check before this one. */
+  readonly earlier?: ReadonlyMap<string, DatabaseState>
   readonly records?: RiskRecords | undefined
   readonly settings: Pick<
     MysqlSettings,
@@ -232,6 +236,11 @@ function decideWithoutSource(situation: Situation, replica: Replica): Promotion 
   const source = sourceNode(situation, replica) ?? `${replica.sourceHost}:${replica.sourcePort}`
   if (situation.damagedSighting !== undefined)
     return refuse('not-in-sync', `${situation.damagedSighting}, the record of what ${source} had, is damaged`)
+  if (sighting === undefined && situation.left === source)
+    return refuse(
+      'not-in-sync',
+      `commits on ${source} have not waited for ${node} since Tandem was stopped on ${node}, so they may be missing there; the group starts by itself when ${source} is back`,
+    )
   if (sighting === undefined || sighting.source !== source)
     return refuse('not-in-sync', `${node} has not seen the database of ${source} since ${node} was last booted`)
   if (!sighting.receiving)
@@ -359,6 +368,13 @@ export function hasReceivedCommits({ readTo, usesGtid }: Replica, { committedTo 
   if (committedTo === undefined || !usesGtid) return false
   const numberOf = (file: string): number => Number(/\d+$/.exec(file)?.[0] ?? 0)
   return (numberOf(readTo.file) - numberOf(committedTo.file) || readTo.offset - committedTo.offset) >= 0
+}
+
+/** Whether this replica has received every commit of `source`, as that was read before. */
+export function hasReceivedAll({ flavour, gtids, replica }: DatabaseState, source: DatabaseState): boolean {
+  if (replica === undefined) return false
+  const here = formatGtids(flavour, union(gtids, parseGtids(flavour, replica.received)))
+  return hasReceivedCommits(replica, source) || hasReached(flavour, here, source.position)
 }
 
 /** Whether this database has applied every commit of `source`, as that was read before. */

@@ -2,6 +2,7 @@
 import type { GroupPresence } from '../base/agent.ts'
 import type { DatabaseState } from './databaseState.ts'
 import { hasReached, includesAll, parseGtids, subtract } from './gtids.ts'
+import { isPaused } from './holdUps.ts'
 import { execute, executeSlowly, type Pair, readFully, withDatabaseOf, withOwn } from './pair.ts'
 import { findPrimary, type Others, type Situation } from './promotionRule.ts'
 import { type Gap, type Halt, inheritedOf, type Marks, type RiskRecords } from './riskRecords.ts'
@@ -21,9 +22,9 @@ export async function setBack(
 ): Promise<DatabaseState> {
   const { node, settings, host, resource } = pair
   if (stand === 'not-held' && settings.semiSync && failsToConfirm(own, others)) {
-    const { stopReceiver, startReplica } = statementsFor(own.version)
+    const { stopReceiver, startReceiver } = statementsFor(own.version)
     await executeSlowly(pair, session, stopReceiver)
-    await execute(session, [`SET GLOBAL ${own.semiSync!.names.replicaEnabled}=ON`], startReplica)
+    await execute(session, [`SET GLOBAL ${own.semiSync!.names.replicaEnabled}=ON`], startReceiver)
     host.note(`${resource}: the replica on ${node} had semi-sync off, so Tandem has switched it on`)
     return readFully(pair, session, node)
   }
@@ -39,7 +40,8 @@ export async function setBack(
 /** A replica tells its source whether it uses semi-sync only when it connects. */
 function failsToConfirm({ replica, semiSync }: DatabaseState, others: Others): boolean {
   const ofPrimary = findPrimary(others)?.[1].semiSync
-  if (!semiSync || !ofPrimary || replica?.receiver !== 'running' || replica.applier !== 'running') return false
+  if (!semiSync || !ofPrimary || replica?.receiver !== 'running') return false
+  if (replica.applier !== 'running') return !semiSync.replicaEnabled && isPaused(replica)
   return !semiSync.replicaEnabled || (ofPrimary.sourceEnabled && !ofPrimary.sourceOn && !semiSync.replicaOn)
 }
 

@@ -37,7 +37,8 @@ export interface Statements {
   readonly startReplica: Statement
   /** Starts only the thread that applies the relay log. */
   readonly startApplier: Statement
-  /** Stops only the thread that fetches from the source. */
+  /** Start and stop only the thread that fetches from the source. */
+  readonly startReceiver: Statement
   readonly stopReceiver: Statement
   readonly stopReplica: Statement
   /** Makes a replica apply at once. MariaDB deletes its relay log with that, and MySQL does if it is not receiving. */
@@ -149,6 +150,7 @@ const mariadb: Statements = {
   replicaStatus: ['SHOW ALL SLAVES STATUS'],
   startReplica: ['START SLAVE'],
   startApplier: ['START SLAVE SQL_THREAD'],
+  startReceiver: ['START SLAVE IO_THREAD'],
   stopReceiver: ['STOP SLAVE IO_THREAD'],
   stopReplica: ['STOP SLAVE'],
   removeDelay: [['STOP SLAVE'], ['CHANGE MASTER TO MASTER_DELAY=0'], ['START SLAVE']],
@@ -190,6 +192,7 @@ const mysql: Statements = {
   replicaStatus: ['SHOW REPLICA STATUS'],
   startReplica: ['START REPLICA'],
   startApplier: ['START REPLICA SQL_THREAD'],
+  startReceiver: ['START REPLICA IO_THREAD'],
   stopReceiver: ['STOP REPLICA IO_THREAD'],
   stopReplica: ['STOP REPLICA'],
   removeDelay: [

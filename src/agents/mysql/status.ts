@@ -12,6 +12,7 @@ import {
   errantIn,
   explainDamage,
   findPrimary,
+  hasReceivedAll,
   livingNodes,
   type Situation,
   sourceNode,
@@ -315,5 +316,9 @@ function whyNotPromoted(
     records,
     settings,
   })
-  return 'refused' in decision ? decision.why : undefined
+  if ('refused' in decision) return decision.why
+  // A primary that has restarted waits at once, also for a replica that is far behind.
+  const earlier = settings.semiSync ? situation.earlier?.get(primary) : undefined
+  const isBehind = earlier !== undefined && earlier.replica === undefined && !hasReceivedAll(state, earlier)
+  return isBehind ? `it has not yet received all commits of ${primary}` : undefined
 }

@@ -2,6 +2,7 @@
  * What each node does regularly with its own database. If the database is not the primary, the node keeps it read-only and
  * replicating, and records the state of the primary.
  */
+import type { NodeId } from '../../common/types.ts'
 import type { DataProblem, DataReport, GroupPresence } from '../base/agent.ts'
 import { type DatabaseState, hasApplierFailed, type Replica, reportedFailure } from './databaseState.ts'
 import { demote } from './demote.ts'
@@ -9,6 +10,7 @@ import { saveErrant } from './errant.ts'
 import { eventProblems, followEvents, runEvents, unableServers } from './events.ts'
 import { formatGtids, type Gtids, subtract } from './gtids.ts'
 import { causeText, findFullFolder, stopsAllCommits, type Watch } from './holdUps.ts'
+import { confirmsFor, isReplicaBack } from './leaving.ts'
 import { type Look, newLook } from './look.ts'
 import type { Sighting } from './memory.ts'
 import {
@@ -26,7 +28,7 @@ import {
 import { semiSyncOfPrimary } from './promote.ts'
 import { errantIn, findPrimary, hasReceivedCommits, livingNodes, type Situation, sourceNode } from './promotionRule.ts'
 import { sourceAddress, tryReplicationLogin, whyNoReturn, whyPasswordIsTooLong } from './replicationAccount.ts'
-import { plainRisk, risksFor } from './risks.ts'
+import { plainRisk, risksFor, statesOf } from './risks.ts'
 import { recordRisks, setBack } from './riskUpkeep.ts'
 import { DatabaseError, type Session } from './session.ts'
 import { type Statement, statementsFor } from './statements.ts'
@@ -52,7 +54,7 @@ export type Task =
   | { readonly do: 'save-errant'; readonly source: string; readonly gtids: Gtids }
   /** The primary has those transactions after all. */
   | { readonly do: 'forget-errant' }
-  /** A replica has connected: from now on commits wait for it. */
+  /** A replica has connected: commits wait for it as soon as it has caught up. */
   | { readonly do: 'enable-semi-sync' }
 
 const nothing: Task = { do: 'nothing' }
@@ -71,11 +73,12 @@ export function nextTask(situation: Situation, stand: GroupPresence, pauseLimitM
   return task.do === 'start-replica' && (mayPause || hasJustAborted) ? nothing : task
 }
 
-function taskOfPrimary({ own, others, settings, node }: Situation): Task {
+function taskOfPrimary(situation: Situation): Task {
+  const { own, others, settings } = situation
   if (!settings.semiSync || own.semiSync === undefined || own.semiSync.sourceEnabled) return nothing
-  const isReady = ({ replica, semiSync }: DatabaseState): boolean =>
-    replica?.receiver === 'running' && semiSync?.replicaEnabled === true && sourceNode({ settings }, replica) === node
-  return [...others.values()].some(other => other && isReady(other)) ? { do: 'enable-semi-sync' } : nothing
+  return [...others.values()].some(other => other && confirmsFor(situation, other))
+    ? { do: 'enable-semi-sync' }
+    : nothing
 }
 
 function taskOfReplica(situation: Situation, source: string, primary: DatabaseState): Task {
@@ -183,7 +186,8 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
       await noteRole(pair, own)
       await replaceDamagedMemory(pair, own, stand())
       const seen = await recordRisks(pair, situationOf(pair, own, others))
-      const situation = { ...seen, holdUps: look.holdUps, excused: watch.excused }
+      const situation = { ...seen, holdUps: look.holdUps, excused: watch.excused, earlier: watch.states }
+      watch.states = statesOf(situation)
       const sighting = sightingOf(situation, pair.host.clock.nowMs())
       if (sighting !== undefined) await pair.memory.saveSighting(sighting)
       const unrecorded = await whyNotRecorded(recordSuccessors(pair, situation, stand()))
@@ -252,6 +256,7 @@ async function replaceDamagedMemory(pair: Pair, own: DatabaseState, stand: Group
  * While this node runs the primary, records which other nodes could take over if it crashed. After a crash, this node is not
  * promoted again until their databases answer, because they might have newer data. A node stays in the record for twice
  * semi_sync_timeout after its last answer: its replica refuses to take over after one such timeout, and the second is a margin.
+ * A node that was shut down, and for which commits do not wait, leaves the record at once.
  */
 async function recordSuccessors({ memory, settings, host }: Pair, situation: Situation, stand: GroupPresence) {
   const { own, others } = situation
@@ -260,7 +265,12 @@ async function recordSuccessors({ memory, settings, host }: Pair, situation: Sit
   if (stand !== 'held' || own.readOnly) return
   const nowMs = host.clock.nowMs()
   const answering = livingNodes(situation).map(node => [node, nowMs] as const)
-  const answers = { ...memory.answers(), ...Object.fromEntries(answering) }
+  const isGone = (node: string, state: DatabaseState | undefined): boolean =>
+    host.cluster?.hasLeft(node as NodeId) === true && !(state && confirmsFor(situation, state))
+  const isAlone = settings.semiSync && own.semiSync?.sourceEnabled === false
+  const gone = isAlone ? [...others].filter(other => isGone(...other)) : []
+  const longAgo = gone.map(([node]) => [node, Number.MIN_SAFE_INTEGER] as const)
+  const answers = { ...memory.answers(), ...Object.fromEntries([...answering, ...longAgo]) }
   await memory.saveAnswers(answers)
   const isRecent = (node: string): boolean => nowMs - answers[node]! <= 2 * settings.semiSyncTimeoutMs
   // Save the role with each check, because saving it during the promotion might have failed on a full disk.
@@ -268,12 +278,8 @@ async function recordSuccessors({ memory, settings, host }: Pair, situation: Sit
 }
 
 /** Performs the task. Returns why it failed, for `tandem status`, or undefined. */
-async function perform(
-  pair: Pair,
-  session: Session,
-  { own, memory, others }: Situation,
-  task: Task,
-): Promise<string | undefined> {
+async function perform(pair: Pair, session: Session, situation: Situation, task: Task): Promise<string | undefined> {
+  const { own, memory, others } = situation
   const { host, resource } = pair
   const statements = statementsFor(own.version)
   switch (task.do) {
@@ -296,8 +302,9 @@ async function perform(
       await recorded(pair, pair.memory.begin('replica'))
       return
     case 'enable-semi-sync':
+      if (!(await isReplicaBack(pair, situation))) return
       await execute(session, ...semiSyncOfPrimary(pair, own.semiSync!.names, true))
-      host.note(`${resource}: a replica has connected, so commits wait from now on until a replica has received them`)
+      host.note(`${resource}: a replica has caught up, so commits wait from now on until a replica has received them`)
       return
     case 'save-errant': {
       const gtids = formatGtids(own.flavour, task.gtids)

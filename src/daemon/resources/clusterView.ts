@@ -15,6 +15,7 @@ export const clusterView = (state: () => Cluster): ClusterView => ({
     const peer = state().members.peers.get(node)
     return peer !== undefined && !peer.left && (peer.health === 'up' || peer.health === 'late')
   },
+  hasLeft: node => state().members.peers.get(node)?.report?.left === true,
   mayRun(node, group) {
     const report = state().members.peers.get(node)?.report
     return report === undefined || (report.claims.get(group)?.state ?? 'stopped') !== 'stopped'

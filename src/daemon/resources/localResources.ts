@@ -67,7 +67,7 @@ export interface LocalResources {
   missingAgents(): readonly StatusProblem[]
   /** One sentence for each resource that might still run here, but cannot be stopped, because its script is missing or unusable. */
   missingScripts(): readonly string[]
-  /** The systemd units among the resources. */
+  /** The systemd units among the resources, and those that agents need until tandemd has ended. */
   systemdUnits(): readonly string[]
   /** How far the status of the resource shows a copy on a node where its group does not run; see `MonitorOptions`. */
   findsCopy(group: Group, at: number): CopyEvidence | undefined
@@ -87,6 +87,8 @@ export interface ReportingResource {
   readonly at: number
   readonly everyMs: number
   tend(stand: () => GroupPresence): Promise<DataReport>
+  /** See `Tending`. Never rejects. */
+  leave?(): Promise<void>
 }
 
 export function openLocalResources(
@@ -258,6 +260,11 @@ export function openLocalResources(
                     () => tending.tend(host, stand),
                     why => ({ lines: [why], problems: [why] }),
                   ),
+                leave: () =>
+                  safely(
+                    () => tending.leave?.(host),
+                    why => host.note(`${resource}: the other nodes may wait for this one after its shutdown: ${why}`),
+                  ),
               },
         ),
       ),
@@ -324,8 +331,10 @@ export function openLocalResources(
         },
         () => undefined,
       ),
-    systemdUnits: () =>
-      [...bounds.keys()].flatMap(group => lastStops(group)).flatMap(stop => (stop.by === 'unit' ? stop.unit : [])),
+    systemdUnits: () => [
+      ...[...bounds.keys()].flatMap(group => lastStops(group)).flatMap(stop => (stop.by === 'unit' ? stop.unit : [])),
+      ...mayRunHere.flatMap(({ tending }) => tending?.units ?? []),
+    ],
     setCutOff(is) {
       if (is) cutOff.abort()
       else if (cutOff.signal.aborted) cutOff = new AbortController()

@@ -35,7 +35,7 @@ export interface PeriodicChecksOptions {
 export interface PeriodicChecks
   extends Pick<ReadinessChecks, 'problems' | 'checkNow'>,
     Pick<Checks, 'results'>,
-    Pick<DataReports, 'reports' | 'lacking' | 'delaysMove'> {
+    Pick<DataReports, 'reports' | 'lacking' | 'delaysMove' | 'leave'> {
   end(): void
 }
 
@@ -118,6 +118,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
     reports: data.reports,
     lacking: data.lacking,
     delaysMove: data.delaysMove,
+    leave: data.leave,
     end() {
       for (const end of ends) end()
     },
@@ -168,6 +169,8 @@ export interface DataReports {
   lacking(group: GroupName): string | undefined
   /** Why a planned move of this group would cost an outage now. */
   delaysMove(group: GroupName): string | undefined
+  /** At a shutdown, after `end`: lets the resources that run elsewhere go on without this node. Has a time limit. */
+  leave(): Promise<void>
   end(): void
 }
 
@@ -176,11 +179,17 @@ const movedMs = 10_000
 const movedEveryMs = 500
 /** How often to check whether the group has started or stopped here. */
 const noticeMs = 100
+/** Well within the TimeoutStopSec of tandemd.service. */
+const leaveLimitMs = 8_000
 
 interface Look {
   readonly told: DataReport & { readonly group: GroupName }
   readonly stand: GroupPresence
+  readonly starts: string
 }
+
+/** Changes when Tandem has started again on another node. What was seen of that node before promises nothing then. */
+const startsOf = ({ members }: Cluster): string => [...members.peers.values()].map(({ gen }) => gen).join()
 
 /**
  * Asks each resource regularly for the state of its data, and at once when its group has started or stopped here. Until that new
@@ -188,6 +197,7 @@ interface Look {
  */
 export function startDataReports({ reporting, clock, state, say }: DataReportsOptions): DataReports {
   const looks = new Map<string, Look>()
+  const underWay = new Map<string, Promise<void>>()
   const { ended, end } = ending()
 
   function watch(one: ReportingResource): void {
@@ -197,8 +207,11 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
       const before = looks.get(one.resource)
       const stand = presenceOf(state(), one)
       const hasMoved = before !== undefined && before.stand !== stand
-      if (clock.nowMs() >= dueAtMs || (hasMoved && stand !== 'leave-alone')) {
-        await look(one, stand)
+      const hasReturned = before !== undefined && before.starts !== startsOf(state())
+      if (clock.nowMs() >= dueAtMs || hasReturned || (hasMoved && stand !== 'leave-alone')) {
+        const looking = look(one, stand)
+        underWay.set(one.resource, looking)
+        await looking
         if (hasMoved) movedAtMs = clock.nowMs()
         const isFresh = clock.nowMs() - movedAtMs < movedMs
         dueAtMs = clock.nowMs() + (isFresh ? Math.min(one.everyMs, movedEveryMs) : one.everyMs)
@@ -210,12 +223,19 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
   }
 
   async function look(one: ReportingResource, stand: GroupPresence): Promise<void> {
+    const starts = startsOf(state())
     const next = await one.tend(() => (ended.aborted ? 'leave-alone' : presenceOf(state(), one)))
     if (ended.aborted) return
     const known = looks.get(one.resource)?.told.problems.map(one => wholeProblem(one).text)
     for (const problem of next.problems.map(wholeProblem))
       if (!known?.includes(problem.text)) say(`${one.resource}: ${withFix(problem)}`)
-    looks.set(one.resource, { told: { ...next, group: one.group }, stand })
+    looks.set(one.resource, { told: { ...next, group: one.group }, stand, starts })
+  }
+
+  /** A check that is still under way could undo what `leave` does. */
+  async function leave(one: ReportingResource): Promise<void> {
+    await underWay.get(one.resource)
+    if (presenceOf(state(), one) === 'not-held') await one.leave?.()
   }
 
   function current(one: ReportingResource): [string, Look['told']][] {
@@ -234,11 +254,17 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
     reports: () => new Map(reporting.flatMap(one => current(one))),
     lacking(group) {
       const isUnchecked = (one: ReportingResource): boolean =>
-        looks.get(one.resource)?.stand !== presenceOf(state(), one)
+        looks.get(one.resource)?.stand !== presenceOf(state(), one) ||
+        looks.get(one.resource)?.starts !== startsOf(state())
       const unchecked = reporting.find(one => one.group === group && one.mayRefuse && isUnchecked(one))
       return unchecked ? `${unchecked.resource} has not been checked yet` : firstOf(group, 'lacking')
     },
     delaysMove: group => firstOf(group, 'delaysMove'),
+    leave: () =>
+      new Promise(resolve => {
+        const cancel = clock.after(leaveLimitMs, resolve)
+        void Promise.all(reporting.map(leave)).then(cancel).then(resolve)
+      }),
     end,
   }
 }

@@ -42,6 +42,7 @@ export function mariadb({
     gtid_binlog_state: state,
     gtid_binlog_pos: at ?? state,
     gtid_slave_pos: applied,
+    rpl_semi_sync_master_enabled: more.semiSync?.['rpl_semi_sync_master_status'] ?? 'OFF',
     ...more.variables,
   }
   const rows = more.replica === undefined ? [] : [more.replica]

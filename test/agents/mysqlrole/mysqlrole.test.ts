@@ -215,6 +215,7 @@ describe('a move away from a MariaDB that counts commits which did not fit on it
     const host = { ...newHost(), clock: quickClock() }
     alpha.replica = { ...healthyRow, Master_Host: 'b', Gtid_IO_Pos: '0-2-50' }
     alpha.status = { Rpl_semi_sync_slave_status: 'ON' }
+    beta.variables['rpl_semi_sync_master_enabled'] = 'ON'
     beta.status = { Rpl_semi_sync_master_status: 'ON', Rpl_semi_sync_master_clients: '1' }
     isAt(alpha, '0-2-50')
     isAt(beta, seen)
@@ -242,6 +243,7 @@ describe('readiness', () => {
     beta.variables['server_id'] = '2'
     alpha.replica = { ...healthyRow, Master_Host: 'b', Gtid_IO_Pos: '' }
     alpha.status = { Rpl_semi_sync_slave_status: 'ON' }
+    beta.variables['rpl_semi_sync_master_enabled'] = 'ON'
     beta.status = { Rpl_semi_sync_master_status: 'ON' }
   })
 
