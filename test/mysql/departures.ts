@@ -344,22 +344,25 @@ export const departures: readonly Departure[] = [
     async run(pair, times) {
       const outcomes: string[] = []
       const logs = pair.members.map(({ node }) => logMark(node))
-      for (let at = 0; at < times; at++) {
+      for (let at = 0; at < Math.max(times, 3); at++) {
         const { primary, replica } = pair
         const backup = await connectAsRoot(replica.server)
         await backup.query('FLUSH TABLES WITH READ LOCK')
-        await untilServed(pair, 1 + 20 * (at % 5))
+        await untilServed(pair)
+        const isSeen = at % 3 === 2 // by a check, but long before wait_limit
+        if (isSeen) await outlast(primary.node, 3_000)
         const sinceMs = Date.now()
         const { code, out } = await typeOn(pair, primary.node.name, `tandem move ${name} --to ${replica.node.name}`)
-        assert.ok(code === 0 || code === 4, out)
+        assert.ok(code === 4 ? /waits for a global lock/.test(out) : code === 0 && !isSeen, out)
         await (code === 0 ? untilSwapped(pair) : untilServed(pair))
         const gapMs = longestGapMs(pair, sinceMs)
         outcomes.push(`${code === 0 ? 'moved' : 'refused'}: ${gapMs} ms`)
         assert.ok(gapMs < (code === 0 ? 8_000 : longestWaitMs), outcomes.join())
         backup.close()
         await untilWell(pair)
+        await outlast(pair.primary.node, 2_500) // the next check finds no lock
       }
-      assert.doesNotMatch(logs.map(since => since()).join(), /its replication has stopped/)
+      assert.doesNotMatch(logs.map(since => since()).join(), /its replication has stopped|unauthenticated user/)
       return { outcomes }
     },
   },

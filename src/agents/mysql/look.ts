@@ -17,7 +17,7 @@ import {
 import type { Pair } from './pair.ts'
 import { lacksForRoles } from './privileges.ts'
 import { DatabaseError, type Session } from './session.ts'
-import { findLargeTransaction, unlessRefused } from './sessions.ts'
+import { findLargeTransaction, isLock, unlessRefused } from './sessions.ts'
 import { flavourOf } from './statements.ts'
 
 export interface Look {
@@ -36,6 +36,7 @@ export function newLook(pair: Pair, watch: Watch): Look {
   const schedules = new Map<string, Schedule | undefined>()
   const versions = new Map<string, string>()
   let ofRollback: string | undefined
+  let locked: HoldUp | undefined
   if (watch.since.size === 0 && pair.memory.sighting()?.wasHeldUp) watch.excused.add(pair.node)
 
   async function read(session: Session, node: string): Promise<DatabaseState> {
@@ -59,6 +60,9 @@ export function newLook(pair: Pair, watch: Watch): Look {
     schedules.set(node, await readSchedule(session))
     const state = await readWithAbort(pair, session, node)
     note(state)
+    // Too new to be a problem, but all that piles up behind it would be applied while clients are locked out.
+    const wait = activity.waits.find(({ who, cause }) => who === 'replication' && isLock(cause) && cause !== 'row-lock')
+    if (wait) locked = { node, who: 'replication', cause: wait.cause, forMs: 0, holders: activity.holders }
     const large = state.readOnly ? undefined : await findLargeTransaction(session)
     if (large !== undefined)
       ofRollback = `clients would wait for the rollback of ${large} on ${node}; wait for its end, or end it with KILL`
@@ -66,15 +70,16 @@ export function newLook(pair: Pair, watch: Watch): Look {
   }
 
   function addTo(report: DataReport): DataReport {
-    const ofReplica = holdUps.find(({ who }) => who === 'replication')
-    const why = ofReplica && holdUpText(ofReplica)
-    if (holdUps.length === 0) return { ...(ofRollback && { delaysMove: ofRollback }), ...report }
+    const ofReplica = holdUps.find(({ who }) => who === 'replication') ?? locked
+    const why = ofReplica && `clients would wait until the replica has caught up (${holdUpText(ofReplica)})`
+    const ofWait = why ?? ofRollback
+    if (holdUps.length === 0) return { ...(ofWait && { delaysMove: ofWait }), ...report }
     const isUnprovable = ({ node, who, cause }: HoldUp): boolean =>
       who === 'commits' && cause === 'disk-space' && !settings.semiSync && flavourOf(versions.get(node)!) === 'MariaDB'
     const unproven = holdUps.some(isUnprovable)
       ? 'with a full disk and without semi-sync, MariaDB cannot show that the replica has all commits'
       : undefined
-    const delaysMove = why ? `clients would wait until the replica has caught up (${why})` : (unproven ?? ofRollback)
+    const delaysMove = why ?? unproven ?? ofRollback
     return {
       ...report,
       problems: [...holdUps.map(one => holdUpProblem(one, settings, versions.get(one.node)!)), ...report.problems],

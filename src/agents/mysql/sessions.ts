@@ -105,7 +105,10 @@ export interface Holders {
 
 /** The clients that have the locks for which these sessions wait. */
 export async function readHolders(session: Session, account: Account, waits: readonly Wait[]): Promise<Holders> {
-  const others = (await readClients(session, account)).filter(({ id }) => !waits.some(one => one.session === id))
+  // A session that is still logging in has no lock, and may be Tandem's own.
+  const mayHold = ({ id, account }: Client): boolean =>
+    !account.startsWith('unauthenticated user@') && !waits.some(one => one.session === id)
+  const others = (await readClients(session, account)).filter(mayHold)
   const ids = waits.some(({ cause }) => cause === 'row-lock')
     ? await idsOf(session, `${transactions} WHERE trx_rows_locked > 0`)
     : await idsOf(session, lockHolders)
