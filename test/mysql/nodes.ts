@@ -115,6 +115,11 @@ async function firstCopy(cluster: TestCluster): Promise<string> {
   await untilStatus(replica.node, 'the command for the first copy in status', status =>
     /type on db2: tandem mysql reseed/.test(problemsOf(status)),
   )
+  await untilStatus(primary.node, 'that command on the primary too', ({ problems }) =>
+    problems.some(
+      ({ text, fix = '' }) => /db2 .* lacks databases/.test(text) && /on db2: tandem mysql reseed/.test(fix),
+    ),
+  )
   const { code, out } = await runTandem(lab, replica.node, 'mysql', 'reseed')
   if (code !== 0 || !/copying from db1[\s\S]*copied from db1: .* MB in .* s; replication runs/.test(out))
     throw new Error(`reseed: ${code} ${out}`)

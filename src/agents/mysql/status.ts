@@ -85,6 +85,9 @@ const thenSay = (text: string, { fix, commands }: Advised): DataProblem => ({
   commands,
 })
 
+export const notCopiedText = (node: string, source: string, databases: string): string =>
+  `${node} is not a replica yet: it lacks databases of ${source} that replication cannot copy (${databases})`
+
 function rememberedProblems(situation: Situation): DataProblem[] {
   const { node, settings, memory } = situation
   const { errant, lacks, forced, damaged, role } = memory
@@ -105,11 +108,7 @@ function rememberedProblems(situation: Situation): DataProblem[] {
         `${node} has transactions that the primary does not have (${errant.gtids}), so it is not a replica. ${saved}`,
         curesOfErrant(situation, node),
       ),
-    lacks &&
-      thenSay(
-        `${node} is not a replica yet: it lacks databases of ${lacks.source} that replication cannot copy (${lacks.databases})`,
-        reseed,
-      ),
+    lacks && thenSay(notCopiedText(node, lacks.source, lacks.databases), reseed),
     forced &&
       `${node} was promoted at ${forced.at} although ${forced.refusal} (accepted by an operator: ${forced.reason})`,
   ]
@@ -161,10 +160,17 @@ function replicaProblem(situation: Situation, name: string, state: DatabaseState
       text: `${name}: ${abortText}`,
       ...advise(`read the error log of the server on ${name}`, again, toReseed(settings, name)),
     }
-  if (errno === 0) return `${name}: its replication has stopped`
+  if (errno === 0)
+    return primary !== undefined && wasStopped(situation, name) ? `${name}: its replication has stopped` : undefined
   const text = `${name}: its replication has stopped (${errno}: ${short(replica.applierError || replica.receiverError)})`
   const needsCopy = logIsGone.includes(errno)
   return { text, ...(ofLogin ?? advise(...(needsCopy ? [] : [again]), toReseed(settings, name))) }
+}
+
+/** Each change of roles stops replication for a moment, and so does a restart of the server. */
+function wasStopped({ earlier }: Situation, name: string): boolean {
+  const { receiver, applier } = earlier?.get(name)?.replica ?? {}
+  return earlier === undefined || receiver === 'stopped' || applier === 'stopped'
 }
 
 /** After a restore, or a disk that has lost writes, the replica has the better copy. So it must not be replaced. */

@@ -2,8 +2,10 @@
  * What each node does regularly with its own database. If the database is not the primary, the node keeps it read-only and
  * replicating, and records the state of the primary.
  */
+import { advise } from '../../common/advice.ts'
 import type { NodeId } from '../../common/types.ts'
 import type { DataProblem, DataReport, GroupPresence } from '../base/agent.ts'
+import { toReseed } from './cures.ts'
 import { type DatabaseState, hasApplierFailed, type Replica, reportedFailure } from './databaseState.ts'
 import { demote } from './demote.ts'
 import { saveErrant } from './errant.ts'
@@ -32,7 +34,7 @@ import { plainRisk, risksFor, statesOf } from './risks.ts'
 import { recordRisks, setBack } from './riskUpkeep.ts'
 import { DatabaseError, type Session } from './session.ts'
 import { type Statement, statementsFor } from './statements.ts'
-import { statusOf, statusWithoutAnswer } from './status.ts'
+import { notCopiedText, statusOf, statusWithoutAnswer } from './status.ts'
 import { noteRole } from './turnedAway.ts'
 
 export type Task =
@@ -203,7 +205,8 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
       const noReturn = now === 'held' && !own.readOnly ? await whyNoReturn(pair, replicas, watch) : []
       const ofReturn = noReturn.map((why): DataProblem => ({ level: 'warning', text: `after a move, ${why}` }))
       const delaysMove = told.delaysMove ?? (noReturn.length < replicas.length ? undefined : noReturn[0])
-      const problems = [...failures, ...told.problems, ...ofEvents, ...ofReturn]
+      const ofCopies = now === 'held' && !own.readOnly ? await missingCopies(pair, session, situation) : []
+      const problems = [...failures, ...told.problems, ...ofCopies, ...ofEvents, ...ofReturn]
       return look.addTo({ ...told, problems, ...(delaysMove && { delaysMove }) })
     })
   } catch (error) {
@@ -373,6 +376,22 @@ async function replicate(
   await recorded(pair, memory.begin('replica'))
   host.note(`${resource}: the database of ${pair.node} is now a replica of ${source}`)
   return undefined
+}
+
+/** What the node of an empty database says about it, for the status on the node of the primary. */
+async function missingCopies(pair: Pair, session: Session, { others }: Situation): Promise<DataProblem[]> {
+  const found: DataProblem[] = []
+  for (const [node, state] of others) {
+    if (!state?.readOnly || state.replica !== undefined || state.gtids.size > 0) continue
+    const there = await withDatabaseOf(pair, node, listDatabases).catch((error: unknown) => {
+      if (error instanceof DatabaseError) return undefined
+      throw error
+    })
+    const missing = (await listDatabases(session)).filter(name => there?.includes(name) === false).join(', ')
+    const advice = advise('wait if a copy is being made', toReseed(pair.settings, node))
+    if (missing !== '') found.push({ level: 'warning', text: notCopiedText(node, pair.node, missing), ...advice })
+  }
+  return found
 }
 
 /**
