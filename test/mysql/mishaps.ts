@@ -1,6 +1,7 @@
 /** A server that has lost a part of its data or rights, or that is busy: what Tandem says before a move would fail. */
 import assert from 'node:assert/strict'
-import { cpSync, rmSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { openDatabase } from '../../src/agents/mysql/session.ts'
 import { type Case, insert, onPair, problemsOf, rowsOn } from './cases.ts'
@@ -30,7 +31,7 @@ export const mishaps: readonly Case[] = [
       const { primary, replica } = pair
       const [data, kept] = ['data', 'kept'].map(name => join(primary.server.dir, name)) as [string, string]
       await shutDown(primary.server)
-      cpSync(data, kept, { recursive: true })
+      execFileSync('cp', ['-a', data, kept]) // the server may run as another user
       await primary.server.start()
       ensureOk(await primary.stop(), 'the stop')
       ensureOk(await primary.start(), 'the start')
@@ -40,7 +41,7 @@ export const mishaps: readonly Case[] = [
       await replica.tend()
       await primary.server.kill()
       rmSync(data, { recursive: true })
-      cpSync(kept, data, { recursive: true })
+      renameSync(kept, data)
       await primary.server.start()
       await primary.stop()
       assert.equal((await primary.start()).ok, false)
