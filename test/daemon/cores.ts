@@ -28,7 +28,7 @@ export interface Core {
   /** Everything that is asked for succeeds, until nothing more is. */
   obey(): void
   /** beta says this of itself. */
-  hear(claims?: Partial<Record<string, Partial<Claim>>>, report?: Partial<Report>): void
+  hear(claims?: Partial<Record<string, Partial<Claim>>>, report?: Partial<Report>, gen?: number): void
   /** Time passes, and no heartbeat arrives. */
   silence(ms: number): void
   /** From now on nothing can be saved. */
@@ -79,7 +79,7 @@ export function newCore(
     obey() {
       for (let name = [...jobs.keys()][0]; name !== undefined; name = [...jobs.keys()][0]) core.finish(name)
     },
-    hear(claims = {}, report = {}) {
+    hear(claims = {}, report = {}, gen = 3) {
       nowMs += 1_000
       seq++
       const said: Report = {
@@ -87,7 +87,14 @@ export function newCore(
         claims: new Map(groups.map(group => [group.name, { ...claimOf(group), ...claims[group.name] }])),
         ...report,
       }
-      const heard = { from: beta, gen: 3, boot: 'b', seq, atMs: nowMs, link: 'bcast eth0' as LinkName }
+      const heard = {
+        from: beta,
+        gen,
+        boot: gen === 3 ? 'b' : `b${gen}`,
+        seq,
+        atMs: nowMs,
+        link: 'bcast eth0' as LinkName,
+      }
       const echo = {
         echoedSentAtMs: nowMs - 10,
         managerAgeMs: 0,

@@ -2,6 +2,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import type { GroupPresence } from '../../src/agents/base/agent.ts'
 import { type DataReports, startDataReports } from '../../src/daemon/resources/periodicChecks.ts'
+import { pause } from '../../src/system/clock.ts'
 import { type FakeClock, fakeClock } from '../agents/fakes.ts'
 import { type Core, db, newCore, web } from './cores.ts'
 
@@ -12,6 +13,9 @@ let said: string[]
 let problems: string[]
 let lacking: string | undefined
 let reports: DataReports
+/** How long a look, and `leave`, take. */
+let takesMs: number
+let start: (mayRefuse?: { readonly mayRefuse: true }) => void
 
 beforeEach(() => {
   core = newCore()
@@ -24,19 +28,29 @@ beforeEach(() => {
   said = []
   problems = []
   lacking = undefined
-  const one = (group: typeof web) => ({
+  takesMs = 0
+  const one = (group: typeof web, mayRefuse = {}) => ({
     resource: group,
     group,
     at: 0,
     everyMs: 5_000,
+    ...mayRefuse,
+    async leave() {
+      looks.push(`${group} leaves`)
+      await pause(clock, takesMs)
+    },
     async tend(stand: () => GroupPresence) {
       looks.push(`${group} ${stand()}`)
+      if (takesMs > 0) await pause(clock, takesMs)
       const fate = lacking === undefined || group !== web ? { ifDies: 'nothing is lost' } : { lacking }
       return { lines: [`${group} is well`], problems, ...fate }
     },
   })
   const say = (text: string): void => void said.push(text)
-  reports = startDataReports({ reporting: [one(web), one(db)], clock, state: () => core.cluster(), say })
+  start = mayRefuse => {
+    reports = startDataReports({ reporting: [one(web, mayRefuse), one(db)], clock, state: () => core.cluster(), say })
+  }
+  start()
 })
 
 test('each resource is asked again and again, and its last report is shown', async () => {
@@ -96,4 +110,32 @@ test('while a group moves, old reports are not shown, and a new one is collected
   looks = []
   await clock.advance(10_000)
   expect(looks.filter(look => look === 'db held')).toHaveLength(2)
+})
+
+test('a report from before the last start of the other node promises nothing, and a new one is collected at once', async () => {
+  reports.end()
+  start({ mayRefuse: true })
+  await clock.advance(1_000)
+  expect(reports.lacking(web)).toBeUndefined()
+  core.hear({}, {}, 4)
+  expect(reports.lacking(web)).toBe('web has not been checked yet')
+  await clock.advance(100)
+  expect(reports.lacking(web)).toBeUndefined()
+})
+
+test('at a shutdown, only a resource that runs elsewhere leaves, after its last look and within a time limit', async () => {
+  takesMs = 6_000
+  await clock.advance(0)
+  looks = []
+  reports.end()
+  let isOver = false
+  void reports.leave().then(() => {
+    isOver = true
+  })
+  await clock.advance(5_900)
+  expect(looks).toEqual([])
+  await clock.advance(2_000)
+  expect([looks, isOver]).toEqual([['db leaves'], false])
+  await clock.advance(200)
+  expect(isOver).toBe(true)
 })

@@ -2,6 +2,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { keys } from '../../src/agents/mysql/settings.ts'
 import type { GroupName } from '../../src/common/types.ts'
 import { openLocalResources, safely } from '../../src/daemon/resources/localResources.ts'
 import { settingsOf } from '../config/reading.ts'
@@ -69,3 +70,17 @@ test.each([
 ])('an exception in an agent (%s) becomes a result', async (_when, work: () => string | Promise<string>, told) =>
   expect(await safely(work, broken)).toBe(told),
 )
+
+test('at a shutdown of the host, the database server stops after tandemd', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'tandem-machine-'))
+  const agentsIni = '[mysqlrole::main]\ndatabases = alpha=10.0.0.1, beta=10.0.0.2\n'
+  const haCf = 'node alpha beta\nbcast eth0\nauto_failback off\nunfenced_takeover no\n'
+  const settings = settingsOf({ haResources: 'alpha mysqlrole::main\n', agentsIni, haCf }, { agentKeys: () => keys })
+  const machine = openLocalResources(settings, { configDir: dir, runDir: join(dir, 'run') }, () => undefined)
+  try {
+    expect(machine.systemdUnits()).toEqual(['mariadb.service', 'mysql.service', 'mysqld.service'])
+  } finally {
+    machine.close()
+    rmSync(dir, { recursive: true, force: true })
+  }
+})

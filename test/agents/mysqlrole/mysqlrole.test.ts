@@ -7,11 +7,13 @@ import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import type { Bound } from '../../../src/agents/base/agent.ts'
 import type { Host } from '../../../src/agents/base/host.ts'
 import { tryContract } from '../../../src/agents/contract.ts'
+import { leave as leaveWith } from '../../../src/agents/mysql/leaving.ts'
 import { memoryFiles } from '../../../src/agents/mysql/memory.ts'
 import { mysqlrole } from '../../../src/agents/mysql/mysqlrole.ts'
 import type { Pair } from '../../../src/agents/mysql/pair.ts'
 import { reseed } from '../../../src/agents/mysql/reseed.ts'
 import { DatabaseError, type OpenDatabase } from '../../../src/agents/mysql/session.ts'
+import { readHolders } from '../../../src/agents/mysql/sessions.ts'
 import { keys, type MysqlSettings, readMysqlSettings } from '../../../src/agents/mysql/settings.ts'
 import { statementsFor } from '../../../src/agents/mysql/statements.ts'
 import type { GroupName, NodeId, Outcome } from '../../../src/common/types.ts'
@@ -84,6 +86,8 @@ const openDatabase: OpenDatabase = async ({ socket, user }) => {
       if (text === 'SHOW DATABASES') return database.databases.map(Database => ({ Database }))
       const [, readOnly] = /^SET GLOBAL read_only=(ON|OFF)$/.exec(text) ?? []
       if (readOnly !== undefined) database.variables['read_only'] = readOnly
+      const [, semiSync, value] = /^SET GLOBAL (rpl_semi_sync_\w+_enabled)=(ON|OFF)$/.exec(text) ?? []
+      if (semiSync !== undefined) database.variables[semiSync] = value!
       if (text === 'RESET SLAVE ALL') database.replica = undefined
       if (!text.startsWith('SHOW') && !text.startsWith('SELECT')) {
         database.statements.push(text)
@@ -739,4 +743,154 @@ test.each(['alpha', 'beta'])('the primary itself refuses a planned move while %s
   ;(node === 'alpha' ? alpha : beta).refuses = 'tandem'
   const { delaysMove } = await bound.tending!.tend(newHost(), () => 'held')
   expect(delaysMove).toBe(`the database of ${node} answers with an error`)
+})
+
+const waits = 'rpl_semi_sync_master_enabled'
+
+describe('a replica that leaves', () => {
+  let host: Host
+  const leave = (): Promise<void> => bound.tending!.leave!(host)
+  const afterDeath = (): Promise<Outcome> => {
+    beta.fails = 'not-running'
+    return start(host)
+  }
+  beforeEach(async () => {
+    host = { ...newHost(), clock: quickClock() }
+    Object.assign(beta.variables, { read_only: 'OFF', [waits]: 'ON' })
+    beta.status = { Rpl_semi_sync_master_status: 'ON' }
+    alpha.replica = { ...healthyRow, Master_Host: 'b', Gtid_IO_Pos: '' }
+    alpha.status = { Rpl_semi_sync_slave_status: 'ON' }
+    await bound.tending!.tend(host, () => 'not-held')
+  })
+
+  test('has given up the take-over before the primary stops waiting, and goes on replicating', async () => {
+    const sightings: unknown[] = []
+    beta.onStatement = () => sightings.push(pairOn(host).memory.sighting())
+    await leave()
+    expect([beta.variables[waits], new Set(sightings)]).toEqual(['OFF', new Set([undefined])])
+    expect(alpha.statements).toEqual([
+      'SET GLOBAL rpl_semi_sync_slave_enabled=OFF',
+      'STOP SLAVE IO_THREAD',
+      'START SLAVE IO_THREAD',
+    ])
+    expect(await afterDeath()).toMatchObject({ why: expect.stringMatching(/Tandem was stopped.*tandem mysql promote/) })
+  })
+
+  test('ends the wait also if its server has ended first', async () => {
+    alpha.fails = 'not-running'
+    await leave()
+    expect([beta.variables[waits], pairOn(host).memory.sighting()]).toEqual(['OFF', undefined])
+  })
+
+  test('changes nothing if it cannot write its state folder', async () => {
+    host.lasting.write = () => Promise.reject(new Error('ENOSPC'))
+    await leave()
+    expect([alpha.statements, beta.statements]).toEqual([[], []])
+    expect(await afterDeath()).toEqual({ ok: true })
+  })
+
+  test('keeps the take-over if the primary is dead already', async () => {
+    beta.fails = 'not-running'
+    await leave()
+    expect(await afterDeath()).toEqual({ ok: true })
+  })
+
+  test('takes over again after its return, also if the record of its leave cannot be removed', async () => {
+    await leave()
+    host.lasting.remove = () => expect.fail('EROFS')
+    beta.variables[waits] = 'ON'
+    await bound.tending!.tend(host, () => 'not-held')
+    expect(alpha.variables['rpl_semi_sync_slave_enabled']).toBe('ON')
+    expect(await afterDeath()).toEqual({ ok: true })
+  })
+
+  test('is not ready while it would be refused, and ready when the primary is back', async () => {
+    const errors = async (): Promise<string[]> =>
+      (await bound.ready!(host)).flatMap(({ level, text }) => (level === 'error' ? text : []))
+    await leave()
+    beta.fails = 'not-running'
+    expect(await errors()).toEqual([expect.stringContaining('would not be promoted')])
+    beta.fails = undefined
+    beta.variables[waits] = 'ON'
+    expect(await errors()).toEqual([])
+  })
+
+  test('changes nothing beside a second replica, which relies on the wait', async () => {
+    const pair = pairOn(host)
+    const addresses = new Map([...pair.settings.addresses, ['gamma', { host: 'c', port: 3306 }] as const])
+    const use = (): OpenDatabase => (address, ms) =>
+      address.host === 'c' ? Promise.reject(new DatabaseError('silent', 'off')) : openDatabase(address, ms)
+    await leaveWith({ ...pair, host: { ...pair.host, use }, settings: { ...pair.settings, addresses } })
+    expect([alpha.statements, beta.statements]).toEqual([[], []])
+  })
+})
+
+describe('a primary that is alone', () => {
+  const tend = (host: Host) => bound.tending!.tend(host, () => 'held')
+  const hostWith = (hasLeft: boolean): Host =>
+    ({ ...newHost(), clock: quickClock(), cluster: { hasLeft: () => hasLeft } }) as unknown as Host
+  const hasReceived = (position: string): void => {
+    beta.replica = { ...healthyRow, Master_Host: 'a', Gtid_IO_Pos: position }
+  }
+  beforeEach(() => {
+    Object.assign(alpha.variables, { read_only: 'OFF', gtid_binlog_pos: '0-1-50', gtid_binlog_state: '0-1-50' })
+    hasReceived('0-1-20')
+  })
+
+  test('waits again only for a replica that has caught up, and that has not left', async () => {
+    const host = hostWith(false)
+    await tend(host)
+    hasReceived('0-1-50')
+    beta.variables['rpl_semi_sync_slave_enabled'] = 'OFF'
+    await tend(host)
+    expect(alpha.variables[waits]).toBe('OFF')
+    beta.variables['rpl_semi_sync_slave_enabled'] = 'ON'
+    await tend(host)
+    expect(alpha.variables[waits]).toBe('ON')
+  })
+
+  test('promises no take-over while it waits for a replica that is far behind', async () => {
+    const host = hostWith(false)
+    alpha.variables[waits] = 'ON'
+    alpha.status = { Rpl_semi_sync_master_status: 'ON' }
+    beta.status = { Rpl_semi_sync_slave_status: 'ON' }
+    await tend(host)
+    expect((await tend(host)).lacking).toMatch(/has not yet received all commits of alpha/)
+    hasReceived('0-1-50')
+    expect((await tend(host)).ifDies).toMatch(/has every transaction/)
+  })
+
+  test.each([
+    ['has left', true, 'OFF', true],
+    ['is only silent', false, 'OFF', false],
+    ['has left without ending the wait', true, 'ON', false],
+  ])(
+    'after a restart, needs no answer of the replica only if that has left and ended the wait: it %s',
+    async (_, hasLeft, enabled, ok) => {
+      const host = hostWith(hasLeft)
+      alpha.variables[waits] = enabled
+      await tend(host)
+      beta.fails = 'silent'
+      await tend(host)
+      alpha.variables['read_only'] = 'ON'
+      expect(await start(host)).toMatchObject({ ok })
+    },
+  )
+
+  test('shows stopped replication only if it is still stopped at the next check', async () => {
+    const host = hostWith(false)
+    await tend(host)
+    beta.replica = { ...beta.replica, Slave_IO_Running: 'No', Slave_SQL_Running: 'No' }
+    expect(said(await tend(host)).join()).not.toContain('has stopped')
+    expect(said(await tend(host)).join()).toContain('beta: its replication has stopped')
+  })
+})
+
+test('a session that is logging in is not taken for the holder of a lock', async () => {
+  const rows = [
+    { id: 5, user: 'backup', host: 'localhost' },
+    { id: 6, user: 'unauthenticated user', host: '10.0.0.2:4711' },
+  ]
+  const session = { close: () => undefined, query: async (text: string) => (/USER NOT IN/.test(text) ? rows : []) }
+  expect((await readHolders(session, { user: 'tandem' }, [])).clients).toEqual([{ id: 5, account: 'backup@localhost' }])
 })
