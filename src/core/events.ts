@@ -256,7 +256,7 @@ export type Event =
    */
   | { readonly type: 'removing'; readonly group: GroupName }
   /** The new line of this group stays in force, whether it runs or not. */
-  | { readonly type: 'trial-over'; readonly group: GroupName }
+  | { readonly type: 'trial-over'; readonly group: GroupName; readonly staysHere?: boolean }
   | { readonly type: 'leave' }
 
 export type Answer =

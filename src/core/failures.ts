@@ -24,7 +24,8 @@ import { type Cluster, withGroup } from './state.ts'
 /** The node that gets a group after a resource has failed too often here; undefined: no other node can take it. */
 export function successorAfterFailures(c: Cluster, group: Group): NodeId | undefined {
   if (leaderOf(c, group) !== undefined) return undefined
-  const { givenUp, live } = c.groups.get(group.name)!.run
+  const { givenUp, live, staysHere } = c.groups.get(group.name)!.run
+  if (staysHere && live > 0) return undefined
   const { self } = c.config
   const failedOn = group.homes.filter(
     node => node === self || c.members.peers.get(node)?.report?.claims.get(group.name)?.failed === true,

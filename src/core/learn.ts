@@ -115,7 +115,8 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
       return [withoutJobs(c, event.group), []]
     case 'trial-over': {
       const state = c.groups.get(event.group)!
-      return [withGroup(c, event.group, { ...state, run: afterTrial(state.run, groupOf(c, event.group)) }), []]
+      const run = { ...afterTrial(state.run, groupOf(c, event.group)), ...(event.staysHere && { staysHere: true }) }
+      return [withGroup(c, event.group, { ...state, run }), []]
     }
     case 'leave': {
       if (c.leaving !== undefined) return [c, []]

@@ -194,6 +194,7 @@ function timed({ c, group, run, isOwner }: Case, action: Action | undefined, now
   const isOver = now.attempts === 0 && run.failed === undefined && run.blocked === undefined
   const retry = isOver ? noRetry : isSame ? was : now
   const usedStorage = run.usedStorage && !runsThere
+  if (isWell && run.staysHere) return { ...run, retry, usedStorage, staysHere: false }
   return retry === was && usedStorage === run.usedStorage ? run : { ...run, retry, usedStorage }
 }
 

@@ -146,7 +146,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
       stopRemoved(next, resources, { ...loop, clock: monotonicClock }, text => journal.say('info', text)),
     validate: resources.validate,
     monitor: resources.monitor,
-    endLineTrial: group => post({ type: 'trial-over', group }),
+    endLineTrial: (group, staysHere = false) => post({ type: 'trial-over', group, staysHere }),
     whyLeaseFails: resources.leases.whyLeaseFails,
     lockedMemory: resources.leases.lockedMemory,
     leave: () => post({ type: 'leave' }),

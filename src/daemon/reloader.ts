@@ -197,7 +197,8 @@ export function newReloader(
         : `${service} has already run on other storage, and may have written there; correct the line, or save what it has written and write the former line again, then type: tandem reload`
     if (against !== undefined || present.isEnding) {
       await untilSettled(node) // a status check follows a failed stop
-      for (const one of tried) node.endLineTrial(one.group)
+      for (const one of tried)
+        node.endLineTrial(one.group, serviceOnOtherStorage(node.state(), [one], was.groups) !== undefined)
       const text = `${cause}; the new line stays in force, because ${against ?? 'tandemd is ending'}`
       journal.say('ERROR', text)
       return { code: 1, text }

@@ -57,6 +57,11 @@ export interface Run {
   readonly retry: Retry
   /** During a new attempt: the resource that was given up, while those before it have kept running. */
   readonly resumesAt: number | undefined
+  /**
+   * A change could not be taken back, because services have run on new storage. Until the group has run well, a failure does not
+   * move it: the other node may have the former line, and so the former storage.
+   */
+  readonly staysHere?: boolean
   /** Storage of the group has been started here, and the group has not run on another node since. */
   readonly usedStorage: boolean
   /**
@@ -274,7 +279,14 @@ export function closingGap(run: Run): Run {
 export function forgetFailures(run: Run): Run {
   if (run.failed === undefined && run.failures.length === 0) return run
   const retry = run.blocked === undefined ? noRetry : { attempts: run.retry.attempts, stopOf: run.retry.stopOf }
-  return { ...run, failed: undefined, givenUp: undefined, failures: [], retry }
+  return {
+    ...run,
+    failed: undefined,
+    givenUp: undefined,
+    failures: [],
+    retry,
+    ...(run.staysHere && { staysHere: false }),
+  }
 }
 
 /** Lets this node start the group again, as one more attempt. The failures still count, so the next one ends the attempt. */

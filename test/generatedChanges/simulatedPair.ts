@@ -107,7 +107,7 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
       missingScripts: () => [],
       validate: async () => undefined,
       stopRemoved: next => stopRemoved(next, { perform }, loop, say),
-      endLineTrial: group => post({ type: 'trial-over', group }),
+      endLineTrial: (group, staysHere) => post({ type: 'trial-over', group, staysHere }),
       quickStatus: () =>
         statusOf(manager.cluster, {
           ...quietSurroundings,

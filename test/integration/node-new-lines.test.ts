@@ -147,6 +147,24 @@ describe('a line that does not run', () => {
     expect(calls(alpha)).toEqual(['start extra', 'stop extra'])
   })
 
+  test('a service that has run on a new file system blocks the way back', async ({ onTestFinished }) => {
+    await start()
+    const mount = join(lab.dir, 'data')
+    mkdirSync(mount, { recursive: true })
+    onTestFinished(async () => void (await runIn(alpha.host, ['sh', '-c', `umount ${mount} || true`])))
+    const isMounted = async () => (await runIn(alpha.host, ['cat', '/proc/mounts'])).includes(mount)
+    misbehave(alpha, 'extra.start-fails')
+    edit(alpha, `Filesystem::tmpfs::${mount}::tmpfs svc::web svc::extra`)
+    const { code, err } = await type(alpha, 'reload')
+    expect([code, err]).toEqual([1, expect.stringMatching(/stays in force, because svc::web has already run on other/)])
+    await untilStatus(alpha, 'the failure', now => group(now, 'shop').state === 'stuck')
+    expect([calls(alpha), await isMounted()]).toEqual([['stop web', 'start web', 'start extra', 'stop extra'], true])
+    edit(alpha, 'svc::web')
+    expect((await type(alpha, 'reload')).code).toBe(0)
+    await untilWell()
+    expect([serves(alpha, 'web'), await isMounted()]).toEqual([true, false])
+  })
+
   test('a failed stop blocks the way back, and the advice leads out', async () => {
     await start()
     for (const how of ['start', 'stop']) misbehave(alpha, `extra.${how}-fails`)

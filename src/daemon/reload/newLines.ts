@@ -52,8 +52,8 @@ export interface NodeOnTrial {
   readonly clock: Clock
   state(): Cluster
   monitor(group: Group, at: number): Promise<Seen>
-  /** From now on, a failed start of the group has its usual effects. */
-  endLineTrial(group: GroupName): void
+  /** From now on, a failed start of the group has its usual effects. `staysHere`: see `Run`. */
+  endLineTrial(group: GroupName, staysHere?: boolean): void
 }
 
 export interface LineFailure {
