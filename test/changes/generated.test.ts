@@ -4,9 +4,9 @@ import { generate, nodes } from '../generatedChanges/generate.ts'
 import { play } from '../generatedChanges/play.ts'
 import { realPair } from '../generatedChanges/realPair.ts'
 import { seedsOf, tally } from '../generatedChanges/tally.ts'
+import { clean, logMark, openNodes, switchOn } from '../integration/nodeLab.ts'
 import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
-import { clean, logMark, openNodes, switchOn } from './nodeLab.ts'
 
 const pairs = isLong ? 5 : 2
 const longestFaultMs = 3_000
