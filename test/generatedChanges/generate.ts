@@ -131,10 +131,12 @@ export function generate(seed: number): Change {
   const random = randomFor(seed, 'change')
   const make = makings(random)
   const before = Array.from({ length: whole(random, 1, 2) }, () => newLine(make))
+  // By chance alone, the commonest mistake would be rare: a resource is added at the end, and does not start.
+  const isCommon = seed % 10 === 0
   const done: string[] = []
   let after: readonly Line[] = before
-  for (const wanted = chance(random, 0.7) ? 1 : 2; done.length < wanted; ) {
-    const kind = pick(random, [...Object.keys(edits), 'append', 'insert', 'move'])
+  for (const wanted = isCommon || chance(random, 0.7) ? 1 : 2; done.length < wanted; ) {
+    const kind = isCommon ? 'append' : pick(random, [...Object.keys(edits), 'append', 'insert', 'move'])
     const next = edits[kind]!(after, pick(random, after), make)
     if (next === undefined || [before, after].some(lines => textOf(lines) === textOf(next))) continue
     after = next
@@ -148,6 +150,9 @@ export function generate(seed: number): Change {
     service,
     on: pick(random, [nodes, nodes, ['alpha'], ['beta']] as const),
   }
+  const common = isCommon
+    ? { how: pick(random, faults.slice(0, 4)), service: serviceOf(fresh[0]!).service, on: nodes }
+    : undefined
   const away = {
     node: pick(random, nodes),
     how: pick(random, ['off', 'unseen', 'dies', 'dies'] as const),
@@ -158,7 +163,7 @@ export function generate(seed: number): Change {
     before,
     after,
     edits: done,
-    fault: chance(random, 0.65) ? fault : undefined,
+    fault: common ?? (chance(random, 0.65) ? fault : undefined),
     away: chance(random, 0.4) ? away : undefined,
     order: chance(random, 0.5) ? nodes : nodes.toReversed(),
     pauseMs: pick(random, [0, 0, between(random, 0, 2_000)]),
