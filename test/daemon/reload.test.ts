@@ -141,6 +141,16 @@ describe('while a removed resource is being stopped', () => {
     await eventually(() => expect(jobs(leaving).at(-1)).toMatchObject({ group: web, op: 'stop', first: 0, last: 0 }))
   })
 
+  test('a resource whose stop has failed may still run, whatever its status says then', async () => {
+    const core = wellCore()
+    const perform = async ({ op }: Job): Promise<Outcome> =>
+      op === 'probe' ? { ok: true, statuses: ['stopped', 'stopped'] } : { ok: false, why: 'no' }
+    const loop = { state: core.cluster, post: core.post, clock: monotonicClock }
+    expect(await stopRemoved(shorter as unknown as Settings, { perform }, loop)).toContain('could not be stopped')
+    await eventually(() => expect(jobs(core).at(-1)).toMatchObject({ op: 'start', first: 0 }))
+    expect(core.cluster().groups.get(web)!.run.live).toBe(2)
+  })
+
   test('the reload waits for the start of another group that begins then', async () => {
     const core = wellCore()
     const takeOver = (): void => {

@@ -4,7 +4,7 @@
  *
  * New keys, links or a new cluster name get a trial first (`trial.ts`).
  */
-import type { Job, LinkName, NodeId, Resource } from '../../common/types.ts'
+import type { GroupName, Job, LinkName, NodeId, Outcome, Resource } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Saved } from '../../core/events.ts'
 import { carriedHalts, whyRefused } from '../../core/newFiles.ts'
@@ -239,6 +239,7 @@ export async function stopRemoved(
   for (const { group } of wanted) post({ type: 'removing', group })
   const jobs = wanted.map(({ group }) => state().groups.get(group)!.run.job!)
   const others = { clock, state: () => withJobsEnded(state(), jobs), missingScripts: () => [] }
+  let unstopped: { readonly group: GroupName; readonly at: number } | undefined
 
   async function stop(): Promise<string | undefined> {
     for (const [nth, { group, at }] of wanted.entries()) {
@@ -247,6 +248,7 @@ export async function stopRemoved(
         say?.(`Running ${name} stop, because the line of ${group} in haresources has changed`)
         const outcome = await perform({ ...jobs[nth]!, op: 'stop', first: one, last: one })
         if (outcome.ok) continue
+        unstopped = { group, at: one }
         if (next.groups.some(({ resources }) => resources.some(other => other.name === name)))
           return `a resource that the changed line must restart could not be stopped: ${outcome.why}`
         if (!outcome.isUnstarted && !next.assumesStopped)
@@ -261,8 +263,17 @@ export async function stopRemoved(
 
   const why = (await stop()) ?? (await whyRefusedWhenIdle(others, next))
   if (why === undefined) return undefined
-  for (const job of jobs) void perform(job).then(outcome => post({ type: 'done', job: job.id, outcome }))
+  for (const job of jobs) {
+    const at = job.group === unstopped?.group ? unstopped.at : undefined
+    void perform(job).then(outcome => post({ type: 'done', job: job.id, outcome: doubting(outcome, at) }))
+  }
   return why
+}
+
+/** An agent that cannot stop its resource may be too broken to see it. So "stopped" does not count for the resource at that position. */
+function doubting(probed: Outcome, at: number | undefined): Outcome {
+  if (!probed.ok || at === undefined || probed.statuses?.[at] !== 'stopped') return probed
+  return { ...probed, statuses: probed.statuses.with(at, 'unknown') }
 }
 
 function withJobsEnded(c: Cluster, jobs: readonly Job[]): Cluster {
