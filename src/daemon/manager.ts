@@ -30,6 +30,9 @@ import type { Startup } from './startup.ts'
 import { savedOf } from './state/savedState.ts'
 import { newGroupHistory } from './status/groupHistory.ts'
 
+/** How long the end of tandemd waits for a slow disk. */
+const copyLimitMs = 2_000
+
 export interface Manager {
   start(): void
   reload(): void
@@ -78,6 +81,7 @@ export async function openManager(
   const showAlive = (): void => present.node && service.alive(hangLimitMs(present.node.state()))
   const tellMemory = memoryTeller(journal.say)
   let lostLease: StatusProblem | undefined
+  let copying: Promise<void> | undefined
   let changesLease: Present['node']
 
   function runNode(
@@ -179,7 +183,7 @@ export async function openManager(
   /** If the files have errors at a later start, tandemd uses this copy of those that are in use now. */
   function keepCopy(files: ConfigFiles, takenBack?: TakenBack): void {
     filesInForce = files
-    copy
+    copying = copy
       .save(files, present.settings, takenBack)
       .catch((error: Error) => journal.say('WARN', notCopiedText(copy.folder, error)))
   }
@@ -190,7 +194,8 @@ export async function openManager(
     const closed = Promise.all(features.map(feature => feature.close?.()))
     heldFile.close()
     sockets.close()
-    void Promise.resolve(lastWork)
+    // Without the copy, the next start would not know that a change has been taken back.
+    void Promise.all([lastWork, Promise.race([copying, sleep(copyLimitMs)])])
       .then(() => {
         journal.close()
         return Promise.race([closed, sleep(1_000)])

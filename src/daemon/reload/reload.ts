@@ -273,7 +273,7 @@ export async function stopRemoved(
 /** An agent that cannot stop its resource may be too broken to see it. So "stopped" does not count for the resource at that position. */
 function doubting(probed: Outcome, at: number | undefined): Outcome {
   if (!probed.ok || at === undefined || probed.statuses?.[at] !== 'stopped') return probed
-  return { ...probed, statuses: probed.statuses.with(at, 'unknown') }
+  return { ...probed, statuses: probed.statuses.map((status, its) => (its === at ? 'unknown' : status)) }
 }
 
 function withJobsEnded(c: Cluster, jobs: readonly Job[]): Cluster {
