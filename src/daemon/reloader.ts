@@ -251,7 +251,8 @@ export function newReloader(
     if (next === undefined) return { code: 1, text: 'the files have errors', problems, plan: [] }
     const node = present.node!
     const { code = 0, text = '' } = (await whyNotEvenTried(node, next, true)) ?? {}
-    const connection = connectionChanges(present.settings, next).map(
+    // With a folder, `tandem push` or `tandem node` asks, and has compared the keys and links itself.
+    const connection = (folder === undefined ? connectionChanges(present.settings, next) : []).map(
       ({ what }) => `${next.self} first tries ${what}, and refuses the reload if a running node is not heard then`,
     )
     const lines = planLines(node.state(), next, planOf(node.state(), next.groups))
