@@ -284,7 +284,7 @@ test(
     await expect
       .poll(() => log(alpha))
       .toMatch(/HA125.*the exact lease would prevent that, but nft fails \(exit code 1\)/)
-    await runIn(alpha.host, ['sh', '-c', 'umount "$(command -v nft)"'])
+    await runIn(alpha.host, ['sh', '-c', 'umount --lazy "$(command -v nft)"'])
     expect((await type(alpha, 'reload')).code).toBe(0)
     await untilStatus(alpha, 'no warning', ({ problems }) => problems.length === 0)
     await expect.poll(() => ip(alpha, `-o addr show to ${vip}`)).toMatch(backstop)
