@@ -42,7 +42,7 @@ export function readWatchdog(
 /**
  * Whether the watchdog resets this host even if its kernel hangs. With such a watchdog and a witness, no fence lines are needed.
  */
-export function isReliable(device: string | undefined, host: HostFacts): boolean {
+export function isReliable(device: string | undefined, host: Pick<HostFacts, 'watchdog'>): boolean {
   const facts = device === undefined ? undefined : host.watchdog?.(device)
   return facts?.isHardware === true && !facts.isVirtual && !facts.isForSystemd && !facts.cannotStop
 }

@@ -2,6 +2,7 @@
 import { exactSeconds } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { pause } from '../../system/clock.ts'
+import type { Progress } from '../../system/progress.ts'
 import { type Copy, copyAll, findMissingPrivileges, prepareCopy, tryCopy, untilUnblocked } from './copy.ts'
 import { type DatabaseState, readState } from './databaseState.ts'
 import { binlogState, formatGtids, hasReached, subtract } from './gtids.ts'
@@ -20,12 +21,6 @@ import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from './repl
 import { forgetGaps } from './riskUpkeep.ts'
 import { DatabaseError, type Session } from './session.ts'
 import { quotedName, statementsFor, unsupported } from './statements.ts'
-
-export interface Progress {
-  readonly doing: string
-  /** During the copy: the bytes copied so far, and an estimate of the total. */
-  readonly bytes?: { readonly done: number; readonly about: number }
-}
 
 export type Rebuilt =
   | { readonly from: string; readonly bytes: number; readonly tookMs: number }

@@ -39,6 +39,7 @@ export const webui: Agent = {
     ],
   },
   compared: { accounts: ['www-data', 'apache', 'nginx'], packages: ['apache2', 'nginx'], rpmPackages: ['httpd'] },
+  service: { usual: {}, unitOf: (_, [unit = '']) => unit.replace(/\.service$/, '') },
   inPacemaker: ({ args: [unit = '', ...url] }) => ({
     parts: [{ unit }],
     note: `Pacemaker checks only the unit, not whether ${withoutPasswords(url.join('::'))} answers.`,

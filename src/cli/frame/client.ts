@@ -2,11 +2,12 @@
  * Sends requests to the daemon over its unix socket and reads the answers. Each request has a time limit, so a hanging daemon
  * cannot block the command.
  */
+import { existsSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { exactSeconds } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
-import { usualFolders } from '../../common/folders.ts'
+import { setupRecordPath, usualFolders } from '../../common/folders.ts'
 import { type AnswerTo, type ControlRequest, type Outcome, termsOf, type Verb } from '../../protocol/requests.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
 
@@ -44,7 +45,7 @@ export async function ask<V extends Verb>(
 ): Promise<Reply<V>> {
   const reply = await reach(runDir, request, options)
   if (reply.ok || reply.code !== exit.notRunning || runDir !== defaultRunDir) return reply
-  const why = await fileErrorText(usualFolders.configDir)
+  const why = existsSync(setupRecordPath) ? unfinishedSetup : await fileErrorText(usualFolders.configDir)
   return why === undefined ? reply : { ...reply, why }
 }
 
@@ -114,6 +115,9 @@ function parse(text: string): Record<string, unknown> | undefined {
     return undefined
   }
 }
+
+const unfinishedSetup =
+  'the daemon is not running on this node, because "tandem setup" is not finished. No data are lost. If that command has ended, type it again, with the same options'
 
 function unreachable(error: NodeJS.ErrnoException, path: string, runDir: string): [ExitCode, string] {
   if (error.code === 'ENOENT' || error.code === 'ECONNREFUSED') {

@@ -58,7 +58,7 @@ export function addDrill(program: Command, terminal: Terminal, finish: (code: nu
     )
 }
 
-async function drillCommand(
+export async function drillCommand(
   what: DrillKind | 'list' | 'abort' | undefined,
   { runDir, yes, dryRun, json, max, port }: Flags & { readonly runDir: string },
   terminal: Terminal,

@@ -1,9 +1,11 @@
 /** What the command does for each kind of change: it refuses, starts the helpers, and outlives its terminal. */
+
 import { randomUUID } from 'node:crypto'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { connect } from '../../remote/connect.ts'
 import type { RemoteFlags } from '../../remote/options.ts'
 import { type Remote, thisHost } from '../../remote/remote.ts'
+import { holdSignals } from '../../system/holdSignals.ts'
 import { ownInstaller } from '../../system/installAdvice.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import type { Options, Outcome } from './changeOver.ts'
@@ -68,13 +70,9 @@ export async function withHelpers(
  */
 export function surviveTerminal(terminal: Terminal): () => boolean {
   let isInterrupted = false
-  for (const stream of [process.stdin, process.stdout, process.stderr])
-    stream.removeAllListeners('error').on('error', () => undefined)
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGTSTP'] as const)
-    process.on(signal, () => {
-      if (!isInterrupted)
-        terminal.err('\nPlease wait: the command ends as soon as both nodes have a cluster manager.\n')
-      isInterrupted = true
-    })
+  holdSignals(() => {
+    isInterrupted = true
+    terminal.err('\nPlease wait: the command ends as soon as both nodes have a cluster manager.\n')
+  })
   return () => isInterrupted
 }

@@ -6,16 +6,19 @@ import { isMine } from '../../common/hostNetwork.ts'
 import { suitsPingGap } from '../../common/pingRule.ts'
 import { readCheck } from '../../config/check.ts'
 import { usualKeyFile } from '../../config/fencePrograms.ts'
-import { askPassword, askText } from '../../remote/questions.ts'
+import { askPassword } from '../../remote/questions.ts'
 import type { Terminal } from '../../system/terminal.ts'
+import { askForData, type DataAnswers, type DataFlags, wantsData, whyNotForData } from './dataAnswers.ts'
 import { type Pair, readServiceAddress, type ServiceAddress, sayNetwork, sharedNetworks } from './networks.ts'
 import { pingGapMs } from './pingNode.ts'
 import { whyNoPing, whyNotUnused } from './probes.ts'
+import { type Ask, asker } from './questions.ts'
+import { wordsOnDisk } from './recipes.ts'
 import { findInstalled, isService, readServices, type Services, suggestServices } from './services.ts'
 import type { Wishes } from './texts.ts'
 import { timingOf } from './times.ts'
 
-export interface AnswerFlags {
+export interface AnswerFlags extends DataFlags {
   readonly address?: string
   readonly service: readonly string[]
   readonly check?: string
@@ -45,45 +48,16 @@ export interface Answers {
   /** The measured gap between its answers. */
   readonly pingGapMs?: number | undefined
   readonly fencing: Fencing
+  /** Only with a disk or a database. */
+  readonly data?: DataAnswers | undefined
 }
-
-interface Question<T> {
-  /** Printed before the question. */
-  readonly about?: string
-  readonly text: string
-  readonly option: string
-  readonly given: string | undefined
-  readonly usual?: string
-  /** Returns the answer, or what is wrong with the text. */
-  readonly read: (text: string) => T | string | Promise<T | string>
-}
-
-type Ask = <T extends object>(question: Question<T>) => Promise<T | string>
-
-const tries = 3
-
-/** With `--yes`, or without a terminal, a question that has a default is not asked. */
-const asker =
-  (terminal: Terminal, yes: boolean): Ask =>
-  async ({ about, text, option, given, usual, read }) => {
-    const fixed = given ?? (yes || terminal.question === undefined ? usual : undefined)
-    if (fixed !== undefined) {
-      const answer = await read(fixed)
-      return typeof answer === 'string' ? `${option.split(' ')[0]}: ${answer}` : answer
-    }
-    if (terminal.question === undefined) return `without a terminal, this command needs the option ${option}`
-    if (about !== undefined) terminal.err(`\n${about}\n`)
-    for (let tried = 0; tried < tries; tried++) {
-      const answer = await read((await askText(terminal, text, usual)) ?? '')
-      if (typeof answer !== 'string') return answer
-      terminal.err(`  ${answer}\n`)
-    }
-    return `${tries} answers to "${text}" were wrong`
-  }
 
 /** Returns the answers, or the problem. */
 export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: Terminal): Promise<Answers | string> {
+  const misplaced = whyNotForData(flags)
+  if (misplaced !== undefined) return misplaced
   const ask = asker(terminal, flags.yes === true)
+  const hasDisk = flags.disk.length > 0
   const installed = await Promise.all(pair.map(findInstalled))
   const address = await ask<ServiceAddress>({
     about: `Clients use an extra address, which moves with the services. Choose an unused one in\n${sharedNetworks(pair).map(sayNetwork).join(', or in ')}.`,
@@ -103,16 +77,19 @@ export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: T
     option: '--service NAME',
     given: flags.service.join(' ') || undefined,
     // A check without services is that of a service which runs on both machines.
-    usual: (flags.check ?? 'none') === 'none' ? suggestServices(installed[0]!) : 'none',
-    read: text => readServices(text, pair, installed),
+    // With data, nothing is guessed: a service that is left out would go on using its folder.
+    ...(!hasDisk && {
+      usual: (flags.check ?? 'none') === 'none' && !flags.database ? suggestServices(installed[0]!) : 'none',
+    }),
+    read: text => readServices(hasDisk ? wordsOnDisk(text, pair[0].installer) : text, pair, installed),
   })
   if (typeof services === 'string') return services
-  const group =
-    flags.name ?? (services.units.some(unit => /^(apache2|httpd|nginx|haproxy)$/.test(unit)) ? 'web' : 'main')
-  const health = await askCheck(services.words, group, flags.check, ask)
+  const isWeb = !wantsData(flags) && services.units.some(unit => /^(apache2|httpd|nginx|haproxy)$/.test(unit))
+  const group = flags.name ?? (isWeb ? 'web' : 'main')
+  const health = await askCheck(services.words, group, flags.check ?? (wantsData(flags) ? 'none' : undefined), ask)
   if (typeof health === 'string') return health
-  const data = await askData(services.words, flags.data, ask)
-  if (typeof data === 'string') return data
+  const declared = wantsData(flags) ? {} : await askData(services.words, flags.data, ask)
+  if (typeof declared === 'string') return declared
   const ping = await ask<PingNode>({
     about:
       'A node that reaches neither the other node nor the ping node is cut off, and stops its services.\nName a router that is always up, or none.',
@@ -123,9 +100,11 @@ export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: T
     read: text => readPing(text, pair, address),
   })
   if (typeof ping === 'string') return ping
-  const fencing = await askFencing(pair, flags, ask, terminal)
+  const data = wantsData(flags) ? await askForData(pair, services, flags, ask) : undefined
+  if (typeof data === 'string') return data
+  const fencing = data?.hasSwitches === false ? { devices: [] } : await askFencing(pair, flags, ask, terminal)
   if (typeof fencing === 'string') return fencing
-  return { address, services, group, ...health, ...data, ping: ping.address, pingGapMs: ping.gapMs, fencing }
+  return { address, services, group, ...health, ...declared, ping: ping.address, pingGapMs: ping.gapMs, fencing, data }
 }
 
 const aboutCheck = `A health check keeps the address on a machine where the service works. Write tcp://127.0.0.1:80,
@@ -194,6 +173,7 @@ the management board (Redfish), or a fence program with its parameters (see man 
 
 async function askFencing(pair: Pair, flags: AnswerFlags, ask: Ask, terminal: Terminal): Promise<Fencing | string> {
   if (flags.fence.join() === 'none') return { devices: [] }
+  const mayBeNone = !wantsData(flags)
   const optionOf = (node: string) => flags.fence.find(one => one.startsWith(`${node}=`))?.slice(node.length + 1)
   if (flags.fence.length > 0 && (flags.fence.length !== 2 || pair.some(({ name }) => optionOf(name) === undefined)))
     return `--fence: each node needs a power switch; write ${pair.map(({ name }) => `--fence ${name}=ADDRESS`).join(' ')}, or --fence none`
@@ -201,12 +181,12 @@ async function askFencing(pair: Pair, flags: AnswerFlags, ask: Ask, terminal: Te
   for (const { name } of pair) {
     const isFirst = typed.length === 0
     const answer = await ask({
-      ...(isFirst && { about: aboutFencing, usual: 'none' }),
+      ...(isFirst && mayBeNone && { about: aboutFencing, usual: 'none' }),
       text: `Power switch of ${name}`,
       option: `--fence ${name}=ADDRESS`,
       given: optionOf(name),
       read: text =>
-        (text === 'none' ? isFirst : isProgram(text) || /^[\w.:-]+$/.test(text))
+        (text === 'none' ? isFirst && mayBeNone : isProgram(text) || /^[\w.:-]+$/.test(text))
           ? { text }
           : 'write an address, or a program with its parameters, as in: fence_ipmilan ip=10.1.0.11 lanplus=1 ...',
     })

@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import { addRemoteOptions, repeatable } from '../../remote/options.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { addPrepareOptions } from './prepare.ts'
-import type { SetupFlags } from './setup.ts'
+import type { SetupFlags } from './session.ts'
 
 const about = `
 Type this command as root on the machine that is to run the services. It logs in to the other
@@ -14,6 +14,12 @@ The command asks for what the options do not say, checks both machines, and show
 do. Then it installs the missing packages, writes the files, and starts Tandem. If a step fails,
 it undoes all steps. On a pair that is set up already, it changes nothing.
 
+With --disk, the data of the services move to a disk that DRBD replicates. With --database, the
+MariaDB or MySQL of this host gets a replica. Both need --fence, --witness or --person-decides.
+The command never takes a disk that is in use, erases only what --erase names, and keeps the
+original data. If it is broken off, type it again: it undoes its steps and begins anew, or, if
+the service has already run on the new disk, it finishes them.
+
 The other node takes over after 1 s if the group has only an address and a check, there is a ping
 node, and nftables works on both machines; after 4 s with --data none; otherwise after 10 s.
 
@@ -22,6 +28,8 @@ node, and nftables works on both machines; after 4 s with --data none; otherwise
   tandem setup anna@10.0.0.2 --address 10.0.0.100 --service nginx --dry-run
   tandem setup beta --yes --address 10.0.0.100 --service nginx --ping 10.0.0.254 \\
       --fence alpha=10.1.0.11 --fence beta=10.1.0.12 --fence-user ha --fence-password-file pw
+  tandem setup beta --address 10.0.0.100 --disk /dev/vdb --service postgresql --witness gamma
+  tandem setup beta --address 10.0.0.100 --database
 
 Exit codes: 0 the pair runs, 1 a step has failed, 4 refused before anything was changed.`
 
@@ -56,6 +64,29 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
       repeatable,
       [],
     )
+    .option(
+      '--disk <device>',
+      'an empty disk on each machine, which DRBD replicates; for different names write NODE=DEVICE twice',
+      repeatable,
+      [],
+    )
+    .option('--mount <folder>', 'where the disk is mounted; the data in this folder move to the disk')
+    .option('--database', 'make a pair of the MariaDB or MySQL of this host and a replica on the other machine')
+    .option(
+      '--erase <node=what>',
+      'allow erasing a disk that is not empty (NODE=DEVICE), or the databases of the other machine (NODE=databases); can be repeated',
+      repeatable,
+      [],
+    )
+    .option(
+      '--copy-config <yes|no>',
+      'with data: copy differing settings of the services to the other machine; default: yes',
+    )
+    .option('--witness <host>', 'protect the data by a third host, which is set up too')
+    .option('--watchdog <device>', 'with data: the watchdog of each node; a database with a witness needs one')
+    .option('--person-decides', 'protect the data by taking over from a silent node only on your order')
+    .option('--prove', 'with data: at the end, prove the fencing and run a drill while a client writes, without asking')
+    .option('--undo', 'only undo a setup with data that was broken off')
     .option('--dry-run', 'check both machines and show what would be done, but change nothing', false)
   addRemoteOptions(addPrepareOptions(command))
     .addHelpText('after', about)

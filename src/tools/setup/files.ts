@@ -7,11 +7,21 @@ import { renderProblems } from '../../config/render.ts'
 import type { Answers } from './answers.ts'
 import type { Network, Pair } from './networks.ts'
 import type { NewFile, Problem } from './steps.ts'
-import { textsFor } from './texts.ts'
+import { type ProtectionLines, textsFor } from './texts.ts'
 import type { Pace } from './times.ts'
 
 const { configDir } = usualFolders
 const agentsIniPath = `${configDir}/agents.ini`
+
+/** What a disk or a database adds to the files. */
+export interface Storage {
+  /** They start before the services. */
+  readonly resources: readonly string[]
+  /** For agents.ini. */
+  readonly section?: string | undefined
+  readonly files: readonly NewFile[]
+  readonly protection?: ProtectionLines
+}
 
 /** ha.cf, haresources and authkeys; then agents.ini with a check, and the password of the power switches if there is one. */
 export function filesFor(
@@ -20,22 +30,25 @@ export function filesFor(
   links: readonly Network[],
   key: Buffer,
   pace: Pace = 'usual',
+  storage?: Storage,
 ): NewFile[] {
   const { address, services, group, check, ping, fencing } = answers
-  const { haCf, haResources, agentsIni } = textsFor({
+  const { haCf, haResources, ...texts } = textsFor({
     nodes: pair.map(({ name }) => name),
     links,
     ping,
     fences: fencing.devices,
     group,
+    protection: storage?.protection,
     resources: [
-      address.word,
-      ...services.words,
+      // With data the address is last, so that no client meets a service without them.
+      ...(storage ? [...storage.resources, ...services.words, address.word] : [address.word, ...services.words]),
       ...(check && !services.words.includes(check.resource) ? [check.resource] : []),
     ],
     check,
     pace,
   })
+  const agentsIni = [texts.agentsIni, storage?.section].filter(Boolean).join('\n') || undefined
   const hasPassword = /:\/\/[^/]*@/.test(check?.text ?? '')
   return [
     { path: `${configDir}/ha.cf`, text: haCf, mode: '644' },
@@ -43,6 +56,7 @@ export function filesFor(
     { path: `${configDir}/authkeys`, text: `auth 1\n1 sha256 ${key.toString('hex')}\n`, mode: '600' },
     ...(agentsIni === undefined ? [] : [{ path: agentsIniPath, text: agentsIni, mode: hasPassword ? '600' : '644' }]),
     ...(fencing.password === undefined ? [] : [{ path: usualKeyFile, text: `${fencing.password}\n`, mode: '600' }]),
+    ...(storage?.files ?? []),
   ]
 }
 

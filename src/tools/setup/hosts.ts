@@ -2,7 +2,7 @@
 import { comparable } from '../../common/addresses.ts'
 import { nodeInHosts } from '../../files/readFiles.ts'
 import type { Machine } from './machine.ts'
-import { type Step, script } from './steps.ts'
+import { type Step, script, undoneBy } from './steps.ts'
 
 /** No step if the file has the line already. `address` is that of `node` in the network of the clients. */
 export function hostsSteps({ remote, hosts }: Machine, node: string, address: string): Step[] {
@@ -16,7 +16,7 @@ export function hostsSteps({ remote, hosts }: Machine, node: string, address: st
       node: remote.name,
       says: `add "${address} ${node}" to /etc/hosts`,
       run: () => script(remote, add, [line]),
-      undo: () => script(remote, remove, [line]),
+      ...undoneBy(remote, remove, [line]),
     },
   ]
 }

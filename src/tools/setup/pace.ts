@@ -18,11 +18,11 @@ export interface Choice {
   readonly says: string
 }
 
-type Known = Pick<Answers, 'services' | 'ping' | 'pingGapMs' | 'hasNoData'>
+type Known = Pick<Answers, 'services' | 'ping' | 'pingGapMs' | 'hasNoData' | 'data'>
 
 const suits = ({ pingGapMs = 0 }: Known, pace: Pace): boolean => suitsPingGap(timingOf(pace), pingGapMs)
 
-const hasOnlyAddresses = ({ services }: Known): boolean => !services.words.some(isService)
+const hasOnlyAddresses = ({ services, data }: Known): boolean => data === undefined && !services.words.some(isService)
 
 export const wantsExactLease = (answers: Known): boolean =>
   hasOnlyAddresses(answers) && answers.ping !== undefined && suits(answers, 'addresses')
@@ -33,6 +33,7 @@ export function choosePace(answers: Known, whyNoLease: Problem): Choice {
     pace,
     says: `Times: the other node takes over after ${sayDuration(timesOf[pace].deadtimeMs)} of silence, because ${why}.`,
   })
+  if (answers.data) return choice('usual', 'the group has data')
   const [fastest, faster] = [timesOf.addresses, timesOf.withoutData].map(({ deadtimeMs }) => sayDuration(deadtimeMs))
   const wanted = hasOnlyAddresses(answers) ? 'addresses' : answers.hasNoData ? 'withoutData' : 'usual'
   if (!suits(answers, wanted)) {

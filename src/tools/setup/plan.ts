@@ -1,10 +1,9 @@
 /** Turns the answers into the files and steps of `tandem setup`, after the last checks that change nothing. */
 import { randomBytes } from 'node:crypto'
-import { basename } from 'node:path'
-import { usualFolders } from '../../common/folders.ts'
-import { listed } from '../../common/words.ts'
 import { packagesOf } from '../../config/fencePrograms.ts'
 import type { Answers } from './answers.ts'
+import type { DataAnswers } from './dataAnswers.ts'
+import { type DataPlan, type DataTools, planData } from './dataPlan.ts'
 import { filesFor, mistakesIn } from './files.ts'
 import { hostsSteps } from './hosts.ts'
 import type { Machine } from './machine.ts'
@@ -15,7 +14,8 @@ import { whyNoHeartbeats } from './probes.ts'
 import { programsFor } from './programs.ts'
 import { handOverStep } from './services.ts'
 import { checkStep, fenceTestStep, startStep, waitStep } from './start.ts'
-import { type NewFile, type Problem, readTexts, type Step, writeStep } from './steps.ts'
+import { filesStep, type NewFile, type Problem, type Step } from './steps.ts'
+import { findWitnessLink, witnessSteps } from './witness.ts'
 
 export interface PlanFlags extends PrepareFlags {
   readonly interface: readonly string[]
@@ -23,9 +23,15 @@ export interface PlanFlags extends PrepareFlags {
 
 export interface Plan {
   readonly files: readonly NewFile[]
+  /** With data: the steps before the service is stopped. */
   readonly steps: readonly Step[]
   /** Says which times the files have, and why. */
   readonly aboutTimes: string
+  readonly data?: DataPlan
+}
+
+export interface PlanTools extends DataTools {
+  readonly witness?: Machine | undefined
 }
 
 /** Returns the plan, or the problem. `warn` is also called while the steps run. */
@@ -33,12 +39,22 @@ export async function makePlan(
   pair: Pair,
   answers: Answers,
   flags: PlanFlags,
+  tools: PlanTools,
+): Promise<Plan | string> {
+  const links = await findLinks(pair, answers.address.network, flags.interface, tools.warn)
+  if (typeof links === 'string') return links
+  return answers.data
+    ? planWithData(pair, answers, answers.data, links, flags, tools)
+    : planWithoutData(pair, answers, links, flags, tools.warn)
+}
+
+async function planWithoutData(
+  pair: Pair,
+  answers: Answers,
+  links: readonly Network[],
+  flags: PlanFlags,
   warn: (text: string) => void,
 ): Promise<Plan | string> {
-  const [here] = pair
-  const { address, services, fencing, group } = answers
-  const links = await findLinks(pair, address.network, flags.interface, warn)
-  if (typeof links === 'string') return links
   let whyNoLease: Problem
   let isPlanned = false
   const leaseFailed = (why: string): void => {
@@ -53,48 +69,91 @@ export async function makePlan(
   )
   isPlanned = true
   const files = filesNow()
-  const mistakes = mistakesIn(files, here.name)
-  if (mistakes !== undefined) return mistakes
-  const installs = await Promise.all(
-    pair.map(async (machine, at) => {
-      const packages = [...services.packages[at]!, ...(await fencePackages(machine, fencing.devices))]
-      return planInstall(here, machine, flags, programsFor(answers), packages)
-    }),
-  )
-  const writes = await Promise.all(pair.map(machine => filesStep(machine, filesNow)))
-  const problem = [...installs, ...writes].find(one => typeof one === 'string')
-  if (problem !== undefined) return problem
-  // The machine that may serve clients already is this one, so each change reaches it last.
+  const usual = await usualSteps(pair, answers, flags, filesNow)
+  if (typeof usual === 'string') return usual
   const onBoth = (steps: (machine: Machine, at: number) => Step | Step[]): Step[] => pair.map(steps).reverse().flat()
   const steps = [
-    ...onBoth((_, at) => installs[at] as Step[]),
+    ...usual.install,
     ...onBoth((_, at) => (whyNoLease === undefined ? leases[at]! : [])),
-    ...onBoth((_, at) => writes[at] as Step),
-    ...onBoth((machine, at) => hostsSteps(machine, pair[1 - at]!.name, address.network[1 - at]!.address)),
-    ...onBoth(machine => (services.units.length === 0 ? [] : handOverStep(machine, services.units))),
+    ...usual.write,
+    ...onBoth((_, at) => usual.handOver[at]!),
     ...onBoth(({ remote }) => checkStep(remote, warn)),
     // The undo must stop the other node first: otherwise that one would take over.
     ...pair.map(({ remote }) => startStep(remote)),
-    ...onBoth(({ remote }) => (fencing.devices.length === 0 ? [] : fenceTestStep(remote))),
-    waitStep(here.remote, group),
+    ...onBoth(({ remote }) => (answers.fencing.devices.length === 0 ? [] : fenceTestStep(remote))),
+    waitStep(pair[0].remote, answers.group),
   ]
   return { files, steps, aboutTimes: choosePace(answers, whyNoLease).says }
 }
 
-/** A file that is replaced, such as a haresources without ha.cf, is kept beside the new one. */
-export async function filesStep({ remote }: Machine, filesNow: () => readonly NewFile[]): Promise<Step | string> {
-  const files = filesNow()
-  const texts = await readTexts(
-    remote,
-    files.map(({ path }) => path),
+/** The warning of `tandem check` that nothing protects the data, as with a watchdog that does not count. */
+const unprotected = ['HA163']
+
+export async function planWithData(
+  pair: Pair,
+  answers: Answers,
+  wanted: DataAnswers,
+  found: readonly Network[],
+  flags: PlanFlags,
+  tools: PlanTools,
+): Promise<Plan | string> {
+  const [here, there] = pair
+  const { witness } = tools
+  const link = witness && (await findWitnessLink(pair, found[0]!, witness))
+  if (typeof link === 'string') return link
+  const links = link ? found.with(0, [found[0]![0], { ...found[0]![1], device: link.device }]) : found
+  const data = await planData(pair, answers, wanted, links, tools)
+  if (typeof data === 'string') return data
+  const storage = { ...data.storage, protection: { ...wanted, witness: link } }
+  const files = filesFor(pair, answers, links, randomBytes(32), 'usual', storage)
+  const usual = await usualSteps(pair, answers, flags, () => files, data)
+  if (typeof usual === 'string') return usual
+  const ofWitness = witness ? await witnessSteps(here, witness, flags, files) : []
+  if (typeof ofWitness === 'string') return ofWitness
+  // Before the start, most warnings only say that the copy is not finished. The last status shows those that remain.
+  const check = ({ remote }: Machine): Step => checkStep(remote, () => undefined, unprotected)
+  const steps = [
+    ...[...data.first, ...usual.install, ...data.checks, ...usual.handOver[1]!, ...data.settings, ...usual.write],
+    ...[...data.prepare, check(there), ...ofWitness],
+  ]
+  const stopped = [...usual.handOver[0]!, ...data.stopped, check(here)]
+  return {
+    files: [...files, ...data.shown],
+    steps,
+    aboutTimes: choosePace(answers, undefined).says,
+    data: { ...data, stopped },
+  }
+}
+
+/**
+ * The steps that each pair needs. The machine that may serve clients already is this one, so each change reaches it last.
+ * `handOver` is in the order of the pair.
+ */
+async function usualSteps(pair: Pair, answers: Answers, flags: PlanFlags, filesNow: () => NewFile[], data?: DataPlan) {
+  const [here] = pair
+  const { address, services, fencing } = answers
+  const mistakes = mistakesIn(filesNow(), here.name)
+  if (mistakes !== undefined) return mistakes
+  const programs = [...programsFor(answers), ...(data?.programs ?? [])]
+  const installs = await Promise.all(
+    pair.map(async (machine, at) => {
+      const ofServices = [...services.packages[at]!, ...(machine === here ? [] : (data?.packages ?? []))]
+      const packages = [...new Set(ofServices), ...(await fencePackages(machine, fencing.devices))]
+      return planInstall(here, machine, flags, programs, packages)
+    }),
   )
-  if (typeof texts === 'string') return texts
-  const kept = files.flatMap(({ path, text }, at): NewFile[] =>
-    texts[at] === undefined || texts[at] === text ? [] : [{ path: `${path}.old`, text: texts[at], mode: '600' }],
+  const writes = await Promise.all(pair.map(machine => filesStep(machine, filesNow)))
+  const handOvers = await Promise.all(
+    pair.map(machine => (services.units.length === 0 ? [] : handOverStep(machine, services.units))),
   )
-  const names = (some: readonly NewFile[]): string => listed(some.map(({ path }) => basename(path)))
-  const keeps = kept.length === 0 ? '' : `; keep what is there as ${names(kept)}`
-  return writeStep(remote, `write ${names(files)} in ${usualFolders.configDir}${keeps}`, () => [...kept, ...filesNow()])
+  const problem = [...installs, ...writes, ...handOvers].find(one => typeof one === 'string')
+  if (problem !== undefined) return problem
+  const hosts = pair.map((machine, at) => hostsSteps(machine, pair[1 - at]!.name, address.network[1 - at]!.address))
+  return {
+    install: (installs as Step[][]).toReversed().flat(),
+    write: [...(writes as Step[]).toReversed(), ...hosts.toReversed().flat()],
+    handOver: handOvers.map(step => [step as Step | Step[]].flat()),
+  }
 }
 
 /** The networks that pass heartbeats. Another network than that of the clients is left out if it fails, unless it was named. */

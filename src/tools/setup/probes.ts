@@ -125,3 +125,16 @@ export async function whyNoPing(pair: Pair, address: string): Promise<Problem> {
   const deaf = pair.find((_, at) => ![0, 127].includes(results[at]!.code))
   return deaf && `${address} does not answer a ping from ${deaf.name}; write a router that does, or none`
 }
+
+/** Where nothing listens yet, an open port refuses the connection. A firewall answers otherwise, or not at all. */
+export async function whyPortIsClosed(pair: Pair, network: Network, port: number, user: string): Promise<Problem> {
+  for (const [at, { remote, name }] of pair.entries()) {
+    const [from, to] = [network[at]!.address, network[1 - at]!.address]
+    const { code, stderr } = await remote.run(['bash', '-c', 'exec 3<>"/dev/tcp/$0/$1"', to, `${port}`], {
+      timeoutMs: 8_000,
+    })
+    if (code !== 0 && !stderr.includes('Connection refused'))
+      return `${name} does not reach TCP port ${port} of ${to}, which ${user} needs\nOpen that port for ${from} in the firewall of ${pair[1 - at]!.name}, and in each one on the way.`
+  }
+  return undefined
+}

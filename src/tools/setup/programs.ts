@@ -1,9 +1,12 @@
-/** The programs that the package of Tandem only recommends. Small systems install no recommended packages. */
+/** The programs that the package of Tandem does not depend on. Small systems install no recommended packages. */
 import { packageName } from '../../common/packages.ts'
 import type { Answers } from './answers.ts'
 import type { Machine } from './machine.ts'
 
-const packages = { ping: 'iputils-ping', arping: 'iputils-arping', nft: 'nftables' } as const
+const recommended = { ping: 'iputils-ping', arping: 'iputils-arping', nft: 'nftables' } as const
+
+/** The others are for a replicated disk. */
+const packages = { ...recommended, drbdadm: 'drbd-utils', rsync: 'rsync', 'mkfs.ext4': 'e2fsprogs' } as const
 
 export type Program = keyof typeof packages
 
@@ -16,7 +19,8 @@ export const programsFor = ({ ping, fencing }: Pick<Answers, 'ping' | 'fencing'>
 
 export async function programsOn(machine: Machine): Promise<Program[]> {
   const found: Program[] = []
-  for (const program of Object.keys(packages) as Program[]) if (await hasProgram(machine, program)) found.push(program)
+  for (const program of Object.keys(recommended) as Program[])
+    if (await hasProgram(machine, program)) found.push(program)
   return found
 }
 

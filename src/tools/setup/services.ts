@@ -2,12 +2,13 @@
 import { builtin, builtins } from '../../agents/builtins.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { ownNameOf, packageOfService } from '../../common/packages.ts'
+import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { closestWord } from '../../config/problem.ts'
 import { failureOf } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
-import { type Step, script } from './steps.ts'
+import { patient, type Step, script, undoneBy } from './steps.ts'
 
 /** What a machine has that haresources can name. */
 export interface Installed {
@@ -76,23 +77,30 @@ export function readServices(text: string, pair: Pair, installed: readonly Insta
   return `there is no service "${unknown}" on ${where}; ${meant ? `did you mean ${meant}?` : 'install it there first, or correct its name'}`
 }
 
-/** Stops the units and disables them. The undo enables and starts those again that were so before. */
-export function handOverStep({ remote, name }: Machine, units: readonly string[]): Step {
-  const systemctl = (verb: string, some: readonly string[]) =>
-    some.length === 0 ? undefined : script(remote, `systemctl -q ${verb} -- "$@"`, some, { timeoutMs: 300_000 })
-  let before: string[] = []
-  const were = (state: string): string[] => units.filter((_, at) => before[at]?.split('\n').includes(state))
+/** systemctl does not wait for the parts of a unit, such as the clusters of PostgreSQL, unless they are named too. */
+const stopWithParts = `parts=$(systemctl show --value -p ConsistsOf -- "$@" 2>/dev/null) || :
+systemctl -q disable --now -- "$@"; [ -z "$(echo $parts)" ] || systemctl -q stop -- $parts; sync`
+
+/**
+ * Returns the step that stops the units and disables them, or the problem. The undo enables and starts those again that are so
+ * now.
+ */
+export async function handOverStep({ remote, name }: Machine, units: readonly string[]): Promise<Step | string> {
+  const shown = await remote.run(['systemctl', 'show', '-p', 'UnitFileState,ActiveState', '--', ...units])
+  if (shown.code !== 0) return failureOf(shown)
+  const before = shown.stdout.split('\n\n')
+  const restore = (verb: string, state: string): string[] => {
+    const some = units.filter((_, at) => before[at]?.split('\n').includes(state))
+    return some.length === 0 ? [] : [`systemctl -q ${verb} -- ${some.map(shellWord).join(' ')}`]
+  }
+  const them = units.length > 1 ? 'them' : 'it'
   return {
     node: name,
-    says: `stop ${listed(units)}, and disable ${units.length > 1 ? 'them' : 'it'} at boot; from now on Tandem starts ${units.length > 1 ? 'them' : 'it'}`,
-    async run() {
-      const shown = await remote.run(['systemctl', 'show', '-p', 'UnitFileState,ActiveState', '--', ...units])
-      if (shown.code !== 0) return failureOf(shown)
-      before = shown.stdout.split('\n\n')
-      return systemctl('disable --now', units)
-    },
-    undo: async () =>
-      (await systemctl('enable', were('UnitFileState=enabled'))) ??
-      (await systemctl('start', were('ActiveState=active'))),
+    says: `stop ${listed(units)}, and disable ${them} at boot; from now on Tandem starts ${them}`,
+    run: () => script(remote, stopWithParts, units, patient),
+    ...undoneBy(
+      remote,
+      [...restore('enable', 'UnitFileState=enabled'), ...restore('start', 'ActiveState=active')].join('\n'),
+    ),
   }
 }

@@ -1,69 +1,104 @@
 /** `tandem setup NODE`: makes a pair of this host and another machine. */
-import { statusCommand } from '../../cli/status/statusCommand.ts'
 import { exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { withoutKeys } from '../../common/untrustedText.ts'
-import { connect } from '../../remote/connect.ts'
-import type { RemoteFlags } from '../../remote/options.ts'
 import { confirm } from '../../remote/questions.ts'
 import { thisHost } from '../../remote/remote.ts'
 import { failOn, type Terminal, wrap } from '../../system/terminal.ts'
-import { type AnswerFlags, type Answers, collectAnswers } from './answers.ts'
+import { type Answers, collectAnswers } from './answers.ts'
+import { lastSteps, startSteps } from './carryData.ts'
+import { wantsData } from './dataAnswers.ts'
+import { goOn, installServiceHere, runWithData } from './dataSetup.ts'
+import type { ProgressBar } from './diskSteps.ts'
 import { inspect, type Machine, whyNotFree } from './machine.ts'
 import { type Pair, sayNoNetwork, sharedNetworks } from './networks.ts'
-import { makePlan, type Plan, type PlanFlags } from './plan.ts'
+import { makePlan, type Plan } from './plan.ts'
 import { whyUnfit } from './prepare.ts'
+import { asker } from './questions.ts'
+import { claimHost, readRecord } from './record.ts'
+import { barOn, openLogins, refuseOn, type Session, type SetupFlags, showStatus } from './session.ts'
 import { carryOut, type Problem, readTexts, renderSteps } from './steps.ts'
-
-export interface SetupFlags extends RemoteFlags, AnswerFlags, PlanFlags {
-  readonly color: boolean
-}
-
-const refuseOn = (terminal: Terminal) => (why: string) => failOn(terminal)(exit.refused, `${why}\nNothing was changed.`)
 
 /** Runs the command for `[USER@]HOST`, and returns its exit code. */
 export async function setup(target: string, flags: SetupFlags, terminal: Terminal): Promise<number> {
   const refuse = refuseOn(terminal)
   if (process.getuid?.() !== 0) return refuse('only root can set up a cluster: run this with sudo')
-  const [, user = flags.user, host = ''] = /^(?:(.+)@)?(.*)$/.exec(target) ?? []
   const here = await inspect(thisHost())
   if (typeof here === 'string') return refuse(here)
-  if (host.toLowerCase() === here.name) return refuse(`${host} is this host; name the other machine`)
-  // A small machine can be slow while it installs packages, and after a lost connection nothing can be undone there.
-  const remote = await connect(host, { ...flags, user, terminal, silenceMs: 45_000 })
-  if (typeof remote === 'string') return refuse(remote)
+  if (target.replace(/.*@/, '').toLowerCase() === here.name)
+    return refuse(`${here.name} is this host; name the other machine`)
+  const logins = openLogins(flags, terminal)
+  const session = { target, flags, terminal, logins }
   try {
-    const there = await inspect(remote)
-    if (typeof there === 'string') return refuse(there)
-    const pair = [here, there] as const
-    if (here.nodes?.includes(there.name) && here.nodes.includes(here.name)) return await again(pair, flags, terminal)
-    if (here.nodes !== undefined && here.managers.includes('tandemd'))
-      return refuse(
-        `${here.name} is already in a cluster; to add ${there.name} to it, type: tandem node add ${there.name}`,
-      )
-    const problem = whyNotFree(here) ?? whyUnfit(here, there, flags)
-    if (problem !== undefined) return refuse(problem)
-    return sharedNetworks(pair).length === 0 ? refuse(sayNoNetwork(pair)) : await makePair(pair, flags, terminal)
+    const record = await readRecord(here.remote)
+    if (typeof record === 'string') return refuse(record)
+    const busy = flags.dryRun || !(record || wantsData(flags)) ? undefined : await claimHost(here.remote)
+    if (busy !== undefined) return refuse(busy)
+    if (record === undefined)
+      return flags.undo ? refuse('no setup was broken off on this host') : await begin(here, session)
+    const code = await goOn(here, record, session)
+    if (code !== undefined) return code
+    const undone = await inspect(thisHost())
+    return typeof undone === 'string' ? refuse(undone) : await begin(undone, session)
   } finally {
-    remote.close()
+    logins.close()
   }
 }
 
-async function makePair(pair: Pair, flags: SetupFlags, terminal: Terminal): Promise<number> {
+async function begin(here: Machine, session: Session): Promise<number> {
+  const { target, flags, terminal, logins } = session
   const refuse = refuseOn(terminal)
-  const answers = await collectAnswers(pair, flags, terminal)
-  if (typeof answers === 'string') return refuse(answers)
+  const there = await logins.meet(target)
+  if (typeof there === 'string') return refuse(there)
+  const pair = [here, there] as const
+  if (here.nodes?.includes(there.name) && here.nodes.includes(here.name)) return again(pair, flags, terminal)
+  if (here.nodes !== undefined && here.managers.includes('tandemd'))
+    return refuse(
+      `${here.name} is already in a cluster; to add ${there.name} to it, type: tandem node add ${there.name}`,
+    )
+  const problem = whyNotFree(here) ?? whyUnfit(here, there, flags)
+  if (problem !== undefined) return refuse(problem)
+  return sharedNetworks(pair).length === 0 ? refuse(sayNoNetwork(pair)) : makePair(pair, session)
+}
+
+async function makePair(pair: Pair, session: Session): Promise<number> {
+  const { flags, terminal, logins } = session
+  const refuse = refuseOn(terminal)
+  const given = await collectAnswers(pair, flags, terminal)
+  if (typeof given === 'string') return refuse(given)
+  const witness = given.data?.witness === undefined ? undefined : await logins.meet(given.data.witness)
+  if (typeof witness === 'string') return refuse(witness)
+  const notFree = witness && whyNotFree(witness)
+  if (notFree) return refuse(notFree)
   terminal.out(`\nChecking ${pair[0].name} and ${pair[1].name} ...\n`)
+  const answers = given.data ? await installServiceHere(pair, given, given.data, session) : given
+  if (typeof answers === 'string') return refuse(answers)
   const warn = (text: string): void => terminal.out(`  ${wrap(`warning: ${text}`, 94).join('\n    ')}\n`)
-  const plan = await makePlan(pair, answers, flags, warn)
-  if (typeof plan === 'string') return refuse(plan)
-  terminal.out(renderPlan(plan, answers))
+  const tools = {
+    warn,
+    witness,
+    ask: asker(terminal, flags.yes === true),
+    bar: barOn(terminal),
+    copyConfig: flags.copyConfig,
+  }
+  const plan = await makePlan(pair, answers, flags, tools)
+  const giveUp = (why: string): number =>
+    answers === given ? refuse(why) : failOn(terminal)(exit.refused, `${why}\nOnly the packages were installed.`)
+  if (typeof plan === 'string') return giveUp(plan)
+  terminal.out(renderPlan(pair, plan, answers, tools.bar))
   if (flags.dryRun) {
     terminal.out('Nothing was changed, because of --dry-run.\n')
     return exit.done
   }
   if (!(await confirm(terminal, 'Go on?', flags.yes)))
-    return refuse('not confirmed; to go on without the question, add --yes')
+    return giveUp('not confirmed; to go on without the question, add --yes')
+  if (plan.data) {
+    const hosts = [
+      { name: pair[1].name, target: session.target },
+      ...(witness ? [{ name: witness.name, target: given.data!.witness! }] : []),
+    ]
+    return runWithData(pair, plan.steps, plan.data, hosts, session)
+  }
   const problem = await carryOut(plan.steps, terminal)
   if (problem !== undefined) return failOn(terminal)(exit.failed, problem)
   const next = answers.fencing.devices.length > 0 ? 'tandem fence prove\n  tandem drill node' : 'tandem drill'
@@ -72,16 +107,22 @@ async function makePair(pair: Pair, flags: SetupFlags, terminal: Terminal): Prom
   return exit.done
 }
 
-function renderPlan({ files, steps, aboutTimes }: Plan, { fencing }: Answers): string {
+function renderPlan(
+  pair: Pair,
+  { files, steps, aboutTimes, data }: Plan,
+  { fencing }: Answers,
+  bar: ProgressBar,
+): string {
   const shown = files.filter(({ mode }) => mode === '644')
   const texts = shown.map(({ path, text }) => `${path}\n${withoutKeys(text).replace(/^(?=.)/gm, '    ')}`)
+  const paragraph = (text: string): string => `${wrap(text, 96).join('\n')}\n\n`
+  const later = data ? [...data.stopped, ...startSteps(pair, data.outline), ...lastSteps(pair, data.outline, bar)] : []
   const risk =
-    fencing.devices.length > 0 ? '' : 'Without fencing, do not add a shared disk or a database to this pair.\n\n'
-  return `\n${texts.join('')}\n${wrap(aboutTimes, 96).join('\n')}\n\n${renderSteps(steps)}\n${risk}`
+    fencing.devices.length > 0 ? '' : paragraph('Without fencing, do not add a shared disk or a database to this pair.')
+  const brokenOff = 'If a power cut or a lost connection breaks this command off, type it again. No data are lost.'
+  const end = data ? paragraph(data.aboutStop) + paragraph(brokenOff) : risk
+  return `\n${texts.join('')}\n${paragraph(aboutTimes)}${renderSteps([...steps, ...later])}\n${end}`
 }
-
-const showStatus = ({ color }: SetupFlags, terminal: Terminal): Promise<number> =>
-  statusCommand({ runDir: usualFolders.runDir, json: false, links: false, watch: false, color }, terminal)
 
 /** This host is in a cluster with the other machine already. Nothing is changed; the command only says what to type. */
 async function again(pair: Pair, flags: SetupFlags, terminal: Terminal): Promise<number> {
@@ -96,11 +137,13 @@ async function again(pair: Pair, flags: SetupFlags, terminal: Terminal): Promise
     return refuse(whyNotFree(here.managers.includes('heartbeat') ? here : there) ?? already)
   if (here.configuration !== there.configuration)
     return refuse(`${already}, but their files differ\nOn the node with the right files, type: tandem push`)
-  const present = here.configuration.replace(/#.*/g, '').split(/[\s/=]+/)
-  const given = [flags.address, flags.ping, flags.name, ...flags.service, ...flags.interface, ...flags.fence]
+  const present = here.configuration.replace(/#.*/g, '').split(/[\s/=]+|::/)
+  const ofData = [flags.mount, flags.disk.length > 0 ? 'drbddisk' : undefined, flags.database ? 'mysqlrole' : undefined]
+  const given = [flags.address, flags.ping, flags.name, ...flags.service, ...flags.interface, ...flags.fence, ...ofData]
   const other =
-    given.flatMap(text => text?.split(/[\s,/=]+/) ?? []).find(word => word !== 'none' && !present.includes(word)) ??
-    (await missingWish(here, flags))
+    given
+      .flatMap(text => text?.split(/[\s,/=]+|::/) ?? [])
+      .find(word => !['', 'none'].includes(word) && !present.includes(word)) ?? (await missingWish(here, flags))
   if (other !== undefined)
     return refuse(
       `${already}, and their files do not have "${other}"\nEdit the files in ${usualFolders.configDir}, then type: tandem push`,

@@ -9,7 +9,7 @@ import { type Problem, type Step, script } from './steps.ts'
 
 /** The part of `tandem check --live --format json` that is used here. */
 interface Checked {
-  readonly problems: readonly (Finding & { readonly why: string; readonly fix: string })[]
+  readonly problems: readonly (Finding & { readonly code: string; readonly why: string; readonly fix: string })[]
   readonly live?: { readonly resources: readonly CheckedResource[]; readonly host: Finding[] }
 }
 
@@ -28,14 +28,18 @@ async function askJson<T>(remote: Remote, words: readonly string[]): Promise<T |
   }
 }
 
-export const checkStep = (remote: Remote, warn: (text: string) => void): Step => ({
+/** @param errors the codes of warnings that count as errors. */
+export const checkStep = (remote: Remote, warn: (text: string) => void, errors: readonly string[] = []): Step => ({
   node: remote.name,
   says: 'check the files, and that each resource can start',
   async run() {
     const checked = await askJson<Checked>(remote, ['check', '--live', '--no-ssh', '--format', 'json'])
     if (typeof checked === 'string') return checked
     const findings = [
-      ...checked.problems.map(({ level, text, why, fix }) => ({ level, text: `${text}: ${why}; ${fix}` })),
+      ...checked.problems.map(({ level, code, text, why, fix }) => ({
+        level: errors.includes(code) ? 'error' : level,
+        text: `${text}: ${why}; ${fix}`,
+      })),
       ...(checked.live?.resources.flatMap(one => one.findings) ?? []),
       ...(checked.live?.host ?? []),
     ]
@@ -76,21 +80,35 @@ const settleMs = 150_000
 const isSettled = ({ state, groups, problems }: Status): boolean =>
   state === 'ok' || (groups.every(isWell) && problems.length > 0 && problems.every(({ code }) => code === 'LATE'))
 
+export const askStatus = (remote: Remote): Promise<Status | string> => askJson<Status>(remote, ['status', '--json'])
+
+/** Waits until the status is `done`. The time limit begins anew each time that something `goes on`. */
+export async function untilStatus(
+  remote: Remote,
+  judge: (status: Status) => 'done' | 'not yet' | 'goes on',
+  interrupt?: AbortSignal,
+): Promise<Problem> {
+  for (let end = performance.now() + settleMs; !interrupt?.aborted; await sleep(1000)) {
+    const status = await askStatus(remote)
+    const verdict = typeof status === 'string' ? 'not yet' : judge(status)
+    if (verdict === 'done') break
+    if (verdict === 'goes on') end = performance.now() + settleMs
+    if (performance.now() > end)
+      return typeof status === 'string'
+        ? status
+        : [status.headline, ...status.problems.map(({ text }) => text)].join('\n')
+  }
+  return undefined
+}
+
+/** A node that returns may need long for its resync. */
+const isCopying = ({ drbd = [] }: Status): boolean => drbd.some(({ resync }) => resync !== undefined)
+
 export const waitStep = (remote: Remote, group: string): Step => ({
   node: remote.name,
   says: `wait until ${group} runs, and the other node can take it over`,
-  async run(): Promise<Problem> {
-    const end = performance.now() + settleMs
-    for (;;) {
-      const status = await askJson<Status>(remote, ['status', '--json'])
-      if (typeof status !== 'string' && isSettled(status)) return undefined
-      if (performance.now() > end)
-        return typeof status === 'string'
-          ? status
-          : [status.headline, ...status.problems.map(({ text }) => text)].join('\n')
-      await sleep(1000)
-    }
-  },
+  run: interrupt =>
+    untilStatus(remote, status => (isSettled(status) ? 'done' : isCopying(status) ? 'goes on' : 'not yet'), interrupt),
 })
 
 export const fenceTestStep = (remote: Remote): Step => ({

@@ -1,4 +1,7 @@
 /** Changes on nodes that can be shown before they are made, and that are undone if a later one fails. */
+import { basename, dirname } from 'node:path'
+import { shellWord } from '../../common/shellWord.ts'
+import { listed } from '../../common/words.ts'
 import { failureOf, notFinished, type Remote, type RunOptions } from '../../remote/remote.ts'
 import { type Terminal, wrap } from '../../system/terminal.ts'
 
@@ -9,9 +12,31 @@ export interface Step {
   readonly node: string
   /** What the step does, as in `install the package nginx`. */
   readonly says: string
-  readonly run: () => Promise<Problem>
+  /** A step that can take long ends early after `interrupt`. */
+  readonly run: (interrupt?: AbortSignal) => Promise<Problem>
   /** Also called if `run` itself has failed halfway. Missing if the step changes nothing. */
   readonly undo?: () => Promise<Problem>
+  /**
+   * The undo as a shell script, which a later call of the command can run after a power cut. It must work whether the step has run
+   * wholly, partly or not at all, and also a second time.
+   */
+  readonly undoScript?: string
+}
+
+/** For a step that starts or stops a service. */
+export const patient: RunOptions = { timeoutMs: 900_000 }
+
+/** For a step whose time grows with the data. */
+export const endless: RunOptions = { timeoutMs: 14 * 24 * 3_600_000 }
+
+/** The undo of a step as a script, with `args` as $1, $2 and so on. */
+export function undoneBy(
+  remote: Remote,
+  text: string,
+  args: readonly string[] = [],
+): Required<Pick<Step, 'undo' | 'undoScript'>> {
+  const undoScript = `set -- ${args.map(shellWord).join(' ')}\n${text}`
+  return { undoScript, undo: () => script(remote, undoScript, [], patient) }
 }
 
 /** Runs a shell script on the node, with `args` as $1, $2 and so on. */
@@ -21,8 +46,19 @@ export async function script(
   args: readonly string[] = [],
   options: RunOptions = {},
 ): Promise<Problem> {
+  const lines = await printedLines(remote, text, args, options)
+  return typeof lines === 'string' ? lines : undefined
+}
+
+/** Runs a script as `script` does. Returns the lines that it prints, without empty ones, or the problem. */
+export async function printedLines(
+  remote: Remote,
+  text: string,
+  args: readonly string[] = [],
+  options: RunOptions = {},
+): Promise<string[] | string> {
   const result = await remote.run(['sh', '-ec', text, 'sh', ...args], options)
-  if (result.code === 0) return undefined
+  if (result.code === 0) return result.stdout.split('\n').filter(line => line !== '')
   const isComplete = result.code !== notFinished.timedOut && result.stderr.trim() !== ''
   return isComplete ? result.stderr.trim().split('\n').slice(-5).join('\n') : failureOf(result)
 }
@@ -41,17 +77,28 @@ export function renderSteps(steps: readonly Step[]): string {
  * together with what could not be undone.
  */
 export async function carryOut(steps: readonly Step[], terminal: Terminal): Promise<Problem> {
-  let isInterrupted = false
+  const interrupt = new AbortController()
   terminal.whenInterrupted(() => {
-    isInterrupted = true
+    interrupt.abort()
     terminal.err('\ntandem: please wait until this step has ended; then all steps are undone\n')
   })
-  for (const [at, step] of steps.entries()) {
+  const begun: Step[] = []
+  const why = await runSteps(steps, terminal, interrupt.signal, async step => void begun.push(step))
+  return why && `${why}\n${await undo(begun, terminal)}`
+}
+
+/** Runs the steps in order, until one fails or is interrupted. Returns why. A step runs only if `before` has succeeded for it. */
+export async function runSteps(
+  steps: readonly Step[],
+  terminal: Terminal,
+  interrupt?: AbortSignal,
+  before?: (step: Step) => Promise<Problem>,
+): Promise<Problem> {
+  for (const step of steps) {
     terminal.out(`${step.node}: ${step.says}\n`)
-    const problem = await step.run()
-    if (problem === undefined && !isInterrupted) continue
-    const why = problem === undefined ? 'interrupted' : `this step has failed on ${step.node}: ${step.says}\n${problem}`
-    return `${why}\n${await undo(steps.slice(0, at + 1), terminal)}`
+    const problem = (await before?.(step)) ?? (await step.run(interrupt))
+    if (interrupt?.aborted) return 'interrupted'
+    if (problem !== undefined) return `this step has failed on ${step.node}: ${step.says}\n${problem}`
   }
   return undefined
 }
@@ -85,11 +132,12 @@ export interface NewFile {
 /** Takes path, mode and size of each file as arguments, and their texts as input. A file appears whole, or not at all. */
 const writeAll = `umask 077
 while [ $# -gt 0 ]; do
+  [ -d "\${1%/*}" ] || (umask 022; mkdir -p "\${1%/*}")
   head -c "$3" >"$1.new"; [ "$(wc -c <"$1.new")" = "$3" ] || { rm "$1.new"; exit 1; }
   chmod "$2" "$1.new"; sync "$1.new"; mv "$1.new" "$1"; sync "\${1%/*}"; shift 3
 done`
 
-function write(remote: Remote, files: readonly NewFile[]): Promise<Problem> {
+export function writeFiles(remote: Remote, files: readonly NewFile[]): Promise<Problem> {
   const args = files.flatMap(({ path, mode, text }) => [path, mode, `${Buffer.byteLength(text)}`])
   return script(remote, writeAll, args, { input: files.map(({ text }) => text).join('') })
 }
@@ -109,14 +157,41 @@ export function writeStep(remote: Remote, says: string, filesNow: () => readonly
       )
       if (typeof texts === 'string') return texts
       before = texts
-      return write(remote, files)
+      return writeFiles(remote, files)
     },
     async undo() {
       const texts = before
       if (texts === undefined) return undefined
       const added = files.flatMap(({ path }, at) => (texts[at] === undefined ? path : []))
       const replaced = files.flatMap((file, at) => (texts[at] === undefined ? [] : { ...file, text: texts[at] }))
-      return (await script(remote, 'rm -f -- "$@"', added)) ?? write(remote, replaced)
+      return (await script(remote, 'rm -f -- "$@"', added)) ?? writeFiles(remote, replaced)
     },
+  }
+}
+
+/** A file that is replaced, such as a haresources without ha.cf, is kept beside the new one. */
+export async function filesStep(
+  { remote }: { readonly remote: Remote },
+  filesNow: () => readonly NewFile[],
+): Promise<Step | string> {
+  const files = filesNow()
+  const texts = await readTexts(
+    remote,
+    files.map(({ path }) => path),
+  )
+  if (typeof texts === 'string') return texts
+  const kept = files.flatMap(({ path, text }, at): NewFile[] =>
+    texts[at] === undefined || texts[at] === text ? [] : [{ path: `${path}.old`, text: texts[at], mode: '600' }],
+  )
+  const names = (some: readonly NewFile[]): string => listed(some.map(({ path }) => basename(path)))
+  const places = [...new Set(files.map(({ path }) => dirname(path)))].map(
+    folder => `${names(files.filter(({ path }) => dirname(path) === folder))} in ${folder}`,
+  )
+  const keeps = kept.length === 0 ? '' : `; keep what is there as ${names(kept)}`
+  const restore = ({ path }: NewFile, text: string | undefined): string =>
+    text === undefined ? `rm -f ${shellWord(path)}` : `printf %s ${shellWord(text)} >${shellWord(path)}`
+  return {
+    ...writeStep(remote, `write ${places.join(', and ')}${keeps}`, () => [...kept, ...filesNow()]),
+    undoScript: [...files, ...kept].map((file, at) => restore(file, texts[at])).join('\n'),
   }
 }

@@ -3,6 +3,13 @@ import { sayDuration as say } from '../../common/duration.ts'
 import { writeDuration as write } from '../../config/values.ts'
 import { type Pace, timesOf } from './times.ts'
 
+export interface ProtectionLines {
+  /** `device` is the interface of the nodes that leads to its address. */
+  readonly witness?: { readonly name: string; readonly device: string; readonly address: string } | undefined
+  readonly watchdog?: string | undefined
+  readonly personDecides?: boolean | undefined
+}
+
 export interface Wishes {
   /** The first one is the home of the group. */
   readonly nodes: readonly string[]
@@ -11,8 +18,10 @@ export interface Wishes {
   readonly ping?: string | undefined
   /** For each node, its fence line after its name. */
   readonly fences?: readonly string[]
+  /** What protects the data, besides fence lines. */
+  readonly protection?: ProtectionLines | undefined
   readonly group: string
-  /** As haresources has them, the address first. */
+  /** As haresources has them, in the order of their start. */
   readonly resources: readonly string[]
   /** A health check for one of the resources, such as `healthy::proxy`. */
   readonly check?: { readonly resource: string; readonly text: string } | undefined
@@ -32,7 +41,7 @@ export function textsFor(wishes: Wishes): Texts {
   return { haCf: haCfFor(wishes), haResources: `${words.join(' ')}\n`, agentsIni: check && agentsIni(check) }
 }
 
-interface ClusterWishes extends Pick<Wishes, 'nodes' | 'links' | 'ping' | 'fences' | 'pace'> {
+interface ClusterWishes extends Pick<Wishes, 'nodes' | 'links' | 'ping' | 'fences' | 'protection' | 'pace'> {
   /** Interfaces for heartbeats, where the addresses of the nodes are not known. */
   readonly broadcasts?: readonly string[]
   readonly autoFailback?: boolean
@@ -45,9 +54,14 @@ export function haCfFor(wishes: ClusterWishes): string {
   // A node ignores the line with its own address. So each line names the interface of the node that sends to that address.
   const ucast = (network: Wishes['links'][number]): string[][] =>
     network.map((to, at) => [`ucast ${network[1 - at]!.device} ${to.address}`, `heartbeats to ${nodes[at]}`])
-  const isUnguarded = ping === undefined && fences.length === 0
+  const { witness, watchdog, personDecides } = wishes.protection ?? {}
+  const isUnguarded = ping === undefined && fences.length === 0 && witness === undefined
+  const split = personDecides
+    ? ['split_policy wait', 'if the network fails, the services stay where they are']
+    : ['split_policy take', 'if the network fails, BOTH nodes run the services']
   const lines = [
     [`node ${nodes.join(' ')}`],
+    ...(witness ? [[`witness ${witness.name}`, 'votes on which node is dead']] : []),
     [
       `keepalive ${write(keepaliveMs)}`,
       `a heartbeat ${keepaliveMs === 1_000 ? 'each second' : `every ${say(keepaliveMs)}`}`,
@@ -62,9 +76,12 @@ export function haCfFor(wishes: ClusterWishes): string {
       ? []
       : [[`failback_delay ${write(failbackDelayMs)}`, 'but not sooner than this']]),
     ...links.flatMap(ucast),
+    ...(witness ? [[`ucast ${witness.device} ${witness.address}`, `heartbeats to ${witness.name}`]] : []),
     ...broadcasts.map(device => [`bcast ${device}`, 'heartbeats to all hosts on this network']),
     ...(ping === undefined ? [] : [[`ping ${ping}`, 'shows a node whether it is cut off']]),
-    ...(isUnguarded ? [['split_policy take', 'if the network fails, BOTH nodes run the services']] : []),
+    ...(isUnguarded ? [split] : []),
+    ...(personDecides ? [['unfenced_takeover no', 'a person decides on each take-over from a silent node']] : []),
+    ...(watchdog === undefined ? [] : [[`watchdog ${watchdog}`, 'resets a node that hangs']]),
     ...fences.map((device, at) => [`fence ${nodes[at]} ${device}`]),
   ]
   return lines.map(([line = '', why]) => (why === undefined ? `${line}\n` : `${line.padEnd(27)} # ${why}\n`)).join('')

@@ -1,0 +1,159 @@
+/** The questions and options that only a pair with a disk or a database has: where the data are, and what protects them. */
+import { posix } from 'node:path'
+import { listed } from '../../common/words.ts'
+import type { Pair } from './networks.ts'
+import type { Ask } from './questions.ts'
+import { recipesOf } from './recipes.ts'
+import type { Services } from './services.ts'
+import type { Problem } from './steps.ts'
+
+export interface DataFlags {
+  readonly disk: readonly string[]
+  readonly mount?: string
+  readonly database?: boolean
+  readonly erase: readonly string[]
+  readonly copyConfig?: string
+  readonly fence: readonly string[]
+  readonly witness?: string
+  readonly watchdog?: string
+  readonly personDecides?: boolean
+  readonly prove?: boolean
+  readonly data?: string
+}
+
+interface Protection {
+  readonly hasSwitches: boolean
+  /** As ssh takes it. */
+  readonly witness?: string | undefined
+  readonly watchdog?: string | undefined
+  readonly personDecides?: boolean | undefined
+}
+
+export interface DataAnswers extends Protection {
+  /** `devices` are in the order of the pair. */
+  readonly disk?: { readonly devices: readonly string[]; readonly mount: string } | undefined
+  readonly hasDatabase: boolean
+  /** What may be erased, each as NODE=DEVICE or NODE=databases. */
+  readonly erased: readonly string[]
+}
+
+export const wantsData = ({ disk, database }: DataFlags): boolean => disk.length > 0 || database === true
+
+/** Refuses options that would have no effect, or that contradict each other. */
+export function whyNotForData(flags: DataFlags): Problem {
+  if (flags.mount !== undefined && flags.disk.length === 0) return '--mount needs the option --disk DEVICE'
+  if (wantsData(flags))
+    return /^n/i.test(flags.data ?? '') ? '--data none contradicts --disk and --database; leave it out' : undefined
+  if (flags.witness !== undefined)
+    return `--witness needs --disk or --database. Set the pair up without it, then type: tandem node add ${flags.witness} --witness`
+  const { erase, copyConfig, watchdog, personDecides, prove } = flags
+  const given = { erase: erase[0], 'copy-config': copyConfig, watchdog, 'person-decides': personDecides, prove }
+  const [name] = Object.entries(given).find(([, value]) => value) ?? []
+  return name && `--${name} needs the option --disk or --database`
+}
+
+/** Returns the answers, or the problem. */
+export async function askForData(
+  pair: Pair,
+  services: Services,
+  flags: DataFlags,
+  ask: Ask,
+): Promise<DataAnswers | string> {
+  const hasDatabase = flags.database === true
+  const server = services.units.find(unit => /^(mariadb|mysqld?)$/.test(unit))
+  if (hasDatabase && server !== undefined)
+    return `with --database, ${server} runs on both machines all the time; leave out --service ${server}`
+  const disk = flags.disk.length === 0 ? undefined : await askDisk(pair, services, flags, ask)
+  if (typeof disk === 'string') return disk
+  const erasable = [
+    ...(disk?.devices.map((device, at) => `${pair[at]!.name}=${device}`) ?? []),
+    `${pair[1].name}=databases`,
+  ]
+  const stray = flags.erase.find(word => !erasable.includes(word))
+  if (stray !== undefined) return `--erase ${stray}: this command can erase only ${listed(erasable)}`
+  const protection = await askProtection(pair, flags, ask)
+  return typeof protection === 'string' ? protection : { disk, hasDatabase, erased: flags.erase, ...protection }
+}
+
+async function askDisk(
+  pair: Pair,
+  { units }: Services,
+  flags: DataFlags,
+  ask: Ask,
+): Promise<NonNullable<DataAnswers['disk']> | string> {
+  const [forBoth] = flags.disk.length === 1 ? flags.disk : []
+  const devices = pair.map(
+    ({ name }) => forBoth ?? flags.disk.find(one => one.startsWith(`${name}=`))?.split('=')[1] ?? '',
+  )
+  if (flags.disk.length > 2 || devices.some(device => !/^\/dev\/[\w./:+@-]+$/.test(device)))
+    return `--disk: write one device for both machines, such as --disk /dev/vdb, or ${pair.map(({ name }) => `--disk ${name}=DEVICE`).join(' ')}`
+  const [usual] = recipesOf(units).flatMap(({ mount }) => mount?.[pair[0].installer] ?? [])
+  const mount = await ask({
+    about: 'The replicated disk is mounted on a folder. What is in that folder now is copied to the disk.',
+    text: 'Folder for the disk',
+    option: '--mount FOLDER',
+    given: flags.mount,
+    ...(usual !== undefined && { usual }),
+    read: readMount,
+  })
+  return typeof mount === 'string' ? mount : { devices, mount: mount.path }
+}
+
+/** Each node needs these for itself, also while the other one has the disk. */
+const ofSystem =
+  /^\/((boot|dev|proc|sys|run|tmp|root|s?bin|lib\w*|etc\/ha\.d|var\/(tmp|lib\/tandem))(\/.*)?|etc|home|usr(\/\w+)?|var(\/(lib|log|spool|cache))?|)$/
+
+function readMount(text: string): { readonly path: string } | string {
+  // haresources separates words by blanks, and arguments by `::`.
+  if (!/^\/[\w./+@-]*$/.test(text)) return 'write a full path of letters, digits and . _ + @ -, such as /srv/data'
+  const path = posix.resolve(text)
+  return ofSystem.test(path)
+    ? `each machine needs its own ${path}; name the folder with the data of the service`
+    : { path }
+}
+
+const aboutProtection = `If the machines cannot reach each other, both might write to the data. Choose what prevents that:
+  switches  a node switches the other one off first, by its management board or its hypervisor
+  witness   a third host votes on which node goes on
+  person    no node takes over from a silent one until you type a command`
+
+const protectionOptions = (pair: Pair): string =>
+  `${pair.map(({ name }) => `--fence ${name}=ADDRESS`).join(' ')}, or --witness HOST, or --person-decides, to say what keeps two nodes from writing to the data`
+
+/** There is no default, also not with `--yes`. */
+async function askProtection(pair: Pair, flags: DataFlags, ask: Ask): Promise<Protection | string> {
+  const given = {
+    hasSwitches: flags.fence.some(word => word !== 'none'),
+    witness: flags.witness,
+    personDecides: flags.personDecides,
+  }
+  if (given.personDecides && (given.hasSwitches || given.witness !== undefined))
+    return '--person-decides contradicts --fence and --witness; choose one of them'
+  const chosen: Protection | string = Object.values(given).some(Boolean)
+    ? given
+    : await ask<Protection>({
+        about: aboutProtection,
+        text: 'Protection of the data (switches, witness or person)',
+        option: protectionOptions(pair),
+        given: undefined,
+        read: async text => {
+          if (text === 'person') return { hasSwitches: false, personDecides: true }
+          if (text === 'switches')
+            return flags.fence.length === 0 ? { hasSwitches: true } : 'that contradicts --fence none'
+          if (text !== 'witness') return 'write switches, witness or person'
+          return ask({
+            text: 'Name or address of the witness',
+            option: '--witness HOST',
+            given: undefined,
+            read: witness => (witness === '' ? 'name the third host' : { hasSwitches: false, witness }),
+          })
+        },
+      })
+  if (typeof chosen === 'string') return chosen
+  // DRBD has a handler that stops a node which is cut off. A database has nothing like it.
+  const needsWatchdog = flags.database === true && chosen.witness !== undefined && !chosen.hasSwitches
+  const watchdog = flags.watchdog ?? (needsWatchdog ? '/dev/watchdog' : undefined)
+  if (watchdog !== undefined && !/^\/dev\/[\w/]+$/.test(watchdog))
+    return '--watchdog: write a device, such as /dev/watchdog'
+  return { ...chosen, watchdog }
+}

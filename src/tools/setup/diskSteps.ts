@@ -1,0 +1,238 @@
+/**
+ * The steps that make the replicated disk and carry the data to it. Until the last of them has run, the original folders have the
+ * newest data, so each undo may throw the copy away.
+ */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { listed } from '../../common/words.ts'
+import type { Progress } from '../../system/progress.ts'
+import { type Disk, lookAtDisk, saySignatures } from './disks.ts'
+import { type DrbdResource, deviceOf, fileOf, resourceText } from './drbdResource.ts'
+import { type Folders, nameOnDisk } from './folders.ts'
+import type { Machine } from './machine.ts'
+import type { Recipe } from './recipes.ts'
+import { workDir } from './record.ts'
+import { endless, type Problem, patient, printedLines, type Step, script, undoneBy, writeFiles } from './steps.ts'
+
+export interface NewDisk {
+  readonly resource: DrbdResource
+  readonly folders: Folders
+  /** Of the new file system. An undo erases no other. */
+  readonly uuid: string
+  /** The original folders get this ending. */
+  readonly ending: string
+}
+
+/** Where the new file system is mounted during the copy. */
+const staging = `${workDir}/disk`
+
+const writeResource = ({ remote }: Machine, resource: DrbdResource, asksTandem: boolean): Promise<Problem> =>
+  writeFiles(remote, [{ path: fileOf(resource), text: resourceText(resource, asksTandem), mode: '644' }])
+
+const erase = `for part in $(lsblk -nrpo NAME "$1" | tac); do wipefs --quiet --all "$part"; done
+[ -z "$(wipefs --no-act --noheadings "$1")" ] || { echo "wipefs has left a signature on $1" >&2; exit 1; }`
+
+/** The disk may have been given to something else since, or may have another name after a boot. Then it is left alone. */
+const removeResource = `name=$1 file=$2 disk=$3 bytes=$4 uuid=$5
+[ -e "$file" ] || exit 0
+[ ! -e /proc/drbd ] || drbdadm down "$name"
+if [ "$(blockdev --getsize64 "$disk")" = "$bytes" ]; then
+  blockdev --flushbufs "$disk"
+  found=$(wipefs --no-act --noheadings --output TYPE,UUID "$disk")
+  echo "$found" | grep -qvE "^(drbd .*|ext4 +$uuid *|)$" || wipefs --quiet --all "$disk"
+fi
+rm "$file"`
+
+/** Without the handler: tandemd does not run yet, so a lost peer would freeze the copy, and its undo too. */
+export function resourceStep(machine: Machine, disk: Disk, { resource, uuid }: NewDisk): Step {
+  const { remote, name } = machine
+  const erases = disk.signatures.length > 0 ? `ERASE ${disk.device} for good, which has ${saySignatures(disk)}; ` : ''
+  return {
+    node: name,
+    says: `${erases}make the DRBD resource ${resource.name} on ${disk.device}`,
+    async run() {
+      // The question before the steps may have waited for hours.
+      const now = await lookAtDisk(machine, disk.device)
+      if (typeof now === 'string') return now
+      if (now.bytes !== disk.bytes || now.signatures.join() !== disk.signatures.join())
+        return `${disk.device} has changed since it was checked`
+      const create = 'modprobe drbd; drbdadm create-md --force "$1" </dev/null; drbdadm up "$1"'
+      return (
+        (erases === '' ? undefined : await script(remote, erase, [disk.device])) ??
+        (await writeResource(machine, resource, false)) ??
+        script(remote, create, [resource.name], patient)
+      )
+    },
+    ...undoneBy(remote, removeResource, [resource.name, fileOf(resource), disk.device, `${disk.bytes}`, uuid]),
+  }
+}
+
+const untilConnected = `for second in $(seq 60); do
+  case $(drbdadm cstate "$1") in Connected | Sync* | PausedSync*) break ;; esac
+  [ "$second" != 60 ] || { echo "DRBD does not connect; see that TCP port $2 is open between the machines" >&2; exit 1; }
+  sleep 1
+done`
+
+/** `timeout` leads the process group of a script. An undo must not wait for a copy whose command has been killed. */
+const endCopy = `if read -r leader 2>/dev/null <${workDir}/copy.pid && grep -qs ${workDir} "/proc/$leader/cmdline"; then
+  kill "$leader" || :
+fi`
+
+/** A process that was just ended, or udev, may still hold the device for a moment. */
+const release = `soon() { for second in $(seq 30); do "$@" 2>/dev/null && return; sleep 1; done; "$@"; }
+! mountpoint -q ${staging} || soon umount ${staging}
+case $(drbdadm role "$1" 2>/dev/null) in Primary*) soon drbdadm secondary "$1" ;; esac`
+
+export function fileSystemStep({ remote, name }: Machine, disk: Disk, { resource, folders, uuid }: NewDisk): Step {
+  // mkfs.ext4 makes one inode for each 16 kB.
+  const inodes = folders.files * 2 > disk.bytes / 16_384 ? ['-N', `${folders.files * 2}`] : []
+  const make = `${untilConnected}
+name=$1 device=$3; shift 3
+drbdadm primary --force "$name"
+mkfs.ext4 -q -E nodiscard "$@" "$device" </dev/null
+mkdir -p ${staging}; mount -t ext4 "$device" ${staging}`
+  const args = [resource.name, `${resource.port}`, deviceOf(resource), '-U', uuid, ...inodes]
+  return {
+    node: name,
+    says: `make a file system (ext4) on ${deviceOf(resource)}`,
+    run: () => script(remote, make, args, endless),
+    ...undoneBy(remote, `${endCopy}\n${release}`, [resource.name]),
+  }
+}
+
+/**
+ * Copies each FOLDER NAME of the arguments. rsync skips a file whose size and time are as before, which misses a write in the same
+ * instant, and one through a mapping. So all files that have changed since the last copy began are copied first, and `sync` makes
+ * the next write through a mapping count as a change. Exit code 24 means that a file has vanished, as it may while the service runs.
+ */
+const copy = `echo "$PPID" >${workDir}/copy.pid
+isLast=$1 since=$(cat ${workDir}/since 2>/dev/null) || :; shift
+began=$(($(date +%s) - 2)); sync
+carry() { rsync -aHAXS --numeric-ids --modify-window=-1 --inplace --whole-file "$@" || { code=$?; [ "$code$isLast" = 24no ] || exit "$code"; }; }
+kept=
+while [ $# -gt 0 ]; do
+  if [ -d "$1" ]; then
+    [ -z "$since" ] || (cd "$1"; find . -ignore_readdir_race -type f -newerct "@$since" -print0) |
+      carry --ignore-times --ignore-missing-args --from0 --files-from=- "$1/" "${staging}/$2"
+    carry --delete --filter='P /lost+found' $([ -n "$2" ] || echo "$kept") "$1/" "${staging}/$2"
+  fi
+  kept="$kept --exclude=/$2"; shift 2
+done
+echo "$began" >${workDir}/since; sync -f ${staging}`
+
+/** The mount point comes last, and leaves the copies of the other folders alone. */
+const copyArgs = ({ mount, linked }: Folders): string[] => [
+  ...linked.flatMap(path => [path, nameOnDisk(path)]),
+  mount,
+  '',
+]
+
+const allOf = ({ mount, linked, bytes }: Folders): string => listed(bytes === 0 ? [mount] : [...linked, mount])
+
+export interface ProgressBar {
+  show(progress: Progress): void
+  end(): void
+}
+
+export function firstCopyStep({ remote, name }: Machine, { folders }: NewDisk, bar: ProgressBar): Step {
+  const used = async (): Promise<number> => Number((await printedLines(remote, `df -B1 --output=used ${staging}`))[1])
+  return {
+    node: name,
+    says: `copy ${allOf(folders)} to the new disk, while the service runs`,
+    async run(interrupt) {
+      const empty = await used()
+      const once = async (): Promise<Problem> =>
+        interrupt?.aborted ? undefined : script(remote, copy, ['no', ...copyArgs(folders)], endless)
+      // The second copy takes what has changed during the long first one, so that little is left for the last.
+      const copying = script(remote, `rm -f ${workDir}/since`).then(async why => why ?? (await once()) ?? once())
+      const ended = copying.then(() => true)
+      while (!(await Promise.race([ended, sleep(1_000, false, { ref: false })]))) {
+        if (interrupt?.aborted) await script(remote, endCopy)
+        else bar.show({ doing: 'copying', bytes: { done: (await used()) - empty, about: folders.bytes } })
+      }
+      bar.end()
+      return copying
+    },
+  }
+}
+
+/** Such a process would go on writing to the original folder. */
+const noUsers = `for path; do
+  user=$(find /proc/[0-9]*/fd -maxdepth 1 -lname "$path/*" -printf '%p %l\\n' 2>/dev/null | head -n 1)
+  [ -n "$user" ] || continue
+  pid=\${user#/proc/}; pid=\${pid%%/*}
+  echo "$(cat "/proc/$pid/comm") (process $pid) still has \${user#* } open; stop it, or name its unit with --service" >&2; exit 1
+done`
+
+export function lastCopyStep({ remote, name }: Machine, { folders }: NewDisk, recipes: readonly Recipe[]): Step {
+  const paths = [folders.mount, ...folders.linked]
+  return {
+    node: name,
+    says: 'copy what has changed since, while the service is stopped',
+    run: async () =>
+      (await script(remote, noUsers, paths)) ??
+      (await script(remote, copy, ['yes', ...copyArgs(folders)], endless)) ??
+      script(
+        remote,
+        [noUsers, `set -- ${staging}`, ...recipes.flatMap(({ afterCopy }) => afterCopy ?? [])].join('\n'),
+        paths,
+      ),
+  }
+}
+
+/** Gives the resource its final file. */
+export const handlerStep = (machine: Machine, { resource }: NewDisk): Step => ({
+  node: machine.name,
+  says: `let ${resource.name} ask Tandem before it writes without the other node`,
+  run: async () =>
+    (await writeResource(machine, resource, true)) ?? script(machine.remote, 'drbdadm adjust "$1"', [resource.name]),
+})
+
+/** If the other copy had missed the last writes, it could still count as up to date. */
+export const releaseStep = ({ remote, name }: Machine, { resource }: NewDisk): Step => ({
+  node: name,
+  says: 'unmount the new disk, and see that DRBD is connected',
+  run: () => script(remote, `${release}\n${untilConnected}`, [resource.name, `${resource.port}`], patient),
+})
+
+/** The new mount point belongs to root, so a service that is started by mistake cannot make new data in it. */
+const moveAside = `ending=$1 mount=$2; shift 2
+[ -z "$(ls -A "$mount" 2>/dev/null)" ] || mv -T "$mount" "$mount$ending"
+(umask 022; mkdir -p "$mount")
+while [ $# -gt 0 ]; do
+  [ ! -e "$1" ] || mv -T "$1" "$1$ending"
+  ln -sT "$mount/$2" "$1"; shift 2
+done
+sync`
+
+/** `mv -T` replaces only an empty folder. */
+const moveBack = `ending=$1 mount=$2; shift 2
+while [ $# -gt 0 ]; do
+  [ "$(readlink "$1")" != "$mount/$2" ] || rm "$1"
+  [ ! -e "$1$ending" ] || mv -T "$1$ending" "$1"; shift 2
+done
+[ ! -e "$mount$ending" ] || mv -T "$mount$ending" "$mount"
+sync`
+
+export function asideStep({ remote, name }: Machine, { folders, ending }: NewDisk): Step {
+  const args = [ending, folders.mount, ...copyArgs(folders).slice(0, -2)]
+  const links = folders.linked.length === 0 ? '' : `; link ${listed(folders.linked)} to the new disk`
+  return {
+    node: name,
+    says: `move the original ${allOf(folders)} aside, with the ending ${ending}${links}`,
+    run: () => script(remote, moveAside, args, patient),
+    ...undoneBy(remote, moveBack, args),
+  }
+}
+
+/**
+ * A script that fails if somebody has mounted the new file system by hand, and so may have run the service on it. ext4 notes where
+ * it was last used.
+ */
+export function unusedScript({ remote }: Machine, disk: Disk, { uuid, folders }: NewDisk): string {
+  const text = `blockdev --flushbufs "$1" 2>/dev/null || :
+facts=$(dumpe2fs -h "$1" 2>/dev/null) || :
+case $facts in *"$2"*) place=$(echo "$facts" | sed -n 's/^Last mounted on: *//p') ;; *) exit 0 ;; esac
+! mountpoint -q "$3" || place=$3
+case $place in ${staging} | '<not available>') ;; *) echo "the new disk was mounted on $place by hand, and may have the newest data" >&2; exit 1 ;; esac`
+  return undoneBy(remote, text, [disk.device, uuid, folders.mount]).undoScript
+}

@@ -1,0 +1,90 @@
+/** The new DRBD resource: a name, a device and a port that are free on both machines, and its file. */
+import { installCommand } from '../../common/packages.ts'
+import type { Machine } from './machine.ts'
+import type { Network, Pair } from './networks.ts'
+import { printedLines } from './steps.ts'
+
+export interface DrbdResource {
+  readonly name: string
+  readonly minor: number
+  readonly port: number
+  readonly isNine: boolean
+  /** In the order of the pair. `host` is what `uname -n` prints, with its capitals. */
+  readonly ends: readonly { readonly host: string; readonly disk: string; readonly address: string }[]
+}
+
+export const deviceOf = ({ minor }: DrbdResource): string => `/dev/drbd${minor}`
+
+export const fileOf = ({ name }: DrbdResource): string => `/etc/drbd.d/${name}.res`
+
+const look = `uname -n
+echo "version $(cat /sys/module/drbd/version 2>/dev/null || modinfo -F version drbd 2>/dev/null)"
+ls -d /etc/drbd.d/*.res /sys/block/drbd* 2>/dev/null || :
+cat /etc/drbd.conf /etc/drbd.d/*.res 2>/dev/null | sed 's/#.*//'
+ss -Htln | awk '{ print $4 }'`
+
+function sayNoModule({ name, installer }: Machine): string {
+  const how =
+    installer === 'dnf'
+      ? `ELRepo has the packages kmod-drbd9x and drbd9x-utils.`
+      : `The kernels for clouds lack it. Boot a usual one, after this command: ${installCommand(installer, 'linux-image-generic')}`
+  return `the running kernel of ${name} has no module drbd\n${how}`
+}
+
+/** Returns the resource, or the problem. */
+export async function chooseResource(
+  pair: Pair,
+  network: Network,
+  disks: readonly string[],
+): Promise<DrbdResource | string> {
+  const seen: string[][] = []
+  for (const machine of pair) {
+    const lines = await printedLines(machine.remote, look)
+    if (typeof lines === 'string') return lines
+    if (!/^version \d/.test(lines[1]!)) return sayNoModule(machine)
+    seen.push(lines)
+  }
+  const [own = '', other = ''] = seen.map(lines => lines[1]!.slice('version '.length))
+  if (own[0] !== other[0])
+    return `${pair[0].name} has the module of DRBD ${own}, but ${pair[1].name} has that of ${other}; install the same on both`
+  const taken = seen.flatMap(lines => lines.slice(2)).join('\n')
+  const firstFree = (from: number, pattern: (number: number) => string): number =>
+    new RegExp(`${pattern(from)}\\b`).test(taken) ? firstFree(from + 1, pattern) : from
+  return {
+    name: `r${firstFree(0, number => `\\br${number}`)}`,
+    minor: firstFree(0, number => `(drbd|minor\\s+)${number}`),
+    port: firstFree(7788, number => `[: ]${number}`),
+    isNine: !own.startsWith('8'),
+    ends: seen.map(([host = ''], at) => ({ host, disk: disks[at]!, address: network[at]!.address })),
+  }
+}
+
+/** @param asksTandem whether DRBD stops writing when it loses the other node, until the handler of Tandem allows it. */
+export function resourceText(resource: DrbdResource, asksTandem: boolean): string {
+  const { name, port, isNine, ends } = resource
+  const fencing = asksTandem
+    ? ['fencing resource-and-stonith;  # without the other node, write only if the handler allows it']
+    : []
+  const section = (title: string, lines: readonly string[]): string[] =>
+    lines.length === 0 ? [] : [`${title} {`, ...lines.map(line => `  ${line}`), '}']
+  const place = (address: string): string => (address.includes(':') ? `ipv6 [${address}]` : address)
+  const lines = section(`resource ${name}`, [
+    `device ${deviceOf(resource)};`,
+    'meta-disk internal;',
+    ...section('options', isNine ? ['auto-promote no;  # only Tandem makes a copy primary'] : []),
+    ...section('disk', [
+      ...(isNine ? [] : fencing),
+      'c-min-rate 20M;  # the least speed of a resync while clients write',
+    ]),
+    ...section('net', [
+      'protocol C;  # a write is confirmed only when both disks have it',
+      ...(isNine ? fencing : []),
+      'ping-int 2; ping-timeout 30; timeout 50;  # notice a dead node within deadtime, but give a busy one 3 s',
+      '# After a split brain, an administrator decides which changes are discarded.',
+      'after-sb-0pri discard-zero-changes; after-sb-1pri disconnect; after-sb-2pri disconnect;',
+    ]),
+    ...section('handlers', asksTandem ? ['fence-peer "/usr/bin/tandem-drbd-fence";'] : []),
+    ...ends.map(({ host, disk, address }) => `on ${host} { disk "${disk}"; address ${place(address)}:${port}; }`),
+  ])
+  return `# Written by tandem setup. Keep it equal on both nodes.\n${lines.join('\n')}\n`
+}

@@ -1,0 +1,61 @@
+/** The last steps of a pair with data: the other node gets its copy, while the service runs under Tandem. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Status } from '../../protocol/status.ts'
+import { isServing } from '../../views/verdicts.ts'
+import { lacksCopy } from './database.ts'
+import type { ProgressBar } from './diskSteps.ts'
+import type { Pair } from './networks.ts'
+import { type Outline, workDir } from './record.ts'
+import { untilStatus } from './start.ts'
+import { endless, printedLines, type Step, script } from './steps.ts'
+
+export const serves = ({ groups }: Status): boolean => groups.length > 0 && groups.every(isServing)
+
+export const serveStep = ([{ remote, name }]: Pair, { group }: Outline): Step => ({
+  node: name,
+  says: `wait until ${group} runs`,
+  run: () => untilStatus(remote, status => (serves(status) ? 'done' : 'not yet')),
+})
+
+export function firstSyncSteps(pair: Pair, { disk, database }: Outline, bar: ProgressBar): Step[] {
+  return [...(database ? [databaseCopyStep(pair, bar)] : []), ...(disk ? [diskSyncStep(pair, disk, bar)] : [])]
+}
+
+function diskSyncStep([here, there]: Pair, { resource, bytes }: NonNullable<Outline['disk']>, bar: ProgressBar): Step {
+  function judge({ drbd = [] }: Status): 'done' | 'not yet' | 'goes on' {
+    const { disk, peers = [], resync } = drbd.find(one => one.resource === resource) ?? {}
+    if (disk === 'UpToDate' && peers[0]?.disk === 'UpToDate') return 'done'
+    if (resync === undefined) return 'not yet'
+    bar.show({ doing: 'first sync', bytes: { done: (bytes * resync.percent) / 100, about: bytes } })
+    return 'goes on'
+  }
+  return {
+    node: there.name,
+    says: `wait until DRBD has copied the whole disk to it; before that, ${there.name} cannot take over`,
+    run: interrupt => untilStatus(here.remote, judge, interrupt).finally(bar.end),
+  }
+}
+
+const log = `${workDir}/reseed.log`
+
+/** The copy goes on if the connection is lost. A second call waits for it, and then finds nothing to do. */
+const reseed = `mkdir -p -m 700 ${workDir}; exec 9>${workDir}/reseed.lock; flock 9
+${lacksCopy} || exit 0
+tandem mysql reseed >${log} 2>&1 </dev/null || { tail -n 3 ${log} >&2; exit 1; }`
+
+function databaseCopyStep([here, there]: Pair, bar: ProgressBar): Step {
+  return {
+    node: there.name,
+    says: `replace its databases by a copy of those of ${here.name}; before that, ${there.name} cannot take over`,
+    async run(interrupt) {
+      const copying = script(there.remote, reseed, [], endless)
+      const ended = copying.then(() => true)
+      while (!interrupt?.aborted && !(await Promise.race([ended, sleep(1_000, false, { ref: false })]))) {
+        const lines = await printedLines(there.remote, `tail -n 1 ${log}`)
+        if (typeof lines !== 'string' && lines[0] !== undefined) bar.show({ doing: lines[0] })
+      }
+      bar.end()
+      return interrupt?.aborted ? undefined : copying
+    },
+  }
+}

@@ -1,0 +1,64 @@
+/** What all parts of one call of `tandem setup` share: its options, its terminal, and its logins to other hosts. */
+import { statusCommand } from '../../cli/status/statusCommand.ts'
+import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { usualFolders } from '../../common/folders.ts'
+import { connect } from '../../remote/connect.ts'
+import type { RemoteFlags } from '../../remote/options.ts'
+import type { Remote } from '../../remote/remote.ts'
+import { nowMs } from '../../system/clock.ts'
+import { progressBar } from '../../system/progress.ts'
+import { failOn, type Terminal } from '../../system/terminal.ts'
+import type { AnswerFlags } from './answers.ts'
+import type { ProgressBar } from './diskSteps.ts'
+import { inspect, type Machine } from './machine.ts'
+import type { PlanFlags } from './plan.ts'
+
+export interface SetupFlags extends RemoteFlags, AnswerFlags, PlanFlags {
+  readonly color: boolean
+  readonly undo?: boolean
+}
+
+export interface Session {
+  /** The other machine, as `[USER@]HOST`. */
+  readonly target: string
+  readonly flags: SetupFlags
+  readonly terminal: Terminal
+  readonly logins: Logins
+}
+
+export interface Logins {
+  /** Returns the machine as it is now, or the problem. It logs in again only if the connection is lost. */
+  meet(target: string): Promise<Machine | string>
+  close(): void
+}
+
+export function openLogins(flags: RemoteFlags, terminal: Terminal): Logins {
+  const remotes = new Map<string, Remote>()
+  return {
+    async meet(target) {
+      const open = remotes.get(target)
+      const known = open && (await inspect(open))
+      if (typeof known === 'object') return known
+      open?.close()
+      const [, user = flags.user, host = ''] = /^(?:(.+)@)?(.*)$/.exec(target) ?? []
+      // A small machine can be slow while it installs packages, and after a lost connection nothing can be undone there.
+      const remote = await connect(host, { ...flags, user, terminal, silenceMs: 45_000 })
+      if (typeof remote === 'string') return remote
+      remotes.set(target, remote)
+      return inspect(remote)
+    },
+    close() {
+      for (const remote of remotes.values()) remote.close()
+    },
+  }
+}
+
+export const refuseOn =
+  (terminal: Terminal) =>
+  (why: string): ExitCode =>
+    failOn(terminal)(exit.refused, `${why}\nNothing was changed.`)
+
+export const barOn = ({ isTty, out }: Terminal): ProgressBar => progressBar({ isTty, out, nowMs })
+
+export const showStatus = ({ color }: SetupFlags, terminal: Terminal): Promise<number> =>
+  statusCommand({ runDir: usualFolders.runDir, json: false, links: false, watch: false, color }, terminal)

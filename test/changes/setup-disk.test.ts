@@ -1,0 +1,309 @@
+/**
+ * `tandem setup --disk` on stand-ins: what it refuses, and that no way to break it off loses data. `npm run suite -- recipes setup`
+ * has the real DRBD and systemd.
+ */
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import type { Remote, Result } from '../../src/remote/remote.ts'
+import { setup } from '../../src/tools/setup/setup.ts'
+import { newTerminal } from '../cli/fake.ts'
+import { needs } from '../needs.ts'
+import { isLong } from '../size.ts'
+import { forStandIns, openStandIn, type StandIn } from './setup/standIns.ts'
+
+const world = vi.hoisted(() => ({ remotes: {} as Record<string, Remote | string>, ctrlC: () => {} }))
+
+vi.mock('../../src/remote/remote.ts', async original => ({
+  ...(await original<object>()),
+  thisHost: () => world.remotes['alpha'],
+}))
+vi.mock('../../src/remote/connect.ts', () => ({ connect: async (name: string) => world.remotes[name] }))
+vi.mock('../../src/tools/setup/probes.ts', () =>
+  Object.fromEntries(
+    ['whyNotUnused', 'whyNoHeartbeats', 'whyNoPing', 'whyPortIsClosed'].map(name => [name, async () => undefined]),
+  ),
+)
+vi.mock('../../src/system/holdSignals.ts', () => ({
+  holdSignals(then: () => void) {
+    world.ctrlC = then
+    return () => {}
+  },
+}))
+
+const usual = {
+  ...{ address: '10.0.0.100', service: ['shop'], ping: 'none', fence: [], interface: [], yes: true, color: false },
+  ...{ disk: ['/dev/shared'], mount: '/srv/shop', erase: [], personDecides: true },
+}
+
+const ways = ['a failure', 'Ctrl-C', 'a lost connection', 'a power cut'] as const
+
+interface Break {
+  readonly way: (typeof ways)[number]
+  /** The beginning of the line with which the step is announced. */
+  readonly step: string
+}
+
+let alpha: StandIn
+let beta: StandIn
+
+async function open(betaMegabytes = 64) {
+  ;[alpha, beta] = await Promise.all([openStandIn('alpha'), openStandIn('beta', betaMegabytes)])
+}
+
+const lost: Result = { code: 255, stdout: '', stderr: 'the connection to beta is lost' }
+
+/** After a power cut, `code` is undefined. */
+async function type(flags: object = {}, at?: Break) {
+  let isDue = false
+  let isLost = false
+  let isOff = false
+  const running = new Set<Promise<unknown>>()
+  let cutPower = () => {}
+  const cut = new Promise<undefined>(resolve => {
+    cutPower = () => resolve(undefined)
+  })
+  const never = new Promise<Result>(() => {})
+  const remoteOf = (host: StandIn): Remote => ({
+    name: host.name,
+    close() {},
+    async run(argv, options) {
+      if (isOff) return never
+      if (isLost && host === beta) return lost
+      const isOfStep = !argv.some(word => /setup\.json|^df /.test(word))
+      const way = isDue && isOfStep ? at?.way : undefined
+      if (way !== undefined) isDue = false
+      if (way === 'a failure') return { code: 1, stdout: '', stderr: 'planted failure' }
+      if (way === 'Ctrl-C') world.ctrlC()
+      const ran = host.run(argv, options)
+      running.add(ran)
+      const result = await ran
+      if (way === 'a lost connection') {
+        isLost = true
+        world.remotes['beta'] = 'beta does not answer'
+      }
+      if (way === 'a power cut') {
+        isOff = true
+        cutPower()
+      }
+      return isOff ? never : isLost && host === beta ? lost : result
+    },
+  })
+  world.remotes = { alpha: remoteOf(alpha), beta: remoteOf(beta) }
+  let isArmed = at !== undefined
+  const { terminal, said } = newTerminal({
+    onOut(text) {
+      if (!isArmed || !text.startsWith(at!.step)) return
+      isArmed = false
+      isDue = true
+    },
+  })
+  const code = await Promise.race([setup('beta', { ...usual, ...flags }, terminal), cut])
+  await Promise.all(running)
+  expect(isArmed || isDue, `the step was not reached\n${said.out}${said.err}`).toBe(false)
+  if (isOff) await alpha.boot()
+  // A node that was out of reach may have been off.
+  if (isLost) await beta.boot()
+  return { code, said: `${said.out}${said.err}`, err: said.err }
+}
+
+async function expectNewestData() {
+  expect(await alpha.runsShop()).toBe(true)
+  expect(await alpha.sh('cat /srv/shop/records')).toBe(alpha.confirmed())
+  expect(await alpha.sh('cat /srv/shop/last')).toBe(alpha.confirmed().split('\n').at(-1))
+  expect(await alpha.sh('cat /srv/shop/orders/old; stat -c %U /srv/shop /srv/shop/orders/old')).toBe(
+    'old data of alpha\nshop\nshop',
+  )
+}
+
+async function expectPair() {
+  await expectNewestData()
+  expect(await alpha.sh('findmnt -no FSTYPE /srv/shop; ls /etc/units /var/lib/tandem')).toBe(
+    'ext4\n/etc/units:\ntandemd\n\n/var/lib/tandem:',
+  )
+  for (const host of [alpha, beta])
+    expect(await host.sh('cat /srv/shop.before-tandem-*/orders/old')).toBe(`old data of ${host.name}`)
+  expect(await beta.sh('ls -A /srv/shop /run/units; cat /etc/shop/shop.conf')).toBe(
+    '/run/units:\ntandemd\n\n/srv/shop:\nof alpha',
+  )
+}
+
+/** All that a step could change, apart from the records of the service. */
+const traces = () =>
+  Promise.all(
+    [alpha, beta].map(host =>
+      host.sh(`find /etc/ha.d /etc/drbd.d /etc/shop* /etc/units /run/units /srv ! -name records ! -name last ! -path /etc/drbd.d 2>/dev/null | sort
+        cat /etc/hosts /etc/shop/shop.conf /etc/passwd; wipefs --no-act /dev/shared`),
+    ),
+  )
+
+const steps = [
+  'beta: see that it has the versions',
+  'beta: keep tandemd from starting',
+  'alpha: keep tandemd from starting',
+  'beta: stop shop',
+  'beta: copy /etc/shop',
+  'beta: write ha.cf',
+  'alpha: write ha.cf',
+  'beta: add "10.0.0.1 alpha"',
+  'alpha: add "10.0.0.2 beta"',
+  'beta: move the original',
+  'beta: make the DRBD resource',
+  'alpha: make the DRBD resource',
+  'alpha: make a file system',
+  'alpha: copy /srv/shop',
+  'beta: check the files',
+  'alpha: stop shop',
+  'alpha: copy what has changed',
+  'alpha: unmount the new disk',
+  'alpha: move the original',
+  'alpha: check the files',
+  'alpha: start tandemd',
+  'beta: start tandemd',
+  'alpha: wait until main runs\n',
+  'beta: wait until DRBD has copied',
+  'alpha: wait until main runs, and',
+]
+
+describe('tandem setup --disk', needs(...forStandIns), () => {
+  afterEach(() => Promise.all([alpha, beta].map(host => host.close())))
+
+  test('moves the data to the disk in the steps that are broken off below, and keeps the originals', async () => {
+    await open()
+    const { code, said } = await type()
+    expect(code, said).toBe(0)
+    const announced = said.match(/^(alpha|beta): .*\n/gm)!
+    expect(announced.map((line, at) => line.slice(0, steps[at]?.length))).toEqual(steps)
+    expect(said).toMatch(/Clients cannot use shop for about \d+ s.*after a pause of.*From now on, beta can take over/s)
+    await expectPair()
+    expect(await beta.sh('cat /etc/ha.d/haresources')).toBe(
+      'alpha name=main drbddisk::r0 Filesystem::/dev/drbd0::/srv/shop::ext4 shop 10.0.0.100/24/eth0',
+    )
+    expect((await type()).said).toContain('with equal files. Nothing was changed')
+  })
+
+  // The short form takes the ways in turn, at the steps from the stop of the service on.
+  const breaks = steps.flatMap((step, at) =>
+    ways
+      .filter((_, nth) => isLong || (at >= steps.indexOf('alpha: stop shop') && at % 4 === nth))
+      .map(way => ({ step, way })),
+  )
+
+  test.for(breaks)('$way at $step loses nothing, and the message is true', async at => {
+    await open()
+    const before = await traces()
+    const { code, err, said } = await type({}, at)
+    // A step that waits asks again after a failure, and the last steps need no connection.
+    if (code !== 0) {
+      if (code !== undefined) {
+        expect(code, said).toBe(1)
+        expect(await alpha.runsShop(), said).toBe(/The service runs on alpha .*on its newest data/.test(err))
+        expect(err).toMatch(/All changes were undone|type the same command again/)
+      }
+      if (await alpha.runsShop()) await expectNewestData()
+      if (err.includes('All changes were undone')) expect(await traces()).toEqual(before)
+      const again = await type()
+      expect(again.code, again.said).toBe(0)
+    }
+    await expectPair()
+  })
+
+  test('--undo after a power cut brings back what was there', async () => {
+    await open()
+    const before = await traces()
+    await type({}, { way: 'a power cut', step: 'alpha: move the original' })
+    await expect(alpha.sh('systemctl start tandemd')).rejects.toThrow('masked')
+    expect((await type({ undo: true })).code).toBe(0)
+    await expectNewestData()
+    expect(await traces()).toEqual(before)
+  })
+
+  test('nothing returns to the original data once tandemd has started', async () => {
+    await open()
+    await type({}, { way: 'a power cut', step: 'beta: start tandemd' })
+    expect(await type({ undo: true })).toMatchObject({ code: 4, err: expect.stringContaining('cannot be undone') })
+    await expectNewestData()
+  })
+
+  test('nor once somebody has used the new disk by hand', async () => {
+    await open()
+    await type({}, { way: 'a power cut', step: 'alpha: move the original' })
+    await alpha.sh('mount /dev/shared /srv/shop && echo newer >/srv/shop/by-hand && umount /srv/shop')
+    expect(await type()).toMatchObject({ code: 1, err: expect.stringContaining('mounted on /srv/shop by hand') })
+    expect(await alpha.sh('mount /dev/shared /srv/shop && cat /srv/shop/by-hand')).toBe('newer')
+  })
+
+  test('an undo leaves a disk alone that has got another use since', async () => {
+    await open()
+    await type({}, { way: 'a power cut', step: 'alpha: make a file system' })
+    await alpha.sh('mkfs.ext4 -qF -L other /dev/shared')
+    expect(await type()).toMatchObject({ code: 4, err: expect.stringContaining('has a file system (ext4)') })
+    expect(await alpha.sh('e2label /dev/shared')).toBe('other')
+  })
+
+  test('a process that keeps a file open after the stop undoes all', async () => {
+    await open()
+    const pid = await alpha.sh('sleep 60 >>/srv/shop/log 2>&1 & echo $!')
+    const { err } = await type().finally(() => process.kill(Number(pid)))
+    expect(err).toMatch(/sleep \(process \d+\) still has \/srv\/shop\/log open.*All changes were undone/s)
+    await expectNewestData()
+  })
+
+  const partitionTable = `perl -e 'print "\\0" x 446, pack("C8 V V", 0, 0, 2, 0, 0x83, 0, 0, 0, 2048, 8192), "\\0" x 48, "\\x55\\xaa"' | dd of=/dev/shared status=none`
+  const mounted = 'mkfs.ext4 -q /dev/shared && mount /dev/shared /mnt'
+  const erase = { erase: ['beta=/dev/shared'] }
+
+  test.for<[string, 'alpha' | 'beta', string, object, string]>([
+    ['a mounted disk, also with --erase', 'beta', mounted, erase, 'is mounted on /mnt'],
+    [
+      'a disk in /etc/fstab',
+      'beta',
+      'mkfs.ext4 -q /dev/shared; echo "/dev/shared /mnt ext4 noauto" >/etc/fstab',
+      erase,
+      '/etc/fstab names it',
+    ],
+    ['a file system', 'beta', 'mkfs.ext4 -q /dev/shared', {}, 'on beta is not empty: it has a file system (ext4)'],
+    [
+      'a file system, if --erase names the other host',
+      'alpha',
+      'mkfs.ext4 -q /dev/shared',
+      erase,
+      '--erase alpha=/dev/shared',
+    ],
+    ['a partition table', 'alpha', partitionTable, {}, 'it has a partition table'],
+    ['old data of DRBD', 'beta', 'drbdadm create-md', {}, 'it has data of DRBD'],
+    ['another uid', 'beta', 'sed -i s/:777:777:/:778:777:/ /etc/passwd', {}, 'on beta, shop has the uid 778'],
+    ['a gid that is taken', 'beta', 'sed -i s/^shop:/other:/ /etc/group', {}, 'the gid 777 belongs to other'],
+    ['too little room', 'alpha', 'head -c 50M /dev/zero >/srv/shop/large', {}, 'has too little room'],
+    [
+      'data on a file system of their own',
+      'alpha',
+      'mount -t tmpfs tmpfs /srv/shop/orders',
+      {},
+      'is mounted on /srv/shop/orders',
+    ],
+    ['no protection', 'alpha', ':', { personDecides: false }, 'or --witness HOST, or --person-decides'],
+    ['--fence none', 'alpha', ':', { personDecides: false, fence: ['none'] }, 'or --witness HOST, or --person-decides'],
+    ['a folder of the system', 'alpha', ':', { mount: '/var/lib/' }, 'each machine needs its own /var/lib'],
+  ])('refuses %s before any change', async ([, host, prepare, flags, why]) => {
+    await open()
+    await { alpha, beta }[host].sh(prepare)
+    const before = await traces()
+    expect(await type(flags)).toMatchObject({ code: 4, err: expect.stringContaining(why) })
+    expect(await traces()).toEqual(before)
+  })
+
+  test('refuses a smaller disk on the other machine', async () => {
+    await open(63)
+    expect(await type()).toMatchObject({ code: 4, err: expect.stringContaining('less than the 67108864') })
+  })
+
+  test('erases a disk that --erase names, and creates a missing owner with its number', async () => {
+    await open(80)
+    await beta.sh('mkfs.ext4 -q /dev/shared; sed -i /^shop:/d /etc/passwd /etc/group')
+    const { code, said } = await type(erase)
+    expect(code, said).toBe(0)
+    expect(await beta.sh('id shop; wipefs --no-act --noheadings --output TYPE /dev/shared')).toBe(
+      'uid=777(shop) gid=777(shop) groups=777(shop)\ndrbd',
+    )
+    await expectPair()
+  })
+})
