@@ -4,6 +4,7 @@
  * to fence this one, would switch itself off too.
  */
 import { tenths } from '../../common/duration.ts'
+import { exit } from '../../common/exitCodes.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Order } from '../../core/events.ts'
@@ -122,13 +123,21 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     return undefined
   }
 
+  /** The order checks the node anew, so it can be refused although the plan agrees: a former primary is not a replica at once. */
+  async function obeyWhenReady(order: Order): Promise<string | undefined> {
+    for (const endMs = clock.nowMs() + readyMs; ; await pause(clock, pollMs)) {
+      if (!(await until(endMs - clock.nowMs(), () => node().plan(order).code === 0))) return node().plan(order).text
+      const { code, text } = await node().order(order, true, moveMs, () => undefined)
+      if (code === exit.done) return undefined
+      if (code !== exit.refused || clock.nowMs() >= endMs) return text
+    }
+  }
+
   async function moveBack(name: NodeId, moved: readonly GroupName[], tell: Tell): Promise<string[]> {
     const failures: string[] = []
     for (const group of moved) {
       if (groupsOn(name).includes(group)) continue
-      const order = { verb: 'move', group, to: name } as const
-      const isReady = await until(readyMs, () => node().plan(order).code === 0)
-      const why = isReady ? await obey(order, moveMs) : node().plan(order).text
+      const why = await obeyWhenReady({ verb: 'move', group, to: name })
       if (why === undefined) tell(`${group}: moved back to ${name}`)
       else failures.push(`${stayText(group, name)} (${why})`)
     }
