@@ -22,17 +22,21 @@ const trustEachOther = `ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
 cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
 echo "n1,n2 $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >/root/.ssh/known_hosts`
 
-/** The guests cannot reach the archive, so the packages are installed before they boot. The folder is made once and reused. */
-export function debianWith(packages: readonly string[]): string {
+/**
+ * The guests cannot reach the archive, so the packages are installed before they boot. The `cached` ones are only downloaded. The
+ * folder is made once and reused.
+ */
+export function debianWith(packages: readonly string[], cached: readonly string[] = []): string {
   const all = [...usualPackages, ...packages].join(' ')
   const hash = createHash('sha256')
-    .update(all + slowUnits)
+    .update(all + slowUnits + cached.join())
     .digest('hex')
     .slice(0, 8)
   return debianTree(
     `tandem-recipe-${suite}-${hash}`,
     suite,
     `apt-get install -y -q --no-install-recommends nodejs ${all}
+    apt-get install -y -q --download-only ${cached.join(' ')}
     : >/etc/resolv.conf; mkdir -p /var/log/journal
     systemctl mask ${slowUnits}
     mkdir -p -m 700 /root/.ssh

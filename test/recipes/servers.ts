@@ -16,8 +16,8 @@ sed -i 's/^n1,n2/alpha,beta/' /root/.ssh/known_hosts
 ip route add default via 10.77.0.254`
 
 /** They know each other and have a router. The package of Tandem lies in /share, and is not installed. */
-export async function openServers(packages: readonly string[]): Promise<Containers> {
-  const lab = await openContainers(debianWith(packages), hostnames)
+export async function openServers(packages: readonly string[], cached: readonly string[] = []): Promise<Containers> {
+  const lab = await openContainers(debianWith(packages, cached), hostnames)
   try {
     copyFileSync(inject('deb'), join(lab.share, basename(inject('deb'))))
     for (const guest of guests) await lab.sh(guest, prepare)

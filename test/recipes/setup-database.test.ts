@@ -1,0 +1,129 @@
+/** `tandem setup --database` on two containers with the real MariaDB, systemd, apt and ssh. */
+import { execa } from 'execa'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { GuestName } from '../lab/laboratory.ts'
+import { until } from '../lab/pair.ts'
+import { needs } from '../needs.ts'
+import { isLong } from '../size.ts'
+import { endAtFirstFailure } from '../suite.ts'
+import { breakOff, ways } from './breakOff.ts'
+import type { Containers } from './containers.ts'
+import { openServers } from './servers.ts'
+import { patienceMs, report, roundLimitMs } from './site.ts'
+
+const command = 'tandem setup beta --address 10.77.0.100 --database --person-decides --yes'
+
+/** Those from the first account on. The earlier ones are the same with a disk. */
+const steps = [
+  'beta: create the database accounts',
+  'beta: write /etc/mysql',
+  'beta: delete the binary log',
+  'alpha: create the database accounts',
+  'beta: check the files',
+  'alpha: write /etc/mysql',
+  'alpha: check the files',
+  'alpha: start tandemd',
+  'beta: start tandemd',
+  'alpha: wait until main runs',
+  'beta: replace its databases',
+]
+
+describe('tandem setup --database', {
+  ...needs('root', 'mmdebstrap', 'systemd-container'),
+  timeout: roundLimitMs,
+}, () => {
+  let lab: Containers
+  let rows = 20_000
+  const sql = (host: GuestName, text: string) => lab.sh(host, `mariadb -NBe "${text}"`)
+  const type = async (line: string) => {
+    const [file, ...words] = lab.enter('n1')
+    const { exitCode, all } = await execa(file!, [...words, 'sh', '-c', line], {
+      reject: false,
+      all: true,
+      stdin: 'ignore',
+    })
+    return { code: exitCode, said: all }
+  }
+  const asClient = (text: string) => lab.sh('n1', `mariadb -NB -u app -psecret -e "${text}"`)
+  const expectToWrite = async () => {
+    expect(await asClient('INSERT INTO shop.orders VALUES (); SELECT COUNT(*) FROM shop.orders')).toBe(`${++rows}`)
+  }
+
+  beforeAll(async () => {
+    lab = await openServers([], ['mariadb-server'])
+    await lab.sh(
+      'n1',
+      'dpkg --install /share/tandem_*.deb && DEBIAN_FRONTEND=noninteractive apt-get -qy install mariadb-server',
+    )
+    await sql(
+      'n1',
+      `CREATE DATABASE shop; USE shop; CREATE TABLE orders (id SERIAL); INSERT INTO orders SELECT seq FROM seq_1_to_${rows};
+      CREATE USER app@localhost IDENTIFIED BY 'secret'; GRANT ALL ON shop.* TO app@localhost`,
+    )
+    await lab.sh('n1', `printf '[mysqld]\\nmax_connections = 77\\n' >/etc/mysql/conf.d/shop.cnf`)
+  }, roundLimitMs)
+  endAtFirstFailure(
+    async () => void report((await type('tandem status; journalctl -n 40 -u tandemd -u mariadb')).said),
+    patienceMs,
+  )
+  afterAll(() => lab?.close())
+
+  const breaker = (step: string, way: (typeof ways)[number]) =>
+    breakOff(
+      {
+        start: (line, onOutput) => {
+          const [file, ...words] = lab.enter('n1')
+          const child = execa(file!, [...words, 'sh', '-c', line], { reject: false, stdin: 'ignore' })
+          child.stdout.on('data', data => onOutput(String(data)))
+          return child.then(({ exitCode }) => exitCode)
+        },
+        sh: (host, line) => lab.sh(host, line),
+        off: host => lab.crash(host),
+        on: async host => {
+          await lab.boot(host)
+          await lab.sh(host, 'ip route add default via 10.77.0.254; systemctl is-system-running --wait || :')
+        },
+      },
+      command,
+      step,
+      way,
+    )
+
+  test('installs what the other machine lacks, and Ctrl-C undoes the rest', async () => {
+    const { code, said } = await breaker(steps[0]!, 'Ctrl-C')
+    expect(said).toMatch(/beta: install tandem .*mariadb-server.*All changes were undone/s)
+    expect(code).toBe(1)
+    await expectToWrite()
+  })
+
+  test('refuses a second server with a database of its own, also with --yes', async () => {
+    await sql('n2', 'CREATE DATABASE wiki')
+    expect(await type(command)).toMatchObject({
+      code: 4,
+      said: expect.stringContaining('beta has databases of its own: wiki'),
+    })
+    await sql('n2', 'DROP DATABASE wiki')
+  })
+
+  const breaks = steps.map((step, at) => ({ step, way: ways[at % ways.length]! }))
+
+  test.for(isLong ? breaks.slice(1) : [breaks[7]!])('$way at $step loses no row', async ({ step, way }) => {
+    const { code, said } = await breaker(step, way)
+    report(`${way} at ${step}: ${code}\n${said.split('\n').slice(-5).join('\n')}`)
+    if (/The service runs on alpha/.test(said.split('\n').slice(-3).join())) await expectToWrite()
+    else if (code !== undefined && code !== 0) expect(said).toContain('type the same command again')
+  })
+
+  test('the command finishes the pair, and its drill loses no write', async () => {
+    const { code, said } = await type(`${command} --prove`)
+    report(said)
+    expect(code, said).toBe(0)
+    expect(said).toMatch(/drill passed.*writes to the database were confirmed, and none is missing/s)
+    await expectToWrite()
+    const onBeta = () => sql('n2', 'SELECT COUNT(*), @@max_connections, @@read_only + 0 FROM shop.orders')
+    await until('the last row on beta', patienceMs, async () => (await onBeta()) === `${rows}\t77\t1`)
+    expect(await sql('n1', `SHOW STATUS LIKE 'Rpl_semi_sync_master_status'`)).toMatch(/ON$/)
+    expect(await sql('n2', `SHOW DATABASES LIKE 'tandem%'`)).toBe('')
+    expect(await lab.sh('n2', 'stat -c %a /etc/ha.d/database.cnf')).toBe('600')
+  })
+})

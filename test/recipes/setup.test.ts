@@ -1,0 +1,193 @@
+/**
+ * `tandem setup` with a disk or a database on virtual machines, each time from a service that has data. With `LAB_MODULES`, the
+ * machines have DRBD 9.
+ */
+import { afterEach, describe, expect, inject, test } from 'vitest'
+import { diskFolder } from '../../scripts/debSystem.mjs'
+import { type GuestName, guests, type Laboratory, type Machine, openLaboratory } from '../lab/laboratory.ts'
+import { until } from '../lab/pair.ts'
+import { labFolder } from '../machines/folder.mjs'
+import { needs } from '../needs.ts'
+import { breakOff, ways } from './breakOff.ts'
+import { debianWith, forRecipes, suite } from './debian.ts'
+import { patienceMs, printDiagnosis, report } from './site.ts'
+
+const forAll = ['drbd-utils', 'rsync']
+const fence = suite === 'bookworm' ? 'fence-agents' : 'fence-agents-redfish'
+const withPostgresql = [...forAll, 'postgresql', fence, 'lvm2', 'mdadm', 'fdisk']
+const withNagios = [...forAll, 'mariadb-server', 'nagios4', fence]
+
+const setup = 'tandem setup n2 --address 10.77.0.100 --ping 10.77.0.254 --yes'
+const switches = '--fence n1=10.77.0.201 --fence n2=10.77.0.202 --fence-user ha --fence-password-file /root/password'
+
+const limitMs = 3_600_000
+
+describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
+  let lab: Laboratory
+
+  afterEach(async ({ task }) => {
+    if (task.result?.state === 'fail') await printDiagnosis(lab)
+    lab?.close()
+  }, patienceMs)
+
+  /** The machines cannot reach the archive, so each has the package of Tandem already. */
+  async function boot(packages: readonly string[], hasClient = false) {
+    lab = await openLaboratory(labFolder, { root: debianWith(packages), disk: '256M', diskFolder: diskFolder(), hasClient })
+    expect(await lab.startBoards(() => undefined)).toBe(true)
+    const all: Machine[] = [...guests, ...(hasClient ? ['client' as const] : [])]
+    const install = `dpkg --install /lab/host${inject('deb')} && echo secret >/root/password && sync`
+    await Promise.all(all.map(machine => lab.sh(machine, install, patienceMs)))
+  }
+
+  const start = async (line: string, onOutput: (text: string) => void) =>
+    (await lab.exec('n1', ['sh', '-c', line], { timeout: limitMs, onStdout: data => onOutput(String(data)) })).code
+
+  async function type(line: string, code = 0) {
+    let said = ''
+    const ended = await start(`${line} 2>&1`, text => {
+      said += text
+      report(text.trimEnd())
+    })
+    expect(ended, said).toBe(code)
+    return said.replace(/\s+/g, ' ')
+  }
+
+  /** Asks the node that has the group, moves the group, and asks the other one. */
+  async function onBoth(question: string) {
+    const first = await lab.sh('n1', question)
+    await lab.sh('n1', 'tandem move main --to n2', patienceMs)
+    return [first, await lab.sh('n2', question)]
+  }
+
+  const psql = (text: string) => `cd /; runuser -u postgres -- psql -qAt -c "${text}"`
+  const mariadb = (text: string) => `mariadb -NBe "${text}"`
+  const fillMariadb = mariadb('CREATE DATABASE shop; USE shop; CREATE TABLE old (i SERIAL); INSERT INTO old SELECT seq FROM seq_1_to_10000')
+  const sum = '50005000'
+
+  test('PostgreSQL with power switches', async () => {
+    await boot(withPostgresql)
+    await lab.sh('n1', psql('CREATE TABLE old AS SELECT generate_series(1, 10000) i'))
+    const said = await type(`${setup} --disk /dev/ubdb --service postgresql ${switches} --prove`)
+    expect(said).toMatch(/fencing of n2 is proven.*after a power loss took.*to PostgreSQL were confirmed, and none is missing/)
+    expect(await onBoth(psql('SELECT sum(i) FROM old'))).toEqual([sum, sum])
+  })
+
+  test('Nagios with its page and a database', async () => {
+    await boot(withNagios)
+    await lab.sh('n1', fillMariadb)
+    const comment = 'printf "[0] ADD_HOST_COMMENT;localhost;1;admin;an old comment\\n" >/var/lib/nagios4/rw/nagios.cmd'
+    await until('Nagios', patienceMs, async () => (await lab.exec('n1', ['test', '-p', '/var/lib/nagios4/rw/nagios.cmd'])).code === 0)
+    await lab.sh('n1', comment)
+    const said = await type(`${setup} --disk /dev/ubdb --database --service nagios ${switches} --prove`)
+    expect(said).toMatch(/after a power loss took.*to \/srv\/nagios were confirmed, and none.*to the database were confirmed, and none/)
+    expect(await lab.sh('n2', 'cat /etc/ha.d/haresources')).toMatch(/mysqlrole::main nagios webui::apache2::\S+ 10\.77\.0\.100/)
+    const question = `grep -c "an old comment" /var/lib/nagios4/retention.dat; ${mariadb('SELECT sum(i) FROM shop.old')}`
+    expect(await onBoth(question)).toEqual([`1\n${sum}`, `1\n${sum}`])
+  })
+
+  test('MariaDB with power switches', async () => {
+    await boot(['mariadb-server', fence])
+    await lab.sh('n1', fillMariadb)
+    const said = await type(`${setup} --database ${switches} --prove`)
+    expect(said).toMatch(/after a power loss took.*to the database were confirmed, and none is missing/)
+    expect(await onBoth(mariadb('SELECT sum(i) FROM shop.old'))).toEqual([sum, sum])
+  })
+
+  test('NFS with a witness', async () => {
+    await boot([...forAll, 'nfs-kernel-server'], true)
+    await lab.sh('n1', `sed -i s/^n1,n2/n1,n2,client/ /root/.ssh/known_hosts; mkdir -p /srv/files/export; echo old >/srv/files/export/old
+      echo '/srv/files/export 10.77.0.0/24(rw,sync,fsid=0,no_subtree_check)' >>/etc/exports; exportfs -r`)
+    const said = await type(`${setup} --disk /dev/ubdb --mount /srv/files --service nfs-server --witness client --prove`)
+    expect(said).toMatch(/drill passed.*to \/srv\/files were confirmed, and none is missing/)
+    await lab.sh('client', 'mkdir /mnt/files; mount -t nfs4 -o hard,timeo=100 10.77.0.100:/ /mnt/files', patienceMs)
+    await lab.control('crash', 'n1')
+    expect(await lab.sh('client', 'cat /mnt/files/old', patienceMs)).toBe('old')
+  })
+
+  // The other refusals are played on stand-ins: test/changes/setup-disk.test.ts.
+  test('refuses disks of LVM and of a RAID, and a PostgreSQL with data elsewhere', async () => {
+    await boot(withPostgresql)
+    const refusal = (more = '') => type(`${setup} --disk /dev/ubdb --service postgresql --person-decides ${more}`, 4)
+    await lab.sh('n2', 'pvcreate -q /dev/ubdb')
+    expect(await refusal()).toContain('on n2 is not empty: it has a physical volume of LVM')
+    await lab.sh('n2', 'wipefs -qa /dev/ubdb; mdadm --create /dev/md0 --run --level 1 --raid-devices 2 /dev/ubdb missing')
+    expect(await refusal('--erase n2=/dev/ubdb')).toContain('/dev/ubdb on n2 is in use')
+    await lab.sh('n2', 'mdadm --stop /dev/md0')
+    expect(await refusal()).toContain('it has a member of a RAID')
+    await lab.sh('n2', psql('CREATE DATABASE wiki'))
+    expect(await refusal('--erase n2=/dev/ubdb')).toContain('n2 has databases of its own')
+    await lab.sh('n1', `install -d -o postgres /srv/fast; ${psql("CREATE TABLESPACE fast LOCATION '/srv/fast'")}`)
+    expect(await refusal('--erase n2=/dev/ubdb')).toContain('keeps data in /srv/fast')
+  })
+
+  /** It notes a record outside its folder only after that record is on disk. */
+  const shop = `[Service]
+ExecStart=/usr/bin/perl -MIO::Handle -e 'while (1) { for my $$path ("/srv/shop/records", "/root/confirmed") { open my $$file, ">>", $$path or die; print $$file "$$^T ", $$count + 0, "\\\\n"; $$file->flush; $$file->sync or die } $$count++; select undef, undef, undef, 0.2 }'
+[Install]
+WantedBy=multi-user.target
+`
+
+  const steps = [
+    'n2: see that it has the versions',
+    'n2: keep tandemd from starting',
+    'n1: keep tandemd from starting',
+    'n2: stop shop',
+    'n2: write ha.cf',
+    'n1: write ha.cf',
+    'n2: move the original',
+    'n2: make the DRBD resource',
+    'n1: make the DRBD resource',
+    'n1: make a file system',
+    'n1: copy /srv/shop',
+    'n2: let r0 ask Tandem',
+    'n2: check the files',
+    'n1: stop shop',
+    'n1: copy what has changed',
+    'n1: unmount the new disk',
+    'n1: let r0 ask Tandem',
+    'n1: move the original',
+    'n1: check the files',
+    'n1: start tandemd',
+    'n2: start tandemd',
+    'n1: wait until main runs',
+    'n1: ask the power switches',
+    'n2: wait until DRBD has copied',
+  ]
+
+  // Each call goes on from what the one before has left. TANDEM_STEPS=FROM-TO plays only a part.
+  test('broken off at each step, with the ways in turn', needs('long form'), async () => {
+    await boot([...forAll, fence])
+    const prepare = async (guest: GuestName) => {
+      await lab.write(guest, '/etc/systemd/system/shop.service', shop)
+      await lab.sh(guest, `mkdir /srv/shop; head -c 30M /dev/urandom >/srv/shop/old; systemctl enable --now shop; sync`)
+    }
+    await Promise.all(guests.map(prepare))
+    const old = await lab.sh('n1', 'md5sum /srv/shop/old')
+    const runs = async () => (await lab.exec('n1', ['systemctl', '-q', 'is-active', 'shop'])).code === 0
+    const expectNewestData = async () => {
+      const missing = 'cp /root/confirmed /tmp/confirmed; grep -avxFf /srv/shop/records /tmp/confirmed; md5sum /srv/shop/old'
+      expect(await lab.sh('n1', missing)).toBe(old)
+    }
+    const on = async (guest: GuestName) => {
+      await lab.control('start', guest)
+      await lab.sh(guest, 'until systemctl is-active -q multi-user.target 2>/dev/null; do sleep 1; done', patienceMs)
+    }
+    const machines = { start, sh: lab.sh, off: lab.switchOff, on }
+    const command = `${setup} --disk /dev/ubdb --mount /srv/shop --service shop ${switches}`
+    const [from = 1, to = steps.length] = process.env['TANDEM_STEPS']?.split('-').map(Number) ?? []
+    for (const [at, step] of [...steps.entries()].slice(from - 1, to)) {
+      const way = ways[at % ways.length]!
+      const { code, said } = await breakOff(machines, command, step, way)
+      const message = said.slice(said.lastIndexOf('tandem: '))
+      report(`${way} at "${step}": ${code === undefined ? '' : message.trim()}`)
+      if (code === 0) break
+      if (code !== undefined) expect(message).toMatch(/All changes were undone|type the same command again/)
+      if (/The service runs on n1/.test(message)) expect(await runs()).toBe(true)
+      if (await runs()) await expectNewestData()
+    }
+    await type(command)
+    expect(await lab.sh('n1', 'findmnt -no SOURCE /srv/shop')).toBe('/dev/drbd0')
+    await expectNewestData()
+    expect(await lab.sh('n1', 'wc -l </root/confirmed').then(Number)).toBeGreaterThan(100)
+  })
+})
