@@ -17,6 +17,7 @@ import { type FaultName, faults } from './products/faults.ts'
 import { faultTable, playFaults } from './products/faultTable.ts'
 import { duelsText, failuresOf, ratioOf } from './products/report.ts'
 import { rounds } from './rounds.ts'
+import { setupCopy } from './setupCopy.ts'
 import { statusCost } from './statusCost.ts'
 import { runTally, tally, tallyText } from './tally.ts'
 
@@ -66,6 +67,7 @@ export const usageOfStudies = `  repeated cases, run only if named:
            --systemd: in containers with the packaged units; --minutes N: a watch without troubles; --seconds N of each load
     idleCost: processor time, memory and syncs of an idle pair, beside keepalived and --release; --minutes 20
     status: the processor time of tandem status against that of node -e 0; --count 20
+    setupCopy: time and memory of the copy in tandem setup --disk, 1 000 MB against 100; --runs 3
     oneOfMany: one real node among simulated ones; --nodes 2,4,8,16 --groups 1,10,100
            --seconds 30 (length of each measurement) --losses 20 (number of node failures in the largest cluster)
            --parts ${parts.join()} runs only these parts; --rows FILE adds the results to this file and prints all that are
@@ -89,6 +91,7 @@ export const studies: Readonly<Record<string, (root: string, values: Values) => 
   faults: allFaults,
   harm,
   status: (root, values) => statusCost(root, positive({ count: '20', ...values }, 'count', 1000)),
+  setupCopy: (_, values) => setupCopy(positive({ runs: '3', ...values }, 'runs', 100)),
   busyLosses: busyStudy(['losses']),
   busyReloads: busyStudy(['reloads']),
   busy: busyStudy(['losses', 'reloads']),

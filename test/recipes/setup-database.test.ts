@@ -3,6 +3,7 @@ import { execa } from 'execa'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { GuestName } from '../lab/laboratory.ts'
 import { until } from '../lab/pair.ts'
+import { getProduct } from '../mysql/products.ts'
 import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 import { endAtFirstFailure } from '../suite.ts'
@@ -126,4 +127,42 @@ describe('tandem setup --database', {
     expect(await sql('n2', `SHOW DATABASES LIKE 'tandem%'`)).toBe('')
     expect(await lab.sh('n2', 'stat -c %a /etc/ha.d/database.cnf')).toBe('600')
   })
+})
+
+/** Debian has no MySQL, so this is the one from conda-forge, with the folders and the unit of its maker's packages. */
+const installMysql = `set -e
+useradd --system mysql; install -d -o mysql /var/lib/mysql; mkdir -p /etc/mysql/mysql.conf.d
+for name in mysql mysqldump mysqlbinlog my_print_defaults; do ln -s /share/mysql/bin/$name /usr/bin/; done
+printf '[client]\\nsocket=/run/mysqld/mysqld.sock\\n!includedir /etc/mysql/mysql.conf.d/\\n' >/etc/mysql/my.cnf
+printf '[mysqld]\\nuser=mysql\\nbasedir=/share/mysql\\ndatadir=/var/lib/mysql\\nsocket=/run/mysqld/mysqld.sock\\nbind-address=127.0.0.1\\n' >/etc/mysql/mysql.conf.d/mysqld.cnf
+cat >/usr/lib/systemd/system/mysql.service <<'END'
+[Service]
+User=mysql
+RuntimeDirectory=mysqld
+ExecStart=/share/mysql/bin/mysqld
+ExecStartPost=/bin/sh -c 'until /share/mysql/bin/mysqladmin ping 2>/dev/null; do sleep 0.2; done'
+[Install]
+WantedBy=multi-user.target
+END
+/share/mysql/bin/mysqld --initialize-insecure; systemctl enable --now mysql; dpkg --install /share/tandem_*.deb`
+
+test('tandem setup --database makes a pair of MySQL 8.4, and erases the databases that --erase names', {
+  ...needs('root', 'mmdebstrap', 'systemd-container', 'long form'),
+  timeout: roundLimitMs,
+}, async ({ onTestFinished }) => {
+  const product = getProduct('mysql-8.4')
+  if (typeof product === 'string') throw new Error(product)
+  const lab = await openServers([], ['mariadb-server'])
+  onTestFinished(() => lab.close())
+  await execa('cp', ['-a', product.home!, `${lab.share}/mysql`])
+  const fill = (name: string) =>
+    `mysql -e "CREATE DATABASE ${name}; CREATE TABLE ${name}.old (i SERIAL); INSERT INTO ${name}.old VALUES (7)"`
+  await Promise.all([
+    lab.sh('n1', `${installMysql}; ${fill('shop')}`),
+    lab.sh('n2', `${installMysql}; ${fill('wiki')}`),
+  ])
+  await expect(lab.sh('n1', command)).rejects.toThrow('beta has databases of its own: wiki')
+  const said = await lab.sh('n1', `${command} --erase beta=databases --prove`)
+  expect(said).toMatch(/drill passed.*writes to the database were confirmed, and none is missing.*all well/s)
+  expect(await lab.sh('n2', `mysql -NBe "SELECT i FROM shop.old; SHOW DATABASES LIKE 'wiki'"`)).toBe('7')
 })

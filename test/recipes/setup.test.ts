@@ -32,7 +32,12 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
 
   /** The machines cannot reach the archive, so each has the package of Tandem already. */
   async function boot(packages: readonly string[], hasClient = false) {
-    lab = await openLaboratory(labFolder, { root: debianWith(packages), disk: '256M', diskFolder: diskFolder(), hasClient })
+    lab = await openLaboratory(labFolder, {
+      root: debianWith(packages),
+      disk: '256M',
+      diskFolder: diskFolder(),
+      hasClient,
+    })
     expect(await lab.startBoards(() => undefined)).toBe(true)
     const all: Machine[] = [...guests, ...(hasClient ? ['client' as const] : [])]
     const install = `dpkg --install /lab/host${inject('deb')} && echo secret >/root/password && sync`
@@ -61,14 +66,18 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
 
   const psql = (text: string) => `cd /; runuser -u postgres -- psql -qAt -c "${text}"`
   const mariadb = (text: string) => `mariadb -NBe "${text}"`
-  const fillMariadb = mariadb('CREATE DATABASE shop; USE shop; CREATE TABLE old (i SERIAL); INSERT INTO old SELECT seq FROM seq_1_to_10000')
+  const fillMariadb = mariadb(
+    'CREATE DATABASE shop; USE shop; CREATE TABLE old (i SERIAL); INSERT INTO old SELECT seq FROM seq_1_to_10000',
+  )
   const sum = '50005000'
 
   test('PostgreSQL with power switches', async () => {
     await boot(withPostgresql)
     await lab.sh('n1', psql('CREATE TABLE old AS SELECT generate_series(1, 10000) i'))
     const said = await type(`${setup} --disk /dev/ubdb --service postgresql ${switches} --prove`)
-    expect(said).toMatch(/fencing of n2 is proven.*after a power loss took.*to PostgreSQL were confirmed, and none is missing/)
+    expect(said).toMatch(
+      /fencing of n2 is proven.*after a power loss took.*to PostgreSQL were confirmed, and none is missing/,
+    )
     expect(await onBoth(psql('SELECT sum(i) FROM old'))).toEqual([sum, sum])
   })
 
@@ -76,11 +85,19 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
     await boot(withNagios)
     await lab.sh('n1', fillMariadb)
     const comment = 'printf "[0] ADD_HOST_COMMENT;localhost;1;admin;an old comment\\n" >/var/lib/nagios4/rw/nagios.cmd'
-    await until('Nagios', patienceMs, async () => (await lab.exec('n1', ['test', '-p', '/var/lib/nagios4/rw/nagios.cmd'])).code === 0)
+    await until(
+      'Nagios',
+      patienceMs,
+      async () => (await lab.exec('n1', ['test', '-p', '/var/lib/nagios4/rw/nagios.cmd'])).code === 0,
+    )
     await lab.sh('n1', comment)
     const said = await type(`${setup} --disk /dev/ubdb --database --service nagios ${switches} --prove`)
-    expect(said).toMatch(/after a power loss took.*to \/srv\/nagios were confirmed, and none.*to the database were confirmed, and none/)
-    expect(await lab.sh('n2', 'cat /etc/ha.d/haresources')).toMatch(/mysqlrole::main nagios webui::apache2::\S+ 10\.77\.0\.100/)
+    expect(said).toMatch(
+      /after a power loss took.*to \/srv\/nagios were confirmed, and none.*to the database were confirmed, and none/,
+    )
+    expect(await lab.sh('n2', 'cat /etc/ha.d/haresources')).toMatch(
+      /mysqlrole::main nagios webui::apache2::\S+ 10\.77\.0\.100/,
+    )
     const question = `grep -c "an old comment" /var/lib/nagios4/retention.dat; ${mariadb('SELECT sum(i) FROM shop.old')}`
     expect(await onBoth(question)).toEqual([`1\n${sum}`, `1\n${sum}`])
   })
@@ -95,9 +112,14 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
 
   test('NFS with a witness', async () => {
     await boot([...forAll, 'nfs-kernel-server'], true)
-    await lab.sh('n1', `sed -i s/^n1,n2/n1,n2,client/ /root/.ssh/known_hosts; mkdir -p /srv/files/export; echo old >/srv/files/export/old
-      echo '/srv/files/export 10.77.0.0/24(rw,sync,fsid=0,no_subtree_check)' >>/etc/exports; exportfs -r`)
-    const said = await type(`${setup} --disk /dev/ubdb --mount /srv/files --service nfs-server --witness client --prove`)
+    await lab.sh(
+      'n1',
+      `sed -i s/^n1,n2/n1,n2,client/ /root/.ssh/known_hosts; mkdir -p /srv/files/export; echo old >/srv/files/export/old
+      echo '/srv/files/export 10.77.0.0/24(rw,sync,fsid=0,no_subtree_check)' >>/etc/exports; exportfs -r`,
+    )
+    const said = await type(
+      `${setup} --disk /dev/ubdb --mount /srv/files --service nfs-server --witness client --prove`,
+    )
     expect(said).toMatch(/drill passed.*to \/srv\/files were confirmed, and none is missing/)
     await lab.sh('client', 'mkdir /mnt/files; mount -t nfs4 -o hard,timeo=100 10.77.0.100:/ /mnt/files', patienceMs)
     await lab.control('crash', 'n1')
@@ -110,7 +132,10 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
     const refusal = (more = '') => type(`${setup} --disk /dev/ubdb --service postgresql --person-decides ${more}`, 4)
     await lab.sh('n2', 'pvcreate -q /dev/ubdb')
     expect(await refusal()).toContain('on n2 is not empty: it has a physical volume of LVM')
-    await lab.sh('n2', 'wipefs -qa /dev/ubdb; mdadm --create /dev/md0 --run --level 1 --raid-devices 2 /dev/ubdb missing')
+    await lab.sh(
+      'n2',
+      'wipefs -qa /dev/ubdb; mdadm --create /dev/md0 --run --level 1 --raid-devices 2 /dev/ubdb missing',
+    )
     expect(await refusal('--erase n2=/dev/ubdb')).toContain('/dev/ubdb on n2 is in use')
     await lab.sh('n2', 'mdadm --stop /dev/md0')
     expect(await refusal()).toContain('it has a member of a RAID')
@@ -165,7 +190,8 @@ WantedBy=multi-user.target
     const old = await lab.sh('n1', 'md5sum /srv/shop/old')
     const runs = async () => (await lab.exec('n1', ['systemctl', '-q', 'is-active', 'shop'])).code === 0
     const expectNewestData = async () => {
-      const missing = 'cp /root/confirmed /tmp/confirmed; grep -avxFf /srv/shop/records /tmp/confirmed; md5sum /srv/shop/old'
+      const missing =
+        'cp /root/confirmed /tmp/confirmed; grep -avxFf /srv/shop/records /tmp/confirmed; md5sum /srv/shop/old'
       expect(await lab.sh('n1', missing)).toBe(old)
     }
     const on = async (guest: GuestName) => {

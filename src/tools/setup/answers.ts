@@ -8,7 +8,7 @@ import { readCheck } from '../../config/check.ts'
 import { usualKeyFile } from '../../config/fencePrograms.ts'
 import { askPassword } from '../../remote/questions.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import { askForData, type DataAnswers, type DataFlags, wantsData, whyNotForData } from './dataAnswers.ts'
+import { askForData, type DataAnswers, type DataFlags, wantsData, wantsDisk, whyNotForData } from './dataAnswers.ts'
 import { type Pair, readServiceAddress, type ServiceAddress, sayNetwork, sharedNetworks } from './networks.ts'
 import { pingGapMs } from './pingNode.ts'
 import { whyNoPing, whyNotUnused } from './probes.ts'
@@ -57,7 +57,7 @@ export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: T
   const misplaced = whyNotForData(flags)
   if (misplaced !== undefined) return misplaced
   const ask = asker(terminal, flags.yes === true)
-  const hasDisk = flags.disk.length > 0
+  const hasDisk = wantsDisk(flags)
   const installed = await Promise.all(pair.map(findInstalled))
   const address = await ask<ServiceAddress>({
     about: `Clients use an extra address, which moves with the services. Choose an unused one in\n${sharedNetworks(pair).map(sayNetwork).join(', or in ')}.`,

@@ -43,9 +43,10 @@ export async function carryData(pair: Pair, steps: DataSteps, first: SetupRecord
   }
   const early = await runSteps(steps.before, run.terminal, run.interrupt, note)
   const stoppedMs = performance.now()
-  const handedOver = { ...first, isHandedOver: true }
-  const why =
-    early ?? (await runSteps(steps.stopped, run.terminal, run.interrupt, note)) ?? (await saveRecord(here, handedOver))
+  // Without the other node, tandemd would not start the service. The undo does.
+  const handOver = async (): Promise<Problem> =>
+    (await script(pair[1].remote, ':')) ?? saveRecord(here, { ...first, isHandedOver: true })
+  const why = early ?? (await runSteps(steps.stopped, run.terminal, run.interrupt, note)) ?? (await handOver())
   if (why === undefined) return finish(pair, first.outline, run, stoppedMs)
   return `${why}\n${(await undoAll(here, record, run)) ?? `All changes were undone; only new packages and their accounts stay. The service runs on ${here.name} as before, on its newest data.`}`
 }

@@ -8,10 +8,10 @@ import type { Services } from './services.ts'
 import type { Problem } from './steps.ts'
 
 export interface DataFlags {
-  readonly disk: readonly string[]
+  readonly disk?: readonly string[]
   readonly mount?: string
   readonly database?: boolean
-  readonly erase: readonly string[]
+  readonly erase?: readonly string[]
   readonly copyConfig?: string
   readonly fence: readonly string[]
   readonly witness?: string
@@ -37,17 +37,19 @@ export interface DataAnswers extends Protection {
   readonly erased: readonly string[]
 }
 
-export const wantsData = ({ disk, database }: DataFlags): boolean => disk.length > 0 || database === true
+export const wantsDisk = ({ disk = [] }: DataFlags): boolean => disk.length > 0
+
+export const wantsData = (flags: DataFlags): boolean => wantsDisk(flags) || flags.database === true
 
 /** Refuses options that would have no effect, or that contradict each other. */
 export function whyNotForData(flags: DataFlags): Problem {
-  if (flags.mount !== undefined && flags.disk.length === 0) return '--mount needs the option --disk DEVICE'
+  if (flags.mount !== undefined && !wantsDisk(flags)) return '--mount needs the option --disk DEVICE'
   if (wantsData(flags))
     return /^n/i.test(flags.data ?? '') ? '--data none contradicts --disk and --database; leave it out' : undefined
   if (flags.witness !== undefined)
     return `--witness needs --disk or --database. Set the pair up without it, then type: tandem node add ${flags.witness} --witness`
   const { erase, copyConfig, watchdog, personDecides, prove } = flags
-  const given = { erase: erase[0], 'copy-config': copyConfig, watchdog, 'person-decides': personDecides, prove }
+  const given = { erase: erase?.[0], 'copy-config': copyConfig, watchdog, 'person-decides': personDecides, prove }
   const [name] = Object.entries(given).find(([, value]) => value) ?? []
   return name && `--${name} needs the option --disk or --database`
 }
@@ -63,16 +65,17 @@ export async function askForData(
   const server = services.units.find(unit => /^(mariadb|mysqld?)$/.test(unit))
   if (hasDatabase && server !== undefined)
     return `with --database, ${server} runs on both machines all the time; leave out --service ${server}`
-  const disk = flags.disk.length === 0 ? undefined : await askDisk(pair, services, flags, ask)
+  const disk = wantsDisk(flags) ? await askDisk(pair, services, flags, ask) : undefined
   if (typeof disk === 'string') return disk
   const erasable = [
     ...(disk?.devices.map((device, at) => `${pair[at]!.name}=${device}`) ?? []),
     `${pair[1].name}=databases`,
   ]
-  const stray = flags.erase.find(word => !erasable.includes(word))
+  const { erase: erased = [] } = flags
+  const stray = erased.find(word => !erasable.includes(word))
   if (stray !== undefined) return `--erase ${stray}: this command can erase only ${listed(erasable)}`
   const protection = await askProtection(pair, flags, ask)
-  return typeof protection === 'string' ? protection : { disk, hasDatabase, erased: flags.erase, ...protection }
+  return typeof protection === 'string' ? protection : { disk, hasDatabase, erased, ...protection }
 }
 
 async function askDisk(
@@ -81,11 +84,10 @@ async function askDisk(
   flags: DataFlags,
   ask: Ask,
 ): Promise<NonNullable<DataAnswers['disk']> | string> {
-  const [forBoth] = flags.disk.length === 1 ? flags.disk : []
-  const devices = pair.map(
-    ({ name }) => forBoth ?? flags.disk.find(one => one.startsWith(`${name}=`))?.split('=')[1] ?? '',
-  )
-  if (flags.disk.length > 2 || devices.some(device => !/^\/dev\/[\w./:+@-]+$/.test(device)))
+  const { disk: typed = [] } = flags
+  const [forBoth] = typed.length === 1 ? typed : []
+  const devices = pair.map(({ name }) => forBoth ?? typed.find(one => one.startsWith(`${name}=`))?.split('=')[1] ?? '')
+  if (typed.length > 2 || devices.some(device => !/^\/dev\/[\w./:+@-]+$/.test(device)))
     return `--disk: write one device for both machines, such as --disk /dev/vdb, or ${pair.map(({ name }) => `--disk ${name}=DEVICE`).join(' ')}`
   const [usual] = recipesOf(units).flatMap(({ mount }) => mount?.[pair[0].installer] ?? [])
   const mount = await ask({

@@ -1,6 +1,6 @@
 /**
  * The checks and steps that a disk or a database adds to `tandem setup`. The service of this host runs during all steps but the
- * last few, and those need no other machine.
+ * last few.
  */
 import { randomUUID } from 'node:crypto'
 import { span } from '../../common/duration.ts'

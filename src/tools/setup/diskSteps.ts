@@ -66,9 +66,9 @@ export function resourceStep(machine: Machine, disk: Disk, { resource, uuid }: N
   }
 }
 
-const untilConnected = `for second in $(seq 60); do
+const untilConnected = (seconds: number): string => `for second in $(seq ${seconds}); do
   case $(drbdadm cstate "$1") in Connected | Sync* | PausedSync*) break ;; esac
-  [ "$second" != 60 ] || { echo "DRBD does not connect; see that TCP port $2 is open between the machines" >&2; exit 1; }
+  [ "$second" != ${seconds} ] || { echo "DRBD does not connect; see that TCP port $2 is open between the machines" >&2; exit 1; }
   sleep 1
 done`
 
@@ -85,7 +85,7 @@ case $(drbdadm role "$1" 2>/dev/null) in Primary*) soon drbdadm secondary "$1" ;
 export function fileSystemStep({ remote, name }: Machine, disk: Disk, { resource, folders, uuid }: NewDisk): Step {
   // mkfs.ext4 makes one inode for each 16 kB.
   const inodes = folders.files * 2 > disk.bytes / 16_384 ? ['-N', `${folders.files * 2}`] : []
-  const make = `${untilConnected}
+  const make = `${untilConnected(60)}
 name=$1 device=$3; shift 3
 drbdadm primary --force "$name"
 mkfs.ext4 -q -E nodiscard "$@" "$device" </dev/null
@@ -191,7 +191,7 @@ export const handlerStep = (machine: Machine, { resource }: NewDisk): Step => ({
 export const releaseStep = ({ remote, name }: Machine, { resource }: NewDisk): Step => ({
   node: name,
   says: 'unmount the new disk, and see that DRBD is connected',
-  run: () => script(remote, `${release}\n${untilConnected}`, [resource.name, `${resource.port}`], patient),
+  run: () => script(remote, `${release}\n${untilConnected(10)}`, [resource.name, `${resource.port}`], patient),
 })
 
 /** The new mount point belongs to root, so a service that is started by mistake cannot make new data in it. */

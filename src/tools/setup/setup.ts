@@ -7,7 +7,7 @@ import { thisHost } from '../../remote/remote.ts'
 import { failOn, type Terminal, wrap } from '../../system/terminal.ts'
 import { type Answers, collectAnswers } from './answers.ts'
 import { lastSteps, startSteps } from './carryData.ts'
-import { wantsData } from './dataAnswers.ts'
+import { wantsData, wantsDisk } from './dataAnswers.ts'
 import { goOn, installServiceHere, runWithData } from './dataSetup.ts'
 import type { ProgressBar } from './diskSteps.ts'
 import { inspect, type Machine, whyNotFree } from './machine.ts'
@@ -138,7 +138,7 @@ async function again(pair: Pair, flags: SetupFlags, terminal: Terminal): Promise
   if (here.configuration !== there.configuration)
     return refuse(`${already}, but their files differ\nOn the node with the right files, type: tandem push`)
   const present = here.configuration.replace(/#.*/g, '').split(/[\s/=]+|::/)
-  const ofData = [flags.mount, flags.disk.length > 0 ? 'drbddisk' : undefined, flags.database ? 'mysqlrole' : undefined]
+  const ofData = [flags.mount, wantsDisk(flags) ? 'drbddisk' : undefined, flags.database ? 'mysqlrole' : undefined]
   const given = [flags.address, flags.ping, flags.name, ...flags.service, ...flags.interface, ...flags.fence, ...ofData]
   const other =
     given
