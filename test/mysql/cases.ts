@@ -356,6 +356,37 @@ export const cases: readonly Case[] = [
     }),
   },
   {
+    name: 'a rebuild copies a function that the binary log does not trust',
+    run: onPair(async ({ primary, replica }) => {
+      await primary.server.run(
+        'SET GLOBAL log_bin_trust_function_creators=ON',
+        'SET sql_log_bin=0',
+        'CREATE FUNCTION app.seven() RETURNS INT RETURN 7',
+        'SET GLOBAL log_bin_trust_function_creators=OFF',
+      )
+      await reseedOk(replica)
+      assert.equal(await replica.server.value('SELECT app.seven() + @@log_bin_trust_function_creators'), '7')
+    }),
+  },
+  {
+    name: 'a rebuild fails if a table without transactions is written during the copy',
+    run: onPair(async ({ primary, replica }) => {
+      await primary.server.run('CREATE TABLE app.visits (id INT) ENGINE=MyISAM')
+      let isWriting = true
+      const writer = (async () => {
+        while (isWriting) await primary.server.run('INSERT INTO app.visits VALUES (1)')
+      })()
+      const result = await replica.reseed().finally(() => {
+        isWriting = false
+      })
+      await writer
+      assert.match('why' in result ? result.why : 'copied', /`app`.`visits` .*ENGINE=InnoDB/)
+      await reseedOk(replica)
+      const count = 'SELECT COUNT(*) FROM app.visits'
+      assert.equal(await replica.server.value(count), await primary.server.value(count))
+    }),
+  },
+  {
     name: 'a rebuild copies a row that is larger than max_allowed_packet of the replica',
     run: onPair(async ({ primary, replica }) => {
       await primary.server.run("INSERT INTO app.large (text) VALUES (REPEAT('x', 3000000))")

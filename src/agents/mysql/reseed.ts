@@ -21,6 +21,7 @@ import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from './repl
 import { forgetGaps } from './riskUpkeep.ts'
 import { DatabaseError, type Session } from './session.ts'
 import { quotedName, statementsFor, unsupported } from './statements.ts'
+import { tablesWithoutTransactions, toConvert } from './tableEngines.ts'
 
 export type Rebuilt =
   | { readonly from: string; readonly bytes: number; readonly tookMs: number }
@@ -133,7 +134,15 @@ async function rebuild(
       await executeSlowly(pair, session, ...statements.resetAll)
       await dropAll(session)
       await untilUnblocked(pair, copy, Number.POSITIVE_INFINITY, doing => tell({ doing }))
-      return copyAll(copy, done => tell({ doing: `copying from ${from}`, bytes: { done, about } }))
+      const before = await withDatabaseOf(pair, from, checksums)
+      const result = await copyAll(copy, done => tell({ doing: `copying from ${from}`, bytes: { done, about } }))
+      if ('why' in result) return result
+      const [changed] =
+        [...(await withDatabaseOf(pair, from, checksums))].find(([name, sum]) => before.get(name) !== sum) ?? []
+      if (changed === undefined) return result
+      return {
+        why: `the table ${changed} has no transactions and was written during the copy, so the copy may be wrong. Type this command again while nothing writes to it, or first type on ${from}: ${toConvert(changed)}`,
+      }
     })
     if ('why' in copied) return { ...copied, isBegun: true }
     await forgetGaps(pair)
@@ -172,21 +181,22 @@ async function releaseCommits(pair: Pair, [from, { semiSync }]: Copy['primary'])
 
 /**
  * Runs `load` while no scheduled event can write, because a copy brings the events of the primary along as enabled, and while the
- * server accepts rows of any size. Afterwards the server is read-only for all.
+ * server accepts rows of any size and each function of the primary. Afterwards the server is read-only for all.
  */
 async function whileLoading<T>(session: Session, own: DatabaseState, load: () => Promise<T>): Promise<T> {
   const [row] = await session.query(
-    'SELECT @@GLOBAL.event_scheduler AS scheduler, @@GLOBAL.max_allowed_packet AS packet',
+    'SELECT @@GLOBAL.event_scheduler AS scheduler, @@GLOBAL.max_allowed_packet AS packet, @@GLOBAL.log_bin_trust_function_creators + 0 AS trust',
   )
   const isOn = row?.['scheduler'] === 'ON'
   if (isOn) await session.query('SET GLOBAL event_scheduler=OFF', [], 600_000)
-  await session.query('SET GLOBAL max_allowed_packet=1073741824')
+  await session.query('SET GLOBAL max_allowed_packet=1073741824, GLOBAL log_bin_trust_function_creators=1')
   try {
     return await load()
   } finally {
     await execute(
       session,
       ['SET GLOBAL max_allowed_packet=?', Number(row?.['packet'])],
+      ['SET GLOBAL log_bin_trust_function_creators=?', Number(row?.['trust'])],
       ...statementsFor(own.version).readOnly(true),
     )
     // Events run as soon as the server starts, before Tandem can close it to them.
@@ -202,6 +212,16 @@ async function measure(session: Session, version: string): Promise<{ about: numb
   const [size] = await session.query('SELECT SUM(DATA_LENGTH) AS bytes FROM information_schema.TABLES', [], 60_000)
   const [values] = await session.query(statementsFor(version).longValues[0])
   return { about: Number(size?.['bytes'] ?? 0), state: String(values?.['gtid_binlog_state'] ?? '') }
+}
+
+/** Of the tables that the snapshot of a dump does not cover. */
+async function checksums(session: Session): Promise<ReadonlyMap<string, string>> {
+  const found = new Map<string, string>()
+  for (const { name } of await session.query(tablesWithoutTransactions, [], 600_000)) {
+    const [row] = await session.query(`CHECKSUM TABLE ${name}`, [], 3_600_000)
+    found.set(String(name), String(row?.['Checksum']))
+  }
+  return found
 }
 
 /** Deletes all databases except the system schemas. Loading the dump alone would keep databases that the primary does not have. */
