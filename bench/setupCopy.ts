@@ -7,7 +7,7 @@ import { openStandIn } from '../test/changes/setup/standIns.ts'
 import { spread } from '../test/hosts/stats.ts'
 import type { Study } from './studies.ts'
 
-const diskMegabytes = 2_000
+const diskMegabytes = 2_500
 
 /** Half of the data are in files of 10 kB, a hundred in a folder, and half in one large file. */
 const fill = `perl -e 'for my $n (1 .. $ARGV[0] * 50) {
@@ -25,12 +25,16 @@ async function copyOnce(megabytes: number) {
     await host.sh(`set -- ${megabytes}; ${fill}; ${meter}; rm /usr/local/sbin/sync`)
     const machine = { name: 'alpha', remote: { ...host, close() {} } } as unknown as Machine
     const beganMs = performance.now()
-    const folders = await findFolders([machine, machine], '/srv/shop', [])
+    const folders = await findFolders([machine, machine], '/srv/shop', [], () => {})
     if (typeof folders === 'string') throw new Error(folders)
     const resource = { name: 'r0', minor: 0, port: 7788, isNine: false, ends: [] }
     const disk = { resource, folders, uuid: randomUUID(), ending: '' }
     const steps = [
-      fileSystemStep(machine, { device: '/dev/shared', bytes: diskMegabytes * 2 ** 20, signatures: [] }, disk),
+      fileSystemStep(
+        machine,
+        { device: '/dev/shared', path: '/dev/shared', bytes: diskMegabytes * 2 ** 20, signatures: [] },
+        disk,
+      ),
       firstCopyStep(machine, disk, { show() {}, end() {} }),
       lastCopyStep(machine, disk, []),
       releaseStep(machine, disk),

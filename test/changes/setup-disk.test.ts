@@ -22,6 +22,7 @@ vi.mock('../../src/tools/setup/probes.ts', () =>
     ['whyNotUnused', 'whyNoHeartbeats', 'whyNoPing', 'whyPortIsClosed'].map(name => [name, async () => undefined]),
   ),
 )
+vi.mock('../../src/cli/status/statusCommand.ts', () => ({ statusCommand: async () => 0 }))
 vi.mock('../../src/system/holdSignals.ts', () => ({
   holdSignals(then: () => void) {
     world.ctrlC = then
@@ -51,8 +52,8 @@ async function open(betaMegabytes = 64) {
 
 const lost: Result = { code: 255, stdout: '', stderr: 'the connection to beta is lost' }
 
-/** After a power cut, `code` is undefined. */
-async function type(flags: object = {}, at?: Break) {
+/** After a power cut, `code` is undefined. `meanwhile` runs between the first copy and the last. */
+async function type(flags: object = {}, at?: Break, meanwhile?: string) {
   let isDue = false
   let isLost = false
   let isOff = false
@@ -68,6 +69,8 @@ async function type(flags: object = {}, at?: Break) {
     async run(argv, options) {
       if (isOff) return never
       if (isLost && host === beta) return lost
+      if (meanwhile !== undefined && argv.some(word => word.includes('disable --now')) && host === alpha)
+        await host.sh(meanwhile)
       const isOfStep = !argv.some(word => /setup\.json|^df /.test(word))
       const way = isDue && isOfStep ? at?.way : undefined
       if (way !== undefined) isDue = false
@@ -239,11 +242,52 @@ describe('tandem setup --disk', needs(...forStandIns), () => {
     expect(await alpha.sh('e2label /dev/shared')).toBe('other')
   })
 
-  test('a process that keeps a file open after the stop undoes all', async () => {
+  test('a second call erases no disk, because a boot may have given its name to another one', async () => {
     await open()
-    const pid = await alpha.sh('sleep 60 >>/srv/shop/log 2>&1 & echo $!')
+    await alpha.sh('mkfs.ext4 -q /dev/shared')
+    await type({ erase: ['alpha=/dev/shared'] }, { way: 'a power cut', step: 'alpha: make a file system' })
+    await alpha.sh('mkfs.ext4 -qF -L backups /dev/shared')
+    expect((await type({ erase: ['alpha=/dev/shared'] })).code).toBe(4)
+    expect(await alpha.sh('e2label /dev/shared')).toBe('backups')
+  })
+
+  test('a module that does not load is found before a disk is erased', async () => {
+    await open()
+    await beta.sh('mkfs.ext4 -q -L old /dev/shared; echo "exit 1" >>/usr/local/sbin/modprobe')
+    expect((await type({ erase: ['beta=/dev/shared'] })).code).toBe(1)
+    expect(await beta.sh('e2label /dev/shared')).toBe('old')
+  })
+
+  test('the resource names a disk by its id', async () => {
+    await open()
+    await beta.sh('mkdir -p /dev/disk/by-id; ln -s /dev/shared /dev/disk/by-id/wwn-7')
+    expect((await type()).code).toBe(0)
+    expect(await alpha.sh('cat /etc/drbd.d/r0.res')).toContain('on beta { disk "/dev/disk/by-id/wwn-7";')
+  })
+
+  test('the last copy has each change since the first one', async () => {
+    await open()
+    await alpha.sh(
+      'cd /srv/shop; echo one >current; ln current snapshot; echo 1 >same-time; mkdir was-folder; : >was-folder/a; : >gone',
+    )
+    const meanwhile = `cd /srv/shop; echo two >new; mv new current; rm -r was-folder gone; echo file >was-folder
+      touch -r same-time /run/time; echo 2 >same-time; touch -r /run/time same-time`
+    const { code, said } = await type({}, undefined, meanwhile)
+    expect(code, said).toBe(0)
+    expect(await alpha.sh('cd /srv/shop; cat current snapshot same-time was-folder; [ ! -e gone ]')).toBe(
+      'two\none\n2\nfile',
+    )
+  })
+
+  test.for([
+    ['an open file', 'sleep 60 >>/srv/shop/log'],
+    ['its working directory', 'env -C /srv/shop setsid sleep 60 >/dev/null'],
+    ['a mount of its own', 'unshare --mount sh -c "mount --bind /srv/shop/orders /mnt && exec sleep 60" >/dev/null'],
+  ])('a process with %s in the data after the stop undoes all', async ([, command]) => {
+    await open()
+    const pid = await alpha.sh(`${command} 2>&1 & echo $!`)
     const { err } = await type().finally(() => process.kill(Number(pid)))
-    expect(err).toMatch(/sleep \(process \d+\) still has \/srv\/shop\/log open.*All changes were undone/s)
+    expect(err).toMatch(/sleep \(process \d+\) still uses \/srv\/shop.*All changes were undone/s)
     await expectNewestData()
   })
 
@@ -279,6 +323,27 @@ describe('tandem setup --disk', needs(...forStandIns), () => {
       'mount -t tmpfs tmpfs /srv/shop/orders',
       {},
       'is mounted on /srv/shop/orders',
+    ],
+    [
+      'data that are mounted elsewhere too',
+      'alpha',
+      'mount --bind /srv/shop/orders /mnt',
+      {},
+      'is also mounted on /mnt',
+    ],
+    [
+      'data that /etc/fstab mounts elsewhere',
+      'alpha',
+      'echo "/srv/shop/orders /mnt none bind" >/etc/fstab',
+      {},
+      '/etc/fstab mounts /srv/shop/orders on /mnt',
+    ],
+    [
+      'a link to a folder that beta lacks',
+      'alpha',
+      'mkdir /srv/big; ln -s ../big /srv/shop/uploads',
+      {},
+      'leads to /srv/big',
     ],
     ['no protection', 'alpha', ':', { personDecides: false }, 'or --witness HOST, or --person-decides'],
     ['--fence none', 'alpha', ':', { personDecides: false, fence: ['none'] }, 'or --witness HOST, or --person-decides'],

@@ -45,7 +45,7 @@ describe('tandem setup --database', {
     })
     return { code: exitCode, said: all }
   }
-  const asClient = (text: string) => lab.sh('n1', `mariadb -NB -u app -psecret -e "${text}"`)
+  const asClient = (text: string) => lab.sh('n1', `mariadb -NB -h 127.0.0.1 -u app -psecret -e "${text}"`)
   const expectToWrite = async () => {
     expect(await asClient('INSERT INTO shop.orders VALUES (); SELECT COUNT(*) FROM shop.orders')).toBe(`${++rows}`)
   }
@@ -59,7 +59,7 @@ describe('tandem setup --database', {
     await sql(
       'n1',
       `CREATE DATABASE shop; USE shop; CREATE TABLE orders (id SERIAL); INSERT INTO orders SELECT seq FROM seq_1_to_${rows};
-      CREATE USER app@localhost IDENTIFIED BY 'secret'; GRANT ALL ON shop.* TO app@localhost`,
+      CREATE FUNCTION seven() RETURNS INT RETURN 7; CREATE USER app@localhost IDENTIFIED BY 'secret'; GRANT ALL ON shop.* TO app@localhost`,
     )
     await lab.sh('n1', `printf '[mysqld]\\nmax_connections = 77\\n' >/etc/mysql/conf.d/shop.cnf`)
   }, roundLimitMs)
@@ -104,6 +104,15 @@ describe('tandem setup --database', {
       said: expect.stringContaining('beta has databases of its own: wiki'),
     })
     await sql('n2', 'DROP DATABASE wiki')
+  })
+
+  test('refuses a table that a dump cannot copy while clients write', async () => {
+    await sql('n1', 'CREATE TABLE shop.visits (id INT) ENGINE=MyISAM')
+    expect(await type(command)).toMatchObject({
+      code: 4,
+      said: expect.stringContaining('ALTER TABLE `shop`.`visits` ENGINE=InnoDB'),
+    })
+    await sql('n1', 'ALTER TABLE shop.visits ENGINE=InnoDB')
   })
 
   const breaks = steps.map((step, at) => ({ step, way: ways[at % ways.length]! }))

@@ -5,7 +5,6 @@
 import { afterEach, describe, expect, inject, test } from 'vitest'
 import { diskFolder } from '../../scripts/debSystem.mjs'
 import { type GuestName, guests, type Laboratory, type Machine, openLaboratory } from '../lab/laboratory.ts'
-import { until } from '../lab/pair.ts'
 import { labFolder } from '../machines/folder.mjs'
 import { needs } from '../needs.ts'
 import { breakOff, ways } from './breakOff.ts'
@@ -15,7 +14,7 @@ import { patienceMs, printDiagnosis, report } from './site.ts'
 const forAll = ['drbd-utils', 'rsync']
 const fence = suite === 'bookworm' ? 'fence-agents' : 'fence-agents-redfish'
 const withPostgresql = [...forAll, 'postgresql', fence, 'lvm2', 'mdadm', 'fdisk']
-const withNagios = [...forAll, 'mariadb-server', 'nagios4', fence]
+const withNagios = [...forAll, 'mariadb-server', 'nagios4', 'apache2', fence]
 
 const setup = 'tandem setup n2 --address 10.77.0.100 --ping 10.77.0.254 --yes'
 const switches = '--fence n1=10.77.0.201 --fence n2=10.77.0.202 --fence-user ha --fence-password-file /root/password'
@@ -83,14 +82,9 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
 
   test('Nagios with its page and a database', async () => {
     await boot(withNagios)
-    await lab.sh('n1', fillMariadb)
+    await lab.sh('n1', `systemctl enable --now nagios4; ${fillMariadb}`)
     const comment = 'printf "[0] ADD_HOST_COMMENT;localhost;1;admin;an old comment\\n" >/var/lib/nagios4/rw/nagios.cmd'
-    await until(
-      'Nagios',
-      patienceMs,
-      async () => (await lab.exec('n1', ['test', '-p', '/var/lib/nagios4/rw/nagios.cmd'])).code === 0,
-    )
-    await lab.sh('n1', comment)
+    await lab.sh('n1', `until [ -p /var/lib/nagios4/rw/nagios.cmd ]; do sleep 1; done; ${comment}`, 60_000)
     const said = await type(`${setup} --disk /dev/ubdb --database --service nagios ${switches} --prove`)
     expect(said).toMatch(
       /after a power loss took.*to \/srv\/nagios were confirmed, and none.*to the database were confirmed, and none/,

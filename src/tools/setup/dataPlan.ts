@@ -133,6 +133,11 @@ export async function planData(
       const now = await compareVersions(pair, units)
       if (typeof now === 'string') return now
       for (const warning of now.warnings) tools.warn(warning)
+      // Secure Boot can refuse a module. That must be known before a disk is erased.
+      for (const { remote, name } of disk ? pair : []) {
+        const problem = await script(remote, 'modprobe drbd')
+        if (problem !== undefined) return `${name} cannot load the module drbd: ${problem}`
+      }
       return whyNotEmpty(site, recipes)
     },
   }
@@ -218,14 +223,18 @@ async function planDisk(
   const disks = await chooseDisks(pair, wanted.devices, data.erased)
   if (typeof disks === 'string') return disks
   const recipes = recipesOf(answers.services.units)
-  const folders = await findFolders(pair, wanted.mount, recipes)
+  const folders = await findFolders(pair, wanted.mount, recipes, tools.warn)
   if (typeof folders === 'string') return folders
   const moving = [folders.mount, ...folders.linked]
   if (!hasRoom(disks[0].bytes, folders))
-    return `${disks[0].device} has too little room: ${megabytes(disks[0].bytes)}, for ${megabytes(folders.bytes)} in ${listed(moving)}\nName disks that are at least a quarter larger than the data, and leave room for them to grow.`
+    return `${disks[0].device} has too little room: ${megabytes(disks[0].bytes)}, for ${megabytes(folders.bytes)} in ${listed(moving)}\nThe file system needs a sixth of the disk, and the copy needs room for a file of ${megabytes(folders.mostBusyBytes)} once more. Name larger disks.`
   const first = await ownersSteps(pair, folders)
   if (typeof first === 'string') return first
-  const resource = await chooseResource(pair, network, wanted.devices)
+  const resource = await chooseResource(
+    pair,
+    network,
+    disks.map(({ path }) => path),
+  )
   if (typeof resource === 'string') return resource
   const closed = await whyPortIsClosed(pair, network, resource.port, 'DRBD')
   if (closed !== undefined) return closed

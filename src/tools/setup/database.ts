@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { memoryFiles } from '../../agents/mysql/memory.ts'
 import { flavourOf, statementsFor, unsupported } from '../../agents/mysql/statements.ts'
+import { tablesWithoutTransactions, toConvert } from '../../agents/mysql/tableEngines.ts'
 import { usualFolders } from '../../common/folders.ts'
 import type { Remote } from '../../remote/remote.ts'
 import { monotonicClock } from '../../system/clock.ts'
@@ -24,8 +25,6 @@ export interface Server {
   readonly socket: string
   readonly serverId: number
   readonly hasBinlog: boolean
-  /** An account names its clients by a host name, so the server must go on resolving names. */
-  readonly usesNames: boolean
   /** The folder from which the server reads its last option files. */
   readonly folder: string
 }
@@ -83,13 +82,20 @@ export async function whyServerIsUnfit({ remote, name }: Machine): Promise<Probl
 export async function lookAtServer(here: Machine, unit: string): Promise<Server | string> {
   const unfit = await whyServerIsUnfit(here)
   if (unfit !== undefined) return unfit
-  const names = `SELECT COUNT(*) FROM mysql.user WHERE Host <> 'localhost' AND Host NOT LIKE '%:%' AND Host REGEXP '[a-zA-Z]'`
+  // The rows of MEMORY are meant to be lost, and the copy checks them itself.
+  const tables = await query(here.remote, `${tablesWithoutTransactions} AND ENGINE <> 'MEMORY'`)
+  if (typeof tables === 'string') return tables
+  if (tables.length > 0)
+    return [
+      `${here.name} has tables without transactions, which neither a copy nor a crash leaves whole. Convert all ${tables.length} in the client of the database:`,
+      ...tables.slice(0, 10).map(row => `  ${toConvert(row.split('\t')[0]!)};`),
+    ].join('\n')
   const rows = await query(
     here.remote,
-    `SELECT @@version, IF(@@port = 0, 3306, @@port), @@socket, @@server_id, @@log_bin, (${names})`,
+    `SELECT @@version, IF(@@port = 0, 3306, @@port), @@socket, @@server_id, @@log_bin`,
   )
   if (typeof rows === 'string') return rows
-  const [version = '', port, socket = '', serverId, logBin, named] = rows[0]!.split('\t')
+  const [version = '', port, socket = '', serverId, logBin] = rows[0]!.split('\t')
   const ofDebian = flavourOf(version) === 'MariaDB' ? '/etc/mysql/mariadb.conf.d' : '/etc/mysql/mysql.conf.d'
   return {
     unit,
@@ -98,7 +104,6 @@ export async function lookAtServer(here: Machine, unit: string): Promise<Server 
     socket,
     serverId: Math.max(1, Number(serverId)),
     hasBinlog: logBin === '1',
-    usesNames: named !== '0',
     folder: here.installer === 'dnf' ? '/etc/my.cnf.d' : ofDebian,
   }
 }
@@ -128,18 +133,19 @@ const settingsOfFlavour = {
 const newBinlog = ['log_bin = mysql-bin', 'binlog_expire_logs_seconds = 864000']
 
 /** @param at 0 for this host, 1 for the other machine. */
-export function settingsFile({ version, serverId, hasBinlog, usesNames, folder }: Server, at: number): NewFile {
+export function settingsFile({ version, serverId, hasBinlog, folder }: Server, at: number): NewFile {
   const lines = [
     '# Written by tandem setup. The server starts read-only; Tandem makes one of the two writable.',
     '[mysqld]',
     `server_id = ${serverId + at}`,
     ...(hasBinlog && at === 0 ? [] : newBinlog),
+    // Otherwise the new binary log would forbid an application to create its triggers and functions.
+    ...(hasBinlog ? [] : ['log_bin_trust_function_creators = ON']),
     'sync_binlog = 1',
     'innodb_flush_log_at_trx_commit = 1',
     ...settingsOfFlavour[flavourOf(version)],
     'skip_networking = OFF',
     'bind_address = *',
-    ...(usesNames ? [] : ['skip_name_resolve = ON']),
   ]
   return { path: `${folder}/zz-tandem.cnf`, text: `${lines.join('\n')}\n`, mode: '644' }
 }

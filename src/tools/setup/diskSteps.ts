@@ -7,7 +7,7 @@ import { listed } from '../../common/words.ts'
 import type { Progress } from '../../system/progress.ts'
 import { type Disk, lookAtDisk, saySignatures } from './disks.ts'
 import { type DrbdResource, deviceOf, fileOf, resourceText } from './drbdResource.ts'
-import { type Folders, nameOnDisk } from './folders.ts'
+import { type Folders, mountsOf, nameOnDisk } from './folders.ts'
 import type { Machine } from './machine.ts'
 import type { Recipe } from './recipes.ts'
 import { workDir } from './record.ts'
@@ -55,14 +55,14 @@ export function resourceStep(machine: Machine, disk: Disk, { resource, uuid }: N
       if (typeof now === 'string') return now
       if (now.bytes !== disk.bytes || now.signatures.join() !== disk.signatures.join())
         return `${disk.device} has changed since it was checked`
-      const create = 'modprobe drbd; drbdadm create-md --force "$1" </dev/null; drbdadm up "$1"'
+      const create = 'drbdadm create-md --force "$1" </dev/null; drbdadm up "$1"'
       return (
         (erases === '' ? undefined : await script(remote, erase, [disk.device])) ??
         (await writeResource(machine, resource, false)) ??
         script(remote, create, [resource.name], patient)
       )
     },
-    ...undoneBy(remote, removeResource, [resource.name, fileOf(resource), disk.device, `${disk.bytes}`, uuid]),
+    ...undoneBy(remote, removeResource, [resource.name, fileOf(resource), disk.path, `${disk.bytes}`, uuid]),
   }
 }
 
@@ -107,7 +107,7 @@ mkdir -p ${staging}; mount -t ext4 "$device" ${staging}`
 const copy = `echo "$PPID" >${workDir}/copy.pid
 isLast=$1 since=$(cat ${workDir}/since 2>/dev/null) || :; shift
 began=$(($(date +%s) - 2)); sync
-carry() { rsync -aHAXS --numeric-ids --modify-window=-1 --inplace --whole-file "$@" || { code=$?; [ "$code$isLast" = 24no ] || exit "$code"; }; }
+carry() { rsync -aHAXS --numeric-ids --modify-window=-1 --force "$@" || { code=$?; [ "$code$isLast" = 24no ] || exit "$code"; }; }
 kept=
 while [ $# -gt 0 ]; do
   if [ -d "$1" ]; then
@@ -155,12 +155,22 @@ export function firstCopyStep({ remote, name }: Machine, { folders }: NewDisk, b
   }
 }
 
-/** Such a process would go on writing to the original folder. */
-const noUsers = `for path; do
-  user=$(find /proc/[0-9]*/fd -maxdepth 1 -lname "$path/*" -printf '%p %l\\n' 2>/dev/null | head -n 1)
-  [ -n "$user" ] || continue
-  pid=\${user#/proc/}; pid=\${pid%%/*}
-  echo "$(cat "/proc/$pid/comm") (process $pid) still has \${user#* } open; stop it, or name its unit with --service" >&2; exit 1
+/**
+ * Fails if a process could go on writing to an original folder: by an open file, a mapping, its working directory, or a mount.
+ * The working directory of a login, and that of this command, do not count.
+ */
+const noUsers = `cd /; ${mountsOf}
+read -r _ _ _ command _ <"/proc/$PPID/stat"
+refuse() { pid=\${1#/proc/}; pid=\${pid%%/*}
+  echo "$(cat "/proc/$pid/comm") (process $pid) still uses $path; stop it, or name its unit with --service" >&2; exit 1; }
+for path; do
+  [ -d "$path" ] || continue
+  for user in $(set +e; find /proc/[0-9]*/fd /proc/[0-9]*/root -maxdepth 1 -type l \\( -lname "$path" -o -lname "$path/*" \\) 2>/dev/null
+    grep -lsF " $path/" /proc/[0-9]*/maps; mounts_of "$path" /proc/[0-9]*/mountinfo | cut -d' ' -f1); do refuse "$user"; done
+  for user in $(find /proc/[0-9]*/cwd -maxdepth 0 \\( -lname "$path" -o -lname "$path/*" \\) 2>/dev/null); do
+    case $user in /proc/$PPID/* | /proc/$command/*) continue ;; esac
+    [ "$(sed 's/.*) //' "\${user%cwd}stat" 2>/dev/null | cut -d' ' -f5)" != 0 ] || refuse "$user"
+  done
 done`
 
 export function lastCopyStep({ remote, name }: Machine, { folders }: NewDisk, recipes: readonly Recipe[]): Step {
@@ -234,5 +244,5 @@ facts=$(dumpe2fs -h "$1" 2>/dev/null) || :
 case $facts in *"$2"*) place=$(echo "$facts" | sed -n 's/^Last mounted on: *//p') ;; *) exit 0 ;; esac
 ! mountpoint -q "$3" || place=$3
 case $place in ${staging} | '<not available>') ;; *) echo "the new disk was mounted on $place by hand, and may have the newest data" >&2; exit 1 ;; esac`
-  return undoneBy(remote, text, [disk.device, uuid, folders.mount]).undoScript
+  return undoneBy(remote, text, [disk.path, uuid, folders.mount]).undoScript
 }

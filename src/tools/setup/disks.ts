@@ -8,6 +8,8 @@ import { printedLines } from './steps.ts'
 export interface Disk {
   /** As the administrator has typed it. */
   readonly device: string
+  /** A name that no boot gives to another disk, if there is one. */
+  readonly path: string
   readonly bytes: number
   /** What wipefs(8) finds, such as `ext4` or `gpt`. */
   readonly signatures: readonly string[]
@@ -20,6 +22,11 @@ export interface Disk {
 const look = `[ -b "$1" ] || { echo missing; exit; }
 echo "bytes $(blockdev --getsize64 "$1")"
 real=$(readlink -f "$1")
+case $1$real in /dev/disk/* | */dev/dm-*) ;; *)
+  for link in /dev/disk/by-id/wwn-* /dev/disk/by-id/*; do
+    case $link in */lvm-pv-*) ;; *) [ "$(readlink -f "$link")" != "$real" ] || echo "id $link" ;; esac
+  done ;;
+esac
 [ "$(blockdev --getro "$1")" = 0 ] || echo "use it is read-only"
 lsblk -nrpo NAME,MOUNTPOINT "$1" | while read -r part place; do
   case $place in '') ;; '[SWAP]') echo "use $part is swap space" ;; *) echo "use $part is mounted on $place" ;; esac
@@ -56,7 +63,12 @@ export async function lookAtDisk({ remote, name }: Machine, device: string): Pro
   const [use] = told('use')
   if (use !== undefined)
     return `${device} on ${name} is in use: ${use}\nName a disk that nothing uses. --erase does not take this one.`
-  return { device, bytes: Number(told('bytes')[0]), signatures: [...new Set(told('signature'))] }
+  return {
+    device,
+    path: told('id').find(link => !/["\\]/.test(link)) ?? device,
+    bytes: Number(told('bytes')[0]),
+    signatures: [...new Set(told('signature'))],
+  }
 }
 
 const kinds: readonly (readonly [RegExp, string])[] = [

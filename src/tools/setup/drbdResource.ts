@@ -18,7 +18,7 @@ export const deviceOf = ({ minor }: DrbdResource): string => `/dev/drbd${minor}`
 export const fileOf = ({ name }: DrbdResource): string => `/etc/drbd.d/${name}.res`
 
 const look = `uname -n
-echo "version $(cat /sys/module/drbd/version 2>/dev/null || modinfo -F version drbd 2>/dev/null)"
+echo version $(cat /sys/module/drbd/version 2>/dev/null) $(modinfo -F version drbd 2>/dev/null)
 ls -d /etc/drbd.d/*.res /sys/block/drbd* 2>/dev/null || :
 cat /etc/drbd.conf /etc/drbd.d/*.res 2>/dev/null | sed 's/#.*//'
 ss -Htln | awk '{ print $4 }'`
@@ -42,9 +42,12 @@ export async function chooseResource(
     const lines = await printedLines(machine.remote, look)
     if (typeof lines === 'string') return lines
     if (!/^version \d/.test(lines[1]!)) return sayNoModule(machine)
+    const [, loaded = '', installed = loaded] = lines[1]!.split(' ')
+    if (loaded[0] !== installed[0])
+      return `${machine.name} has loaded the module of DRBD ${loaded}, but ${installed} is installed, and could not use this disk after the next boot\nReboot ${machine.name} first.`
     seen.push(lines)
   }
-  const [own = '', other = ''] = seen.map(lines => lines[1]!.slice('version '.length))
+  const [own = '', other = ''] = seen.map(lines => lines[1]!.split(' ')[1])
   if (own[0] !== other[0])
     return `${pair[0].name} has the module of DRBD ${own}, but ${pair[1].name} has that of ${other}; install the same on both`
   const taken = seen.flatMap(lines => lines.slice(2)).join('\n')

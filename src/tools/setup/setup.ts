@@ -39,10 +39,23 @@ export async function setup(target: string, flags: SetupFlags, terminal: Termina
     const code = await goOn(here, record, session)
     if (code !== undefined) return code
     const undone = await inspect(thisHost())
-    return typeof undone === 'string' ? refuse(undone) : await begin(undone, session)
+    return typeof undone === 'string'
+      ? refuse(undone)
+      : await begin(undone, { ...session, flags: withoutErasedDisks(flags, terminal) })
   } finally {
     logins.close()
   }
+}
+
+/** The command is typed again without a new look at the disks, and a boot may have given their names to others. */
+function withoutErasedDisks(flags: SetupFlags, terminal: Terminal): SetupFlags {
+  const { erase = [] } = flags
+  const kept = erase.filter(word => !word.includes('=/'))
+  if (kept.length < erase.length)
+    terminal.out(
+      'This call erases no disk, because a boot can change the names of disks. If it refuses one, check\nthe name with lsblk before you type the command once more.\n',
+    )
+  return { ...flags, erase: kept }
 }
 
 async function begin(here: Machine, session: Session): Promise<number> {

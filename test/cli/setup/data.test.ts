@@ -90,6 +90,7 @@ describe('the DRBD resource', () => {
   })
 
   test('needs one kind of module on both', async () => {
+    expect(await choose(() => 'version 8.4.11 9.3.3')).toContain('but 9.3.3 is installed')
     expect(await choose(name => `version ${name === 'beta' ? '9.3.3' : '8.4.11'}`)).toContain(
       'install the same on both',
     )
@@ -140,7 +141,10 @@ test.each([
   ['8.4.2', '[mysqld]'],
 ])('a server %s gets each setting of the recipe, with which the agent is tested', (version, section) => {
   const { text } = settingsFile({ version, serverId: 1, folder: '/etc' }, 0)
-  const wanted = recipeBlock(section).filter(line => !/^(\[|bind_address)/.test(line))
+  const wanted = recipeBlock(section).filter(line => !/^(\[|bind_address|skip_name_resolve)/.test(line))
+  // These keep an application working: its logins as NAME@localhost over TCP, and its triggers and functions.
+  expect(text).not.toContain('skip_name_resolve')
+  expect(text).toContain('log_bin_trust_function_creators = ON')
   expect(text.replaceAll('loose_', '').split('\n')).toEqual(expect.arrayContaining(wanted))
 })
 
