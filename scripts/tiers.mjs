@@ -17,7 +17,12 @@ export const change = [
   {
     about: 'what computes',
     width: 2,
-    lines: [['slow', '--short'], ['deb', '--no-machines', '--title', '^(?!.*(second build|private Node))'], ['checks']],
+    lines: [
+      ['slow', '--short'],
+      ['deb', '--no-machines', '--title', '^(?!.*(second build|private Node))'],
+      ['checks'],
+      ['changes', '--short', 'setup-disk'],
+    ],
   },
   {
     about: 'real daemons, which mostly wait',

@@ -20,6 +20,11 @@ export function progressText({ doing, bytes }: Progress): string {
 
 export const megabytes = (bytes: number): string => `${(bytes / 1_048_576).toFixed(bytes < 10_485_760 ? 1 : 0)} MB`
 
+export interface ProgressBar {
+  show(progress: Progress): void
+  end(): void
+}
+
 const redrawMs = 100
 
 /** Shows the progress of the copy: on a terminal one line that is redrawn, otherwise a new line after each 10 %. */
@@ -27,10 +32,7 @@ export function progressBar({
   isTty,
   out,
   nowMs,
-}: Pick<Terminal, 'isTty' | 'out'> & { readonly nowMs: () => number }): {
-  show(progress: Progress): void
-  end(): void
-} {
+}: Pick<Terminal, 'isTty' | 'out'> & { readonly nowMs: () => number }): ProgressBar {
   let last = ''
   let drawnAtMs = Number.NEGATIVE_INFINITY
   return {

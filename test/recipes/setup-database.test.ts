@@ -1,6 +1,7 @@
 /** `tandem setup --database` on two containers with the real MariaDB, systemd, apt and ssh. */
 import { execa } from 'execa'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { typeAtTerminal } from '../docs/terminal.ts'
 import type { GuestName } from '../lab/laboratory.ts'
 import { until } from '../lab/pair.ts'
 import { getProduct } from '../mysql/products.ts'
@@ -171,7 +172,17 @@ test('tandem setup --database makes a pair of MySQL 8.4, and erases the database
     lab.sh('n2', `${installMysql}; ${fill('wiki')}`),
   ])
   await expect(lab.sh('n1', command)).rejects.toThrow('beta has databases of its own: wiki')
-  const said = await lab.sh('n1', `${command} --erase beta=databases --prove`)
+  const { output: said } = await typeAtTerminal(
+    lab.enter('n1'),
+    'tandem setup beta --database --erase beta=databases',
+    [
+      [/^Service address/, '10.77.0.100'],
+      [/^(Services \[none\]|Ping node \[10\.77\.0\.254\])/, ''],
+      [/^Protection of the data/, ['', 'person']],
+      [/\[y\/N\] $/, 'y'],
+    ],
+  )
+  report(said)
   expect(said).toMatch(/drill passed.*writes to the database were confirmed, and none is missing.*all well/s)
   expect(await lab.sh('n2', `mysql -NBe "SELECT i FROM shop.old; SHOW DATABASES LIKE 'wiki'"`)).toBe('7')
 })

@@ -8,7 +8,7 @@ import { usualTurnMs } from '../../common/fenceTurn.ts'
 import { listed } from '../../common/words.ts'
 import { isReliable } from '../../config/watchdog.ts'
 import { watchdogFacts } from '../../files/watchdogFacts.ts'
-import { megabytes } from '../../system/progress.ts'
+import { megabytes, type ProgressBar } from '../../system/progress.ts'
 import type { Answers } from './answers.ts'
 import type { DataAnswers } from './dataAnswers.ts'
 import {
@@ -30,7 +30,6 @@ import {
   firstCopyStep,
   handlerStep,
   lastCopyStep,
-  type ProgressBar,
   releaseStep,
   resourceStep,
   unusedScript,

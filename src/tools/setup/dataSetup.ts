@@ -1,4 +1,5 @@
 /** The dialogue of `tandem setup` for a pair with data: before its plan, around its steps, and after a call that was broken off. */
+import { existsSync } from 'node:fs'
 import { exit } from '../../common/exitCodes.ts'
 import { listed } from '../../common/words.ts'
 import { confirm } from '../../remote/questions.ts'
@@ -18,7 +19,7 @@ import { offerProofs } from './proofs.ts'
 import { recipesOf } from './recipes.ts'
 import { removeRecord, type SetupRecord } from './record.ts'
 import { barOn, refuseOn, type Session, showStatus } from './session.ts'
-import { type Problem, printedLines, renderSteps, runSteps, type Step } from './steps.ts'
+import { type Problem, renderSteps, runSteps, type Step } from './steps.ts'
 
 /**
  * The plan needs the folders, owners and settings of the service, so a service that this host lacks is installed before it. Returns
@@ -121,9 +122,9 @@ export async function goOn(here: Machine, record: SetupRecord, session: Session)
 async function conclude([here, there]: Pair, record: SetupRecord, session: Session): Promise<number> {
   const { flags, terminal } = session
   const { outline } = record
-  const kept = await printedLines(here.remote, 'ls -d -- "$@" 2>/dev/null || :', outline.disk?.kept ?? ['/nonexistent'])
+  const kept = outline.disk?.kept.filter(path => existsSync(path)) ?? []
   const notes = [
-    ...(typeof kept === 'string' || kept.length === 0
+    ...(kept.length === 0
       ? []
       : [`The original data stay in ${listed(kept)}. Nothing uses them; remove them when you trust the pair.`]),
     ...(outline.disk ? recipesOf(outline.units).flatMap(({ note }) => note ?? []) : []),

@@ -2,16 +2,25 @@
  * The steps that make the replicated disk and carry the data to it. Until the last of them has run, the original folders have the
  * newest data, so each undo may throw the copy away.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { listed } from '../../common/words.ts'
-import type { Progress } from '../../system/progress.ts'
+import type { ProgressBar } from '../../system/progress.ts'
 import { type Disk, lookAtDisk, saySignatures } from './disks.ts'
 import { type DrbdResource, deviceOf, fileOf, resourceText } from './drbdResource.ts'
 import { type Folders, mountsOf, nameOnDisk } from './folders.ts'
 import type { Machine } from './machine.ts'
 import type { Recipe } from './recipes.ts'
 import { workDir } from './record.ts'
-import { endless, type Problem, patient, printedLines, type Step, script, undoneBy, writeFiles } from './steps.ts'
+import {
+  endless,
+  type Problem,
+  patient,
+  printedLines,
+  type Step,
+  script,
+  undoneBy,
+  whileWorking,
+  writeFiles,
+} from './steps.ts'
 
 export interface NewDisk {
   readonly resource: DrbdResource
@@ -128,11 +137,6 @@ const copyArgs = ({ mount, linked }: Folders): string[] => [
 
 const allOf = ({ mount, linked, bytes }: Folders): string => listed(bytes === 0 ? [mount] : [...linked, mount])
 
-export interface ProgressBar {
-  show(progress: Progress): void
-  end(): void
-}
-
 export function firstCopyStep({ remote, name }: Machine, { folders }: NewDisk, bar: ProgressBar): Step {
   const used = async (): Promise<number> => Number((await printedLines(remote, `df -B1 --output=used ${staging}`))[1])
   return {
@@ -144,11 +148,11 @@ export function firstCopyStep({ remote, name }: Machine, { folders }: NewDisk, b
         interrupt?.aborted ? undefined : script(remote, copy, ['no', ...copyArgs(folders)], endless)
       // The second copy takes what has changed during the long first one, so that little is left for the last.
       const copying = script(remote, `rm -f ${workDir}/since`).then(async why => why ?? (await once()) ?? once())
-      const ended = copying.then(() => true)
-      while (!(await Promise.race([ended, sleep(1_000, false, { ref: false })]))) {
+      await whileWorking(copying, async () => {
         if (interrupt?.aborted) await script(remote, endCopy)
         else bar.show({ doing: 'copying', bytes: { done: (await used()) - empty, about: folders.bytes } })
-      }
+        return true
+      })
       bar.end()
       return copying
     },

@@ -1,13 +1,12 @@
 /** The last steps of a pair with data: the other node gets its copy, while the service runs under Tandem. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Status } from '../../protocol/status.ts'
+import type { ProgressBar } from '../../system/progress.ts'
 import { isServing } from '../../views/verdicts.ts'
 import { lacksCopy } from './database.ts'
-import type { ProgressBar } from './diskSteps.ts'
 import type { Pair } from './networks.ts'
 import { type Outline, workDir } from './record.ts'
 import { untilStatus } from './start.ts'
-import { endless, printedLines, type Step, script } from './steps.ts'
+import { endless, printedLines, type Step, script, whileWorking } from './steps.ts'
 
 export const serves = ({ groups }: Status): boolean => groups.length > 0 && groups.every(isServing)
 
@@ -49,11 +48,11 @@ function databaseCopyStep([here, there]: Pair, bar: ProgressBar): Step {
     says: `replace its databases by a copy of those of ${here.name}; before that, ${there.name} cannot take over`,
     async run(interrupt) {
       const copying = script(there.remote, reseed, [], endless)
-      const ended = copying.then(() => true)
-      while (!interrupt?.aborted && !(await Promise.race([ended, sleep(1_000, false, { ref: false })]))) {
+      await whileWorking(copying, async () => {
         const lines = await printedLines(there.remote, `tail -n 1 ${log}`)
         if (typeof lines !== 'string' && lines[0] !== undefined) bar.show({ doing: lines[0] })
-      }
+        return !interrupt?.aborted
+      })
       bar.end()
       return interrupt?.aborted ? undefined : copying
     },

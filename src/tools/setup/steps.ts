@@ -1,5 +1,6 @@
 /** Changes on nodes that can be shown before they are made, and that are undone if a later one fails. */
 import { basename, dirname } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { failureOf, notFinished, type Remote, type RunOptions } from '../../remote/remote.ts'
@@ -61,6 +62,12 @@ export async function printedLines(
   if (result.code === 0) return result.stdout.split('\n').filter(line => line !== '')
   const isComplete = result.code !== notFinished.timedOut && result.stderr.trim() !== ''
   return isComplete ? result.stderr.trim().split('\n').slice(-5).join('\n') : failureOf(result)
+}
+
+/** Calls `look` each second, until the work has ended or `look` returns false. */
+export async function whileWorking(work: Promise<unknown>, look: () => Promise<boolean>): Promise<void> {
+  const ended = work.then(() => true)
+  while (!(await Promise.race([ended, sleep(1_000, false, { ref: false })])) && (await look()));
 }
 
 /** The steps as a list for each node. */
