@@ -36,6 +36,7 @@ export type Machine = GuestName | 'client'
 interface Equipment {
   /** The files of the guests. Default: those of this machine. */
   readonly root?: string
+  readonly memoryMb?: number
   /** The size of /dev/ubdb. */
   readonly disk?: string
   /** Where on this machine the disks are kept. */
@@ -86,6 +87,7 @@ export async function openLaboratory(folder: string, equipment: Equipment = {}):
   const { root = '/', disk = '64M', diskFolder = tmpdir(), hasClient = false } = equipment
   const dir = mkdtempSync(join(diskFolder, 'tandem-lab-'))
   const env = { ...process.env, LAB_DIR: dir }
+  const memory = ['--memory', `${equipment.memoryMb ?? 512}`]
   const { exec, control } = (await import(pathToFileURL(join(folder, 'client.mjs')).href)) as Client
   const lab = (args: readonly string[], timeoutMs = 300_000): string => {
     const ran = spawnSync(join(folder, 'lab'), [...args], { env, encoding: 'utf8', timeout: timeoutMs })
@@ -97,7 +99,7 @@ export async function openLaboratory(folder: string, equipment: Equipment = {}):
     lab(['setup'])
     const names = [...guests, ...(hasClient ? ['client'] : [])].join()
     const parts = ['--names', names, '--root', root, '--disk', disk]
-    lab(['up', ...parts, '--networks', '2', '--init', 'systemd', '--owner', String(process.pid)])
+    lab(['up', ...parts, ...memory, '--networks', '2', '--init', 'systemd', '--owner', String(process.pid)])
     for (const guest of guests) lab(['wait', guest, 'ready'])
   } catch (error) {
     spawnSync(join(folder, 'lab'), ['down'], { env })

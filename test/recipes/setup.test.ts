@@ -34,6 +34,7 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
     lab = await openLaboratory(labFolder, {
       root: debianWith(packages),
       disk: '256M',
+      memoryMb: 1_024,
       diskFolder: diskFolder(),
       hasClient,
     })
@@ -90,7 +91,7 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
       /after a power loss took.*to \/srv\/nagios were confirmed, and none.*to the database were confirmed, and none/,
     )
     expect(await lab.sh('n2', 'cat /etc/ha.d/haresources')).toMatch(
-      /mysqlrole::main nagios webui::apache2::\S+ 10\.77\.0\.100/,
+      /mysqlrole::main drbddisk::r0 \S+ nagios webui::apache2::\S+ 10\.77\.0\.100/,
     )
     const question = `grep -c "an old comment" /var/lib/nagios4/retention.dat; ${mariadb('SELECT sum(i) FROM shop.old')}`
     expect(await onBoth(question)).toEqual([`1\n${sum}`, `1\n${sum}`])

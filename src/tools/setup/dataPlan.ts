@@ -70,7 +70,6 @@ interface Phases {
 }
 
 interface Part extends Phases {
-  readonly resources: readonly string[]
   readonly programs: readonly Program[]
   /** Shown in the plan. The steps write them. */
   readonly shown: readonly NewFile[]
@@ -125,6 +124,8 @@ export async function planData(
   if (typeof settings === 'string') return settings
   const parts: readonly Part[] = [disk, database].filter(part => part !== undefined)
   const all = <Key extends keyof Part>(key: Key) => parts.flatMap(part => part[key] as readonly Part[Key][number][])
+  // The database is first. If it refuses a promotion, no storage has been used, so the group may return to the other node by itself.
+  const resources = [...(database?.resources ?? []), ...(disk?.resources ?? [])]
   const check: Step = {
     node: pair[1].name,
     says: `see that it has the versions of ${pair[0].name}, and no data that would be lost`,
@@ -143,13 +144,12 @@ export async function planData(
   const stopMs = 5_000 + 25 * (await startOfProgramMs(pair[0])) + (disk?.copyMs ?? 0) + (database ? 5_000 : 0)
   const stopped = listed([...services.units, ...(database ? ['the database'] : [])]) || data.disk!.mount
   return {
-    resources: all('resources'),
     programs: all('programs'),
     shown: all('shown'),
     first: all('first'),
     prepare: [...(database?.prepare ?? []), ...(disk?.prepare ?? [])],
     stopped: all('stopped'),
-    storage: { resources: all('resources'), section: database?.section, files: database?.files ?? [] },
+    storage: { resources, section: database?.section, files: database?.files ?? [] },
     packages: versions.missing,
     checks: [check, ...pair.map(guardStep).reverse()],
     settings,

@@ -190,7 +190,7 @@ async function drillWithWrites({ here, reach, outline, terminal }: Offer): Promi
   for (const [at, { where, read, remove }] of clients.entries()) {
     const stored = await printedLines(here, read)
     if (typeof stored === 'string') {
-      problems.push(`the writes ${where} cannot be checked, and stay there under the name tandem_drill: ${stored}`)
+      problems.push(`the writes ${where} cannot be checked, so they were not removed: ${stored}`)
       continue
     }
     const { isWhole, says } = judgeWrites(where, writers[at]!.confirmed, stored)
