@@ -13,15 +13,17 @@ export interface Machines {
 
 const pid = '"$(cat /run/typed.pid)"'
 
-/** Kills what the command runs on this machine, as soon as it runs something. Each such program leads a process group. */
-const killPrograms = `until groups=$(pgrep -P ${pid} -x timeout) || ! kill -0 ${pid}; do sleep 0.02; done
-for group in $groups; do kill -KILL -"$group"; done; :`
+/** Kills what the command runs on a machine, for a second from the first program on. Each such program leads a process group. */
+const killPrograms = `programs() { pgrep -f '^timeout -k 3 '; }
+for try in $(seq 200); do ! programs || break; sleep 0.02; done
+end=$(($(date +%s) + 1))
+while for group in $(programs); do kill -KILL -"$group"; done; [ "$(date +%s)" -le $end ]; do sleep 0.1; done`
 
 /** Returns the exit code, which is undefined after a power cut, and the output. Both machines run again afterwards. */
 export async function breakOff(machines: Machines, command: string, step: string, way: (typeof ways)[number]) {
   const acts = {
     'Ctrl-C': () => machines.sh('n1', `kill -INT ${pid}`),
-    'a failure': () => machines.sh('n1', killPrograms),
+    'a failure': () => machines.sh(/^(n2|beta)/.test(step) ? 'n2' : 'n1', killPrograms),
     'a lost connection': () => machines.off('n2'),
     'a power cut': () => machines.off('n1'),
   }

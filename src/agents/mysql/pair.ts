@@ -6,7 +6,7 @@ import type { OthersSeen, Situation } from './promotionRule.ts'
 import { readInDepth } from './readInDepth.ts'
 import { type DatabaseAddress, DatabaseError, databaseClient, type OpenDatabase, type Session } from './session.ts'
 import type { MysqlSettings } from './settings.ts'
-import type { Statement } from './statements.ts'
+import { type Statement, systemSchemas } from './statements.ts'
 
 export type PairHost = Pick<Host, 'clock' | 'run' | 'livedUntilMs' | 'cluster' | 'lasting' | 'sinceBoot' | 'note'> & {
   use(tool: typeof databaseClient): OpenDatabase
@@ -94,8 +94,6 @@ export const situationOf = (
   nowMs: host.clock.nowMs(),
   isAfterBoot: isAfterBoot(memory),
 })
-
-const systemSchemas = ['mysql', 'sys', 'information_schema', 'performance_schema']
 
 /** All databases except the system schemas. */
 export async function listDatabases(session: Session): Promise<string[]> {

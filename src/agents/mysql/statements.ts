@@ -236,6 +236,9 @@ const mysql80: Statements = {
 /** Before 8.0.32, the dump reads its GTIDs under the lock only with this option. Without the lock they may not match the data. */
 const earlyMysql80: Statements = { ...mysql80, dumpOptions: [...mysql.dumpOptions, '--source-data=2'] }
 
+/** The databases that each server has by itself. */
+export const systemSchemas: readonly string[] = ['mysql', 'sys', 'information_schema', 'performance_schema']
+
 export const flavourOf = (version: string): Flavour => (/mariadb/i.test(version) ? 'MariaDB' : 'MySQL')
 
 /** The statements for a server, chosen by the value of its variable `version`. */

@@ -48,7 +48,7 @@ export async function carryData(pair: Pair, steps: DataSteps, first: SetupRecord
     (await script(pair[1].remote, ':')) ?? saveRecord(here, { ...first, isHandedOver: true })
   const why = early ?? (await runSteps(steps.stopped, run.terminal, run.interrupt, note)) ?? (await handOver())
   if (why === undefined) return finish(pair, first.outline, run, stoppedMs)
-  const erased = record.undo.some(({ says }) => says.startsWith('ERASE')) ? ', and an erased disk stays empty' : ''
+  const erased = record.undo.some(({ says }) => says.startsWith('ERASE')) ? ', and what was erased is gone' : ''
   return `${why}\n${(await undoAll(here, record, run)) ?? `All changes were undone; only new packages and their accounts stay${erased}. The service runs on ${here.name} as before, on its newest data.`}`
 }
 

@@ -306,7 +306,7 @@ async function planDatabase({ pair, answers, data }: Site) {
       ...(runsThere ? [] : [start]),
       accountsStep(there, server, passwords),
       restartStep(there, server, 1),
-      awaitCopyStep(there, server),
+      awaitCopyStep(there, server, data.erased.includes(`${there.name}=databases`)),
       accountsStep(here, server, passwords),
     ],
     stopped: [restartStep(here, server, 0)],

@@ -1,9 +1,10 @@
 /** The steps that make a replicating pair of two MariaDB or MySQL servers. The data of this host stay where they are. */
 import { randomBytes } from 'node:crypto'
 import { memoryFiles } from '../../agents/mysql/memory.ts'
-import { flavourOf, statementsFor, unsupported } from '../../agents/mysql/statements.ts'
+import { flavourOf, type Statement, statementsFor, systemSchemas, unsupported } from '../../agents/mysql/statements.ts'
 import { tablesWithoutTransactions, toConvert } from '../../agents/mysql/tableEngines.ts'
 import { usualFolders } from '../../common/folders.ts'
+import { listed } from '../../common/words.ts'
 import type { Remote } from '../../remote/remote.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
@@ -35,7 +36,7 @@ login=; "$client" --protocol=socket --host=localhost -e 'DO 1' </dev/null 2>/dev
 sql() { "$client" $login --protocol=socket --host=localhost --batch --skip-column-names; }`
 
 const query = (remote: Remote, statements: string): Promise<string[] | string> =>
-  printedLines(remote, `${asAdministrator}\nsql`, [], { input: statements })
+  printedLines(remote, `${asAdministrator}\nsql`, [], { ...patient, input: statements })
 
 const execute = async (remote: Remote, statements: string): Promise<Problem> => {
   const rows = await query(remote, statements)
@@ -230,16 +231,30 @@ async function unfinishedCopyFiles(): Promise<NewFile[]> {
 /** A shell condition: the database of this node still waits for its first copy. */
 export const lacksCopy = `grep -qs '"rebuilding"' ${recordsDir}/mysqlrole-main.json`
 
-/** Without this, the empty database could become the primary if the first start failed on this host. */
-export function awaitCopyStep({ remote, name }: Machine, { version }: Server): Step {
+const ownDatabases = `SELECT CONCAT('\`', REPLACE(SCHEMA_NAME, '\`', '\`\`'), '\`') FROM information_schema.SCHEMATA
+  WHERE SCHEMA_NAME NOT IN (${systemSchemas.map(name => `'${name}'`).join()}) AND SCHEMA_NAME NOT LIKE '#mysql50#%'`
+
+/**
+ * Empties the server of the other machine, because the agent promotes no database that lacks data of the other one. The record of
+ * the agent keeps the empty server from becoming the primary if the first start fails on this host.
+ */
+export function awaitCopyStep({ remote, name }: Machine, { version }: Server, mayErase: boolean): Step {
   const { resetAll, readOnly } = statementsFor(version)
+  const texts = (statements: readonly Statement[]): string[] => statements.map(([text]) => text)
   return {
     node: name,
-    says: 'delete the binary log, and keep this database from becoming the primary before it has its copy',
-    run: async () =>
-      (await execute(remote, [...resetAll, ...readOnly(true)].map(([text]) => `${text};`).join('\n'))) ??
-      (await script(remote, 'mkdir -p "$1"; chmod 700 "$1"', [recordsDir])) ??
-      writeFiles(remote, await unfinishedCopyFiles()),
+    says: `${mayErase ? 'ERASE all its databases for good; ' : ''}delete the binary log, and keep this database from becoming the primary before it has its copy`,
+    async run() {
+      const names = await query(remote, ownDatabases)
+      if (typeof names === 'string') return names
+      if (names.length > 0 && !mayErase) return `${name} has databases of its own now: ${listed(names)}`
+      const drops = ['SET SESSION sql_log_bin = 0, foreign_key_checks = 0', ...names.map(one => `DROP DATABASE ${one}`)]
+      return (
+        (await execute(remote, [...texts(resetAll), ...drops, ...texts(readOnly(true))].join(';\n'))) ??
+        (await script(remote, 'mkdir -p "$1"; chmod 700 "$1"', [recordsDir])) ??
+        writeFiles(remote, await unfinishedCopyFiles())
+      )
+    },
     ...undoneBy(remote, 'rm -f "$1"/mysqlrole-main.*', [recordsDir]),
   }
 }

@@ -1,7 +1,7 @@
 /** The last steps of a pair with data: the other node gets its copy, while the service runs under Tandem. */
 import type { Status } from '../../protocol/status.ts'
 import type { ProgressBar } from '../../system/progress.ts'
-import { isServing } from '../../views/verdicts.ts'
+import { isFailed, isServing } from '../../views/verdicts.ts'
 import { lacksCopy } from './database.ts'
 import type { Pair } from './networks.ts'
 import { type Outline, workDir } from './record.ts'
@@ -13,7 +13,8 @@ export const serves = ({ groups }: Status): boolean => groups.length > 0 && grou
 export const serveStep = ([{ remote, name }]: Pair, { group }: Outline): Step => ({
   node: name,
   says: `wait until ${group} runs`,
-  run: () => untilStatus(remote, status => (serves(status) ? 'done' : 'not yet')),
+  run: () =>
+    untilStatus(remote, status => (serves(status) ? 'done' : status.groups.some(isFailed) ? 'failed' : 'not yet')),
 })
 
 export function firstSyncSteps(pair: Pair, { disk, database }: Outline, bar: ProgressBar): Step[] {

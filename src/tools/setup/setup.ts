@@ -164,6 +164,8 @@ async function again(pair: Pair, flags: SetupFlags, terminal: Terminal): Promise
   const idle = pair.find(({ managers }) => !managers.includes('tandemd'))
   if (idle)
     return refuse(`${already}, but tandemd does not run on ${idle.name}\nType there: systemctl enable --now tandemd`)
+  if (flags.prove)
+    return refuse(`${already}, and --prove belongs to a new setup\nTo see that a fail-over works, type: tandem drill`)
   terminal.out(`${already}, with equal files. Nothing was changed.\n\n`)
   return showStatus(flags, terminal)
 }

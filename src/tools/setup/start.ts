@@ -82,10 +82,13 @@ const isSettled = ({ state, groups, problems }: Status): boolean =>
 
 export const askStatus = (remote: Remote): Promise<Status | string> => askJson<Status>(remote, ['status', '--json'])
 
+const sayUnwell = ({ headline, groups, problems }: Status): string =>
+  [headline, ...groups.flatMap(({ why }) => why ?? []), ...problems.map(({ text }) => text)].join('\n')
+
 /** Waits until the status is `done`. The time limit begins anew each time that something `goes on`. */
 export async function untilStatus(
   remote: Remote,
-  judge: (status: Status) => 'done' | 'not yet' | 'goes on',
+  judge: (status: Status) => 'done' | 'not yet' | 'goes on' | 'failed',
   interrupt?: AbortSignal,
 ): Promise<Problem> {
   for (let end = performance.now() + settleMs; !interrupt?.aborted; await sleep(1000)) {
@@ -93,10 +96,7 @@ export async function untilStatus(
     const verdict = typeof status === 'string' ? 'not yet' : judge(status)
     if (verdict === 'done') break
     if (verdict === 'goes on') end = performance.now() + settleMs
-    if (performance.now() > end)
-      return typeof status === 'string'
-        ? status
-        : [status.headline, ...status.problems.map(({ text }) => text)].join('\n')
+    if (verdict === 'failed' || performance.now() > end) return typeof status === 'string' ? status : sayUnwell(status)
   }
   return undefined
 }
