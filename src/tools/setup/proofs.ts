@@ -41,7 +41,11 @@ export async function offerProofs(offer: Offer): Promise<string[] | string> {
     : []
   const drill = outline.hasSwitches ? 'tandem drill node' : 'tandem drill'
   if (outline.hasSwitches) {
-    if (!(await agrees(`Prove that fencing works? That switches ${other} off and on again; the service goes on.`)))
+    if (
+      !(await agrees(
+        `Prove that fencing works? That switches ${other} off and on again; writes may wait for about a minute.`,
+      ))
+    )
       return ['tandem fence prove', drill, ...onOther]
     const problem = (await proveFencing(offer)) ?? (await writeTurn(offer))
     if (problem !== undefined) return problem
