@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { statementsFor } from '../../src/agents/mysql/statements.ts'
 import { said } from '../agents/mysqlrole/said.ts'
@@ -353,6 +353,22 @@ export const cases: readonly Case[] = [
       await setPassword(primary, 'repl', 'x'.repeat(most))
       replica.reload({ replication_password: 'x'.repeat(most) })
       await reseedOk(replica)
+    }),
+  },
+  {
+    name: 'a replica follows again after a power loss has emptied the files that name its source',
+    only: /^mariadb/,
+    run: onPair(async pair => {
+      for (const files of [['master.info', 'relay-log.info'], ['master.info'], ['relay-log.info']]) {
+        await untilEqual(pair)
+        await pair.replica.server.kill()
+        for (const file of files) truncateSync(`${pair.replica.server.dir}/data/${file}`)
+        await pair.replica.server.start()
+        await pair.replica.tend()
+        assert.doesNotMatch(await problemsOf(pair.replica), /master info/, files.join())
+        await insert(pair.primary, 1)
+        await untilInSync(pair)
+      }
     }),
   },
   {

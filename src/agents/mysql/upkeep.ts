@@ -297,7 +297,11 @@ async function perform(pair: Pair, session: Session, situation: Situation, task:
     }
     case 'start-replica':
       if (own.replica!.receiverErrno === 0) host.note(`${resource}: ${startAgainText(pair.node, own.replica!)}`)
-      await execute(session, ...semiSyncOfReplica(pair, own), statements.startReplica)
+      await execute(session, ...semiSyncOfReplica(pair, own), statements.startReplica).catch((error: unknown) => {
+        if (!(error instanceof DatabaseError && error.errno === damagedSourceFiles)) throw error
+        // The next check sets the source anew, and the primary sends again what the relay log had.
+        return executeSlowly(pair, session, statements.removeSource)
+      })
       // The primary has them after all: MySQL lists a transaction only when its commit has stopped waiting for a replica.
       if (memory.errant !== undefined) await recorded(pair, pair.memory.begin('replica'))
       return
@@ -338,6 +342,9 @@ async function perform(pair: Pair, session: Session, situation: Situation, task:
   }
 }
 
+/** The error of a MariaDB that cannot read master.info or relay-log.info, as after a power loss. */
+const damagedSourceFiles = 1201
+
 const startAgainText = (node: string, replica: Replica): string =>
   replica.receiver !== 'stopped'
     ? `the applier of ${node} has been stopped for longer than pause_limit: Tandem starts it`
@@ -369,7 +376,8 @@ async function replicate(
   const tooLong = whyPasswordIsTooLong(settings, own)
   if (tooLong !== undefined) return tooLong
   const statements = statementsFor(own.version)
-  if (own.replica !== undefined) await executeSlowly(pair, session, statements.stopReplica, statements.removeSource)
+  // Also if the server shows no source: a power loss can leave an empty master.info, with which MariaDB accepts no new one.
+  await executeSlowly(pair, session, statements.stopReplica, statements.removeSource)
   await execute(session, ...semiSyncOfReplica(pair, own))
   const account = sourceAddress(settings, own, [source, primary])
   await execute(session, ...statements.replicateFrom(account, wasPrimary), statements.startReplica)
