@@ -107,10 +107,11 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
 
   test('NFS with a witness', async () => {
     await boot([...forAll, 'nfs-kernel-server'], true)
+    // The root of a guest is an overlay, which cannot be exported. So the export begins to work only on the new disk.
     await lab.sh(
       'n1',
       `sed -i s/^n1,n2/n1,n2,client/ /root/.ssh/known_hosts; mkdir -p /srv/files/export; echo old >/srv/files/export/old
-      echo '/srv/files/export 10.77.0.0/24(rw,sync,fsid=0,no_subtree_check)' >>/etc/exports; exportfs -r`,
+      echo '/srv/files/export 10.77.0.0/24(rw,sync,fsid=0,no_subtree_check)' >>/etc/exports`,
     )
     const said = await type(
       `${setup} --disk /dev/ubdb --mount /srv/files --service nfs-server --witness client --prove`,
