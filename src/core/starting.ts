@@ -399,9 +399,10 @@ export function accepting(c: Cluster, groups: readonly Group[], damage: Risk | u
     if (damage === 'two-holders' && isUnfenced) continue
     for (const group of groups) {
       const { name } = group
-      const isNewest =
-        damage === 'stale-disk' && (peer.report?.claims.get(name)?.newest || mayHaveForgotten(c, group, peer))
-      if (peer.health === 'dead' || isNewest) accepted.add(acceptanceOf(damage, name, peer))
+      const mayBeNewer =
+        damage === 'stale-disk' &&
+        (peer.gen === 0 || peer.report?.claims.get(name)?.newest || mayHaveForgotten(c, group, peer))
+      if (peer.health === 'dead' || mayBeNewer) accepted.add(acceptanceOf(damage, name, peer))
     }
   }
   return accepted
