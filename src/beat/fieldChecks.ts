@@ -111,6 +111,8 @@ const isClaim = hasFields<Claim>({
   marked: isMissingOr(isBoolean),
   markSaved: isMissingOr(isBoolean),
   recalls: isMissingOr(isBoolean),
+  noHeir: isMissingOr(isBoolean),
+  frozen: isMissingOr(isBoolean),
   halts: isCounter,
   contents: isMissingOr(isDigest),
 })

@@ -189,7 +189,13 @@ export const claimFlags = [
   'markSaved',
   /** The manager of this node has seen the group run. Reported only where a mark makes that matter. */
   'recalls',
+  /** By what this node sees of the copies of the data, no other copy could take over from the one in use. */
+  'noHeir',
+  /** The group runs here, but its disk is frozen, so its programs hang. */
+  'frozen',
 ] as const
+/** The flags that tell what a node knows about the copies of the data. */
+export type CopyFlag = 'outdated' | 'noHeir' | 'frozen'
 export type ClaimFlags = Readonly<Record<(typeof claimFlags)[number], boolean>>
 
 export interface Claim extends ClaimFlags {

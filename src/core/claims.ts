@@ -54,6 +54,8 @@ export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim
     marked: c.marks.marked.has(name),
     markSaved: isMarkSaved(c, name),
     recalls: c.marks.recalled.has(name),
+    noHeir: c.noHeir.has(name),
+    frozen: c.frozen.has(name),
     halts: halt.count,
     ...(verdict?.failing !== undefined && { failing: verdict.failing }),
   }
@@ -76,6 +78,8 @@ export function claimChanged(was: Cluster, now: Cluster): ((group: GroupName) =>
   set(was.newest, now.newest)
   set(was.unready, now.unready)
   set(was.outdated, now.outdated)
+  set(was.noHeir, now.noHeir)
+  set(was.frozen, now.frozen)
   set(was.marks.marked, now.marks.marked)
   set(was.marks.recalled, now.marks.recalled)
   if (was.disk !== now.disk && now.marks.marked.size > 0) tests.push(group => now.marks.marked.has(group))

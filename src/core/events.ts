@@ -4,6 +4,7 @@
  */
 import type {
   Assignment,
+  CopyFlag,
   Epoch,
   Group,
   GroupName,
@@ -220,8 +221,8 @@ export type Event =
   | { readonly type: 'stray-copy'; readonly group: GroupName }
   /** The result of a check whether the group could start on this node. `is`: true if it could not, false if it could or runs. */
   | { readonly type: 'unready'; readonly group: GroupName; readonly is: boolean }
-  /** Whether the data of the group on this node are outdated. */
-  | { readonly type: 'outdated'; readonly group: GroupName; readonly is: boolean }
+  /** What this node knows about the copies of the group's data, such as that its own is outdated. */
+  | { readonly type: CopyFlag; readonly group: GroupName; readonly is: boolean }
   /**
    * The verdict of the `healthy::` checks of the group on this node. `why`: the check that fails, and what it found; undefined: all
    * pass. A new core knows no verdict, and needs the first one soon: it may put off the start of the group until then.

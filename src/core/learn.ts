@@ -1,5 +1,5 @@
 /** First phase of a step: the event changes what this node knows. Only operators' orders are decided here. */
-import type { Claim, GroupName, Job, Next, NodeId, Outcome, Report } from '../common/types.ts'
+import type { Claim, CopyFlag, GroupName, Job, Next, NodeId, Outcome, Report } from '../common/types.ts'
 import { hasWaited, readMark } from '../membership/judgement.ts'
 import { type Change, type Heard, hear, hearUnproven, hearUnreadable, type Peer } from '../membership/membership.ts'
 import { sameReport } from '../membership/report.ts'
@@ -92,6 +92,8 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
       return [marked(isGood ? afterGoodCheck(c, groupOf(c, event.group)) : c, event), []]
     }
     case 'outdated':
+    case 'noHeir':
+    case 'frozen':
       return [marked(c, event), []]
     case 'lapsed': {
       const next = marked(c, event)
@@ -161,13 +163,13 @@ function seenCarrier(outside: Outside, { device, up, groups }: Extract<Event, { 
 }
 
 /**
- * Marks a group as `unready`, `outdated` or `lapsed`, or removes the mark. `unready` is ignored if the group runs by now, and
+ * Marks a group as `unready`, `lapsed` or with a `CopyFlag`, or removes the mark. `unready` is ignored if the group runs by now, and
  * `lapsed` if it is stopped.
  */
-function marked(c: Cluster, { type, group, is }: Extract<Event, { type: 'unready' | 'outdated' | 'lapsed' }>): Cluster {
+function marked(c: Cluster, { type, group, is }: Extract<Event, { type: 'unready' | 'lapsed' | CopyFlag }>): Cluster {
   const state = c.groups.get(group)
   if (c[type].has(group) === is || state === undefined) return c
-  if (is && type !== 'outdated' && state.run.live > 0 === (type === 'unready')) return c
+  if (is && type === (state.run.live > 0 ? 'unready' : 'lapsed')) return c
   const names = new Set(c[type])
   if (is) names.add(group)
   else names.delete(group)

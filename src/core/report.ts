@@ -112,6 +112,8 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.answers === before.answers &&
     c.mutes === before.mutes &&
     c.outdated === before.outdated &&
+    c.noHeir === before.noHeir &&
+    c.frozen === before.frozen &&
     c.connectivity === before.connectivity &&
     c.exempt === before.exempt &&
     c.standing === before.standing

@@ -64,6 +64,9 @@ export interface Cluster {
   readonly unready: ReadonlySet<GroupName>
   /** Groups with outdated data on this node. */
   readonly outdated: ReadonlySet<GroupName>
+  /** Groups with the claim flags of these names. The core only passes them on. */
+  readonly noHeir: ReadonlySet<GroupName>
+  readonly frozen: ReadonlySet<GroupName>
   /** The verdicts of the `healthy::` checks on this node. A group without a verdict has no entry. */
   readonly verdicts: ReadonlyMap<GroupName, Verdict>
   /** For `group/node`: a check that fails here has just begun to pass there. By this time it will pass here too, if it has one cause. */

@@ -71,6 +71,8 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     noData: noDataAtStart(config, saved),
     unready: new Set(),
     outdated: new Set(),
+    noHeir: new Set(),
+    frozen: new Set(),
     verdicts: new Map(),
     recoveries: new Map(),
     travels: new Map(),

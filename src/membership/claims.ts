@@ -29,6 +29,8 @@ const flags = [
 ] as const
 /** `failing` is written above 21 bits for flags, in the same number. Earlier releases ignore it there, as unknown flags. */
 const failingScale = 2 ** 21
+/** Further flags follow above `failing`. */
+const laterScale = failingScale * 2 ** mostNamedChecks
 /** The flags below this value fit into two bytes. */
 const twoBytes = 2 ** 14
 /**
@@ -37,7 +39,9 @@ const twoBytes = 2 ** 14
  */
 const unknownReason = 31
 
-const flagValue = Object.fromEntries(flags.map((flag, at) => [flag, 2 ** at])) as Record<(typeof flags)[number], number>
+const flagValue = Object.fromEntries(
+  flags.map((flag, at) => [flag, 2 ** at < failingScale ? 2 ** at : 2 ** (at + mostNamedChecks)]),
+) as Record<(typeof flags)[number], number>
 
 /** Most claims of a changed report are unchanged, and keep their objects. Their flags are put together only once. */
 const knownFlags = new WeakMap<Claim, number>()
@@ -161,7 +165,8 @@ function readClaim(
     const isSameMove = known.owner === owner && known.epoch.minter === minter && known.epoch.counter === counter
     if (isSameMove && known.because === because && was.state === state) return { claim: was, maintained: false }
   }
-  const { operator, maintained, halts, contents, ...marks } = flagsIn(bits, flags)
+  const onlyFlags = (bits % failingScale) + Math.floor(bits / laterScale) * failingScale
+  const { operator, maintained, halts, contents, ...marks } = flagsIn(onlyFlags, flags)
   const failing = Math.floor(bits / failingScale) % 2 ** mostNamedChecks
   const claim: Claim = {
     assignment: { owner, epoch: { counter, minter }, by: operator ? 'operator' : 'policy', because },

@@ -66,6 +66,7 @@ function placeAnswer({ groups, nodes }: Status): readonly Answer[] {
 
 function placeOf(group: GroupStatus): Pick<Answer, 'question' | 'answer'> {
   const { name, state, on } = group
+  if (group.frozen) return { question: `${name} is`, answer: `frozen on ${listed(on)}` }
   if (isServing(group))
     return { question: `${name} runs on`, answer: `${listed(on)}${runsSick(group) ? ' (sick)' : ''}` }
   if (state === 'unknown') return { question: `${name} is`, answer: 'in an unknown state' }

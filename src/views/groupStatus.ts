@@ -55,13 +55,16 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
   // Why the node that would take over could not start the group. This matters only while the group runs somewhere.
   const lacking =
     able !== undefined && on.length > 0
-      ? (whyNot(c, group, able) ?? notTaken ?? around.lacking?.(group.name))
+      ? (whyNot(c, group, able) ?? notTaken ?? around.lacking?.(group.name) ?? lackingThere(c, group, [...on, able]))
       : undefined
   // A sick node takes over from a dead one, but nothing says that the service would work there.
   const unproven = able !== undefined && on.length > 0 && !lacking ? whyUnproven(c, group, able) : undefined
   const successor = (lacking ?? unproven) === undefined ? able : undefined
   const state = stateOf(c, group, on, failedOn, successor)
+  const frozenOn = on.find(node => claimOf(c, group, node)?.frozen)
+  const isFrozen = frozenOn !== undefined && on.length === 1 && (state === 'running' || state === 'alone')
   const why =
+    (isFrozen ? `its disk is frozen on ${frozenOn}, so its programs hang${seeThere(c, frozenOn)}` : undefined) ??
     whySick(c, group, state, on) ??
     (state === 'alone' && unproven !== undefined
       ? `no healthy node could take it: ${unproven}`
@@ -90,6 +93,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
     owner,
     state,
     on,
+    ...(isFrozen && { frozen: true }),
     epoch,
     by,
     because: becauseOf(because, owner, around.formerOwner(group.name)),
@@ -138,6 +142,15 @@ function whyNot(c: Cluster, group: Group, node: NodeId): string | undefined {
     ? `${node} could not start it; to see what is missing, type there: tandem status`
     : undefined
 }
+
+/** Each node sees only its own end of the replication, so the worse view counts. */
+function lackingThere(c: Cluster, group: Group, nodes: readonly NodeId[]): string | undefined {
+  const node = nodes.find(one => one !== c.config.self && claimOf(c, group, one)?.noHeir)
+  return node && `${node} reports a problem with the copies of the data${seeThere(c, node)}`
+}
+
+const seeThere = (c: Cluster, node: NodeId): string =>
+  node === c.config.self ? '' : '; to see what to do, type there: tandem status'
 
 function stateOf(
   c: Cluster,

@@ -15,7 +15,8 @@ export const isServing = ({ state }: GroupStatus): boolean => state === 'running
  * runs.
  */
 export const isDown = (group: GroupStatus): boolean =>
-  !isServing(group) && group.state !== 'halted' && !(group.state === 'unknown' && group.on.length > 0)
+  group.frozen === true ||
+  (!isServing(group) && group.state !== 'halted' && !(group.state === 'unknown' && group.on.length > 0))
 
 /** The group runs, but a `healthy::` check fails on its node. So clients probably have no service. */
 export const runsSick = (group: GroupStatus): boolean =>
@@ -27,6 +28,7 @@ export function downText(groups: readonly GroupStatus[]): string | undefined {
   const worst = down.find(isFailed) ?? down.find(({ on }) => on.length === 0) ?? down[0]
   if (worst === undefined) return sickText(groups.find(runsSick))
   const { name, state, on, why } = worst
+  if (worst.frozen) return `${name} is frozen on ${on.join(' and ')}`
   if (state === 'unknown') return `${name} runs on no node that this node hears`
   if (state === 'failed') return `${name} has failed`
   // A starting group has a `why` only if its start is held up, so some of its resources are still stopped.
@@ -39,7 +41,7 @@ const sickText = (group: GroupStatus | undefined): string | undefined =>
 
 /** The group runs on one node that is not sick, and another node can take it over. */
 export const isWell = (group: GroupStatus): boolean =>
-  group.state === 'running' && group.on.length < 2 && !runsSick(group)
+  group.state === 'running' && group.on.length < 2 && !runsSick(group) && !group.frozen
 
 export const verdictOf = (group: GroupStatus): Status['state'] =>
   isDown(group) || runsSick(group) ? 'down' : isWell(group) && group.answers !== false ? 'ok' : 'degraded'

@@ -3,12 +3,13 @@ import { watchCopies } from '../../src/agents/drbd/care.ts'
 import { drbdCopies } from '../../src/agents/drbd/copies.ts'
 import { drbdFollower } from '../../src/agents/drbd/events.ts'
 import { absorbLine, type DrbdStates } from '../../src/agents/drbd/state.ts'
-import type { NodeId, Outcome } from '../../src/common/types.ts'
+import type { Claim, NodeId, Outcome } from '../../src/common/types.ts'
 import type { ClusterConfig } from '../../src/core/events.ts'
 import type { Cluster } from '../../src/core/state.ts'
 import { copiesInCluster } from '../../src/daemon/resources/clusterView.ts'
 import { bindDrbd, type FakeDrbd, fakeHost, snapshot, withEvents } from '../agents/drbd/fakeDrbd.ts'
 import { away, events, nineHost, none, type Sample } from '../agents/drbd/nine.ts'
+import { eventsIn } from '../agents/drbd/recordings.ts'
 import { fakeChildren, fakeClock } from '../agents/fakes.ts'
 import { beta, groups, newCore, web } from './cores.ts'
 
@@ -16,12 +17,13 @@ import { beta, groups, newCore, web } from './cores.ts'
 function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, config: Partial<ClusterConfig> = {}) {
   let answer = firstAnswer
   let view = (c: Cluster): Cluster => c
-  let sample: Sample | undefined
+  let sample: string | undefined
   let quorum: string | undefined
   const core = newCore([], config)
   const { drbd } = fakeHost({ connection: 'Connecting', ...more })
   const outdated: string[] = []
   const resumed: string[] = []
+  const givenUp: string[] = []
   const said: string[] = []
   const unreplicated: boolean[] = []
   const clock = fakeClock(core.nowMs())
@@ -35,7 +37,7 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
     ),
     copies(group) {
       let states: DrbdStates = new Map()
-      for (const line of (sample ? events(sample) : snapshot(drbd)).split('\n')) states = absorbLine(states, line)[0]
+      for (const line of (sample ?? snapshot(drbd)).split('\n')) states = absorbLine(states, line)[0]
       return group !== web ? [] : drbd.isUp ? [...states] : [['r0', undefined]]
     },
     async outdate(_group, name) {
@@ -48,7 +50,12 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
       if (answer.ok) drbd.suspended = 'no'
       return answer
     },
-    quorumOf: () => quorum,
+    async giveUp(name) {
+      givenUp.push(name)
+      return answer
+    },
+    hasNoHeir: () => false,
+    optionsOf: () => (quorum === undefined ? undefined : new Map([['options.quorum', quorum]])),
     say: text => said.push(text),
     unreplicated: is => unreplicated.push(is),
   })
@@ -57,6 +64,7 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
     drbd,
     outdated,
     resumed,
+    givenUp,
     said,
     unreplicated,
     end,
@@ -64,19 +72,19 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
     see(next: typeof view) {
       view = next
     },
-    /** From now on, DRBD 9 is in this state. */
-    show(next: Sample, option?: string) {
-      sample = next
+    /** From now on, DRBD 9 is in this state, or in that of this recording. */
+    show(next: Sample | string, option?: string) {
+      sample = typeof next === 'string' ? eventsIn(next) : events(next)
       quorum = option
     },
     repair() {
       answer = { ok: true }
     },
     /** Each second beta says this of the group, or is silent. Both nodes use the same clock. */
-    async pass(ms: number, says: 'running' | 'stopped' | undefined) {
+    async pass(ms: number, says: 'running' | 'stopped' | undefined, more: Partial<Claim> = {}) {
       for (let passed = 0; passed < ms; passed += 1_000) {
         if (says === undefined) core.silence(1_000)
-        else core.hear({ web: { state: says } })
+        else core.hear({ web: { state: says, ...more } })
         await clock.advance(1_000)
       }
     },
@@ -296,14 +304,14 @@ describe('DRBD 9', () => {
 
   test('a copy without the quorum is marked at once', async () => {
     const { show, pass, outdated } = lab()
-    show({ role: 'Secondary', quorum: false, peers: { beta: away, gamma: lost } }, 'majority')
+    show('three-no-quorum-secondary', 'majority')
     await pass(5_000, 'running')
     expect(outdated).toEqual(['r0'])
   })
 
   test('a primary without the quorum does not say that it writes alone', async () => {
     const { show, pass, unreplicated } = lab()
-    show({ quorum: false, suspended: 'quorum', peers: { beta: away, gamma: lost } })
+    show('three-no-quorum-suspend-io')
     await pass(1_000, 'stopped')
     expect(new Set(unreplicated)).toEqual(new Set([false]))
   })
@@ -361,5 +369,62 @@ describe('DRBD 9', () => {
     const copies = drbdCopies(new Map([[web, [bindDrbd()]]]), host)
     expect(copies.whyNoMove(web, beta)).toContain('Inconsistent')
     expect(copies.whyNoMove(web, 'gamma' as NodeId)).toBeUndefined()
+  })
+})
+
+describe('a frozen primary', () => {
+  const moved = {
+    assignment: { owner: beta, epoch: { counter: 5, minter: beta }, by: 'policy', because: 'owner-dead' },
+  } as const
+
+  test.each(['three-no-quorum-and-fencing', 'three-no-quorum-suspend-io'])(
+    '%s gives way to a node with the quorum, once that node would have noticed a loss of its own',
+    async name => {
+      const { show, pass, givenUp } = lab()
+      show(name, 'majority')
+      await pass(16_000, 'stopped')
+      expect(givenUp).toEqual([])
+      await pass(4_000, 'stopped')
+      expect(givenUp).toEqual(['r0'])
+    },
+  )
+
+  test.each<[string, string, 'stopped' | undefined, Partial<Claim>]>([
+    ['the other node has no quorum either', 'three-no-quorum-suspend-io', 'stopped', { noHeir: true }],
+    ['its copy is outdated', 'three-no-quorum-suspend-io', 'stopped', { outdated: true }],
+    ['it could not start the group', 'three-no-quorum-suspend-io', 'stopped', { unready: true }],
+    ['the group has failed there', 'three-no-quorum-suspend-io', 'stopped', { failed: true }],
+    ['it is silent', 'three-no-quorum-suspend-io', undefined, {}],
+    ['it only waits for its handler', 'two-frozen-by-fencing', 'stopped', {}],
+    ['the other node has been given the group, but waits for the stop here', 'two-frozen-by-fencing', 'stopped', moved],
+  ])('keeps its writes if %s', async (_what, name, says, claim) => {
+    const { show, pass, givenUp } = lab()
+    await pass(1_000, 'stopped')
+    show(name, 'majority')
+    await pass(60_000, says, claim)
+    expect(givenUp).toEqual([])
+  })
+
+  test.each([
+    { verb: 'disarm', forMs: 1_800_000, reason: 'switch' },
+    { verb: 'maintenance-on', group: web, forMs: 1_800_000, reason: 'repair' },
+  ] as const)('keeps its writes after tandem $verb', async order => {
+    const { core, show, pass, givenUp } = lab()
+    await pass(2_000, 'stopped')
+    core.obey()
+    core.order(order)
+    show('three-no-quorum-suspend-io', 'majority')
+    await pass(60_000, 'stopped')
+    expect(givenUp).toEqual([])
+  })
+
+  test('gives way at once to a node that has replaced it, tries again after a failure, and logs that once', async () => {
+    const { show, pass, givenUp, said } = lab({}, { ok: false, why: 'exit code 10' })
+    show('two-frozen-by-fencing')
+    await pass(1_000, 'running', moved)
+    expect(givenUp).toEqual(['r0'])
+    await pass(12_000, 'running', moved)
+    expect(givenUp).toEqual(['r0', 'r0'])
+    expect(said).toEqual(['DRBD keeps r0 frozen, so web cannot stop on this node: exit code 10'])
   })
 })

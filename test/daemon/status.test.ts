@@ -92,6 +92,28 @@ describe('DRBD under a group', () => {
     expect(group(status, db).state).toBe('running')
   })
 
+  test.each([web, db])('what the other node says about the copies of %s counts too, until it takes that back', name => {
+    const core = wellCore()
+    core.hear({ [name]: { noHeir: true } })
+    expect(statusFrom(core).headline).toBe(`DEGRADED: ${name} runs, but no other node could take it`)
+    expect(group(statusFrom(core), name).takeover).toEqual({
+      promised: false,
+      why: expect.stringMatching(/^beta reports.*type there/),
+    })
+    core.hear({})
+    expect(statusFrom(core).headline).toBe('all well')
+  })
+
+  test('a group with a frozen disk is down, on whichever node', () => {
+    const [here, there] = [wellCore(), wellCore()]
+    here.post({ type: 'frozen', group: web, is: true })
+    there.hear({ db: { frozen: true } })
+    expect(here.cluster().lastReport?.claims.get(web)?.frozen).toBe(true)
+    expect(statusFrom(here)).toMatchObject({ state: 'down', headline: 'DOWN: web is frozen on alpha' })
+    expect(statusFrom(there)).toMatchObject({ state: 'down', headline: 'DOWN: db is frozen on beta' })
+    expect(group(statusFrom(there), db).why).toMatch(/^its disk is frozen on beta.*type there/)
+  })
+
   test('the data do not matter if that node could not take over anyway', () => {
     const core = wellCore()
     core.silence(11_000)

@@ -64,6 +64,8 @@ const report: Report = {
         marked: false,
         markSaved: false,
         recalls: false,
+        noHeir: false,
+        frozen: false,
         halts: 0,
       },
     ],
@@ -161,6 +163,8 @@ describe('encoding', () => {
       marked: false,
       markSaved: false,
       recalls: false,
+      noHeir: false,
+      frozen: false,
       halts,
       contents,
     })
@@ -237,6 +241,13 @@ describe('encoding', () => {
       return readClaims(reader(to.bytes), book, book.nodes, undefined).claims.get(web)
     }
     expect([written(14), written(13)]).toEqual([claim, { ...claim, answered: false, failing: undefined }])
+  })
+
+  test('keeps further flags clear of the failing checks', () => {
+    const claims = new Map([[web, { ...report.claims.get(web)!, noHeir: true, frozen: true }]])
+    const bytes = encode(book, 1, { ...sample, report: { ...report, claims } })
+    expect(hex(bytes)).toMatch(/228d80c0808001$/) // the bits 20 and 35
+    expect(decode(book, bytes)).toEqual({ ...sample, report: { ...report, claims } })
   })
 
   test('does not depend on the order of names', () => {

@@ -2,7 +2,7 @@
  * Local copies of data that something else than Tandem replicates between the nodes. An agent that works with such copies tells the
  * manager about them through this interface.
  */
-import type { GroupName, NodeId } from '../../common/types.ts'
+import type { CopyFlag, GroupName, NodeId } from '../../common/types.ts'
 import type { Status, StatusProblem } from '../../protocol/status.ts'
 import type { Clock } from '../../system/clock.ts'
 
@@ -38,8 +38,12 @@ export interface CopiesInCluster {
   /** Whether the node reports that its writes reach no other node. */
   writesAlone(node: NodeId): boolean
   isFenced(node: NodeId): boolean
-  /** Tells the manager whether this node's copy of the data of the group is outdated. */
-  setOutdated(group: GroupName, is: boolean): void
+  /** Another node that has been given the group and runs it, although this node has not finished its stop. */
+  replacedBy(group: GroupName): NodeId | undefined
+  /** Another node that would get the group if it failed here, and has reported after this time that its copy could take over. */
+  heirAfter(group: GroupName, afterMs: number): NodeId | undefined
+  /** Tells the manager, and through it the other nodes, what this node knows about the copies. */
+  report(group: GroupName, flag: CopyFlag, is: boolean): void
 }
 
 /** The copies of several agents as one. */

@@ -1,8 +1,9 @@
-/** What Tandem does about this node's DRBD copies: it outdates those that miss writes, and unfreezes those whose peer is off. */
+/** What Tandem does about this node's DRBD copies: it outdates those that miss writes, ends freezes, and tells the other nodes. */
 import type { Group, GroupName, NodeId, Outcome } from '../../common/types.ts'
 import type { CopiesInCluster, CopyWatcher } from '../base/copies.ts'
-import { isSameHost } from './config.ts'
+import { isSameHost, type Options } from './config.ts'
 import { votesNeeded } from './quorum.ts'
+import { peerTimeoutMs } from './readiness.ts'
 import { copiesOn } from './report.ts'
 import {
   type Connection,
@@ -10,6 +11,7 @@ import {
   type DrbdState,
   diskOf,
   isDisklessPeer,
+  isFrozen,
   isLinked,
   isNine,
   lacksQuorum,
@@ -30,8 +32,12 @@ export interface CopyCareOptions extends CopyWatcher {
   outdate(group: GroupName, name: string): Promise<Outcome>
   /** Lets programs write again to a copy that DRBD has frozen. */
   resume(name: string): Promise<Outcome>
-  /** The option `quorum` of a resource of DRBD 9; undefined: not known. */
-  quorumOf?(name: string): string | undefined
+  /** Makes the writes fail that wait on a frozen primary, so that its group can be stopped. */
+  giveUp(name: string, state: DrbdState): Promise<Outcome>
+  /** Whether no other copy could take over the group. */
+  hasNoHeir(group: GroupName): boolean
+  /** The options of a resource of DRBD 9; undefined: not known. */
+  optionsOf(name: string): Options | undefined
 }
 
 const lookEveryMs = 500
@@ -48,13 +54,16 @@ const retryMs = 10_000
 const handlerMs = 5_000
 
 /**
- * Checks the DRBD copies on this node regularly, and handles two cases. Returns a function that ends the checks.
+ * Checks the DRBD copies on this node regularly, and handles three cases. Returns a function that ends the checks.
  *
  * 1. Another live node writes data without replicating them to this node. This node marks its own copy as outdated. Otherwise a
  * later take-over by this node would silently lose those data.
  *
  * 2. DRBD has frozen writes until its peer is fenced, but DRBD's fence-peer handler gave up before the fencing succeeded. This node
  * then unfreezes the writes.
+ *
+ * 3. DRBD has frozen writes, and another node has the group or is the only one that can go on. A frozen file system cannot be
+ * unmounted, so this node lets the writes fail. No client has been told that they were done.
  */
 export function watchCopies(options: CopyCareOptions): () => void {
   const { clock, cluster } = options
@@ -66,6 +75,10 @@ export function watchCopies(options: CopyCareOptions): () => void {
   const down = new Set<string>()
   /** For frozen copies with a fenced peer: when to resume them, and why the last attempt failed. */
   const frozen = new Map<string, { readonly atMs: number; readonly why: string }>()
+  /** Since when each copy has been a frozen primary without the quorum. */
+  const outvoted = new Map<string, number>()
+  /** When to try again to give up a frozen primary, and why the last attempt failed. */
+  const kept = new Map<string, { readonly atMs: number; readonly why: string }>()
   let ended = false
 
   async function look(): Promise<void> {
@@ -77,12 +90,19 @@ export function watchCopies(options: CopyCareOptions): () => void {
     for (const one of options.groups) {
       const { name: group } = one
       const copies = options.copies(group)
+      cluster.report(group, 'noHeir', options.hasNoHeir(group))
+      cluster.report(
+        group,
+        'frozen',
+        copies.some(([, state]) => isFrozen(state)),
+      )
       for (const [name, state] of copies) {
         await judge(group, name, state)
         await resume(one, name, state)
+        await giveWay(group, name, state)
       }
       const is = copies.some(([name, state]) => (state === undefined ? down.has(name) : diskOf(state) === 'Outdated'))
-      cluster.setOutdated(group, is)
+      cluster.report(group, 'outdated', is)
     }
     if (!ended) cancel = clock.after(lookEveryMs, look)
   }
@@ -116,7 +136,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
   function mayBeHeir(name: string, state: DrbdState, holder: NodeId): boolean {
     if (!isNine(state) || lacksQuorum(state) || !connectionsOf(state).some(isLinked)) return false
     const disks = 1 + connectionsOf(state).filter(one => !isDisklessPeer(one)).length
-    const isExclusive = votesNeeded(options.quorumOf?.(name) ?? 'off', disks) > disks / 2
+    const isExclusive = votesNeeded(options.optionsOf(name)?.get('options.quorum') ?? 'off', disks) > disks / 2
     return isExclusive && !cluster.writesAlone(holder)
   }
 
@@ -139,6 +159,31 @@ export function watchCopies(options: CopyCareOptions): () => void {
       )
     else if (why !== before.why)
       options.say(`DRBD keeps ${name} frozen, although its peer ${hasNoDisk ? 'has no disk' : 'is off'}: ${why}`)
+  }
+
+  async function giveWay(group: GroupName, name: string, state: DrbdState | undefined): Promise<void> {
+    if (!isFrozen(state) || !lacksQuorum(state)) outvoted.delete(name)
+    else if (!outvoted.has(name)) outvoted.set(name, clock.nowMs())
+    if (!isFrozen(state)) return void kept.delete(name)
+    const heir = cluster.replacedBy(group) ?? heirWithQuorum(group, name)
+    const last = kept.get(name)
+    if (heir === undefined || (last && clock.nowMs() < last.atMs)) return
+    const outcome = await options.giveUp(name, state)
+    const why = outcome.ok ? '' : outcome.why
+    kept.set(name, { atMs: clock.nowMs() + retryMs, why })
+    if (outcome.ok)
+      options.say(
+        `DRBD had frozen ${name}, and ${group} goes on on ${heir}; the writes that waited on this node have failed, so that it can stop here`,
+      )
+    else if (why !== last?.why) options.say(`DRBD keeps ${name} frozen, so ${group} cannot stop on this node: ${why}`)
+  }
+
+  /** The other node may lose the quorum too, and notice that later. Then the freeze is better: it ends without an error. */
+  function heirWithQuorum(group: GroupName, name: string): NodeId | undefined {
+    const sinceMs = outvoted.get(name)
+    if (sinceMs === undefined) return undefined
+    const noticeMs = peerTimeoutMs(key => options.optionsOf(name)?.get(`net.${key}`))
+    return cluster.heirAfter(group, sinceMs + noticeMs + afterMs)
   }
 
   if (options.groups.length === 0) return () => {}

@@ -7,10 +7,11 @@ import { done, failed } from '../base/results.ts'
 import { forgetBehind, whyBehind } from './behind.ts'
 import { type CopyCareOptions, watchCopies } from './care.ts'
 import { drbdPackage, explainFailure } from './commands.ts'
+import type { Options } from './config.ts'
 import { drbdEvents, everything } from './events.ts'
 import { readConfig } from './readiness.ts'
-import { type DrbdProblem, problemOf, reportOf, whyNoMove, whyNoTakeOver } from './report.ts'
-import { type DrbdNames, type DrbdState, describe, isNine, isUp } from './state.ts'
+import { type DrbdProblem, problemOf, reportOf, stuckProblem, whyNoMove, whyNoTakeOver } from './report.ts'
+import { type DrbdNames, type DrbdState, describe, isFrozen, isNine, isUp } from './state.ts'
 
 /** A resource of the agent `drbddisk`. */
 export interface DrbdBound extends Bound {
@@ -35,13 +36,16 @@ export function drbdCopies(
 
   /** The DRBD resources that are up on this node, or were up before. */
   const known = new Set<string>()
-  const quorumOf = quorumOptions(host)
+  /** For each frozen primary that should have given way: why it could not. */
+  const stuck = new Map<string, string>()
+  const { optionsOf, lastOptionsOf } = configuredOptions(host)
   // Subscribe to the events of all DRBD resources, because `status` shows DRBD even if no agent has subscribed.
   if (all.length > 0)
     events.follow(everything, name => {
       known.add(name)
       if (!namesOf(all, known).includes(name)) return
-      quorumOf(name) // to have it at hand when a status is wanted
+      optionsOf(name) // to have them at hand when a status is wanted
+      if (!isFrozen(events.states().get(name))) stuck.delete(name)
       forgetBehind(host, name, events.states().get(name))
     })
 
@@ -53,7 +57,10 @@ export function drbdCopies(
 
   const problemsOf = (some: readonly DrbdBound[]): readonly DrbdProblem[] => [
     ...behindOf(some),
-    ...upOf(some, host).flatMap(([name, state]) => problemOf(name, state, procDrbd()) ?? []),
+    ...upOf(some, host).flatMap(([name, state]) => {
+      const why = isFrozen(state) ? stuck.get(name) : undefined
+      return why === undefined ? (problemOf(name, state, procDrbd()) ?? []) : stuckProblem(name, why)
+    }),
   ]
 
   const firstReason = (group: GroupName, why: (name: string, state: DrbdState) => string | undefined) =>
@@ -76,12 +83,40 @@ export function drbdCopies(
     return host.alone(bound.resource, () => bound.outdate(host, name)).catch((error: Error) => failed(error.message))
   }
 
-  async function resume(name: string): Promise<Outcome> {
-    // Not with `host.alone`, which waits for a running stop: that stop may hang until the copy is no longer frozen.
-    const request = { resource: `drbd ${name}`, action: 'resume-io', timeoutMs: 10_000 }
-    const ran = await host.run({ ...request, file: 'drbdadm', from: drbdPackage, args: ['resume-io', name] })
+  /** Not with `host.alone`, which waits for a running stop: that stop may hang until the copy is no longer frozen. */
+  async function thaw(name: string, file: string, ...args: readonly string[]): Promise<Outcome> {
+    const request = { resource: `drbd ${name}`, action: args[0]!, timeoutMs: 10_000 }
+    const ran = await host.run({ ...request, file, from: drbdPackage, args })
     return ran.ok ? done : failed(explainFailure(ran, name))
   }
+
+  const resume = (name: string): Promise<Outcome> => thaw(name, 'drbdadm', 'resume-io', name)
+
+  async function giveUp(name: string, state: DrbdState): Promise<Outcome> {
+    // DRBD 8.4 could only resume the writes, and would confirm some of them.
+    const outcome = isNine(state)
+      ? await thaw(name, 'drbdsetup', 'secondary', '--force', name)
+      : failed('DRBD 8.4 cannot make the waiting writes fail')
+    if (!outcome.ok) {
+      stuck.set(name, outcome.why)
+      return outcome
+    }
+    // The fence-peer handler of the other node lets it become primary only beside an outdated copy.
+    for (const { minor } of state.volumes.values()) await thaw(name, 'drbdsetup', 'outdate', String(minor))
+    return done
+  }
+
+  function lacking(group: GroupName, read = optionsOf): string | undefined {
+    const homes = groups.find(({ name }) => name === group)?.homes
+    const why = firstReason(group, (name, state) => {
+      const options = read(name)
+      return whyNoTakeOver(name, state, homes, options && (options.get('options.quorum') ?? 'off'))
+    })
+    return why ?? behindOf(under(group)).at(0)?.text
+  }
+
+  /** It is asked all the time, so it has the options read again only while something is wrong. */
+  const hasNoHeir = (group: GroupName): boolean => (lacking(group, lastOptionsOf) && lacking(group)) !== undefined
 
   return {
     copies,
@@ -97,46 +132,46 @@ export function drbdCopies(
       upOf(named(resource), host)
         .map(([, state]) => describe(state))
         .at(0),
-    lacking(group) {
-      const homes = groups.find(({ name }) => name === group)?.homes
-      const why = firstReason(group, (name, state) => whyNoTakeOver(name, state, homes, quorumOf(name)))
-      return why ?? behindOf(under(group)).at(0)?.text
-    },
+    lacking: group => lacking(group),
     whyNoMove: (group, to) =>
       copies(group).length > 0 ? firstReason(group, (name, state) => whyNoMove(name, state, [to])) : undefined,
     watch(watcher) {
       const replicated = groups.filter(({ name }) => under(name).length > 0)
-      return watchCopies({ ...watcher, groups: replicated, copies, outdate, resume, quorumOf })
+      return watchCopies({ ...watcher, groups: replicated, copies, outdate, resume, giveUp, hasNoHeir, optionsOf })
     },
   }
 }
 
-/** An operator may change the option `quorum` at any time. */
-const quorumLastsMs = 30_000
+/** An operator may change the options at any time. */
+const optionsLastMs = 30_000
+
+type OptionsOf = (name: string) => Options | undefined
 
 /**
- * Returns a function that gives the option `quorum` of a resource of DRBD 9, which the events do not show; undefined: not known.
- * A call that finds the value old has it read again for later calls, so an idle daemon runs no program.
+ * The options of the resources of DRBD 9, which the events do not show; undefined: not known. A call of `optionsOf` that finds them
+ * old has them read again for later calls, so an idle daemon runs no program.
  */
-function quorumOptions(host: Host): (name: string) => string | undefined {
+function configuredOptions(host: Host): { readonly optionsOf: OptionsOf; readonly lastOptionsOf: OptionsOf } {
   const readAtMs = new Map<string, number>()
-  const values = new Map<string, string | undefined>()
+  const values = new Map<string, Options | undefined>()
 
   async function read(name: string): Promise<void> {
     const request = { resource: `drbd ${name}`, action: 'monitor', timeoutMs: 10_000 }
     const ran = await host.run({ ...request, file: 'drbdadm', args: ['dump', name] })
-    const options = ran.ok ? readConfig(ran.output, path => host.read(path)).get(name) : undefined
-    values.set(name, options && (options.get('options.quorum') ?? 'off'))
+    values.set(name, ran.ok ? readConfig(ran.output, path => host.read(path)).get(name) : undefined)
   }
 
-  return name => {
-    const state = host.use(drbdEvents).states().get(name)
-    const ageMs = host.clock.nowMs() - (readAtMs.get(name) ?? Number.NEGATIVE_INFINITY)
-    if (state !== undefined && isNine(state) && ageMs >= quorumLastsMs) {
-      readAtMs.set(name, host.clock.nowMs())
-      read(name).catch(() => values.delete(name))
-    }
-    return values.get(name)
+  return {
+    lastOptionsOf: name => values.get(name),
+    optionsOf(name) {
+      const state = host.use(drbdEvents).states().get(name)
+      const ageMs = host.clock.nowMs() - (readAtMs.get(name) ?? Number.NEGATIVE_INFINITY)
+      if (state !== undefined && isNine(state) && ageMs >= optionsLastMs) {
+        readAtMs.set(name, host.clock.nowMs())
+        read(name).catch(() => values.delete(name))
+      }
+      return values.get(name)
+    },
   }
 }
 

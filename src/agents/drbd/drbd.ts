@@ -158,6 +158,7 @@ export const drbd: Agent = {
           homes: context.homes,
           isUnfenced: context.isUnfenced === true,
           hasMajority: context.hasMajority === true,
+          hasSwitches: context.servesUnheardMs !== undefined,
         }
         return all
           .filter(([name]) => wanted === 'all' || wanted.includes(name))
@@ -208,7 +209,8 @@ function parseNames(args: readonly string[]): DrbdNames | ResourceProblem {
  * `stopped`: the resource is still primary here.) Without such a peer it stays `running`, because a move would lose data.
  *
  * Without the quorum, each write fails, so the status is `unknown` too. But if DRBD freezes the writes instead, the resource stays
- * `running`: it could not be stopped, and it goes on without an error when the quorum is back.
+ * `running`: it could not be stopped, and it goes on without an error when the quorum is back. If another node has the
+ * quorum, care.ts makes it secondary.
  */
 export function judgeState(name: string, state: DrbdState | undefined): Seen {
   if (state === undefined) return { status: 'stopped', why: `${name} is down` }

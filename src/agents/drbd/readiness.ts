@@ -23,6 +23,7 @@ import {
   isSyncTarget,
   isUp,
   lacksQuorum,
+  lostVolumes,
   primaryPeer,
 } from './state.ts'
 
@@ -68,7 +69,10 @@ export function mayPromote(name: string, state: DrbdState, split: boolean, progr
     default:
       return refused(
         `${name} has no working disk on this node (${disk}): `,
-        advise({ text: 'repair it, then type on this node', command: `drbdadm attach ${name}` }),
+        advise({
+          text: 'repair it, then type on this node',
+          command: `drbdadm attach ${lostVolumes(name, state).join(' ')}`,
+        }),
       )
   }
 }
@@ -79,12 +83,12 @@ function allow(name: string, state: DrbdState): Promotable {
   if (isConnected(state) || !isStandAlone(state)) return { is: 'yes' }
   return {
     is: 'yes',
-    note: `${name} is StandAlone: the peer gets no copy of new data until you type on this node: drbdadm connect ${name}`,
+    note: `${name} is StandAlone: the peer gets no copy of new data until you type on this node: drbdadm adjust ${name}`,
   }
 }
 
 function staleAdvice(name: string, disk: string): Advised {
-  const connect = adviseIn`connect the nodes (type on both: ${typed(`drbdadm connect ${name}`, 'both nodes')})`
+  const connect = adviseIn`connect the nodes (type on both: ${typed(`drbdadm adjust ${name}`, 'both nodes')})`
   const force = `drbdadm primary --force ${name}`
   if (disk === 'Outdated')
     return adviseIn`the peer has newer data; ${connect}. Only if the peer is lost for good, and you accept the loss of its newest data, type on this node: ${typed(force)}`
@@ -98,7 +102,7 @@ const splitBrainAdvice = (name: string): Advised =>
       command: `drbdadm secondary ${name}; drbdadm disconnect ${name}; drbdadm connect --discard-my-data ${name}`,
       on: 'the node that loses its changes',
     },
-    { text: 'then on the other node', command: `drbdadm connect ${name}`, on: 'the node that keeps its changes' },
+    { text: 'then on the other node', command: `drbdadm adjust ${name}`, on: 'the node that keeps its changes' },
   )
 
 /** Finds reasons why the DRBD resources could not start on this node. Takes their state from DRBD's events, if available. */
@@ -165,6 +169,8 @@ export interface Circumstances {
   /** True if nothing in ha.cf prevents two writers after a network split; see `BindContext`. */
   readonly isUnfenced: boolean
   readonly hasMajority: boolean
+  /** The pair has power switches. */
+  readonly hasSwitches?: boolean
   /** The nodes that may run the group. */
   readonly homes?: readonly string[] | undefined
 }
@@ -315,6 +321,11 @@ function protection(
     callsTandem(options) &&
     betweenWriters.length > 0 &&
     betweenWriters.every(link => policyOf(link.options) === 'resource-and-stonith')
+  const guesses = callsTandem(options) && !around.hasMajority && !around.hasSwitches
+  if (hasQuorum && guesses && betweenWriters.some(link => policyOf(link.options) !== 'dont-care'))
+    return might(
+      `${name} has a quorum and the handler tandem-drbd-fence, but ha.cf has no witness and no "fence" lines: the handler may call a silent node dead, and DRBD then needs no quorum, so both nodes might write; remove "fencing" from ${name}, or add a witness to ha.cf`,
+    )
   if (hasQuorum || (asksTandem && around.hasMajority)) {
     const how = hasQuorum ? `a quorum of its ${hosts} nodes` : 'resource-and-stonith with tandem-drbd-fence'
     return { level: 'note', text: `DRBD protects the data on ${name} against two writers, by ${how}` }

@@ -13,12 +13,14 @@ import {
   isClient,
   isConnected,
   isDisklessPeer,
+  isFrozen,
   isGood,
   isLinked,
   isLost,
   isNine,
   lacksQuorum,
   lostOf,
+  lostVolumes,
   peerDiskOf,
 } from './state.ts'
 
@@ -58,7 +60,7 @@ export function problemOf(name: string, state: DrbdState, procDrbd: string | und
       ...splitBrainAdvice(name, isPrimary),
     }
   if (lacksQuorum(state) || state.suspended?.includes('quorum')) return quorumProblem(name, state, isPrimary)
-  if (state.suspended !== undefined)
+  if (isFrozen(state))
     return {
       level: 'error',
       code: 'DRBD',
@@ -74,6 +76,17 @@ export function problemOf(name: string, state: DrbdState, procDrbd: string | und
   return syncProblem(name, state, isPrimary, sayProgress(progressOf(state, procDrbd))) ?? lostPeersProblem(name, state)
 }
 
+/** A frozen primary that should give way to another node. `resume-io` would confirm writes that the other node never gets. */
+export const stuckProblem = (name: string, why: string): DrbdProblem => ({
+  level: 'error',
+  code: 'DRBD',
+  text: `${name} is frozen on this node, so its group cannot stop here and make way for the other node: ${why}`,
+  ...advise({
+    text: 'do not resume it; stop what else runs on this host, and then reset the host by typing on this node',
+    command: 'reboot --force --no-sync',
+  }),
+})
+
 const namesOf = (peers: readonly Connection[]): string => peers.map(({ peer }) => peer).join(' and ')
 
 /** Never advises `drbdadm resume-io`, which would turn frozen writes into errors. */
@@ -88,7 +101,11 @@ function quorumProblem(name: string, state: DrbdState, isPrimary: boolean): Drbd
 export function quorumAdvice(name: string, state: DrbdState): Advised {
   const lost = lostOf(state)
   if (lost.length === 0) return advise({ text: 'see which disks are not UpToDate', command: `drbdadm status ${name}` })
-  return reconnect(name, lost)
+  const copies = lost.filter(one => !isDisklessPeer(one))
+  if (state.role === 'Primary' || copies.length === 0 || !/^(UpToDate|Consistent)$/.test(diskOf(state)))
+    return reconnect(name, lost)
+  // A host without a disk keeps a quorum, but gives none back.
+  return adviseIn`${reconnect(name, lost)}. Only if ${namesOf(copies)} is lost for good, and you accept the loss of any newer data there, type on this node: ${typed(`drbdadm primary --force ${name}`)}`
 }
 
 const otherNode = 'the other node'
@@ -96,11 +113,12 @@ const otherNode = 'the other node'
 /** DRBD 8.4 has no name for its peer. */
 const placeOf = ({ peer }: Connection): string => (peer === 'peer' ? otherNode : peer)
 
+/** `drbdadm adjust` does only what is missing. `connect` and `up` fail if a part of the resource is there already. */
 function reconnect(name: string, lost: readonly Connection[]): Advised {
   if (lost.length === 0 || lost.some(one => one.state === 'StandAlone'))
     return advise({
       text: `an operator or an error has disconnected ${name}; when the cause is gone, type on this node`,
-      command: `drbdadm connect ${name}`,
+      command: `drbdadm adjust ${name}`,
     })
   const places = lost.map(placeOf)
   // Tandem brings DRBD up only on the nodes that may run the group.
@@ -109,7 +127,7 @@ function reconnect(name: string, lost: readonly Connection[]): Advised {
     diskless.length > 0
       ? adviseIn`; on a host without a disk, also type: ${typed('systemctl enable drbd', ...diskless)}`
       : ''
-  const up = typed(`drbdadm up ${name}`, ...places)
+  const up = typed(`drbdadm adjust ${name}`, ...places)
   return adviseIn`check that ${name} is up on ${places.join(' and ')} (${up}) and that its port can be reached${atBoot}`
 }
 
@@ -134,7 +152,7 @@ function splitBrainAdvice(name: string, isPrimary: boolean): Advised {
   const discard = `drbdadm disconnect ${name}; drbdadm connect --discard-my-data ${name}`
   return advise(
     { text: `to discard the changes of ${loser}, type on ${loser}`, command: discard, ...on(loser) },
-    { text: `then on ${keeper}`, command: `drbdadm connect ${name}`, ...on(keeper) },
+    { text: `then on ${keeper}`, command: `drbdadm adjust ${name}`, ...on(keeper) },
   )
 }
 
@@ -142,7 +160,8 @@ function diskProblem(name: string, state: DrbdState, disk: string): DrbdProblem 
   const effect = hasGoodPeer(state)
     ? 'DRBD uses the disk of the peer instead'
     : 'no peer has an UpToDate disk, so no other node can take over'
-  const advice = adviseIn`repair the disk, then type on this node: ${typed(`drbdadm attach ${name}`)} (for a new disk first: ${typed(`drbdadm create-md ${name}`)})`
+  const volumes = lostVolumes(name, state).join(' ')
+  const advice = adviseIn`repair the disk, then type on this node: ${typed(`drbdadm attach ${volumes}`)} (for a new disk first: ${typed(`drbdadm create-md ${volumes}`)})`
   return {
     level: 'error',
     code: 'DRBD',

@@ -19,7 +19,7 @@ import {
 import { drbdEvents, isApart, splitsInLog } from './events.ts'
 import { mayPromote, peerTimeoutMs } from './readiness.ts'
 import { progressOf, quorumAdvice, sayProgress } from './report.ts'
-import { type DrbdState, diskOf, isClient, lacksQuorum, primaryPeer, reachesAllCopies } from './state.ts'
+import { type DrbdState, diskOf, isClient, lacksQuorum, lostVolumes, primaryPeer, reachesAllCopies } from './state.ts'
 
 export interface StartWaits {
   /** How long a resource that was down may take to connect to its peers, and how long a start waits for the quorum. */
@@ -187,7 +187,7 @@ async function whyRefused(operation: DrbdOperation, name: string, ran: Ran): Pro
   if (diskOf(state) !== 'Consistent') return failed(why)
   return failedWith(
     `${why}: ${name} is Consistent on this node, so a peer may have newer data`,
-    adviseIn`start the peer, and type there: ${typed(`drbdadm up ${name}`, 'the peer')}. Only if the peer is lost for good, and you accept the loss of its newest data, ${force}`,
+    adviseIn`start the peer, and type there: ${typed(`drbdadm adjust ${name}`, 'the peer')}. Only if the peer is lost for good, and you accept the loss of its newest data, ${force}`,
   )
 }
 
@@ -226,15 +226,17 @@ export async function bringUp(operation: DrbdOperation, name: string, attach = t
   if (before.state === undefined) return configure(operation, name, 'up')
   if (before.state.role === 'Primary' || diskOf(before.state) !== 'Diskless' || isClient(before.state) || !attach)
     return { state: before.state, fresh: false }
-  return configure(operation, name, before.state.connections.size === 0 ? 'adjust' : 'attach')
+  if (before.state.connections.size === 0) return configure(operation, name, 'adjust')
+  return configure(operation, name, 'attach', lostVolumes(name, before.state))
 }
 
 async function configure(
   operation: DrbdOperation,
   name: string,
   command: 'up' | 'adjust' | 'attach',
+  parts: readonly string[] = [name],
 ): Promise<BroughtUp> {
-  const ran = await runCommand(operation, 'drbdadm', [command, name], 30_000)
+  const ran = await runCommand(operation, 'drbdadm', [command, ...parts], 30_000)
   const after = await readState(operation, name)
   if ('unknown' in after) return { failed: after.unknown }
   const failure = ran.ok ? undefined : explainFailure(ran, name)

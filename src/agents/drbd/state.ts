@@ -242,6 +242,18 @@ export const isNine = ({ volumes }: DrbdState): boolean =>
 export const lacksQuorum = ({ volumes }: DrbdState): boolean =>
   [...volumes.values()].some(({ hasQuorum }) => hasQuorum === false)
 
+/** True if programs that use the device hang. */
+export const isFrozen = (state: DrbdState | undefined): state is DrbdState & { readonly suspended: string } =>
+  state?.role === 'Primary' && state.suspended !== undefined
+
+/**
+ * The volumes without a disk, as arguments of drbdadm. `attach` and `create-md` fail if they also get one that has a disk.
+ */
+export function lostVolumes(name: string, { volumes }: DrbdState): readonly string[] {
+  const lost = [...volumes].filter(([, { disk }]) => isLost(disk)).map(([number]) => `${name}/${number}`)
+  return lost.length === volumes.size || lost.length === 0 ? [name] : lost.sort()
+}
+
 /** True if this node is not meant to have all data: a volume has `disk none` here. */
 export const isClient = ({ volumes }: DrbdState): boolean =>
   [...volumes.values()].some(one => one.isClient && one.disk === 'Diskless')

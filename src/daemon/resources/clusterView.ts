@@ -2,8 +2,11 @@
 import type { ClusterView } from '../../agents/base/clusterView.ts'
 import type { CopiesInCluster } from '../../agents/base/copies.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
+import { claimOf } from '../../core/claims.ts'
 import type { Event } from '../../core/events.ts'
-import type { Cluster } from '../../core/state.ts'
+import { successors } from '../../core/hosting.ts'
+import { type Cluster, groupOf } from '../../core/state.ts'
+import { isInMaintenance } from '../../core/suspension.ts'
 
 export const clusterView = (state: () => Cluster): ClusterView => ({
   ownEpoch(group) {
@@ -27,10 +30,27 @@ export const copiesInCluster = (self: NodeId, state: () => Cluster, post: (event
   holderAfter: (group, afterMs) => holderAfter(state(), group, afterMs),
   writesAlone: node => state().members.peers.get(node)?.report?.unreplicated === true,
   isFenced: node => state().members.peers.get(node)?.fenced !== undefined,
-  setOutdated(group, is) {
-    if (state().outdated.has(group) !== is) post({ type: 'outdated', group, is })
+  replacedBy: group => replacedBy(state(), group),
+  heirAfter: (group, afterMs) => heirAfter(state(), group, afterMs),
+  report(group, type, is) {
+    if (state()[type].has(group) !== is) post({ type, group, is })
   },
 })
+
+function replacedBy(c: Cluster, group: GroupName): NodeId | undefined {
+  const owner = c.members.peers.get(c.groups.get(group)!.assignment.owner)
+  const runs = owner?.health === 'up' && owner.report?.claims.get(group)?.state === 'running'
+  return runs && !isInMaintenance(c, group) ? owner.node : undefined
+}
+
+function heirAfter(c: Cluster, name: GroupName, afterMs: number): NodeId | undefined {
+  if (isInMaintenance(c, name) || c.standing.disarmed) return undefined
+  const group = groupOf(c, name)
+  const [heir] = successors(c, group)
+  if (heir === undefined || c.members.traces.get(heir)!.saidAtMs <= afterMs) return undefined
+  const claim = claimOf(c, group, heir)
+  return claim === undefined || claim.noHeir || claim.outdated || claim.unready ? undefined : heir
+}
 
 /**
  * Finds another node that might have written data of the group after `afterMs`. That is a node that has reported since then that it

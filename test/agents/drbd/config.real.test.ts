@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import type { BindContext } from '../../../src/agents/base/agent.ts'
 import type { NodeId } from '../../../src/common/types.ts'
 import { bindDrbd, fakeHost } from './fakeDrbd.ts'
 import { configFile, mesh, needsDrbdadm, oneVolume, runDrbdadm, testFolder, threeHosts } from './nine.ts'
@@ -17,7 +18,12 @@ const links = (between: string, toGamma = ''): string => `
   connection { host alpha; host gamma; ${toGamma} }
   connection { host beta; host gamma; ${toGamma} }`
 
-async function advice(resource: string, common = careful, isLoaded = true): Promise<readonly string[]> {
+async function advice(
+  resource: string,
+  common = careful,
+  isLoaded = true,
+  more: Partial<BindContext> = {},
+): Promise<readonly string[]> {
   const file = configFile(`common { ${common} }\nresource r0 { ${oneVolume} ${resource} }`)
   const { host, drbd, finish } = fakeHost({ version: 9 })
   drbd.answers.set('drbdadm dump', () => runDrbdadm(file, ['dump', 'all']))
@@ -25,7 +31,7 @@ async function advice(resource: string, common = careful, isLoaded = true): Prom
     if (path !== '/proc/drbd') return readFileSync(path, 'utf8')
     return isLoaded ? host.read(path) : undefined
   }
-  const bound = bindDrbd(['r0'], { isUnfenced: true, hasMajority: true, homes: ['alpha', 'beta'] as NodeId[] })
+  const bound = bindDrbd(['r0'], { isUnfenced: true, hasMajority: true, homes: ['alpha', 'beta'] as NodeId[], ...more })
   return (await finish(bound.advice!({ ...host, read }))).map(({ level, text }) => `${level}: ${text}`)
 }
 
@@ -81,6 +87,21 @@ describe('the configuration of DRBD 9', needsDrbdadm(), () => {
     ],
     ['the handler with a host without a disk', threeHosts() + mesh + stonith + handler, []],
   ])('%s', async (_what, resource, texts) => expect(await advice(resource)).toEqual(matching(...texts, protects)))
+
+  test.each<[string, string, Partial<BindContext>, RegExp]>([
+    [
+      'the handler is no protection',
+      stonith + handler,
+      {},
+      /^warning: r0 has a quorum and the handler.*both nodes might write/,
+    ],
+    ['the handler and power switches is one', stonith + handler, { servesUnheardMs: 1 }, protects],
+    ['a handler that is never called is one', handler, {}, protects],
+  ])('without a witness, a quorum with %s', async (_what, lines, more, text) =>
+    expect(await advice(threeHosts() + mesh + lines, careful, true, { hasMajority: false, ...more })).toEqual(
+      matching(text),
+    ),
+  )
 
   test('the example of the manual', async () => {
     const [, body = ''] =

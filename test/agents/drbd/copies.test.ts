@@ -33,7 +33,7 @@ test.each([
 ] as const)('a primary that is %s writes alone: %s', async (connection, is) => {
   const { copies, clock } = copiesOf('drbddisk::r0', { role: 'Primary', connection })
   const told: boolean[] = []
-  const cluster = { setOutdated: () => {} } as never
+  const cluster = { report: () => {} } as never
   const end = copies.watch({ clock, cluster, say: () => {}, unreplicated: now => told.push(now) })
   await clock.advance(600)
   end()

@@ -3,7 +3,8 @@ import { judgeState } from '../../../src/agents/drbd/drbd.ts'
 import { problemOf, reportOf, whyNoTakeOver } from '../../../src/agents/drbd/report.ts'
 import { describe as describeState } from '../../../src/agents/drbd/state.ts'
 import { bindDrbd, whyOf } from './fakeDrbd.ts'
-import { away, nineHost, none, refusal, type Sample, stateOf } from './nine.ts'
+import { away, nineHost, none, type Sample, stateOf } from './nine.ts'
+import { eventsIn, recorded } from './recordings.ts'
 
 const whole = { beta: {}, gamma: none }
 const alone = { beta: away, gamma: { ...none, ...away } }
@@ -14,13 +15,6 @@ const told = (sample: Sample): string => {
 
 describe('what status says', () => {
   test.each<[string, Sample, RegExp]>([
-    ['all is connected', { peers: whole }, /^nothing$/],
-    ['this is the host without a disk', { role: 'Secondary', disks: ['none'], peers: { beta: {} } }, /^nothing$/],
-    [
-      'the host without a disk is away',
-      { peers: { beta: {}, gamma: { ...none, ...away } } },
-      /^warning: r0 is not connected to gamma \(Connecting\): .*quorum.*up on gamma.*systemctl enable drbd/,
-    ],
     [
       'only the host without a disk is connected',
       { peers: { beta: away, gamma: none } },
@@ -42,13 +36,16 @@ describe('what status says', () => {
       { peers: { beta: { disks: ['UpToDate', 'none'] } } },
       /no other node has a disk/,
     ],
-    ['writes fail without the quorum', { quorum: false, peers: alone }, /^error: r0 has no quorum.*I\/O errors/],
     [
       'writes are frozen without the quorum',
       { quorum: false, suspended: 'fencing,quorum', peers: alone },
       /^error: r0 has no quorum.*frozen(?!.*resume-io).*beta and gamma/,
     ],
-    ['a secondary has no quorum', { role: 'Secondary', quorum: false, peers: alone }, /no quorum.*cannot take over/],
+    [
+      'a secondary that was a frozen primary blocks no program',
+      { role: 'Secondary', suspended: 'fencing', peers: { beta: away } },
+      /^warning: r0 is not connected(?!.*resume-io)/,
+    ],
   ])('if %s', (_what, sample, text) => expect(told(sample)).toMatch(text))
 
   test('a peer without a disk is known as such after changes that do not repeat it', () => {
@@ -96,11 +93,6 @@ describe('a primary without the quorum', () => {
     const state = stateOf({ disks: ['UpToDate', 'UpToDate'], peers: alone }, line)
     expect(judgeState('r0', state)).toEqual({ status: 'unknown', why: expect.stringContaining('no quorum') })
   })
-
-  test('is not stopped while its writes are frozen, because the stop would hang', () => {
-    const state = stateOf({ quorum: false, suspended: 'quorum', peers: alone })
-    expect(judgeState('r0', state)).toEqual({ status: 'running', why: expect.stringContaining('no quorum') })
-  })
 })
 
 describe('a split brain', () => {
@@ -129,53 +121,32 @@ describe('a split brain', () => {
 })
 
 describe('a start', () => {
-  async function refused(sample: Omit<Sample, 'role'>, answer: ReturnType<typeof refusal>, times = Infinity) {
-    const { host, drbd, runs, finish } = nineHost({ role: 'Secondary', ...sample })
-    const tries = (): number => runs.filter(run => run === 'drbdadm primary r0').length
-    drbd.answers.set('drbdadm primary', () => (tries() <= times ? answer : { code: 0, output: '' }))
-    return { why: whyOf(await finish(bindDrbd().start(host, { holdUntilMs: undefined }))), tries: tries() }
-  }
-
-  test('without the quorum gives the reason of DRBD, and does not blame the peer', async () => {
-    const answer = refusal(11, '(-25) No quorum', '1 of 2 nodes visible, need 2 for quorum')
-    expect(await refused({ quorum: false, peers: alone }, answer)).toEqual({
-      why: expect.stringMatching(/^drbdadm primary r0: \(-25\) No quorum \(1 of 2 nodes visible.*up on beta and gamma/),
-      tries: 1,
-    })
-  })
-
   test('waits a moment for the quorum, as after a boot', async () => {
-    const { host, drbd, clock, shown, finish } = nineHost({ role: 'Secondary', quorum: false, peers: alone })
+    const { host, drbd, clock, shown, finish } = nineHost(eventsIn('three-no-quorum-secondary'))
+    const withQuorum = eventsIn('three-heir-of-frozen-primary')
     clock.after(2_000, () => {
-      shown.now = { role: 'Secondary', peers: whole }
+      shown.now = withQuorum
     })
     drbd.answers.set('drbdadm primary', () =>
-      shown.now.quorum === false ? refusal(11, '(-25) No quorum') : { code: 0, output: '' },
+      shown.now === withQuorum ? { code: 0, output: '' } : recorded('three-no-quorum-secondary', 'drbdadm primary r0'),
     )
     expect(await finish(bindDrbd().start(host, { holdUntilMs: undefined }))).toEqual({ ok: true })
   })
 
   test('tries again while a third node objects, which may not have noticed the death of the primary yet', async () => {
-    const answer = refusal(11, '(-10) State change was refused by peer node', 'Declined by peer gamma (id: 2)')
-    const peers = { beta: away, gamma: none }
-    expect(await refused({ peers }, answer, 3)).toEqual({ why: 'it succeeded', tries: 4 })
-    expect((await refused({ peers }, answer)).why).toMatch(/^DRBD still refuses after 5 s: .*Declined by peer gamma/)
+    const { host, drbd, finish } = nineHost(eventsIn('three-heir-of-frozen-primary'))
+    let tries = 0
+    drbd.answers.set('drbdadm primary', () =>
+      ++tries <= 3 ? recorded('two-peer-has-reader', 'drbdadm primary r0') : { code: 0, output: '' },
+    )
+    expect([await finish(bindDrbd().start(host, { holdUntilMs: undefined })), tries]).toEqual([{ ok: true }, 4])
   })
 
   test('does not try again after a refusal that lasts', async () => {
-    const answer = refusal(11, '(-22) Peer may not become primary while device is opened read-only')
-    expect(await refused({ peers: whole }, answer)).toEqual({
-      why: 'drbdadm primary r0: (-22) Peer may not become primary while device is opened read-only',
-      tries: 1,
-    })
-  })
-
-  test('of a Consistent disk that DRBD refuses says what to do', async () => {
-    const { why } = await refused(
-      { disks: ['Consistent'], peers: alone },
-      refusal(17, '(-2) Need access to UpToDate data'),
-    )
-    expect(why).toMatch(/is Consistent.*drbdadm up r0.*lost for good.*drbdadm primary --force r0/)
+    const { host, drbd, runs, finish } = nineHost(eventsIn('three-heir-of-frozen-primary'))
+    drbd.answers.set('drbdadm primary', () => recorded('two-down', 'drbdadm primary r0'))
+    expect(whyOf(await finish(bindDrbd().start(host, { holdUntilMs: undefined })))).toContain('exit code 10')
+    expect(runs.filter(run => run.includes('primary'))).toEqual(['drbdadm primary r0'])
   })
 
   test('waits for a dead primary as long as the slowest connection needs', async () => {

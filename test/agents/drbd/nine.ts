@@ -1,6 +1,6 @@
 /**
- * Samples for DRBD 9, whose module does not run in the tests. The events follow `user/v9/drbdsetup_events2.c` of drbd-utils, the
- * refusals `drbdsetup.c`. Configurations go through the real drbdadm. `recorded/` has answers of the real module 9.3.3.
+ * States of DRBD 9 of which there is no recording, such as those with three disks. recorded.test.ts compares their form with the
+ * recordings. Configurations go through the real drbdadm.
  */
 
 import { spawnSync } from 'node:child_process'
@@ -9,10 +9,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { onTestFinished, type TestOptions } from 'vitest'
 import { drbdEvents } from '../../../src/agents/drbd/events.ts'
-import { absorbLine, type DrbdState, type DrbdStates } from '../../../src/agents/drbd/state.ts'
+import type { DrbdState } from '../../../src/agents/drbd/state.ts'
 import { findProgram } from '../../../src/system/program.ts'
 import { needs, ofHost, program } from '../../needs.ts'
 import { type FakeHost, fakeHost } from './fakeDrbd.ts'
+import { statesAfter } from './recordings.ts'
 
 export interface Peer {
   readonly connection?: string
@@ -65,25 +66,18 @@ export function events({
   return [resource, ...devices, ...connections, 'exists -', ''].join('\n')
 }
 
-export const statesAfter = (text: string): DrbdStates =>
-  text.split('\n').reduce<DrbdStates>((states, line) => absorbLine(states, line)[0], new Map())
-
 export const stateOf = (sample: Sample, ...later: readonly string[]): DrbdState =>
   statesAfter([events(sample), ...later].join('\n')).get('r0')!
 
-/** A host whose DRBD is in this state, until `now` is changed. */
-export function nineHost(sample: Sample): FakeHost & { readonly shown: { now: Sample } } {
+/** A host whose DRBD is in this state, or prints these events, until `now` is changed. */
+export function nineHost(sample: Sample | string): FakeHost & { readonly shown: { now: Sample | string } } {
   const fake = fakeHost({ version: 9 })
   const shown = { now: sample }
-  fake.drbd.answers.set('drbdsetup events2', () => ({ code: 0, output: events(shown.now) }))
-  fake.host.use(drbdEvents).states = () => statesAfter(events(shown.now))
+  const printed = (): string => (typeof shown.now === 'string' ? shown.now : events(shown.now))
+  fake.drbd.answers.set('drbdsetup events2', () => ({ code: 0, output: printed() }))
+  fake.host.use(drbdEvents).states = () => statesAfter(printed())
   return { ...fake, shown }
 }
-
-export const refusal = (code: number, reason: string, details?: string): { code: number; output: string } => ({
-  code,
-  output: `r0: State change failed: ${reason}\n${details ? `additional info from kernel:\n${details}\n` : ''}Command 'drbdsetup primary r0' terminated with exit code ${code}\n`,
-})
 
 /** TANDEM_DRBDADM names another drbdadm than the installed one. */
 const drbdadm = (): string => process.env['TANDEM_DRBDADM'] ?? findProgram('drbdadm') ?? ''

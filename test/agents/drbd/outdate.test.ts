@@ -1,26 +1,17 @@
 /** The outdating of a copy, against answers of the real DRBD 9.3.3 in `recorded/`. */
-import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import type { Host } from '../../../src/agents/base/host.ts'
 import { drbdCopies } from '../../../src/agents/drbd/copies.ts'
 import { drbdEvents } from '../../../src/agents/drbd/events.ts'
 import { settingsOf } from '../../config/reading.ts'
 import { bindDrbd, fakeHost, filesInMemory, whyOf } from './fakeDrbd.ts'
-import { away, events, none, statesAfter } from './nine.ts'
+import { away, events, none } from './nine.ts'
+import { eventsIn, recorded, statesAfter } from './recordings.ts'
 
-/** A recording has `HOST# COMMAND`, then the output, then `[exit N]`. */
-function recorded(name: string, command: string) {
-  const text = readFileSync(new URL(`recorded/${name}.txt`, import.meta.url), 'utf8')
-  const answers = [...text.matchAll(/^\w+# (.*)\n([\s\S]*?)^\[exit (\d+)\]$/gm)]
-  const [, , output, code] = answers.find(([, typed]) => typed === command)!
-  return { code: Number(code), output: output! }
-}
-
-const stateIn = (name: string): string => recorded(name, 'drbdsetup events2 --now r0').output
-const cut = stateIn('two-link-cut-secondary')
-const outdated = stateIn('two-outdated')
-const down = stateIn('two-down')
-const well = stateIn('two-well-secondary')
+const cut = eventsIn('two-link-cut-secondary')
+const outdated = eventsIn('two-outdated')
+const down = eventsIn('two-down')
+const well = eventsIn('two-well-secondary')
 const fine = { code: 0, output: '' }
 
 const { groups } = settingsOf({ haResources: 'alpha name=web drbddisk::r0\n' })

@@ -23,10 +23,10 @@ describe('the reported problem', () => {
       level: 'error',
       code: 'SPLIT-BRAIN',
       text: 'r0 has a split brain: both nodes have changed it, and DRBD copies nothing between them',
-      fix: 'to discard the changes of this node, type on this node: drbdadm disconnect r0; drbdadm connect --discard-my-data r0; then on the other node: drbdadm connect r0',
+      fix: 'to discard the changes of this node, type on this node: drbdadm disconnect r0; drbdadm connect --discard-my-data r0; then on the other node: drbdadm adjust r0',
       commands: [
         { text: expect.any(String), command: 'drbdadm disconnect r0; drbdadm connect --discard-my-data r0' },
-        { text: expect.any(String), command: 'drbdadm connect r0', on: 'the other node' },
+        { text: expect.any(String), command: 'drbdadm adjust r0', on: 'the other node' },
       ],
     })
     expect(problem({ connection: 'StandAlone', role: 'Primary' }, splits)?.fix).toContain(
@@ -53,11 +53,11 @@ describe('the reported problem', () => {
     expect(problem({ role: 'Primary', connection: 'Connecting' })).toMatchObject({
       level: 'warning',
       text: 'r0 is not connected (Connecting): the peer gets no copy of new data',
-      fix: expect.stringContaining('drbdadm up r0'),
+      fix: expect.stringContaining('drbdadm adjust r0'),
     })
     expect(problem({ connection: 'StandAlone' })).toMatchObject({
       text: 'r0 is not connected (StandAlone): this node gets no copy of new data',
-      fix: expect.stringContaining('drbdadm connect r0'),
+      fix: expect.stringContaining('drbdadm adjust r0'),
     })
   })
 

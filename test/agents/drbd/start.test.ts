@@ -23,7 +23,7 @@ describe('start, by the state of the disk', () => {
   })
 
   test.each([
-    ['Inconsistent', 'drbdadm connect r0'],
+    ['Inconsistent', 'drbdadm adjust r0'],
     ['Outdated', 'the peer has newer data'],
     ['Failed', 'drbdadm attach r0'],
   ])('%s is refused at once, without a command', async (disk, expected) => {
@@ -130,7 +130,7 @@ describe('start, with a split brain', () => {
     const { outcome, notes } = await started({ connection: 'StandAlone' })
     expect(outcome).toEqual({ ok: true })
     expect(notes).toEqual([
-      expect.stringContaining('the peer gets no copy of new data until you type on this node: drbdadm connect r0'),
+      expect.stringContaining('the peer gets no copy of new data until you type on this node: drbdadm adjust r0'),
     ])
   })
 })
