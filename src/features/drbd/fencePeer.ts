@@ -29,7 +29,8 @@ program itself. Write in the configuration of DRBD:
 
 Exit codes, as defined by DRBD:
   4  the disk of the peer is outdated, or the peer has "disk none" (DRBD 9)
-  5  the peer is dead, or silent and unable to take over
+  5  the peer is dead, or silent and unable to take over; never without the
+     quorum (DRBD 9)
   6  the peer is active, and can use its disk: DRBD does not promote the resource
      here, and marks the disk of this node as outdated
   7  the peer was fenced
@@ -160,6 +161,13 @@ export function fenceAnswer(
   if (node.here) return { code: fenceCodes.unknown, why: `${peer} is this node itself` }
   if (status.problems.some(({ code }) => code === 'ISOLATED'))
     return { later: fenceCodes.unknown, why: 'this node is isolated and has to stop its groups' }
+  const here = status.drbd?.find(one => one.resource === resource)
+  const isPrimary = here?.role === 'Primary'
+  // DRBD leaves a peer that it takes for dead out of its count, and so would have the quorum again. But the peer may have it too.
+  if (here?.quorum === false && node.death !== undefined && node.death !== 'fenced') {
+    const why = `${node.name} sends no heartbeats, but may have the quorum that this node lacks`
+    return isPrimary ? { later: fenceCodes.unknown, why, untilOff: true } : { code: fenceCodes.unknown, why }
+  }
   switch (node.death) {
     case 'fenced':
       return { code: fenceCodes.fenced, why: `${node.name} has been fenced` }
@@ -169,7 +177,6 @@ export function fenceAnswer(
       return { code: fenceCodes.dead, why: `${node.name} is dead` }
     case 'barred':
     case 'doubted': {
-      const isPrimary = status.drbd?.some(one => one.resource === resource && one.role === 'Primary') ?? false
       if (isPrimary && node.death === 'barred')
         return {
           code: fenceCodes.dead,
