@@ -54,6 +54,7 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
       givenUp.push(name)
       return answer
     },
+    checkCopy: async () => ({ ok: true }),
     hasNoHeir: () => false,
     optionsOf: () => (quorum === undefined ? undefined : new Map([['options.quorum', quorum]])),
     say: text => said.push(text),

@@ -1,5 +1,5 @@
 /**
- * Remembers that a copy lacks data although DRBD could not outdate it. DRBD would make such a copy primary, so Tandem must refuse.
+ * Remembers that a copy lacks data although DRBD does not call it outdated. DRBD would make such a copy primary, so Tandem must refuse.
  * The peers are not told that the copy is outdated: the fence-peer handler would pass that on to DRBD as a fact.
  */
 import { type Advised, adviseIn, typed } from '../../common/advice.ts'
@@ -17,14 +17,37 @@ import {
 
 type Files = Pick<Host, 'lasting' | 'sinceBoot'>
 
-/** Has the reason of the failure. The file in the run folder comes first, because the state folder may be full or read-only. */
-const fileOf = (name: string): string => `drbd-${name}.behind`
+/** Why a copy lacks data. Each is the end of the name of a file. */
+const causes = {
+  behind: {
+    isOver: isSettled,
+    says: (name: string, why: string) =>
+      `${name} on this node lacks data that the peer has written, and DRBD could not mark it as outdated (${why})`,
+    cure: (name: string) =>
+      adviseIn`connect the nodes (type on both: ${typed(`drbdadm adjust ${name}`, 'both nodes')})`,
+  },
+  differs: {
+    isOver: (state: DrbdState) => state.role === 'Primary' || beginsFullResync(state),
+    says: (name: string, why: string) => `${name} on this node lacks data although DRBD calls it UpToDate (${why})`,
+    cure: (name: string) => adviseIn`to copy all data again, type on this node: ${typed(`drbdadm invalidate ${name}`)}`,
+  },
+} as const
 
-const failureOf = ({ lasting, sinceBoot }: Files, name: string): string | undefined =>
-  (sinceBoot.read(fileOf(name)) ?? lasting.read(fileOf(name)))?.trim() || undefined
+type Cause = keyof typeof causes
 
-export async function rememberBehind(host: Files & Pick<Host, 'note'>, name: string, why: string): Promise<void> {
-  const [file, text] = [fileOf(name), `${why}\n`]
+/** Has the details. The file in the run folder comes first, because the state folder may be full or read-only. */
+const fileOf = (name: string, cause: Cause): string => `drbd-${name}.${cause}`
+
+const detailsOf = ({ lasting, sinceBoot }: Files, name: string, cause: Cause): string | undefined =>
+  (sinceBoot.read(fileOf(name, cause)) ?? lasting.read(fileOf(name, cause)))?.trim() || undefined
+
+export async function rememberBehind(
+  host: Files & Pick<Host, 'note'>,
+  name: string,
+  cause: Cause,
+  why: string,
+): Promise<void> {
+  const [file, text] = [fileOf(name, cause), `${why}\n`]
   await host.sinceBoot.write(file, text)
   if (host.lasting.read(file) === text) return
   await host.lasting.write(file, text).catch((error: Error) => {
@@ -32,14 +55,19 @@ export async function rememberBehind(host: Files & Pick<Host, 'note'>, name: str
   })
 }
 
-/** Forgets the failure if the state shows that it no longer matters. */
+const causesThat = (areOver: boolean, state: DrbdState | undefined): readonly Cause[] =>
+  (Object.keys(causes) as Cause[]).filter(cause => (isUp(state) && causes[cause].isOver(state)) === areOver)
+
+/** Forgets what no longer matters in this state. */
 export function forgetBehind(host: Files, name: string, state: DrbdState | undefined): void {
-  if (!isSettled(state) || failureOf(host, name) === undefined) return
-  try {
-    host.lasting.remove(fileOf(name))
-    host.sinceBoot.remove(fileOf(name))
-  } catch {
-    void host.sinceBoot.write(fileOf(name), '') // hides the file that cannot be removed
+  for (const cause of causesThat(true, state)) {
+    if (detailsOf(host, name, cause) === undefined) continue
+    try {
+      host.lasting.remove(fileOf(name, cause))
+      host.sinceBoot.remove(fileOf(name, cause))
+    } catch {
+      void host.sinceBoot.write(fileOf(name, cause), '') // hides the file that cannot be removed
+    }
   }
 }
 
@@ -49,17 +77,25 @@ export function whyBehind(
   name: string,
   state: DrbdState | undefined,
 ): (Advised & { readonly text: string }) | undefined {
-  const failure = isSettled(state) ? undefined : failureOf(host, name)
-  if (failure === undefined) return undefined
-  return {
-    text: `${name} on this node lacks data that the peer has written, and DRBD could not mark it as outdated (${failure}), so this node does not take over`,
-    ...adviseIn`connect the nodes (type on both: ${typed(`drbdadm adjust ${name}`, 'both nodes')}). Only if the peer is lost for good, and you accept the loss of its newest data, type on this node: ${typed(`drbdadm primary --force ${name}`)}`,
+  for (const cause of causesThat(false, state)) {
+    const why = detailsOf(host, name, cause)
+    if (why === undefined) continue
+    return {
+      text: `${causes[cause].says(name, why)}, so this node does not take over`,
+      ...adviseIn`${causes[cause].cure(name)}. Only if the peer is lost for good, and you accept the loss of its newest data, type on this node: ${typed(`drbdadm primary --force ${name}`)}`,
+    }
   }
+  return undefined
+}
+
+/** True if DRBD says that this copy is equal to that of the primary. */
+export function followsPrimary(state: DrbdState): boolean {
+  const primary = primaryPeer(state)
+  return primary !== undefined && diskOf(state) === 'UpToDate' && isInStep(primary)
 }
 
 /** True if an operator has chosen this copy, DRBD itself refuses it, or it has caught up. */
-function isSettled(state: DrbdState | undefined): boolean {
-  if (!isUp(state)) return false
+function isSettled(state: DrbdState): boolean {
   if (state.role === 'Primary') return true
   const disks = [...state.volumes.values()].map(({ disk }) => disk)
   if (disks.length > 0 && disks.every(disk => disk === 'Outdated' || disk === 'Inconsistent')) return true
@@ -67,6 +103,12 @@ function isSettled(state: DrbdState | undefined): boolean {
   const primary = primaryPeer(state)
   return primary ? isInStep(primary) : reachesAllCopies(state) && copiesOf(state).every(isInStep)
 }
+
+/** The usual resync copies only the blocks that DRBD has counted, and those are not all. */
+const beginsFullResync = (state: DrbdState): boolean =>
+  copiesOf(state).some(({ volumes }) =>
+    [...volumes.values()].some(({ replication }) => replication === 'StartingSyncT'),
+  )
 
 /** Just after a connect, both disks can still be `UpToDate` although a resync is due. */
 const isInStep = (one: Connection): boolean =>

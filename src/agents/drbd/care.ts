@@ -1,6 +1,7 @@
 /** What Tandem does about this node's DRBD copies: it outdates those that miss writes, ends freezes, and tells the other nodes. */
 import type { Group, GroupName, NodeId, Outcome } from '../../common/types.ts'
 import type { CopiesInCluster, CopyWatcher } from '../base/copies.ts'
+import { followsPrimary } from './behind.ts'
 import { isSameHost, type Options } from './config.ts'
 import { votesNeeded } from './quorum.ts'
 import { peerTimeoutMs } from './readiness.ts'
@@ -30,6 +31,8 @@ export interface CopyCareOptions extends CopyWatcher {
   copies(group: GroupName): readonly (readonly [string, DrbdState | undefined])[]
   /** Marks this node's copy of the DRBD resource `name` as outdated, so that DRBD refuses to make it primary. Never rejects. */
   outdate(group: GroupName, name: string): Promise<Outcome>
+  /** Bars this node's copy if it differs from that of the primary. Never rejects. */
+  checkCopy(group: GroupName, name: string): Promise<Outcome>
   /** Lets programs write again to a copy that DRBD has frozen. */
   resume(name: string): Promise<Outcome>
   /** Makes the writes fail that wait on a frozen primary, so that its group can be stopped. */
@@ -52,9 +55,11 @@ const retryMs = 10_000
  * unfreeze them, and then does it itself.
  */
 const handlerMs = 5_000
+/** DRBD counts the blocks that it has not sent only a moment after the connect. */
+const checkAfterMs = 2_000
 
 /**
- * Checks the DRBD copies on this node regularly, and handles three cases. Returns a function that ends the checks.
+ * Checks the DRBD copies on this node regularly, and handles four cases. Returns a function that ends the checks.
  *
  * 1. Another live node writes data without replicating them to this node. This node marks its own copy as outdated. Otherwise a
  * later take-over by this node would silently lose those data.
@@ -64,6 +69,8 @@ const handlerMs = 5_000
  *
  * 3. DRBD has frozen writes, and another node has the group or is the only one that can go on. A frozen file system cannot be
  * unmounted, so this node lets the writes fail. No client has been told that they were done.
+ *
+ * 4. A copy of DRBD 9 has connected again. This node checks whether it has really got all writes.
  */
 export function watchCopies(options: CopyCareOptions): () => void {
   const { clock, cluster } = options
@@ -79,6 +86,8 @@ export function watchCopies(options: CopyCareOptions): () => void {
   const outvoted = new Map<string, number>()
   /** When to try again to give up a frozen primary, and why the last attempt failed. */
   const kept = new Map<string, { readonly atMs: number; readonly why: string }>()
+  /** The copies that were apart and are not checked yet, each with the earliest time for that. */
+  const unchecked = new Map<string, number>()
   let ended = false
 
   async function look(): Promise<void> {
@@ -100,6 +109,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
         await judge(group, name, state)
         await resume(one, name, state)
         await giveWay(group, name, state)
+        await check(group, name, state)
       }
       const is = copies.some(([name, state]) => (state === undefined ? down.has(name) : diskOf(state) === 'Outdated'))
       cluster.report(group, 'outdated', is)
@@ -176,6 +186,15 @@ export function watchCopies(options: CopyCareOptions): () => void {
         `DRBD had frozen ${name}, and ${group} goes on on ${heir}; the writes that waited on this node have failed, so that it can stop here`,
       )
     else if (why !== last?.why) options.say(`DRBD keeps ${name} frozen, so ${group} cannot stop on this node: ${why}`)
+  }
+
+  async function check(group: GroupName, name: string, state: DrbdState | undefined): Promise<void> {
+    if (state === undefined || !isNine(state) || state.role === 'Primary') return void unchecked.delete(name)
+    const isDue = clock.nowMs() >= (unchecked.get(name) ?? Number.POSITIVE_INFINITY)
+    if (!followsPrimary(state)) {
+      if (!reachesAllCopies(state) || unchecked.has(name)) unchecked.set(name, clock.nowMs() + checkAfterMs)
+    } else if (isDue && (await options.checkCopy(group, name)).ok) unchecked.delete(name)
+    else if (isDue) unchecked.set(name, clock.nowMs() + retryMs)
   }
 
   /** The other node may lose the quorum too, and notice that later. Then the freeze is better: it ends without an error. */

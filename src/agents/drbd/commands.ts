@@ -122,9 +122,10 @@ const isAnswer = ({ output }: Ran): boolean => /State change failed|Failure: \(/
 export async function readState(
   operation: DrbdOperation,
   name: string,
+  ...options: readonly '--statistics'[]
 ): Promise<{ readonly state: DrbdState | undefined } | { readonly unknown: string }> {
   if (!operation.host.exists('/proc/drbd')) return { state: undefined }
-  const states = await readStates(operation, [name])
+  const states = await readStates(operation, [...options, name])
   if ('unknown' in states) return { unknown: `cannot read the state of ${name}: ${states.unknown}` }
   const state = states.get(name)
   return { state: isUp(state) ? state : undefined }

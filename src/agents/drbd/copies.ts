@@ -18,6 +18,8 @@ export interface DrbdBound extends Bound {
   readonly drbd: DrbdNames
   /** Marks this node's copy of the DRBD resource `name` as outdated, so that DRBD does not make it primary. */
   outdate(host: Host, name: string): Promise<Outcome>
+  /** Bars this node's copy if DRBD counts differences that it does not copy. Fails if DRBD does not answer. */
+  checkCopy(host: Host, name: string): Promise<Outcome>
 }
 
 const isDrbd = (bound: Bound): bound is DrbdBound => 'drbd' in bound
@@ -77,11 +79,13 @@ export function drbdCopies(
     })
   }
 
-  async function outdate(group: GroupName, name: string): Promise<Outcome> {
-    const bound = under(group).find(({ drbd }) => drbd === 'all' || drbd.includes(name))
-    if (bound === undefined) return failed(`${group} has no ${name}`)
-    return host.alone(bound.resource, () => bound.outdate(host, name)).catch((error: Error) => failed(error.message))
-  }
+  const inTurn =
+    (work: 'outdate' | 'checkCopy') =>
+    async (group: GroupName, name: string): Promise<Outcome> => {
+      const bound = under(group).find(({ drbd }) => drbd === 'all' || drbd.includes(name))
+      if (bound === undefined) return failed(`${group} has no ${name}`)
+      return host.alone(bound.resource, () => bound[work](host, name)).catch((error: Error) => failed(error.message))
+    }
 
   /** Not with `host.alone`, which waits for a running stop: that stop may hang until the copy is no longer frozen. */
   async function thaw(name: string, file: string, ...args: readonly string[]): Promise<Outcome> {
@@ -134,10 +138,22 @@ export function drbdCopies(
         .at(0),
     lacking: group => lacking(group),
     whyNoMove: (group, to) =>
-      copies(group).length > 0 ? firstReason(group, (name, state) => whyNoMove(name, state, [to])) : undefined,
+      copies(group).length > 0
+        ? (firstReason(group, (name, state) => whyNoMove(name, state, [to])) ?? behindOf(under(group)).at(0)?.text)
+        : undefined,
     watch(watcher) {
       const replicated = groups.filter(({ name }) => under(name).length > 0)
-      return watchCopies({ ...watcher, groups: replicated, copies, outdate, resume, giveUp, hasNoHeir, optionsOf })
+      return watchCopies({
+        ...watcher,
+        groups: replicated,
+        copies,
+        outdate: inTurn('outdate'),
+        checkCopy: inTurn('checkCopy'),
+        resume,
+        giveUp,
+        hasNoHeir,
+        optionsOf,
+      })
     },
   }
 }

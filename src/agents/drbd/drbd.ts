@@ -29,7 +29,7 @@ import { drbdFacts } from './devices.ts'
 import { drbdEvents, everything } from './events.ts'
 import { adviceFor, drbdReadiness } from './readiness.ts'
 import type { DrbdProblem } from './report.ts'
-import { bringAllUp, outdate, startOne } from './start.ts'
+import { bringAllUp, checkCopy, outdate, startOne } from './start.ts'
 import { type DrbdNames, type DrbdState, diskOf, hasGoodPeer, isClient, isLost, isUp, lacksQuorum } from './state.ts'
 import { stopOne } from './stop.ts'
 
@@ -119,6 +119,7 @@ export const drbd: Agent = {
         return bringAllUp(operation, names)
       },
       outdate: (host, name) => outdate(begin(host, 'monitor', limits.monitorMs), name),
+      checkCopy: (host, name) => checkCopy(begin(host, 'monitor', limits.monitorMs), name),
       async start(host) {
         const operation = begin(host, 'start', limits.startMs)
         const names = await namesHere(operation, wanted)

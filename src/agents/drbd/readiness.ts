@@ -233,6 +233,17 @@ const linkRules: readonly LinkRule[] = [
   detection,
 ]
 
+/** See `checkCopy` in start.ts. */
+function freezeWithoutQuorum(name: string, options: Options, { isNine }: Circumstances): readonly Hindrance[] {
+  const hasQuorum = isNine && (options.get('options.quorum') ?? 'off') !== 'off'
+  if (!hasQuorum || options.get('options.on-no-quorum') === 'io-error') return []
+  return [
+    might(
+      `${name} freezes without the quorum, and DRBD 9.3.3 can fail to copy the writes that waited, so that the other copy needs a full resync; write "on-no-quorum io-error;" in the options section of ${name}`,
+    ),
+  ]
+}
+
 function ownPromotion(name: string, options: Options, { isNine }: Circumstances): readonly Hindrance[] {
   const found: Hindrance[] = []
   if (options.has('startup.become-primary-on'))
@@ -392,6 +403,7 @@ export function adviceFor(
       ),
     ),
     ...[protection(name, options, around, layout, links) ?? []].flat(),
+    ...freezeWithoutQuorum(name, options, around),
     ...ownPromotion(name, options, around),
   ]
   // An option of the resource applies to each connection, and is told once.

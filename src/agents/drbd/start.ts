@@ -6,7 +6,7 @@ import type { Outcome } from '../../common/types.ts'
 import { ownMs } from '../../system/clock.ts'
 import type { Ran } from '../../system/ran.ts'
 import { done, failed, failedBy, failedWith } from '../base/results.ts'
-import { forgetBehind, rememberBehind, whyBehind } from './behind.ts'
+import { followsPrimary, forgetBehind, rememberBehind, whyBehind } from './behind.ts'
 import {
   type DrbdOperation,
   exitCodeOf,
@@ -265,9 +265,26 @@ export async function outdate(operation: DrbdOperation, name: string): Promise<O
   const outcome = await markOutdated(operation, name)
   if (outcome.ok) return outcome
   const { host } = operation
-  await rememberBehind(host, name, outcome.why)
+  await rememberBehind(host, name, 'behind', outcome.why)
   forgetBehind(host, name, host.use(drbdEvents).states().get(name)) // the copy may have caught up meanwhile
   return outcome
+}
+
+/**
+ * DRBD 9.3.3 can confirm the writes that were waiting when a frozen primary connects again, without sending them. It then calls both
+ * copies UpToDate, and only its count of differing blocks tells. A take-over would find a damaged file system.
+ */
+export async function checkCopy(operation: DrbdOperation, name: string): Promise<Outcome> {
+  const seen = await readState(operation, name, '--statistics')
+  if ('unknown' in seen) return failed(seen.unknown)
+  const primary = seen.state && followsPrimary(seen.state) ? primaryPeer(seen.state) : undefined
+  if (primary === undefined || ![...primary.volumes.values()].some(({ differs }) => differs)) return done
+  const why = `after the connection to ${primary.peer} came back, DRBD counted blocks that are out of sync, and did not copy them`
+  await rememberBehind(operation.host, name, 'differs', why)
+  operation.host.note(
+    `${operation.resource}: ${name} on this node lacks data: ${why}; to see what to do, type: tandem status`,
+  )
+  return done
 }
 
 /** The commands exit with 0 even if they change nothing (the resource is connected or primary), so this checks the state afterwards. */

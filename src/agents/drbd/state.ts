@@ -34,6 +34,8 @@ export interface PeerVolume {
   readonly isClient?: boolean
   /** Percent of the device that is in sync. Missing with DRBD 8.4, which shows it only in /proc/drbd. */
   readonly done?: number
+  /** DRBD counts blocks in which the copies differ. It tells that only with `--statistics`. */
+  readonly differs?: boolean
 }
 
 export interface Connection {
@@ -181,6 +183,7 @@ function withPeerVolume(state: DrbdState, fields: Fields, gone: boolean): DrbdSt
       disk: fields.get('peer-disk') ?? before?.disk ?? 'DUnknown',
       ...(isClient !== undefined && { isClient }),
       ...(done !== undefined && { done }),
+      ...(Number(fields.get('out-of-sync')) > 0 && { differs: true }),
     }
   })
   return { ...state, connections: edited(state.connections, id, false, () => ({ ...connection, volumes })) }

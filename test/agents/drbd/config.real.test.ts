@@ -7,7 +7,7 @@ import type { NodeId } from '../../../src/common/types.ts'
 import { bindDrbd, fakeHost } from './fakeDrbd.ts'
 import { configFile, mesh, needsDrbdadm, oneVolume, runDrbdadm, testFolder, threeHosts } from './nine.ts'
 
-const careful = 'options { auto-promote no; quorum majority; }'
+const careful = 'options { auto-promote no; quorum majority; on-no-quorum io-error; }'
 const handler = 'handlers { fence-peer "/usr/bin/tandem-drbd-fence"; }'
 const stonith = 'net { fencing resource-and-stonith; }'
 const protects = /^note: DRBD protects/
@@ -102,6 +102,11 @@ describe('the configuration of DRBD 9', needsDrbdadm(), () => {
       matching(text),
     ),
   )
+
+  test('a quorum that freezes the writes, as it does by default', async () =>
+    expect(await advice(threeHosts() + mesh, careful.replace('on-no-quorum io-error;', ''))).toEqual(
+      matching(protects, /^warning: r0 freezes without the quorum.*on-no-quorum io-error/),
+    ))
 
   test('the example of the manual', async () => {
     const [, body = ''] =

@@ -32,6 +32,7 @@ function waitingNode(first: string, files: Partial<Pick<Host, 'lasting' | 'since
     host,
     answers,
     runs: fake.runs,
+    clock: fake.clock,
     copies: drbdCopies(new Map([[web, [bound]]]), host, groups),
     show(next: string) {
       now = next
@@ -147,4 +148,66 @@ describe('a copy that could not be outdated', () => {
     node.show(cut)
     expect(await node.start()).toMatch(barred)
   })
+})
+
+describe('a copy that has connected again', () => {
+  const missed = recorded('statistics-missed-writes', 'drbdsetup events2 --now --statistics r0').output
+  const inStep = missed.replace(/ out-of-sync:\d+/g, '')
+  const apart = eventsIn('three-heir-of-frozen-primary')
+  const barred = /lacks data although DRBD calls it UpToDate/
+
+  /** @param counts the answer with `--statistics`; undefined: drbdsetup fails. */
+  async function afterReconnect(counts: string | undefined, before = apart) {
+    const node = waitingNode(before)
+    let now = before
+    const show = (next: string): void => {
+      now = next
+      node.show(next)
+    }
+    const asked = () => node.runs.filter(run => run.includes('--statistics')).length
+    node.answers.set('drbdsetup events2', () => {
+      const output = node.runs.at(-1)!.includes('--statistics') ? counts : now
+      return output === undefined ? { code: 20, output: '' } : { code: 0, output }
+    })
+    const cluster = { report: () => {}, holderAfter: () => undefined } as never
+    const end = node.copies.watch({ clock: node.clock, cluster, say: () => {}, unreplicated: () => {} })
+    await node.clock.advance(1_000)
+    show(inStep)
+    await node.clock.advance(15_000)
+    end()
+    return { ...node, show, asked }
+  }
+
+  test('is barred if DRBD counts blocks that it has not copied', async () => {
+    const node = await afterReconnect(missed)
+    expect(node.copies.problems()).toMatchObject([
+      { level: 'error', fix: expect.stringContaining('drbdadm invalidate r0') },
+    ])
+    expect(node.copies.lacking(web)).toMatch(barred)
+    expect(node.copies.whyNoMove(web, groups[0]!.homes[1]!)).toMatch(barred)
+    node.show(apart)
+    expect(await node.start()).toMatch(barred)
+  })
+
+  test.each([
+    ['WFBitMapT', barred],
+    ['SyncTarget', barred],
+    ['StartingSyncT', /^it succeeded$/],
+  ])('is free again only after a full resync: %s', async (replication, start) => {
+    const node = await afterReconnect(missed)
+    node.show(inStep.replaceAll('replication:Established', `replication:${replication}`))
+    node.show(apart)
+    expect(await node.start()).toMatch(start)
+  })
+
+  test('is checked once, and stays free if DRBD counts none', async () => {
+    const node = await afterReconnect(missed.replace('out-of-sync:24', 'out-of-sync:0'))
+    expect([node.asked(), node.copies.problems()]).toEqual([1, []])
+  })
+
+  test('is checked again if DRBD does not answer', async () =>
+    expect((await afterReconnect(undefined)).asked()).toBe(2))
+
+  test('is not checked if it was never apart, so the findings of a verify do not bar it', async () =>
+    expect((await afterReconnect(missed, inStep)).asked()).toBe(0))
 })

@@ -147,7 +147,10 @@ describe('advice', () => {
     [{ ...handler, 'handlers.fence-peer': 'tandem-drbd-fence -t 5; exit 7' }, true, 'warning: nothing protects r0'],
   ])('without fence lines: %j, witness: %s', (options, hasMajority, text) =>
     expect(
-      advice({ ...options, 'options.auto-promote': 'no' }, { isNine: true, isUnfenced: true, hasMajority }),
+      advice(
+        { ...options, 'options.auto-promote': 'no', 'options.on-no-quorum': 'io-error' },
+        { isNine: true, isUnfenced: true, hasMajority },
+      ),
     ).toEqual([expect.stringContaining(text)]),
   )
 

@@ -53,7 +53,7 @@ const meanings: Readonly<Record<string, readonly [string, boolean, RegExp?, (rea
 }
 
 test('each recorded state has a meaning', () =>
-  expect(recordings.filter(name => /^exists resource/m.test(textOf(name))).sort()).toEqual(
+  expect(recordings.filter(name => /events2 --now( r0)?\nexists resource/.test(textOf(name))).sort()).toEqual(
     Object.keys(meanings).sort(),
   ))
 
