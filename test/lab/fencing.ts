@@ -1,6 +1,6 @@
 /** Fencing by DRBD with the handler of Tandem: its answer must be correct, and writes must continue after it. */
-import { mountPoint } from './files.ts'
-import { type GuestName, guests, other } from './laboratory.ts'
+import { fencingEdit, mountPoint } from './files.ts'
+import { type GuestName, guests, hasNine, other } from './laboratory.ts'
 import { ensure, groupIn, type Pair, statusOf, until, untilWell } from './pair.ts'
 import type { Scenario } from './scenes.ts'
 
@@ -79,7 +79,7 @@ async function withFencing({ lab, root }: Pair, work: () => Promise<void>): Prom
   const onBoth = (command: string) => Promise.all(guests.map(guest => lab.sh(guest, command)))
   const edits = [
     `-e 's|^  protocol C;|&\\n  handlers { fence-peer "${root}/bin/tandem-drbd-fence"; }|'`,
-    "-e 's|disk { c-max-rate|disk { fencing resource-and-stonith; c-max-rate|'",
+    `-e '${fencingEdit(await hasNine(lab))}'`,
   ]
   await onBoth(`cp ${config} ${saved} && sed -i ${edits.join(' ')} ${config} && sync && drbdadm adjust r0`)
   await work()

@@ -38,6 +38,10 @@ const drbd = `resource r0 {
 }
 `
 
+/** A script for sed that switches fencing on in that file. The modules want it in different sections. */
+export const fencingEdit = (isNine: boolean): string =>
+  `/${isNine ? 'net { ping-int' : 'disk { c-max-rate'}/ s/{ /{ fencing resource-and-stonith; /`
+
 /** Ordered after network and file systems, so that at shutdown Tandem stops its resources before the network and the disk of DRBD are gone. */
 const unit = (root: string): string => `[Unit]
 Description=Tandem

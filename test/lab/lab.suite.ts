@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { labFolder } from '../machines/folder.mjs'
 import { forMachines } from '../machines/forMachines.ts'
-import { chosen, type Need, needs, needsNow, program } from '../needs.ts'
+import { chosen, type Need, needs, needsNow, ofHost, program } from '../needs.ts'
 import { endAtFirstFailure, options, root } from '../suite.ts'
 import { startWriter } from './client.ts'
 import { type NodeFailure, orderlyReboot, powerLoss } from './deaths.ts'
@@ -15,6 +15,8 @@ import { type Pair, until, untilWell } from './pair.ts'
 import { powerScenarios } from './powerSwitches.ts'
 import { installed, protect } from './protection.ts'
 import { recipeScenarios } from './recipe.ts'
+import { openTestbed, type Testbed } from './replication.ts'
+import { replicationScenarios } from './replicationScenes.ts'
 import { type FencingScenario, openRounds, repeatRounds } from './rounds.ts'
 import { diskScenarios } from './scenes.ts'
 import { shortTurnScenarios } from './shortTurn.ts'
@@ -33,7 +35,7 @@ const scenarios = [
   ...recipeScenarios(root),
 ]
 const withFencing = [...powerScenarios, ...shortTurnScenarios, ...watchdogScenarios(root)]
-const names = ['deaths', 'scenes', ...[...scenarios, ...withFencing].map(({ name }) => name)]
+const names = ['deaths', 'scenes', ...[...scenarios, ...withFencing, ...replicationScenarios].map(({ name }) => name)]
 for (const text of only ?? [])
   if (!names.some(name => name.includes(text))) throw new Error(`--only ${text}: no scenario has this in its name`)
 
@@ -100,6 +102,29 @@ describe('real DRBD', needs(...forMachines), () => {
   )
 })
 
+describe('faults of the replication', needs(...forMachines), () => {
+  const own = replicationScenarios.filter(isChosen)
+  const times = only === undefined ? 1 : (options.iterations ?? 1)
+  let testbed: Testbed
+  beforeAll(async () => {
+    testbed = await openTestbed(
+      root,
+      own.some(({ layout }) => layout.onNoQuorum),
+    )
+  })
+  afterAll(() => testbed?.pair.lab.close())
+
+  for (const scenario of replicationScenarios)
+    test(scenario.name, needs(chosen(own.includes(scenario))), async context => {
+      needsNow(context, ofHost(testbed.isNine || !scenario.layout.onNoQuorum, 'module of DRBD 9'))
+      context.onTestFailed(() => printDiagnosis(testbed.pair))
+      for (let nth = 1; nth <= times; nth += 1) {
+        const records = await testbed.play(scenario)
+        console.log(`${scenario.name}: passed (${nth} of ${times}), ${records} records, none lost`)
+      }
+    })
+})
+
 async function installAll(pair: Pair): Promise<void> {
   const { lab } = pair
   const [missing] = await Promise.all(guests.map(guest => installFiles(lab, guest, pair.root)))
@@ -161,7 +186,7 @@ async function repeatFailures(pair: Pair, check: () => void): Promise<void> {
 
 /** Prints status and logs of both guests after a failure. */
 async function printDiagnosis({ lab, root }: Pair): Promise<void> {
-  const command = `cat /proc/drbd; ${root}/bin/tandem status; tail -40 /var/log/ha-log; journalctl -t systemd -t tandem-watchdog -t tandem-last-resort -t tandem-beat -n 20 --no-pager; dmesg | tail -15`
+  const command = `head -1 /proc/drbd; timeout 5 drbdsetup events2 --now; ${root}/bin/tandem status; tail -40 /var/log/ha-log; journalctl -t systemd -t tandem-watchdog -t tandem-last-resort -t tandem-beat -n 20 --no-pager; dmesg | tail -40`
   for (const guest of guests) {
     const { stdout } = await lab
       .exec(guest, ['sh', '-c', `(${command}) 2>&1`], { timeout: 90_000 })

@@ -30,8 +30,8 @@ export type GuestName = 'n1' | 'n2'
 export const guests: readonly GuestName[] = ['n1', 'n2']
 export const other = (guest: GuestName): GuestName => (guest === 'n1' ? 'n2' : 'n1')
 
-/** The two nodes, and the client that some tests have. */
-export type Machine = GuestName | 'client'
+/** The two nodes, and the client or the third host of DRBD that some tests have. */
+export type Machine = GuestName | 'client' | 'n3'
 
 interface Equipment {
   /** The files of the guests. Default: those of this machine. */
@@ -41,6 +41,10 @@ interface Equipment {
   /** Where on this machine the disks are kept. */
   readonly diskFolder?: string
   readonly hasClient?: boolean
+  /** A third guest, n3. */
+  readonly hasThird?: boolean
+  /** The size of /dev/ubdc. Default: there is none. */
+  readonly secondDisk?: string
 }
 
 export interface Laboratory {
@@ -57,7 +61,7 @@ export interface Laboratory {
    */
   control(
     command: 'crash' | 'start' | 'freeze' | 'thaw' | 'cut' | 'heal',
-    guest: GuestName,
+    guest: Machine,
     network?: number,
   ): Promise<void>
   /** Like `crash`, but also for a guest that is off, or is just being reset. */
@@ -81,9 +85,13 @@ export interface Laboratory {
   close(): void
 }
 
+/** Whether the guests have the module of DRBD 9, and not that of 8.4. `LAB_MODULES` decides that. */
+export const hasNine = async (lab: Laboratory): Promise<boolean> =>
+  (await lab.sh('n1', 'modinfo -F version drbd')).startsWith('9')
+
 /** Throws if this machine cannot run guests. */
 export async function openLaboratory(folder: string, equipment: Equipment = {}): Promise<Laboratory> {
-  const { root = '/', disk = '64M', diskFolder = tmpdir(), hasClient = false } = equipment
+  const { root = '/', disk = '64M', diskFolder = tmpdir(), hasClient, hasThird, secondDisk } = equipment
   const dir = mkdtempSync(join(diskFolder, 'tandem-lab-'))
   const env = { ...process.env, LAB_DIR: dir }
   const { exec, control } = (await import(pathToFileURL(join(folder, 'client.mjs')).href)) as Client
@@ -95,8 +103,8 @@ export async function openLaboratory(folder: string, equipment: Equipment = {}):
   const run: Laboratory['exec'] = (guest, argv, options = {}) => exec(guest, argv, { timeout: 60_000, ...options, dir })
   try {
     lab(['setup'])
-    const names = [...guests, ...(hasClient ? ['client'] : [])].join()
-    const parts = ['--names', names, '--root', root, '--disk', disk]
+    const names = [...guests, ...(hasThird ? ['n3'] : []), ...(hasClient ? ['client'] : [])].join()
+    const parts = ['--names', names, '--root', root, '--disk', disk, ...(secondDisk ? ['--disk', secondDisk] : [])]
     lab(['up', ...parts, '--networks', '2', '--init', 'systemd', '--owner', String(process.pid)])
     for (const guest of guests) lab(['wait', guest, 'ready'])
   } catch (error) {
@@ -159,8 +167,7 @@ export async function openLaboratory(folder: string, equipment: Equipment = {}):
         for (const line of lines) onLine(line)
       })
       const end = (): void => {
-        running.delete(end)
-        if (child.pid === undefined || child.exitCode !== null) return
+        if (!running.delete(end) || child.pid === undefined || child.exitCode !== null) return
         process.kill(-child.pid, 'SIGKILL')
       }
       running.add(end)

@@ -7,7 +7,12 @@ import { type GuestName, guests, type Laboratory } from './laboratory.ts'
 export interface PairStatus {
   readonly state: string
   readonly headline: string
-  readonly problems: readonly { readonly code: string; readonly text: string; readonly fix?: string }[]
+  readonly problems: readonly {
+    readonly code: string
+    readonly text: string
+    readonly fix?: string
+    readonly commands?: readonly Step[]
+  }[]
   readonly nodes: readonly { readonly name: string; readonly fenceTestedS?: number }[]
   readonly groups: readonly {
     readonly name: string
@@ -117,7 +122,7 @@ export function untilWell(pair: Pair, withinMs = 240_000): Promise<GuestName> {
     const two = one?.state === 'ok' && (await statusOf(pair, 'n2'))
     if (!one || !two || one.state !== 'ok' || two.state !== 'ok') return undefined
     const equal = [one, two].every(
-      ({ drbd }) => drbd?.[0]?.disk === 'UpToDate' && drbd[0].peers[0]?.disk === 'UpToDate',
+      ({ drbd }) => drbd?.[0]?.disk === 'UpToDate' && drbd[0].peers.some(({ disk }) => disk === 'UpToDate'),
     )
     const [on] = one.groups.find(({ name }) => name === group)?.on ?? []
     return equal && guests.find(guest => guest === on)

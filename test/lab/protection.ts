@@ -1,11 +1,11 @@
 /** Installs Tandem in the guests with the systemd units of the package, and with one of two ways to protect the data. */
 import { execFile } from 'node:child_process'
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { type Need, ofHost, program } from '../needs.ts'
-import { authkeys, group, mountPoint, secondGroup } from './files.ts'
-import { guests, type Laboratory } from './laboratory.ts'
+import { authkeys, fencingEdit, group, mountPoint, secondGroup } from './files.ts'
+import { guests, hasNine, type Laboratory } from './laboratory.ts'
 
 /** `board`: management boards and Debian's `fence_redfish`. `watchdog`: `softdog` in each guest, and a witness on this machine. */
 export type Protection = 'board' | 'watchdog'
@@ -41,9 +41,9 @@ const haResources = `n1 ${group} drbddisk::r0 Filesystem::/dev/drbd0::${mountPoi
 n1 ${secondGroup}
 `
 
-const drbdEdits = [
+const drbdEdits = (isNine: boolean): readonly string[] => [
   `-e 's|^  protocol C;$|& handlers { fence-peer "${installed}/bin/tandem-drbd-fence"; }|'`,
-  "-e 's|disk { c-max-rate|disk { fencing resource-and-stonith; c-max-rate|'",
+  `-e '${fencingEdit(isNine)}'`,
   "-e 's|address 10.77.0|address 10.77.1|'",
   // On a busy machine, the default of 0.5 s is too short.
   "-e 's|ping-timeout 5|ping-timeout 20|'",
@@ -58,6 +58,11 @@ systemd-update-utmp.service systemd-update-utmp-runlevel.service systemd-user-se
     /\s/,
   )
 
+/** A script that makes the boots of a guest shorter. */
+export const maskUnneeded = `systemctl stop systemd-logind dbus.socket dbus || :
+systemctl mask -q --no-reload ${unneeded.join(' ')}
+systemctl daemon-reload`
+
 /** A script that installs the programs and the systemd units of the package. @param checkout its folder on this machine */
 export const installPackage = (checkout: string): string => `set -e
 cd /lab/host${checkout}
@@ -66,17 +71,15 @@ cp -r bin ${installed}
 cp dist/*.cjs ${installed}/dist
 cp debian/tandem.slice /etc/systemd/system
 for unit in debian/tandem.*.service; do cp $unit /etc/systemd/system/\${unit#debian/tandem.}; done
-systemctl stop systemd-logind dbus.socket dbus || :
-systemctl mask -q --no-reload ${unneeded.join(' ')}
-systemctl daemon-reload`
+${maskUnneeded}`
 
-const installScript = (checkout: string): string => `${installPackage(checkout)}
+const installScript = (checkout: string, isNine: boolean): string => `${installPackage(checkout)}
 rm -rf /etc/ha.d/agents.ini /var/lib/tandem
 echo options softdog nowayout=0 >/etc/modprobe.d/softdog.conf
 echo blacklist softdog >>/etc/modprobe.d/softdog.conf # as on Ubuntu: after a reboot, Tandem must load it
 echo softdog >/etc/modules-load.d/softdog.conf
 modprobe softdog
-sed -i ${drbdEdits.join(' ')} /etc/drbd.d/r0.res
+sed -i ${drbdEdits(isNine).join(' ')} /etc/drbd.d/r0.res
 drbdadm adjust r0
 sync`
 
@@ -92,7 +95,7 @@ export async function protect(
   protection: Protection,
   onLine: (line: string) => void,
 ): Promise<Need> {
-  if (protection === 'watchdog') startWitness(lab, checkout, onLine)
+  if (protection === 'watchdog') startWitness(lab, checkout, ofWitness, onLine)
   else if ((await lab.exec('n1', ['test', '-x', '/usr/sbin/fence_redfish'])).code !== 0)
     return program(false, 'fence-agents')
   else if (!(await lab.startBoards(onLine))) return ofHost(false, 'management boards')
@@ -101,24 +104,30 @@ export async function protect(
       await lab.write(guest, '/etc/ha.d/ha.cf', haCf[protection])
       await lab.write(guest, '/etc/ha.d/haresources', haResources)
       await lab.write(guest, '/etc/ha.d/fence.key', 'secret\n', '600')
-      await lab.sh(guest, installScript(checkout))
+      await lab.sh(guest, installScript(checkout, await hasNine(lab)))
     }),
   )
   return undefined
 }
 
-/** The witness runs on this machine, which costs much less than a third guest. */
-function startWitness(lab: Laboratory, checkout: string, onLine: (line: string) => void): void {
+/** The witness runs on this machine, which costs much less than a third guest. Returns a function that ends it. */
+export function startWitness(
+  lab: Laboratory,
+  checkout: string,
+  ownHaCf: string,
+  onLine: (line: string) => void,
+): () => void {
   const folder = join(lab.dir, 'witness')
+  rmSync(folder, { recursive: true, force: true })
   const options = ['config', 'state', 'run'].flatMap(name => {
     mkdirSync(join(folder, name), { recursive: true })
     return [`--${name}-dir`, join(folder, name)]
   })
-  writeFileSync(join(folder, 'config/ha.cf'), ofWitness)
+  writeFileSync(join(folder, 'config/ha.cf'), ownHaCf)
   writeFileSync(join(folder, 'config/authkeys'), authkeys, { mode: 0o600 })
   // In a process namespace of its own, its heartbeat process ends with it.
   const contained = ['unshare', '--pid', '--kill-child', '--mount-proc', 'sh', '-c', '"$@" 2>&1', 'witness']
-  lab.runOnNetwork([...contained, join(checkout, 'bin/tandemd'), '--node', 'w', ...options], onLine)
+  return lab.runOnNetwork([...contained, join(checkout, 'bin/tandemd'), '--node', 'w', ...options], onLine)
 }
 
 /** Changes ha.cf of the witness and of both nodes with a script for sed, and reloads it. */

@@ -2,6 +2,7 @@
 import { group, mountPoint } from './files.ts'
 import { type GuestName, guests, other } from './laboratory.ts'
 import { ensure, groupIn, type Pair, sleep, statusOf, tandem, until, untilWell } from './pair.ts'
+import { followAdvice } from './replication.ts'
 import { resolveByManual, splitBrain } from './splitBrain.ts'
 
 export interface Scenario {
@@ -129,8 +130,7 @@ export const diskScenarios: readonly Scenario[] = [
         return again?.on[0] === holder && again.state === 'alone'
       })
 
-      await lab.sh(victim, 'drbdadm disconnect r0; drbdadm connect --discard-my-data r0')
-      await lab.sh(holder, 'drbdadm connect r0 || :')
+      await followAdvice(pair, victim, /^drbdadm (disconnect|adjust) /)
       await tandem(pair, victim, 'clear')
       ensure((await untilWell(pair)) === holder, `the group has left ${holder}`)
       await tandem(pair, victim, 'takeover')

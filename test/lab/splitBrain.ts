@@ -2,19 +2,26 @@
 import type { TypeOn } from '../docs/page.ts'
 import { playSection } from '../docs/troubleshooting.ts'
 import { group, mountPoint } from './files.ts'
-import { type GuestName, guests, other } from './laboratory.ts'
+import { type GuestName, guests, hasNine, other } from './laboratory.ts'
 import { ensure, groupIn, type Pair, statusOf, tandem, until, untilWell } from './pair.ts'
+import { startWatch } from './watch.ts'
 
 /** Creates a split brain: both nodes are primary and write while they are disconnected. Returns when the group runs on one of them again. */
 export async function splitBrain(pair: Pair): Promise<{ readonly holder: GuestName; readonly victim: GuestName }> {
   const { lab } = pair
   const cutOff = other(await untilWell(pair))
+  const watch = startWatch(lab, ['primary', 'writable', 'mounted'])
   await lab.control('cut', cutOff)
   await until('the group on both nodes', 60_000, async () => {
     const both = await Promise.all(guests.map(guest => statusOf(pair, guest)))
     return both.every((status, nth) => groupIn(status)?.on[0] === guests[nth] && groupIn(status)?.state === 'alone')
   })
   await Promise.all(guests.map(guest => lab.sh(guest, `date >/mnt/shared/only-${guest} && sync`)))
+  // The other scenarios rely on the watch, and only here can it show that it is not blind.
+  await until('two primaries, two writers and two mounts in the watch', 30_000, async () =>
+    ['primary', 'writable', 'mounted'].every(what => watch.violations().some(text => text.startsWith(what))),
+  ).finally(watch.stop)
+  console.log(`  as it must, the watch has found: ${watch.violations()[0]}`)
   await lab.control('heal', cutOff)
   await until('the split brain in the status of both nodes', 60_000, async () => {
     const both = await Promise.all(guests.map(guest => statusOf(pair, guest)))
@@ -70,12 +77,12 @@ export async function resolveByManual(pair: Pair): Promise<void> {
     await page.until('beta# drbdadm role')
     await play('beta# blockdev', 'beta# mount', 'beta# find', 'alpha# find', 'beta# tar', 'beta# umount')
     await lab.sh(other(alpha), `tar -tf /var/tmp/r0.tar ./only-${other(alpha)}`)
-    for (const host of ['alpha', 'beta']) await page.play(`${host}# drbdadm disconnect`, 10)
-    await play('beta# drbdadm connect', 'alpha# drbdadm connect')
+    for (const host of ['alpha', 'beta']) await page.play(`${host}# drbdadm disconnect`, (await hasNine(lab)) ? 0 : 10)
+    await play('beta# drbdadm connect', 'alpha# drbdadm adjust')
     await ensureKept(alpha)
 
     await split()
-    await play('alpha# tandem stop', 'alpha# drbdadm connect', 'beta# drbdadm connect')
+    await play('alpha# tandem stop', 'alpha# drbdadm connect', 'beta# drbdadm adjust')
     await page.until('alpha# drbdadm dstate')
     await play('alpha# tandem start')
     await ensureKept(other(alpha))

@@ -6,24 +6,46 @@ import { type GuestName, guests, type Laboratory, other } from './laboratory.ts'
 interface Sample {
   readonly ms: number
   readonly primary: boolean
+  /** It is primary, has the quorum, and is not frozen. */
+  readonly writable: boolean
   readonly mounted: boolean
   readonly hasAddress: boolean
   /** The guest was switched off or reset. Until then it kept what it had last, even if it was frozen and sent no samples. */
   readonly isEnd?: true
 }
 
+/** Follows the events of DRBD, because only the module 8.4 shows the role in /proc/drbd. */
 const program = String.raw`
 use strict; use Socket; use Time::HiRes qw(time sleep); $| = 1;
+my ($events, $rest, %now);
+sub follow {
+  if (!$events) {
+    return 1 unless -e '/proc/drbd';
+    open $events, '-|', '/usr/sbin/drbdsetup', 'events2', 'r0' or die "drbdsetup: $!";
+  }
+  for (;;) {
+    vec(my $ready = '', fileno $events, 1) = 1;
+    return $now{known} unless select $ready, undef, undef, 0;
+    sysread $events, $rest, 65536, length $rest or exit 1;
+    while ($rest =~ s/^(.*)\n//) {
+      my $line = $1;
+      $now{known} = 1 if $line =~ /^exists -/;
+      %now = (known => 1) if $line =~ /^destroy resource/;
+      %now = (%now, $line =~ / (role|suspended|quorum):(\S+)/g) if $line =~ /^(exists|create|change) (resource|device) /;
+    }
+  }
+}
 while (1) {
-  my ($primary, $mounted) = (0, 0);
+  my $mounted = 0;
   my $at = time;
-  if (open my $in, '<', '/proc/drbd') { while (<$in>) { $primary = 1 if m{^ 0: .* ro:Primary} } }
+  next unless follow();
+  my $primary = $now{role} eq 'Primary' ? 1 : 0;
+  my $writable = $primary && $now{suspended} eq 'no' && $now{quorum} ne 'no' ? 1 : 0;
   if (open my $in, '<', '/proc/mounts') { while (<$in>) { $mounted = 1 if m{ MOUNTPOINT } } }
   socket my $socket, AF_INET, SOCK_DGRAM, 0;
   my $has_address = bind $socket, pack_sockaddr_in(0, inet_aton('${address}'));
-  printf "%.0f %d %d %d\n", $at * 1000, $primary, $mounted, $has_address ? 1 : 0;
-  sleep 0.1;
-}
+  printf "%.0f %d %d %d %d\n", $at * 1000, $primary, $writable, $mounted, $has_address ? 1 : 0;
+} continue { sleep 0.1 }
 `.replace('MOUNTPOINT', mountPoint)
 
 export interface Watch {
@@ -43,11 +65,14 @@ export function ensureOnce(watch: Watch): void {
   if (first !== undefined) throw new Error(`${first}${more.length > 0 ? `, and ${more.length} more times` : ''}`)
 }
 
-export function startWatch(lab: Laboratory): Watch {
+type Property = 'primary' | 'writable' | 'mounted'
+
+/** @param once what only one guest may be. A node that is cut off and not switched off stays primary for a while, but must not write. */
+export function startWatch(lab: Laboratory, once: readonly Property[] = ['primary', 'mounted']): Watch {
   const seen: Record<GuestName, Sample[]> = { n1: [], n2: [] }
   const ends = guests.map(guest => watchOne(lab, guest, seen[guest]))
   return {
-    violations: () => guests.flatMap(guest => overlaps(guest, seen[guest], seen[other(guest)])),
+    violations: () => guests.flatMap(guest => overlaps(once, guest, seen[guest], seen[other(guest)])),
     samples: () => seen.n1.length + seen.n2.length,
     endedAt: (guest, since) => seen[guest].findLast(({ ms, isEnd }) => isEnd && ms >= since)?.ms,
     startedAt(guest) {
@@ -69,8 +94,14 @@ function watchOne(lab: Laboratory, guest: GuestName, samples: Sample[]): AbortCo
       const lines = (rest + data.toString()).split('\n')
       rest = lines.pop() ?? ''
       for (const line of lines) {
-        const [ms = 0, primary, mounted, hasAddress] = line.split(' ').map(Number)
-        samples.push({ ms, primary: primary === 1, mounted: mounted === 1, hasAddress: hasAddress === 1 })
+        const [ms = 0, primary, writable, mounted, hasAddress] = line.split(' ').map(Number)
+        samples.push({
+          ms,
+          primary: primary === 1,
+          writable: writable === 1,
+          mounted: mounted === 1,
+          hasAddress: hasAddress === 1,
+        })
       }
     }
     await lab.exec(guest, ['perl', '-e', program], { timeout: 0, onStdout, signal: ended.signal }).catch(() => {})
@@ -83,9 +114,14 @@ function watchOne(lab: Laboratory, guest: GuestName, samples: Sample[]): AbortCo
 }
 
 /** Finds samples of the other guest between two samples of this one, all with the same property: both guests had it at that time. */
-function overlaps(guest: GuestName, own: readonly Sample[], others: readonly Sample[]): string[] {
+function overlaps(
+  once: readonly Property[],
+  guest: GuestName,
+  own: readonly Sample[],
+  others: readonly Sample[],
+): string[] {
   const found: string[] = []
-  for (const what of ['primary', 'mounted'] as const) {
+  for (const what of once) {
     let at = 0
     for (let i = 1; i < own.length; i += 1) {
       const [from, to] = [own[i - 1]!, own[i]!]
