@@ -59,13 +59,14 @@ function resourceFile({ onNoQuorum, hasHandler }: Layout, isNine: boolean, root:
     `on n${nth} { ${isNine ? `node-id ${nth - 1}; ` : ''}address 10.77.${drbdNetwork}.${nth}:7788; ${more} }`
   const lines = [
     volume(0, '/dev/ubdb'),
+    onNoQuorum ? '' : volume(1, '/dev/ubdc'), // drbdadm for 8.4 ignores a volume after the hosts
     `net { protocol C; ping-int 2; connect-int 1; timeout 20; ping-timeout 10; ${isNine ? fencing : ''} }`,
     `disk { c-max-rate 400M; c-min-rate 0; resync-rate 200M; ${isNine ? '' : fencing} }`,
     hasHandler ? `handlers { fence-peer "${root}/bin/tandem-drbd-fence"; }` : '',
     isNine ? `options { auto-promote no; ${onNoQuorum ? `quorum majority; on-no-quorum ${onNoQuorum};` : ''} }` : '',
     host(1),
     host(2),
-    onNoQuorum ? `${host(3, 'volume 0 { disk none; }')} connection-mesh { hosts n1 n2 n3; }` : volume(1, '/dev/ubdc'),
+    onNoQuorum ? `${host(3, 'volume 0 { disk none; }')} connection-mesh { hosts n1 n2 n3; }` : '',
   ]
   return `resource r0 {\n${lines.join('\n')}\n}\n`
 }
