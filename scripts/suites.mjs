@@ -190,7 +190,8 @@ export const suites = {
   lab: {
     about: 'real DRBD on two or three virtual machines',
     options: {
-      '--iterations N': 'power losses of the active node (20); with --only, rounds of each scenario of fencing or replication (1)',
+      '--iterations N':
+        'power losses of the active node (20); with --only, rounds of each scenario of fencing or replication (1)',
       '--reboots N': 'orderly reboots of the active node (a quarter of the iterations)',
       '--only WHAT...': 'deaths, scenes, fencing, replication, endurance, or a part of the name of a scenario',
       '--record FILE': 'adds each round of fencing to this file, so that a later run continues',
