@@ -29,7 +29,7 @@ import { drbdFacts } from './devices.ts'
 import { drbdEvents, everything } from './events.ts'
 import { adviceFor, drbdReadiness } from './readiness.ts'
 import type { DrbdProblem } from './report.ts'
-import { bringAllUp, outdate, startOne } from './start.ts'
+import { bringAllUp, checkCopy, outdate, startOne } from './start.ts'
 import { type DrbdNames, type DrbdState, diskOf, hasGoodPeer, isClient, isLost, isUp, lacksQuorum } from './state.ts'
 import { stopOne } from './stop.ts'
 
@@ -119,6 +119,7 @@ export const drbd: Agent = {
         return bringAllUp(operation, names)
       },
       outdate: (host, name) => outdate(begin(host, 'monitor', limits.monitorMs), name),
+      checkCopy: (host, name) => checkCopy(begin(host, 'monitor', limits.monitorMs), name),
       async start(host) {
         const operation = begin(host, 'start', limits.startMs)
         const names = await namesHere(operation, wanted)
@@ -158,6 +159,7 @@ export const drbd: Agent = {
           homes: context.homes,
           isUnfenced: context.isUnfenced === true,
           hasMajority: context.hasMajority === true,
+          hasSwitches: context.servesUnheardMs !== undefined,
         }
         return all
           .filter(([name]) => wanted === 'all' || wanted.includes(name))
@@ -208,7 +210,8 @@ function parseNames(args: readonly string[]): DrbdNames | ResourceProblem {
  * `stopped`: the resource is still primary here.) Without such a peer it stays `running`, because a move would lose data.
  *
  * Without the quorum, each write fails, so the status is `unknown` too. But if DRBD freezes the writes instead, the resource stays
- * `running`: it could not be stopped, and it goes on without an error when the quorum is back.
+ * `running`: it could not be stopped, and it goes on without an error when the quorum is back. If another node has the
+ * quorum, care.ts makes it secondary.
  */
 export function judgeState(name: string, state: DrbdState | undefined): Seen {
   if (state === undefined) return { status: 'stopped', why: `${name} is down` }

@@ -23,6 +23,7 @@ import {
   isSyncTarget,
   isUp,
   lacksQuorum,
+  lostVolumes,
   primaryPeer,
 } from './state.ts'
 
@@ -68,7 +69,10 @@ export function mayPromote(name: string, state: DrbdState, split: boolean, progr
     default:
       return refused(
         `${name} has no working disk on this node (${disk}): `,
-        advise({ text: 'repair it, then type on this node', command: `drbdadm attach ${name}` }),
+        advise({
+          text: 'repair it, then type on this node',
+          command: `drbdadm attach ${lostVolumes(name, state).join(' ')}`,
+        }),
       )
   }
 }
@@ -79,12 +83,12 @@ function allow(name: string, state: DrbdState): Promotable {
   if (isConnected(state) || !isStandAlone(state)) return { is: 'yes' }
   return {
     is: 'yes',
-    note: `${name} is StandAlone: the peer gets no copy of new data until you type on this node: drbdadm connect ${name}`,
+    note: `${name} is StandAlone: the peer gets no copy of new data until you type on this node: drbdadm adjust ${name}`,
   }
 }
 
 function staleAdvice(name: string, disk: string): Advised {
-  const connect = adviseIn`connect the nodes (type on both: ${typed(`drbdadm connect ${name}`, 'both nodes')})`
+  const connect = adviseIn`connect the nodes (type on both: ${typed(`drbdadm adjust ${name}`, 'both nodes')})`
   const force = `drbdadm primary --force ${name}`
   if (disk === 'Outdated')
     return adviseIn`the peer has newer data; ${connect}. Only if the peer is lost for good, and you accept the loss of its newest data, type on this node: ${typed(force)}`
@@ -98,7 +102,7 @@ const splitBrainAdvice = (name: string): Advised =>
       command: `drbdadm secondary ${name}; drbdadm disconnect ${name}; drbdadm connect --discard-my-data ${name}`,
       on: 'the node that loses its changes',
     },
-    { text: 'then on the other node', command: `drbdadm connect ${name}`, on: 'the node that keeps its changes' },
+    { text: 'then on the other node', command: `drbdadm adjust ${name}`, on: 'the node that keeps its changes' },
   )
 
 /** Finds reasons why the DRBD resources could not start on this node. Takes their state from DRBD's events, if available. */
@@ -165,6 +169,8 @@ export interface Circumstances {
   /** True if nothing in ha.cf prevents two writers after a network split; see `BindContext`. */
   readonly isUnfenced: boolean
   readonly hasMajority: boolean
+  /** The pair has power switches. */
+  readonly hasSwitches?: boolean
   /** The nodes that may run the group. */
   readonly homes?: readonly string[] | undefined
 }
@@ -226,6 +232,17 @@ const linkRules: readonly LinkRule[] = [
   outsider,
   detection,
 ]
+
+/** See `checkCopy` in start.ts. */
+function freezeWithoutQuorum(name: string, options: Options, { isNine }: Circumstances): readonly Hindrance[] {
+  const hasQuorum = isNine && (options.get('options.quorum') ?? 'off') !== 'off'
+  if (!hasQuorum || options.get('options.on-no-quorum') === 'io-error') return []
+  return [
+    might(
+      `${name} freezes without the quorum, and DRBD 9.3.3 can fail to copy the writes that waited, so that the other copy needs a full resync; write "on-no-quorum io-error;" in the options section of ${name}`,
+    ),
+  ]
+}
 
 function ownPromotion(name: string, options: Options, { isNine }: Circumstances): readonly Hindrance[] {
   const found: Hindrance[] = []
@@ -315,6 +332,11 @@ function protection(
     callsTandem(options) &&
     betweenWriters.length > 0 &&
     betweenWriters.every(link => policyOf(link.options) === 'resource-and-stonith')
+  const guesses = callsTandem(options) && !around.hasMajority && !around.hasSwitches
+  if (hasQuorum && guesses && betweenWriters.some(link => policyOf(link.options) !== 'dont-care'))
+    return might(
+      `${name} has a quorum and the handler tandem-drbd-fence, but ha.cf has no witness and no "fence" lines: the handler may call a silent node dead, and DRBD then needs no quorum, so both nodes might write; remove "fencing" from ${name}, or add a witness to ha.cf`,
+    )
   if (hasQuorum || (asksTandem && around.hasMajority)) {
     const how = hasQuorum ? `a quorum of its ${hosts} nodes` : 'resource-and-stonith with tandem-drbd-fence'
     return { level: 'note', text: `DRBD protects the data on ${name} against two writers, by ${how}` }
@@ -381,6 +403,7 @@ export function adviceFor(
       ),
     ),
     ...[protection(name, options, around, layout, links) ?? []].flat(),
+    ...freezeWithoutQuorum(name, options, around),
     ...ownPromotion(name, options, around),
   ]
   // An option of the resource applies to each connection, and is told once.

@@ -6,7 +6,7 @@ import type { Outcome } from '../../common/types.ts'
 import { ownMs } from '../../system/clock.ts'
 import type { Ran } from '../../system/ran.ts'
 import { done, failed, failedBy, failedWith } from '../base/results.ts'
-import { forgetBehind, rememberBehind, whyBehind } from './behind.ts'
+import { followsPrimary, forgetBehind, rememberBehind, whyBehind } from './behind.ts'
 import {
   type DrbdOperation,
   exitCodeOf,
@@ -19,7 +19,7 @@ import {
 import { drbdEvents, isApart, splitsInLog } from './events.ts'
 import { mayPromote, peerTimeoutMs } from './readiness.ts'
 import { progressOf, quorumAdvice, sayProgress } from './report.ts'
-import { type DrbdState, diskOf, isClient, lacksQuorum, primaryPeer, reachesAllCopies } from './state.ts'
+import { type DrbdState, diskOf, isClient, lacksQuorum, lostVolumes, primaryPeer, reachesAllCopies } from './state.ts'
 
 export interface StartWaits {
   /** How long a resource that was down may take to connect to its peers, and how long a start waits for the quorum. */
@@ -187,7 +187,7 @@ async function whyRefused(operation: DrbdOperation, name: string, ran: Ran): Pro
   if (diskOf(state) !== 'Consistent') return failed(why)
   return failedWith(
     `${why}: ${name} is Consistent on this node, so a peer may have newer data`,
-    adviseIn`start the peer, and type there: ${typed(`drbdadm up ${name}`, 'the peer')}. Only if the peer is lost for good, and you accept the loss of its newest data, ${force}`,
+    adviseIn`start the peer, and type there: ${typed(`drbdadm adjust ${name}`, 'the peer')}. Only if the peer is lost for good, and you accept the loss of its newest data, ${force}`,
   )
 }
 
@@ -226,15 +226,17 @@ export async function bringUp(operation: DrbdOperation, name: string, attach = t
   if (before.state === undefined) return configure(operation, name, 'up')
   if (before.state.role === 'Primary' || diskOf(before.state) !== 'Diskless' || isClient(before.state) || !attach)
     return { state: before.state, fresh: false }
-  return configure(operation, name, before.state.connections.size === 0 ? 'adjust' : 'attach')
+  if (before.state.connections.size === 0) return configure(operation, name, 'adjust')
+  return configure(operation, name, 'attach', lostVolumes(name, before.state))
 }
 
 async function configure(
   operation: DrbdOperation,
   name: string,
   command: 'up' | 'adjust' | 'attach',
+  parts: readonly string[] = [name],
 ): Promise<BroughtUp> {
-  const ran = await runCommand(operation, 'drbdadm', [command, name], 30_000)
+  const ran = await runCommand(operation, 'drbdadm', [command, ...parts], 30_000)
   const after = await readState(operation, name)
   if ('unknown' in after) return { failed: after.unknown }
   const failure = ran.ok ? undefined : explainFailure(ran, name)
@@ -263,9 +265,26 @@ export async function outdate(operation: DrbdOperation, name: string): Promise<O
   const outcome = await markOutdated(operation, name)
   if (outcome.ok) return outcome
   const { host } = operation
-  await rememberBehind(host, name, outcome.why)
+  await rememberBehind(host, name, 'behind', outcome.why)
   forgetBehind(host, name, host.use(drbdEvents).states().get(name)) // the copy may have caught up meanwhile
   return outcome
+}
+
+/**
+ * DRBD 9.3.3 can confirm the writes that were waiting when a frozen primary connects again, without sending them. It then calls both
+ * copies UpToDate, and only its count of differing blocks tells. A take-over would find a damaged file system.
+ */
+export async function checkCopy(operation: DrbdOperation, name: string): Promise<Outcome> {
+  const seen = await readState(operation, name, '--statistics')
+  if ('unknown' in seen) return failed(seen.unknown)
+  const primary = seen.state && followsPrimary(seen.state) ? primaryPeer(seen.state) : undefined
+  if (primary === undefined || ![...primary.volumes.values()].some(({ differs }) => differs)) return done
+  const why = `after the connection to ${primary.peer} came back, DRBD counted blocks that are out of sync, and did not copy them`
+  await rememberBehind(operation.host, name, 'differs', why)
+  operation.host.note(
+    `${operation.resource}: ${name} on this node lacks data: ${why}; to see what to do, type: tandem status`,
+  )
+  return done
 }
 
 /** The commands exit with 0 even if they change nothing (the resource is connected or primary), so this checks the state afterwards. */

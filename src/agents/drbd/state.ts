@@ -34,6 +34,8 @@ export interface PeerVolume {
   readonly isClient?: boolean
   /** Percent of the device that is in sync. Missing with DRBD 8.4, which shows it only in /proc/drbd. */
   readonly done?: number
+  /** DRBD counts blocks in which the copies differ. It tells that only with `--statistics`. */
+  readonly differs?: boolean
 }
 
 export interface Connection {
@@ -181,6 +183,7 @@ function withPeerVolume(state: DrbdState, fields: Fields, gone: boolean): DrbdSt
       disk: fields.get('peer-disk') ?? before?.disk ?? 'DUnknown',
       ...(isClient !== undefined && { isClient }),
       ...(done !== undefined && { done }),
+      ...(Number(fields.get('out-of-sync')) > 0 && { differs: true }),
     }
   })
   return { ...state, connections: edited(state.connections, id, false, () => ({ ...connection, volumes })) }
@@ -241,6 +244,18 @@ export const isNine = ({ volumes }: DrbdState): boolean =>
 
 export const lacksQuorum = ({ volumes }: DrbdState): boolean =>
   [...volumes.values()].some(({ hasQuorum }) => hasQuorum === false)
+
+/** True if programs that use the device hang. */
+export const isFrozen = (state: DrbdState | undefined): state is DrbdState & { readonly suspended: string } =>
+  state?.role === 'Primary' && state.suspended !== undefined
+
+/**
+ * The volumes without a disk, as arguments of drbdadm. `attach` and `create-md` fail if they also get one that has a disk.
+ */
+export function lostVolumes(name: string, { volumes }: DrbdState): readonly string[] {
+  const lost = [...volumes].filter(([, { disk }]) => isLost(disk)).map(([number]) => `${name}/${number}`)
+  return lost.length === volumes.size || lost.length === 0 ? [name] : lost.sort()
+}
 
 /** True if this node is not meant to have all data: a volume has `disk none` here. */
 export const isClient = ({ volumes }: DrbdState): boolean =>
