@@ -60,7 +60,8 @@ const daemonMs = 300_000
 
 export function startStep(remote: Remote): Step {
   const { stateDir } = usualFolders
-  const start = `systemctl -q enable --now tandemd || { journalctl -q -o cat -n 5 -u tandemd >&2; exit 1; }`
+  // A start that the condition of the unit has skipped counts as a success.
+  const start = `{ systemctl -q enable --now tandemd && systemctl -q is-active tandemd; } || { journalctl -q -o cat -n 5 -u tandemd >&2; exit 1; }`
   const limit = { timeoutMs: daemonMs }
   let hadState = true
   return {
