@@ -8,6 +8,9 @@ const programs = 'src/programs/'
 /** The packages of all usual services, whichever agent runs them. */
 const packages = 'src/common/packages.ts'
 
+/** The files of `tandem setup` that make a new disk or database pair, before any agent can run. */
+const inSetup = (names: string): string[] => names.split(' ').map(name => `src/tools/setup/${name}.ts`)
+
 /** For each subject: its words, and the files and folders that may have them in their code. */
 const subjects = {
   drbd: {
@@ -26,6 +29,7 @@ const subjects = {
       ],
       // A file system may lie on DRBD, and `keep` must not copy its folder.
       ...['src/agents/filesystem/', 'src/agents/keep/folder.ts'],
+      ...inSetup('dataPlan diskSteps disks drbdResource firstSync programs setup start'),
     ],
   },
   mysql: {
@@ -34,6 +38,7 @@ const subjects = {
       ...['src/agents/mysql/', 'src/features/mysql/', theList, programs, packages],
       'src/agents/ocf/needs.ts', // the names of OCF agents
       'src/common/model.ts', // the released model has no mark for its data
+      ...inSetup('dataAnswers dataPlan dataSetup database recipes setup'),
     ],
   },
   nagios: {
@@ -41,6 +46,7 @@ const subjects = {
     places: [
       ...['src/agents/nagios/', 'src/gearman/', theList, packages],
       'src/tools/setup/install.ts', // which repository of the RHEL family has a package
+      ...inSetup('recipes'),
     ],
   },
 }

@@ -64,7 +64,7 @@ export const claimHost = (here: Remote): Promise<Problem> =>
     here,
     `mkdir -p -m 700 ${workDir}; exec 9>>${workDir}/pid; flock 9
 if read -r pid <${workDir}/pid && [ "$pid" != "$1" ] && grep -qsxz setup "/proc/$pid/cmdline"; then
-  echo "another \\"tandem setup\\" runs on this host, as process $pid; wait until it has ended" >&2; exit 1
+  echo "another setup runs on this host, as process $pid; wait until it has ended" >&2; exit 1
 fi
 echo "$1" >${workDir}/pid`,
     [`${process.pid}`],
