@@ -15,6 +15,8 @@ export interface Disk {
   readonly signatures: readonly string[]
 }
 
+const openAlone = `use Fcntl; sysopen my $disk, $ARGV[0], O_RDONLY | O_EXCL or exit 1`
+
 /**
  * Prints facts as `KEY VALUE`. Only an exclusive open finds each user in the kernel, also a mount in another namespace; the other
  * questions give the user a name.
@@ -40,7 +42,7 @@ for part in $(lsblk -nrpo KNAME "$1"); do
     case $name in *udev*) ;; *) echo "use $name (process $pid) has it open" ;; esac
   done
 done
-if command -v perl >/dev/null; then perl -MFcntl -e 'sysopen my $disk, $ARGV[0], O_RDONLY | O_EXCL or exit 1' "$1"
+if command -v perl >/dev/null; then perl -e "$2" "$1"
 else python3 -c 'import os, sys; os.open(sys.argv[1], os.O_RDONLY | os.O_EXCL)' "$1" 2>/dev/null
 fi || echo "use the kernel or a program holds it"
 for file in /etc/fstab /etc/crypttab /etc/drbd.conf /etc/drbd.d/*.res; do
@@ -55,7 +57,7 @@ for type in $found; do echo "signature $type"; done`
 
 /** Returns the disk, or why it is missing or in use. */
 export async function lookAtDisk({ remote, name }: Machine, device: string): Promise<Disk | string> {
-  const lines = await printedLines(remote, look, [device])
+  const lines = await printedLines(remote, look, [device, openAlone])
   if (typeof lines === 'string') return `cannot look at ${device} on ${name}: ${lines}`
   const told = (key: string): string[] =>
     lines.flatMap(line => (line.startsWith(`${key} `) ? line.slice(key.length + 1) : []))
