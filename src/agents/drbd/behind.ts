@@ -31,6 +31,13 @@ const causes = {
     says: (name: string, why: string) => `${name} on this node lacks data although DRBD calls it UpToDate (${why})`,
     cure: (name: string) => adviseIn`to copy all data again, type on this node: ${typed(`drbdadm invalidate ${name}`)}`,
   },
+  unchecked: {
+    isOver: (state: DrbdState) => state.role === 'Primary' || beginsFullResync(state),
+    says: (name: string, why: string) =>
+      `${name} on this node may lack data: after a reconnect, DRBD has not said whether blocks are out of sync (${why})`,
+    cure: (name: string) =>
+      adviseIn`Tandem asks again while the other node is primary; to see why DRBD does not answer, type on this node: ${typed(`drbdsetup status --statistics ${name}`)}`,
+  },
 } as const
 
 type Cause = keyof typeof causes
@@ -60,16 +67,20 @@ const causesThat = (areOver: boolean, state: DrbdState | undefined): readonly Ca
 
 /** Forgets what no longer matters in this state. */
 export function forgetBehind(host: Files, name: string, state: DrbdState | undefined): void {
-  for (const cause of causesThat(true, state)) {
-    if (detailsOf(host, name, cause) === undefined) continue
-    try {
-      host.lasting.remove(fileOf(name, cause))
-      host.sinceBoot.remove(fileOf(name, cause))
-    } catch {
-      void host.sinceBoot.write(fileOf(name, cause), '') // hides the file that cannot be removed
-    }
+  for (const cause of causesThat(true, state)) forgetCause(host, name, cause)
+}
+
+export function forgetCause(host: Files, name: string, cause: Cause): void {
+  if (!hasCause(host, name, cause)) return
+  try {
+    host.lasting.remove(fileOf(name, cause))
+    host.sinceBoot.remove(fileOf(name, cause))
+  } catch {
+    void host.sinceBoot.write(fileOf(name, cause), '') // hides the file that cannot be removed
   }
 }
+
+export const hasCause = (host: Files, name: string, cause: Cause): boolean => detailsOf(host, name, cause) !== undefined
 
 /** Why the copy must not become primary although DRBD may allow it; undefined: there is no such reason. */
 export function whyBehind(

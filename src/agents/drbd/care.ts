@@ -29,10 +29,14 @@ export interface CopyCareOptions extends CopyWatcher {
    * the state of DRBD is unknown.
    */
   copies(group: GroupName): readonly (readonly [string, DrbdState | undefined])[]
+  /** The DRBD resources of a group while the state of DRBD is unknown: its module is not loaded, or `drbdsetup` does not run. */
+  unknownCopies(group: GroupName): readonly string[]
   /** Marks this node's copy of the DRBD resource `name` as outdated, so that DRBD refuses to make it primary. Never rejects. */
   outdate(group: GroupName, name: string): Promise<Outcome>
-  /** Bars this node's copy if it differs from that of the primary. Never rejects. */
+  /** Bars this node's copy if it differs from that of the primary, or if DRBD does not say. Never rejects. */
   checkCopy(group: GroupName, name: string): Promise<Outcome>
+  /** Whether the last check has got no answer, perhaps before a restart. */
+  awaitsCheck(name: string): boolean
   /** Lets programs write again to a copy that DRBD has frozen. */
   resume(name: string): Promise<Outcome>
   /** Makes the writes fail that wait on a frozen primary, so that its group can be stopped. */
@@ -48,6 +52,8 @@ const lookEveryMs = 500
  * If the other node still sends heartbeats this long after DRBD lost the connection, it is alive, and only replication is broken.
  */
 const afterMs = 1_000
+/** After a boot, the state of DRBD is unknown for a few seconds. */
+const unknownMs = 10_000
 /** If a copy could not be marked as outdated, this node tries again after this time. */
 const retryMs = 10_000
 /**
@@ -111,23 +117,25 @@ export function watchCopies(options: CopyCareOptions): () => void {
         await giveWay(group, name, state)
         await check(group, name, state)
       }
+      for (const name of options.unknownCopies(group)) await judge(group, name, undefined, true)
       const is = copies.some(([name, state]) => (state === undefined ? down.has(name) : diskOf(state) === 'Outdated'))
       cluster.report(group, 'outdated', is)
     }
     if (!ended) cancel = clock.after(lookEveryMs, look)
   }
 
-  async function judge(group: GroupName, name: string, state: DrbdState | undefined): Promise<void> {
+  async function judge(group: GroupName, name: string, state: DrbdState | undefined, isUnknown = false): Promise<void> {
     if (state !== undefined && !getsNoUpdates(state)) {
       for (const forgotten of [since, tried, down]) forgotten.delete(name)
       return
     }
     const sinceMs = since.get(name) ?? clock.nowMs()
     since.set(name, sinceMs)
-    const holder = cluster.holderAfter(group, sinceMs + afterMs)
+    const holder = cluster.holderAfter(group, sinceMs + (isUnknown ? unknownMs : afterMs))
     const last = tried.get(name)
     if (holder === undefined || last?.ok || (last && clock.nowMs() < last.atMs + retryMs)) return
     if (state !== undefined && (reaches(state, holder) || mayBeHeir(name, state, holder))) return
+    if (isUnknown && !cluster.writesAlone(holder)) return
     const outcome = await options.outdate(group, name)
     tried.set(name, { ok: outcome.ok, atMs: clock.nowMs() })
     if (outcome.ok && state === undefined) down.add(name)
@@ -190,6 +198,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
 
   async function check(group: GroupName, name: string, state: DrbdState | undefined): Promise<void> {
     if (state === undefined || !isNine(state) || state.role === 'Primary') return void unchecked.delete(name)
+    if (!unchecked.has(name) && options.awaitsCheck(name)) unchecked.set(name, clock.nowMs() + checkAfterMs)
     const isDue = clock.nowMs() >= (unchecked.get(name) ?? Number.POSITIVE_INFINITY)
     if (!followsPrimary(state)) {
       if (!reachesAllCopies(state) || unchecked.has(name)) unchecked.set(name, clock.nowMs() + checkAfterMs)

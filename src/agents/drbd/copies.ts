@@ -4,11 +4,11 @@ import type { Bound } from '../base/agent.ts'
 import type { Copies } from '../base/copies.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
-import { forgetBehind, whyBehind } from './behind.ts'
+import { forgetBehind, hasCause, whyBehind } from './behind.ts'
 import { type CopyCareOptions, watchCopies } from './care.ts'
 import { drbdPackage, explainFailure } from './commands.ts'
 import type { Options } from './config.ts'
-import { drbdEvents, everything } from './events.ts'
+import { currentState, drbdEvents, everything } from './events.ts'
 import { readConfig } from './readiness.ts'
 import { type DrbdProblem, problemOf, reportOf, stuckProblem, whyNoMove, whyNoTakeOver } from './report.ts'
 import { type DrbdNames, type DrbdState, describe, isFrozen, isNine, isUp } from './state.ts'
@@ -48,12 +48,12 @@ export function drbdCopies(
       if (!namesOf(all, known).includes(name)) return
       optionsOf(name) // to have them at hand when a status is wanted
       if (!isFrozen(events.states().get(name))) stuck.delete(name)
-      forgetBehind(host, name, events.states().get(name))
+      forgetBehind(host, name, currentState(events, name))
     })
 
   const behindOf = (some: readonly DrbdBound[]): readonly DrbdProblem[] =>
     namesOf(some, known).flatMap(name => {
-      const behind = whyBehind(host, name, events.states().get(name))
+      const behind = whyBehind(host, name, currentState(events, name))
       return behind === undefined ? [] : { level: 'error', code: 'DRBD', ...behind }
     })
 
@@ -147,8 +147,10 @@ export function drbdCopies(
         ...watcher,
         groups: replicated,
         copies,
+        unknownCopies: group => (events.following ? [] : namesOf(under(group), known)),
         outdate: inTurn('outdate'),
         checkCopy: inTurn('checkCopy'),
+        awaitsCheck: name => hasCause(host, name, 'unchecked'),
         resume,
         giveUp,
         hasNoHeir,

@@ -26,7 +26,7 @@ import {
 import { readResources } from './config.ts'
 import { type DrbdBound, drbdCopies } from './copies.ts'
 import { drbdFacts } from './devices.ts'
-import { drbdEvents, everything } from './events.ts'
+import { currentState, drbdEvents, everything } from './events.ts'
 import { adviceFor, drbdReadiness } from './readiness.ts'
 import type { DrbdProblem } from './report.ts'
 import { bringAllUp, checkCopy, outdate, startOne } from './start.ts'
@@ -295,8 +295,7 @@ export function newMonitor(): DrbdMonitor {
  * or if the resource is not primary on this node.
  */
 function lastHeard({ host }: DrbdOperation, name: string): Seen | undefined {
-  const events = host.use(drbdEvents)
-  const state = events.following ? events.states().get(name) : undefined
+  const state = currentState(host.use(drbdEvents), name)
   const seen = judgeState(name, isUp(state) ? state : undefined)
   return seen.status === 'stopped' ? undefined : seen
 }

@@ -14,6 +14,10 @@ export interface DrbdFollower {
   close(): void
 }
 
+/** Undefined also while `drbdsetup events2` does not run: an old state proves nothing. */
+export const currentState = (events: DrbdFollower, name: string): DrbdState | undefined =>
+  events.following ? events.states().get(name) : undefined
+
 /** Stands for all resources if it is passed to `follow` as the name. No resource can have this name. */
 export const everything = '*'
 

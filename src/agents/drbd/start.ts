@@ -6,7 +6,7 @@ import type { Outcome } from '../../common/types.ts'
 import { ownMs } from '../../system/clock.ts'
 import type { Ran } from '../../system/ran.ts'
 import { done, failed, failedBy, failedWith } from '../base/results.ts'
-import { followsPrimary, forgetBehind, rememberBehind, whyBehind } from './behind.ts'
+import { followsPrimary, forgetBehind, forgetCause, rememberBehind, whyBehind } from './behind.ts'
 import {
   type DrbdOperation,
   exitCodeOf,
@@ -16,7 +16,7 @@ import {
   setRole,
   waitForChange,
 } from './commands.ts'
-import { drbdEvents, isApart, splitsInLog } from './events.ts'
+import { currentState, drbdEvents, isApart, splitsInLog } from './events.ts'
 import { mayPromote, peerTimeoutMs } from './readiness.ts'
 import { progressOf, quorumAdvice, sayProgress } from './report.ts'
 import { type DrbdState, diskOf, isClient, lacksQuorum, lostVolumes, primaryPeer, reachesAllCopies } from './state.ts'
@@ -266,7 +266,7 @@ export async function outdate(operation: DrbdOperation, name: string): Promise<O
   if (outcome.ok) return outcome
   const { host } = operation
   await rememberBehind(host, name, 'behind', outcome.why)
-  forgetBehind(host, name, host.use(drbdEvents).states().get(name)) // the copy may have caught up meanwhile
+  forgetBehind(host, name, currentState(host.use(drbdEvents), name)) // the copy may have caught up meanwhile
   return outcome
 }
 
@@ -276,14 +276,19 @@ export async function outdate(operation: DrbdOperation, name: string): Promise<O
  */
 export async function checkCopy(operation: DrbdOperation, name: string): Promise<Outcome> {
   const seen = await readState(operation, name, '--statistics')
-  if ('unknown' in seen) return failed(seen.unknown)
+  const { host } = operation
+  if ('unknown' in seen) {
+    await rememberBehind(host, name, 'unchecked', seen.unknown)
+    return failed(seen.unknown)
+  }
   const primary = seen.state && followsPrimary(seen.state) ? primaryPeer(seen.state) : undefined
-  if (primary === undefined || ![...primary.volumes.values()].some(({ differs }) => differs)) return done
-  const why = `after the connection to ${primary.peer} came back, DRBD counted blocks that are out of sync, and did not copy them`
-  await rememberBehind(operation.host, name, 'differs', why)
-  operation.host.note(
-    `${operation.resource}: ${name} on this node lacks data: ${why}; to see what to do, type: tandem status`,
-  )
+  if (primary === undefined) return done
+  if ([...primary.volumes.values()].some(({ differs }) => differs)) {
+    const why = `after the connection to ${primary.peer} came back, DRBD counted blocks that are out of sync, and did not copy them`
+    await rememberBehind(host, name, 'differs', why)
+    host.note(`${operation.resource}: ${name} on this node lacks data: ${why}; to see what to do, type: tandem status`)
+  }
+  forgetCause(host, name, 'unchecked')
   return done
 }
 

@@ -77,6 +77,38 @@ test('a copy that is down is outdated by drbdadm', async () => {
   expect(node.copies.problems()).toEqual([])
 })
 
+describe('a copy whose state is unknown, because drbdsetup does not run', () => {
+  async function unknownFor(ms: number, writesAlone: boolean) {
+    const node = waitingNode(well)
+    const follow = (following: boolean) => Object.assign(node.host.use(drbdEvents), { following })
+    follow(false)
+    node.answers.set('drbdsetup events2', () => ({ code: 127, output: '' }))
+    const holderAfter = (_: string, afterMs: number) => (node.clock.nowMs() > afterMs ? 'alpha' : undefined)
+    const cluster = { report: () => {}, holderAfter, writesAlone: () => writesAlone } as never
+    const end = node.copies.watch({ clock: node.clock, cluster, say: () => {}, unreplicated: () => {} })
+    await node.clock.advance(ms)
+    end()
+    node.show(well) // each end of drbdsetup is announced, with the old state
+    return { ...node, follow }
+  }
+
+  test('is barred if the other node writes alone, until it has caught up', async () => {
+    const node = await unknownFor(15_000, true)
+    expect(node.copies.lacking(web)).toContain('lacks data that the peer has written')
+    node.follow(true)
+    node.show(well)
+    expect(node.copies.problems()).toEqual([])
+  })
+
+  test.each([
+    ['the other node has a connected copy', 15_000, false],
+    ['the module is just being loaded', 5_000, true],
+  ])('is left alone if %s', async (_what, ms, writesAlone) => {
+    const node = await unknownFor(ms, writesAlone)
+    expect([node.outdatings(), node.copies.problems()]).toEqual([[], []])
+  })
+})
+
 describe('a copy that could not be outdated', () => {
   const barred = /r0 on this node lacks data .* could not mark it as outdated/
 
@@ -170,12 +202,20 @@ describe('a copy that has connected again', () => {
       return output === undefined ? { code: 20, output: '' } : { code: 0, output }
     })
     const cluster = { report: () => {}, holderAfter: () => undefined } as never
-    const end = node.copies.watch({ clock: node.clock, cluster, say: () => {}, unreplicated: () => {} })
+    const watch = () => node.copies.watch({ clock: node.clock, cluster, say: () => {}, unreplicated: () => {} })
+    const end = watch()
     await node.clock.advance(1_000)
     show(inStep)
     await node.clock.advance(15_000)
     end()
-    return { ...node, show, asked }
+    /** As after a restart of the daemon. */
+    async function watchAnew(next: string) {
+      counts = next
+      const end = watch()
+      await node.clock.advance(15_000)
+      end()
+    }
+    return { ...node, show, asked, watchAnew }
   }
 
   test('is barred if DRBD counts blocks that it has not copied', async () => {
@@ -207,6 +247,17 @@ describe('a copy that has connected again', () => {
 
   test('is checked again if DRBD does not answer', async () =>
     expect((await afterReconnect(undefined)).asked()).toBe(2))
+
+  test.each([
+    ['out-of-sync:0', /^$/],
+    ['out-of-sync:24', barred],
+  ])('is barred until DRBD answers, also across a restart: %s', async (count, then) => {
+    const node = await afterReconnect(undefined)
+    expect(node.copies.problems()).toMatchObject([{ level: 'error', text: expect.stringContaining('may lack data') }])
+    expect(node.copies.lacking(web)).toContain('may lack data')
+    await node.watchAnew(missed.replace('out-of-sync:24', count))
+    expect(node.copies.lacking(web) ?? '').toMatch(then)
+  })
 
   test('is not checked if it was never apart, so the findings of a verify do not bar it', async () =>
     expect((await afterReconnect(missed, inStep)).asked()).toBe(0))
