@@ -1,5 +1,5 @@
 /** Finds the agent for a resource in haresources: a built-in agent, a script, an OCF agent or a systemd unit. */
-import { usualTurnMs } from '../common/fenceTurn.ts'
+import { servesUnheardMs } from '../common/fenceTurn.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { type Group, type GroupName, holdsNothing, type NodeId, type Resource } from '../common/types.ts'
 import type { ScriptFault } from '../config/inputs.ts'
@@ -196,9 +196,7 @@ export const bindContext = (
   isUnfenced: isUnfenced({ nodes, ...rest }),
   hasMajority: nodes.length > 2,
   servesUnheardMs:
-    nodes.length === 2 && rest.fences.size > 0
-      ? rest.timing.deadtimeMs + 2 * (rest.fenceTurnMs ?? usualTurnMs)
-      : undefined,
+    nodes.length === 2 && rest.fences.size > 0 ? servesUnheardMs(rest.timing.deadtimeMs, rest.fenceTurnMs) : undefined,
   ...factsOf(group),
 })
 

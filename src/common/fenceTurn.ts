@@ -2,6 +2,9 @@
 
 export const usualTurnMs = 30_000
 
+/** A node that hears nothing may serve this long before the other one switches it off. */
+export const servesUnheardMs = (deadtimeMs: number, turnMs = usualTurnMs): number => deadtimeMs + 2 * turnMs
+
 /** A working power switch carries out an order within this time, even if its program has been ended. */
 const switchMs = 1_000
 /** Fence programs get their time limits in whole seconds, so each fence line may lose this much of its share of a turn. */

@@ -209,6 +209,15 @@ describe('tandem setup --disk', needs(...forStandIns), () => {
     await expectPair()
   })
 
+  test('an undo does not say that a service runs that was stopped before', async () => {
+    await open()
+    await alpha.sh('systemctl stop shop')
+    const { err } = await type({}, { way: 'a failure', step: 'alpha: move the original' })
+    expect(err.replace(/\s+/g, ' ')).toContain('but the service does not run; to start it, type "systemctl start shop"')
+    await alpha.sh('systemctl start shop')
+    await expectNewestData()
+  })
+
   test('--undo after a power cut brings back what was there', async () => {
     await open()
     const before = await traces()

@@ -12,7 +12,7 @@ import { firstSyncSteps, serveStep, serves } from './firstSync.ts'
 import type { Pair } from './networks.ts'
 import { type Outline, removeRecord, type SetupRecord, saveRecord, undoOn } from './record.ts'
 import { askStatus, fenceTestStep, startStep, waitStep } from './start.ts'
-import { type Problem, runSteps, type Step, script } from './steps.ts'
+import { type Problem, printedLines, runSteps, type Step, script } from './steps.ts'
 
 export interface Run {
   readonly terminal: Terminal
@@ -36,7 +36,9 @@ const again = 'type the same command again'
 export async function carryData(pair: Pair, steps: DataSteps, first: SetupRecord, run: Run): Promise<Problem> {
   const here = pair[0].remote
   let record = first
-  const note = async ({ node, says, undoScript }: Step): Promise<Problem> => {
+  let hasErased = false
+  const note = async ({ node, says, undoScript, erases = false }: Step): Promise<Problem> => {
+    hasErased ||= erases
     if (undoScript === undefined) return undefined
     record = { ...record, undo: [...record.undo, { node, says, script: undoScript }] }
     return saveRecord(here, record)
@@ -48,8 +50,19 @@ export async function carryData(pair: Pair, steps: DataSteps, first: SetupRecord
     (await script(pair[1].remote, ':')) ?? saveRecord(here, { ...first, isHandedOver: true })
   const why = early ?? (await runSteps(steps.stopped, run.terminal, run.interrupt, note)) ?? (await handOver())
   if (why === undefined) return finish(pair, first.outline, run, stoppedMs)
-  const erased = record.undo.some(({ says }) => says.startsWith('ERASE')) ? ', and what was erased is gone' : ''
-  return `${why}\n${(await undoAll(here, record, run)) ?? `All changes were undone; only new packages and their accounts stay${erased}. The service runs on ${here.name} as before, on its newest data.`}`
+  const erased = hasErased ? ', and what was erased is gone' : ''
+  return `${why}\n${(await undoAll(here, record, run)) ?? `All changes were undone; only new packages and their accounts stay${erased}. ${await sayUndone(here, record.outline)}`}`
+}
+
+/** Whether the service runs, after the steps of this host are undone. */
+export async function sayUndone(here: Remote, { units, database }: Outline): Promise<string> {
+  const all = [...units, ...(database?.unit === undefined ? [] : [database.unit])]
+  const stopped = await printedLines(here, 'for unit; do systemctl -q is-active "$unit" || echo "$unit"; done', all)
+  const inPlace = `The newest data are in their old place on ${here.name}`
+  if (typeof stopped === 'string' || all.length === 0) return `${inPlace}.`
+  return stopped.length === 0
+    ? `The service runs on ${here.name} as before, on its newest data.`
+    : `${inPlace}, but the service does not run; to start it, type "systemctl start ${stopped.join(' ')}".`
 }
 
 /** This host comes first: its service needs no other host to run again. Returns what is left, and what to type. */
@@ -69,7 +82,7 @@ export async function undoAll(
     const remote = await reach(name)
     ;[left, problem] = typeof remote === 'string' ? [left, remote] : await undoOn(remote, here, left, terminal)
     if (problem !== undefined)
-      return `${problem}\nThe service runs on ${here.name} as before, on its newest data. Steps on ${name} are still to be undone: when ${name} works again, ${again}.`
+      return `${problem}\n${await sayUndone(here, record.outline)} Steps on ${name} are still to be undone: when ${name} works again, ${again}.`
   }
   return removeRecord(here)
 }

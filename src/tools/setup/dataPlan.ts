@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import { span } from '../../common/duration.ts'
-import { usualTurnMs } from '../../common/fenceTurn.ts'
+import { servesUnheardMs } from '../../common/fenceTurn.ts'
 import { listed } from '../../common/words.ts'
 import { isReliable } from '../../config/watchdog.ts'
 import { watchdogFacts } from '../../files/watchdogFacts.ts'
@@ -159,7 +159,7 @@ export async function planData(
       units: [...services.units],
       hasSwitches: data.hasSwitches,
       ...(disk && { disk: disk.outline }),
-      ...(database && { database: { port: database.server.port } }),
+      ...(database && { database: { port: database.server.port, unit: database.server.unit } }),
     },
     mayUndo: disk?.mayUndo,
     aboutStop: `Clients cannot use ${stopped} for about ${span(Math.ceil(stopMs / 5_000) * 5)}, plus the time that a restart usually takes. The long copies run before and after that pause.`,
@@ -289,7 +289,8 @@ async function planDatabase({ pair, answers, data }: Site) {
   const places = network.map(
     ({ address, family }, at) => `${pair[at]!.name}=${family === 6 ? `[${address}]` : address}`,
   )
-  const servesMs = timesOf.usual.deadtimeMs + (data.hasSwitches ? 2 * usualTurnMs : 0)
+  const { deadtimeMs } = timesOf.usual
+  const servesMs = data.hasSwitches ? servesUnheardMs(deadtimeMs) : deadtimeMs
   const start: Step = {
     node: there.name,
     says: `start ${server.unit}`,

@@ -7,7 +7,7 @@ import type { Remote } from '../../remote/remote.ts'
 import { holdSignals } from '../../system/holdSignals.ts'
 import { failOn, wrap } from '../../system/terminal.ts'
 import type { Answers } from './answers.ts'
-import { carryData, finish, type Run, sayHandedOver, undoAll } from './carryData.ts'
+import { carryData, finish, type Run, sayHandedOver, sayUndone, undoAll } from './carryData.ts'
 import type { DataAnswers } from './dataAnswers.ts'
 import { serverUnit } from './database.ts'
 import type { DataPlan } from './dataPlan.ts'
@@ -101,7 +101,7 @@ export async function goOn(here: Machine, record: SetupRecord, session: Session)
   if (!record.isHandedOver) {
     const left = await guarded(record, session, run => undoAll(here.remote, record, run))
     if (left !== undefined) return fail(left)
-    terminal.out(`That setup is undone. The service runs on ${here.name} as before, on its newest data.\n`)
+    terminal.out(`That setup is undone. ${await sayUndone(here.remote, record.outline)}\n`)
     return flags.undo ? exit.done : undefined
   }
   if (here.nodes === undefined) {

@@ -244,6 +244,7 @@ export function awaitCopyStep({ remote, name }: Machine, { version }: Server, ma
   return {
     node: name,
     says: `${mayErase ? 'ERASE all its databases for good; ' : ''}delete the binary log, and keep this database from becoming the primary before it has its copy`,
+    erases: mayErase,
     async run() {
       const names = await query(remote, ownDatabases)
       if (typeof names === 'string') return names

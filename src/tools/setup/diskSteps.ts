@@ -58,6 +58,7 @@ export function resourceStep(machine: Machine, disk: Disk, { resource, uuid }: N
   return {
     node: name,
     says: `${erases}make the DRBD resource ${resource.name} on ${disk.device}`,
+    erases: erases !== '',
     async run() {
       // The question before the steps may have waited for hours.
       const now = await lookAtDisk(machine, disk.device)

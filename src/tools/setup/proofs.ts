@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { askAndShow } from '../../cli/frame/client.ts'
 import { tenths } from '../../common/duration.ts'
 import { exit } from '../../common/exitCodes.ts'
-import { advisedTurnMs, usualTurnMs } from '../../common/fenceTurn.ts'
+import { advisedTurnMs, servesUnheardMs, usualTurnMs } from '../../common/fenceTurn.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { longestGapMs } from '../../features/drill/clientProbe.ts'
@@ -87,7 +87,7 @@ async function writeTurn({ here, other, reach, terminal }: Offer): Promise<Probl
   const programs = new Set([...haCf.matchAll(/^fence \S+ (\S+)/gm)].map(([, program]) => program))
   if (turnMs === usualTurnMs || programs.size > 1 || /^fence_turn/m.test(haCf)) return undefined
   const line = `fence_turn ${turnMs / 1_000}`
-  const newIni = agentsIni?.replace(/^semi_sync_timeout.*/m, semiSyncLine(deadtimeMs + 2 * turnMs))
+  const newIni = agentsIni?.replace(/^semi_sync_timeout.*/m, semiSyncLine(servesUnheardMs(deadtimeMs, turnMs)))
   const files = [
     {
       path: paths[0]!,

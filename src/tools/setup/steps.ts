@@ -22,6 +22,8 @@ export interface Step {
    * wholly, partly or not at all, and also a second time.
    */
   readonly undoScript?: string
+  /** It destroys data that the user has given up. No undo brings them back. */
+  readonly erases?: boolean
 }
 
 /** For a step that starts or stops a service. */
