@@ -7,7 +7,7 @@ import { type Pair, whyNotRecorded } from './pair.ts'
 
 const inDatabase = (what: string): string => `as an administrator of the database, ${what}`
 
-/** By the words of the server. The last row is for all other errors of a login. */
+/** By the words of the server. */
 const cures: readonly (readonly [RegExp, (login: { readonly user: string }) => string])[] = [
   [/too many conn|max_\w*connections|exceeded the/i, () => inDatabase('end idle sessions, or raise that limit')],
   [
@@ -31,7 +31,10 @@ export function cureOfError(error: string, login: Login, node: string): Advised 
   const cure = cures.find(([words]) => words.test(error))?.[1]
   if (cure !== undefined) return advise(cure({ user }))
   const what = /certificate|TLS|SSL/.test(error) ? 'the files for TLS' : `the password of ${user}`
-  return advise(toType(`correct ${what} in ${place} on each node; then`, 'tandem reload', node))
+  const doubt = /certificate|TLS|SSL|access denied/i.test(error)
+    ? ''
+    : 'look for the cause in the log of the database server; if it refuses the login, '
+  return advise(toType(`${doubt}correct ${what} in ${place} on each node; then`, 'tandem reload', node))
 }
 
 const fileOf = ({ settings }: Pair): string => `mysqlrole-${settings.name}.seen`
