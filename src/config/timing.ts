@@ -228,6 +228,13 @@ export function mustStopWhenIsolated(nodes: readonly NodeId[], pinged: boolean):
   return nodes.length > 2 || (nodes.length === 2 && pinged)
 }
 
+/** Whether that stop must end before `deadtime`. With power switches, no node takes over before the other one is off. */
+export const racesTakeover = (settings: {
+  readonly nodes: readonly NodeId[]
+  readonly pings: readonly unknown[]
+  readonly fences: ReadonlyMap<NodeId, unknown>
+}): boolean => settings.fences.size === 0 && mustStopWhenIsolated(settings.nodes, settings.pings.length > 0)
+
 /**
  * Checks whether a node that is cut off from the others stops its resources, which takes `stopMs`, before the others take over. If
  * so, returns undefined. Otherwise returns by how much the node is late, and what to write in ha.cf.

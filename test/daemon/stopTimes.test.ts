@@ -7,7 +7,13 @@ import { alpha, beta, groups, web } from './cores.ts'
 const stopped = (tookMs: number, ...resources: string[]): HistoryRecord =>
   ({ atMs: 1_000 + tookMs, job: { op: 'stop', resources, beganAtMs: 1_000, ok: true } }) as unknown as HistoryRecord
 const timing: Timing = { keepaliveMs: 1_000, warntimeMs: 5_000, deadtimeMs: 10_000, initdeadMs: 10_000 }
-const settings = { groups, nodes: [alpha, beta], pings: [{ name: 'router', addresses: ['router'] }], timing }
+const settings = {
+  groups,
+  nodes: [alpha, beta],
+  pings: [{ name: 'router', addresses: ['router'] }],
+  timing,
+  fences: new Map(),
+}
 
 test('a stop that takes longer than the timing allows is reported with a better timing; a quick one is not', () => {
   const times = newStopTimes()
@@ -27,6 +33,12 @@ test('a stop that takes longer than the timing allows is reported with a better 
   expect(times.problems(long)).toMatchObject([
     { fix: expect.stringMatching(/deadtime 21 and warntime 10 .*, or warntime 9$/) },
   ])
+})
+
+test('nothing is reported with power switches, because no node takes over before this one is off', () => {
+  const times = newStopTimes()
+  times.add(stopped(20_000, 'web'))
+  expect(times.problems({ ...settings, fences: new Map([[alpha, []]]) })).toEqual([])
 })
 
 test('a drain does not count, because a node that is cut off leaves it out', () => {

@@ -6,7 +6,7 @@ import { exactSeconds } from '../../common/duration.ts'
 import { endsWithLease } from '../../common/lease.ts'
 import type { Group } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
-import { lateStop, mustStopWhenIsolated } from '../../config/timing.ts'
+import { lateStop, racesTakeover } from '../../config/timing.ts'
 import type { HistoryRecord, RecordQuery } from '../../protocol/record.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 
@@ -15,7 +15,7 @@ export interface StopTimes {
   /** How long the group needs to stop, in milliseconds; undefined: one of its resources was never stopped here. */
   of(group: Group): number | undefined
   /** Warnings about groups that stop too slowly for the present warntime and deadtime. */
-  problems(settings: Pick<Settings, 'groups' | 'nodes' | 'pings' | 'timing'>): readonly StatusProblem[]
+  problems(settings: Pick<Settings, 'groups' | 'nodes' | 'pings' | 'fences' | 'timing'>): readonly StatusProblem[]
 }
 
 /** Selects the records of stops in the history. */
@@ -41,8 +41,8 @@ export function newStopTimes(): StopTimes {
       if (first !== undefined) note(first, atMs - job.beganAtMs - (job.drainMs ?? 0))
       for (const other of others) note(other, 0)
     },
-    problems({ groups, nodes, pings, timing }) {
-      if (!mustStopWhenIsolated(nodes, pings.length > 0)) return []
+    problems({ groups, timing, ...rest }) {
+      if (!racesTakeover(rest)) return []
       return groups.flatMap(group => {
         if (endsWithLease(group, timing)) return []
         const [name, stopMs] = [group.name, knownMs(group)]

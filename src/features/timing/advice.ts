@@ -12,6 +12,7 @@ import {
   deadtimeForStop,
   deletionMs,
   mustStopWhenIsolated,
+  racesTakeover,
 } from '../../config/timing.ts'
 import { agreedGraceMs } from '../../membership/grace.ts'
 import type { Need, PeerTiming, TimingReport } from '../../protocol/timing.ts'
@@ -62,9 +63,10 @@ export function timingReport(
     nodes,
     witness,
     pings,
+    fences,
     timing,
     groups,
-  }: Pick<Settings, 'self' | 'nodes' | 'witness' | 'pings' | 'timing' | 'groups'>,
+  }: Pick<Settings, 'self' | 'nodes' | 'witness' | 'pings' | 'fences' | 'timing' | 'groups'>,
   days: readonly Day[],
   stopMs: (group: Group) => number | undefined,
   ping: { readonly gapMs: number; readonly isTooPoor: boolean } = { gapMs: 0, isTooPoor: false },
@@ -79,7 +81,7 @@ export function timingReport(
   const worstDay = days.findLast(day => managerMs > 0 && day.managerDelayMs === managerMs)
 
   const stopsAlone = mustStopWhenIsolated(nodes, pings.length > 0) && self !== witness
-  const stops = (stopsAlone ? groups : [])
+  const stops = (racesTakeover({ nodes, pings, fences }) ? groups : [])
     .filter(group => group.homes.includes(self) && !endsWithLease(group, timing))
     .map(group => ({ group: group.name, ms: stopMs(group) }))
   const [slowest] = stops.toSorted((a, b) => (b.ms ?? 0) - (a.ms ?? 0))

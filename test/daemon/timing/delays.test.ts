@@ -18,7 +18,7 @@ function open({ longGrace = true, exactLease = true } = {}) {
     initdeadMs: 8_000,
     ...(exactLease && { exactLease }),
   }
-  const settings = { self: 'alpha', nodes: ['alpha', 'beta'], pings: [], groups: [], timing }
+  const settings = { self: 'alpha', nodes: ['alpha', 'beta'], pings: [], fences: new Map(), groups: [], timing }
   const state = { config: { timing }, members: { peers: new Map([['beta', { report: { longGrace } }]]) } }
   const node = { state: () => state, pingGaps: () => undefined }
   const said: string[] = []

@@ -59,7 +59,7 @@ const report = ({
   times = timing,
 } = {}) =>
   timingReport(
-    { self: alpha, nodes: [alpha, beta], pings, timing: times, groups },
+    { self: alpha, nodes: [alpha, beta], pings, fences: new Map(), timing: times, groups },
     meter.days(days, times.keepaliveMs),
     () => stopMs,
   )
