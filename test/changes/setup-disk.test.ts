@@ -322,6 +322,7 @@ describe('tandem setup --disk', needs(...forStandIns), () => {
       '--erase alpha=/dev/shared',
     ],
     ['a partition table', 'alpha', partitionTable, {}, 'it has a partition table'],
+    ['sectors of another size', 'beta', 'losetup --sector-size 4096 /dev/shared', {}, 'on beta has sectors of 4096'],
     ['old data of DRBD', 'beta', 'drbdadm create-md', {}, 'it has data of DRBD'],
     ['another uid', 'beta', 'sed -i s/:777:777:/:778:777:/ /etc/passwd', {}, 'on beta, shop has the uid 778'],
     ['a gid that is taken', 'beta', 'sed -i s/^shop:/other:/ /etc/group', {}, 'the gid 777 belongs to other'],

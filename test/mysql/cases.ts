@@ -403,6 +403,66 @@ export const cases: readonly Case[] = [
     }),
   },
   {
+    name: 'what a dump leaves out: a rebuild rounds no FLOAT without the option',
+    run: onPair(async pair => {
+      const { primary, replica } = pair
+      await primary.server.run(
+        'CREATE TABLE app.places (id INT PRIMARY KEY, `the size` FLOAT, north FLOAT(10,6), exact DOUBLE)',
+        'INSERT INTO app.places VALUES (1, 19.99, 52.520007, 1e0/3), (2, NULL, -13.404954, 0), (3, 1e30, 0, 0)',
+        'CREATE VIEW app.thirds AS SELECT CAST(exact AS FLOAT) AS third FROM app.places',
+      )
+      await reseedOk(replica)
+      const sum = 'SELECT CONCAT(CAST(`the size` AS DOUBLE), CAST(north AS DOUBLE), exact) FROM app.places WHERE id = 1'
+      assert.equal(await replica.server.value(sum), await primary.server.value(sum))
+      await primary.server.run('INSERT INTO app.places VALUES (4, 1234567, 0, 0)')
+      await assertReseedRefused(pair, /`app`.`places`.`the size` .*--round-floats/s)
+      assert.ok('from' in (await replica.reseed({ roundFloats: true })))
+    }),
+  },
+  {
+    name: 'what a dump leaves out: a rebuild copies the history of a table',
+    only: /^mariadb/,
+    run: onPair(async pair => {
+      const { primary, replica } = pair
+      await primary.server.run(
+        'CREATE TABLE app.prices (id INT PRIMARY KEY, cents INT) WITH SYSTEM VERSIONING',
+        'INSERT INTO app.prices VALUES (1, 1), (2, 2)',
+        'UPDATE app.prices SET cents = 9 WHERE id = 1',
+        'DELETE FROM app.prices WHERE id = 2',
+      )
+      await reseedOk(replica)
+      const all = 'SELECT GROUP_CONCAT(cents, row_start ORDER BY cents) FROM app.prices FOR SYSTEM_TIME ALL'
+      assert.equal(await replica.server.value(all), await primary.server.value(all))
+      await primary.server.run(
+        'CREATE TABLE app.exact (a BIGINT UNSIGNED AS ROW START, b BIGINT UNSIGNED AS ROW END, id INT, PERIOD FOR SYSTEM_TIME(a, b)) WITH SYSTEM VERSIONING',
+      )
+      await assertReseedRefused(pair, /history of `app`.`exact`/)
+    }),
+  },
+  {
+    name: 'what a dump leaves out: a rebuild loads the plugins, functions and components of the primary',
+    run: onPair(async ({ primary, replica }) => {
+      const [installs, proof] = isMysql()
+        ? [
+            [
+              "INSTALL PLUGIN mysql_no_login SONAME 'mysql_no_login.so'",
+              "INSTALL COMPONENT 'file://component_validate_password'",
+              "CREATE FUNCTION service_release_locks RETURNS INT SONAME 'locking_service.so'",
+            ],
+            "SELECT CONCAT(@@validate_password.length, service_release_locks('a'), COUNT(*)) FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'mysql_no_login'",
+          ]
+        : [
+            ["INSTALL SONAME 'auth_ed25519'"],
+            "SELECT COUNT(*) FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'ed25519'",
+          ]
+      await primary.server.run('SET sql_log_bin=0', ...installs)
+      for (const _ of ['first', 'again']) {
+        await reseedOk(replica)
+        assert.equal(await replica.server.value(proof), await primary.server.value(proof))
+      }
+    }),
+  },
+  {
     name: 'a rebuild copies a row that is larger than max_allowed_packet of the replica',
     run: onPair(async ({ primary, replica }) => {
       await primary.server.run("INSERT INTO app.large (text) VALUES (REPEAT('x', 3000000))")

@@ -86,7 +86,7 @@ describe('tandem setup --database', {
           await lab.sh(host, 'ip route add default via 10.77.0.254; systemctl is-system-running --wait || :')
         },
       },
-      command,
+      `${command} --round-floats`,
       step,
       way,
     )
@@ -116,6 +116,11 @@ describe('tandem setup --database', {
     await sql('n1', 'ALTER TABLE shop.visits ENGINE=InnoDB')
   })
 
+  test('refuses numbers that a dump would round', async () => {
+    await sql('n1', 'CREATE TABLE shop.sizes (bytes FLOAT); INSERT INTO shop.sizes VALUES (1234567)')
+    expect(await type(command)).toMatchObject({ code: 4, said: expect.stringMatching(/`bytes`.*--round-floats/s) })
+  })
+
   const breaks = steps.map((step, at) => ({ step, way: ways[at % ways.length]! }))
 
   test.for(isLong ? breaks.slice(1) : [breaks[7]!])('$way at $step loses no row', async ({ step, way }) => {
@@ -126,7 +131,7 @@ describe('tandem setup --database', {
   })
 
   test('the command finishes the pair, and its drill loses no write', async () => {
-    const { code, said } = await type(`${command} --prove`)
+    const { code, said } = await type(`${command} --round-floats --prove`)
     report(said)
     expect(code, said).toBe(0)
     expect(said).toMatch(/drill passed.*writes to the database were confirmed, and none is missing/s)

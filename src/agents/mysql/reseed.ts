@@ -5,6 +5,7 @@ import { pause } from '../../system/clock.ts'
 import type { Progress } from '../../system/progress.ts'
 import { type Copy, copyAll, findMissingPrivileges, prepareCopy, tryCopy, untilUnblocked } from './copy.ts'
 import { type DatabaseState, readState } from './databaseState.ts'
+import { installExtensions, tablesWithoutTransactions, toConvert, whyDumpDiffers } from './dumpLimits.ts'
 import { binlogState, formatGtids, hasReached, subtract } from './gtids.ts'
 import {
   execute,
@@ -21,7 +22,6 @@ import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from './repl
 import { forgetGaps } from './riskUpkeep.ts'
 import { DatabaseError, type Session } from './session.ts'
 import { quotedName, statementsFor, unsupported } from './statements.ts'
-import { tablesWithoutTransactions, toConvert } from './tableEngines.ts'
 
 export type Rebuilt =
   | { readonly from: string; readonly bytes: number; readonly tookMs: number }
@@ -33,6 +33,8 @@ export type Rebuilt =
 export interface ReseedOptions {
   /** Continue even if transactions that exist only on this node are lost. */
   readonly acceptDataLoss: boolean
+  /** Continue even if the dump rounds numbers of the type FLOAT. */
+  readonly roundFloats?: boolean | undefined
   /** Only report what would be done. */
   readonly dryRun: boolean
   tell(progress: Progress): void
@@ -42,7 +44,8 @@ export interface ReseedOptions {
  * Replaces the data of this database by a copy of the primary. Refuses this if the database accepts writes. Throws a DatabaseError.
  * If the copy fails half way, this database cannot be promoted unless an operator accepts the loss of data.
  */
-export function reseed(pair: Pair, { acceptDataLoss, dryRun, tell }: ReseedOptions): Promise<Rebuilt> {
+export function reseed(pair: Pair, options: ReseedOptions): Promise<Rebuilt> {
+  const { acceptDataLoss, dryRun, tell } = options
   const { node, resource } = pair
   return withOwn(pair, async session => {
     const own = await readState(session)
@@ -69,7 +72,7 @@ export function reseed(pair: Pair, { acceptDataLoss, dryRun, tell }: ReseedOptio
       }
     const copy = prepareCopy(pair, own, primary)
     if ('why' in copy) return copy
-    const obstacle = await findObstacle(pair, own, copy, tell)
+    const obstacle = await findObstacle(pair, own, copy, options)
     if (obstacle !== undefined) return { why: `${obstacle}; nothing has changed` }
     if (dryRun)
       return {
@@ -87,7 +90,7 @@ async function findObstacle(
   pair: Pair,
   own: DatabaseState,
   copy: Copy,
-  tell: ReseedOptions['tell'],
+  { tell, roundFloats = false }: ReseedOptions,
 ): Promise<string | undefined> {
   const [from, source] = copy.primary
   const [setting] = [[pair.node, own] as const, [from, source] as const].flatMap(([name, { cannotReplicate }]) =>
@@ -99,10 +102,14 @@ async function findObstacle(
     whyPasswordIsTooLong(pair.settings, own) ??
     (await tryReplicationLogin(pair, from)) ??
     (await findMissingPrivileges(pair, from)) ??
+    (await withDatabaseOf(pair, from, there => whyDumpDiffers(from, firstValues(there), roundFloats))) ??
     (await untilUnblocked(pair, copy, pair.settings.drainTimeoutMs, doing => tell({ doing }))) ??
     (await tryCopy(copy))
   )
 }
+
+const firstValues = (session: Session) => async (query: string) =>
+  (await session.query(query, [], 3_600_000)).map(row => String(Object.values(row)[0]))
 
 /** Finds the transactions that a rebuild would lose: neither the primary nor a saved file has them. */
 function lostTransactions({ memory }: Pair, own: DatabaseState, source: DatabaseState): string | undefined {
@@ -132,6 +139,7 @@ async function rebuild(
       await executeSlowly(pair, session, statements.stopReplica)
       await releaseCommits(pair, copy.primary)
       await executeSlowly(pair, session, ...statements.resetAll)
+      await withDatabaseOf(pair, from, there => installExtensions(there, session, own.flavour))
       await dropAll(session)
       await untilUnblocked(pair, copy, Number.POSITIVE_INFINITY, doing => tell({ doing }))
       const before = await withDatabaseOf(pair, from, checksums)

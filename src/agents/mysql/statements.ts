@@ -163,7 +163,7 @@ const mariadb: Statements = {
   ],
   readOnly: on => [[`SET GLOBAL read_only=${on ? 'ON' : 'OFF'}`]],
   resetAll: [['STOP SLAVE'], ['RESET SLAVE ALL'], ['RESET MASTER'], ["SET GLOBAL gtid_slave_pos=''"]],
-  dumpOptions: [...dumpAll, '--gtid', '--master-data=1'],
+  dumpOptions: [...dumpAll, '--gtid', '--master-data=1', '--dump-history'],
   dumpLocks: false,
   tlsOptions: tls =>
     tls === undefined ? ['--skip-ssl'] : ['--ssl', '--skip-ssl-verify-server-cert', ...fileOptions(tls)],

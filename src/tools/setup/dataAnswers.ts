@@ -11,6 +11,7 @@ export interface DataFlags {
   readonly disk?: readonly string[]
   readonly mount?: string
   readonly database?: boolean
+  readonly roundFloats?: boolean
   readonly erase?: readonly string[]
   readonly copyConfig?: string
   readonly fence: readonly string[]
@@ -33,6 +34,7 @@ export interface DataAnswers extends Protection {
   /** `devices` are in the order of the pair. */
   readonly disk?: { readonly devices: readonly string[]; readonly mount: string } | undefined
   readonly hasDatabase: boolean
+  readonly roundFloats: boolean
   /** What may be erased, each as NODE=DEVICE or NODE=databases. */
   readonly erased: readonly string[]
 }
@@ -44,6 +46,7 @@ export const wantsData = (flags: DataFlags): boolean => wantsDisk(flags) || flag
 /** Refuses options that would have no effect, or that contradict each other. */
 export function whyNotForData(flags: DataFlags): Problem {
   if (flags.mount !== undefined && !wantsDisk(flags)) return '--mount needs the option --disk DEVICE'
+  if (flags.roundFloats && !flags.database) return '--round-floats needs the option --database'
   if (wantsData(flags))
     return /^n/i.test(flags.data ?? '') ? '--data none contradicts --disk and --database; leave it out' : undefined
   if (flags.witness !== undefined)
@@ -75,7 +78,9 @@ export async function askForData(
   const stray = erased.find(word => !erasable.includes(word))
   if (stray !== undefined) return `--erase ${stray}: this command can erase only ${listed(erasable)}`
   const protection = await askProtection(pair, flags, ask)
-  return typeof protection === 'string' ? protection : { disk, hasDatabase, erased, ...protection }
+  return typeof protection === 'string'
+    ? protection
+    : { disk, hasDatabase, roundFloats: flags.roundFloats === true, erased, ...protection }
 }
 
 async function askDisk(

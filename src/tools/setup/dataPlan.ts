@@ -159,7 +159,9 @@ export async function planData(
       units: [...services.units],
       hasSwitches: data.hasSwitches,
       ...(disk && { disk: disk.outline }),
-      ...(database && { database: { port: database.server.port, unit: database.server.unit } }),
+      ...(database && {
+        database: { port: database.server.port, unit: database.server.unit, roundFloats: data.roundFloats },
+      }),
     },
     mayUndo: disk?.mayUndo,
     aboutStop: `Clients cannot use ${stopped} for about ${span(Math.ceil(stopMs / 5_000) * 5)}, plus the time that a restart usually takes. The long copies run before and after that pause.`,
@@ -271,7 +273,7 @@ async function planDatabase({ pair, answers, data }: Site) {
   const [here, there] = pair
   if (!data.hasSwitches && data.witness !== undefined && !isReliable(data.watchdog, { watchdog: watchdogFacts }))
     return `a witness protects a database only together with a hardware watchdog on real servers, and ${data.watchdog} on ${here.name} is none that Tandem can use\nLoad the driver of the hardware, such as iTCO_wdt. Or choose power switches with --fence, or --person-decides.`
-  const server = await lookAtServer(here, (await serverUnit(here)) ?? 'mariadb')
+  const server = await lookAtServer(here, (await serverUnit(here)) ?? 'mariadb', data.roundFloats)
   if (typeof server === 'string') return server
   if (data.disk && isWithin('/var/lib/mysql', data.disk.mount))
     return `--mount ${data.disk.mount}: with --database, each node keeps its own copy of the databases; name another folder`

@@ -1,8 +1,8 @@
 /** The steps that make a replicating pair of two MariaDB or MySQL servers. The data of this host stay where they are. */
 import { randomBytes } from 'node:crypto'
+import { tablesWithoutTransactions, toConvert, whyDumpDiffers } from '../../agents/mysql/dumpLimits.ts'
 import { memoryFiles } from '../../agents/mysql/memory.ts'
 import { flavourOf, type Statement, statementsFor, systemSchemas, unsupported } from '../../agents/mysql/statements.ts'
-import { tablesWithoutTransactions, toConvert } from '../../agents/mysql/tableEngines.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { listed } from '../../common/words.ts'
 import type { Remote } from '../../remote/remote.ts'
@@ -80,7 +80,7 @@ export async function whyServerIsUnfit({ remote, name }: Machine): Promise<Probl
 }
 
 /** Returns the server, or the problem. */
-export async function lookAtServer(here: Machine, unit: string): Promise<Server | string> {
+export async function lookAtServer(here: Machine, unit: string, roundFloats: boolean): Promise<Server | string> {
   const unfit = await whyServerIsUnfit(here)
   if (unfit !== undefined) return unfit
   // The rows of MEMORY are meant to be lost, and the copy checks them itself.
@@ -91,6 +91,8 @@ export async function lookAtServer(here: Machine, unit: string): Promise<Server 
       `${here.name} has tables without transactions, which neither a copy nor a crash leaves whole. Convert all ${tables.length} in the client of the database:`,
       ...tables.slice(0, 10).map(row => `  ${toConvert(row.split('\t')[0]!)};`),
     ].join('\n')
+  const differs = await whyDumpDiffers(here.name, text => query(here.remote, text), roundFloats)
+  if (differs !== undefined) return differs
   const rows = await query(
     here.remote,
     `SELECT @@version, IF(@@port = 0, 3306, @@port), @@socket, @@server_id, @@log_bin`,

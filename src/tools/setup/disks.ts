@@ -11,6 +11,7 @@ export interface Disk {
   /** A name that no boot gives to another disk, if there is one. */
   readonly path: string
   readonly bytes: number
+  readonly sectorBytes: number
   /** What wipefs(8) finds, such as `ext4` or `gpt`. */
   readonly signatures: readonly string[]
 }
@@ -23,6 +24,7 @@ const openAlone = `use Fcntl; sysopen my $disk, $ARGV[0], O_RDONLY | O_EXCL or e
  */
 const look = `[ -b "$1" ] || { echo missing; exit; }
 echo "bytes $(blockdev --getsize64 "$1")"
+echo "sector $(blockdev --getss "$1")"
 real=$(readlink -f "$1")
 case $1$real in /dev/disk/* | */dev/dm-*) ;; *)
   for link in /dev/disk/by-id/wwn-* /dev/disk/by-id/*; do
@@ -69,6 +71,7 @@ export async function lookAtDisk({ remote, name }: Machine, device: string): Pro
     device,
     path: told('id').find(link => !/["\\]/.test(link)) ?? device,
     bytes: Number(told('bytes')[0]),
+    sectorBytes: Number(told('sector')[0]),
     signatures: [...new Set(told('signature'))],
   }
 }
@@ -102,5 +105,8 @@ export async function chooseDisks(
   if (refusals.length > 0) return refusals.join('\n')
   if (other.bytes < own.bytes)
     return `${other.device} on ${pair[1].name} has ${other.bytes} bytes (${megabytes(other.bytes)}), less than the ${own.bytes} (${megabytes(own.bytes)}) of ${own.device} on ${pair[0].name}\nGive ${pair[1].name} a disk that is at least as large.`
+  // DRBD takes the larger size when the nodes connect, also below a mounted file system.
+  if (other.sectorBytes !== own.sectorBytes)
+    return `${own.device} on ${pair[0].name} has sectors of ${own.sectorBytes} bytes, but ${other.device} on ${pair[1].name} has sectors of ${other.sectorBytes}, so writes could fail on one of them\nName disks with sectors of the same size; "lsblk --topology" shows it as LOG-SEC.`
   return [own, other]
 }

@@ -81,6 +81,7 @@ export function resourceText(resource: DrbdResource, asksTandem: boolean): strin
     ]),
     ...section('net', [
       'protocol C;  # a write is confirmed only when both disks have it',
+      'verify-alg crc32c;  # for "drbdadm verify"',
       ...(isNine ? fencing : []),
       'ping-int 2; ping-timeout 30; timeout 50;  # notice a dead node within deadtime, but give a busy one 3 s',
       '# After a split brain, an administrator decides which changes are discarded.',

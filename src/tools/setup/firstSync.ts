@@ -18,7 +18,10 @@ export const serveStep = ([{ remote, name }]: Pair, { group }: Outline): Step =>
 })
 
 export function firstSyncSteps(pair: Pair, { disk, database }: Outline, bar: ProgressBar): Step[] {
-  return [...(database ? [databaseCopyStep(pair, bar)] : []), ...(disk ? [diskSyncStep(pair, disk, bar)] : [])]
+  return [
+    ...(database ? [databaseCopyStep(pair, database, bar)] : []),
+    ...(disk ? [diskSyncStep(pair, disk, bar)] : []),
+  ]
 }
 
 function diskSyncStep([here, there]: Pair, { resource, bytes }: NonNullable<Outline['disk']>, bar: ProgressBar): Step {
@@ -41,14 +44,18 @@ const log = `${workDir}/reseed.log`
 /** The copy goes on if the connection is lost. A second call waits for it, and then finds nothing to do. */
 const reseed = `mkdir -p -m 700 ${workDir}; exec 9>${workDir}/reseed.lock; flock 9
 ${lacksCopy} || exit 0
-tandem mysql reseed >${log} 2>&1 </dev/null || { tail -n 3 ${log} >&2; exit 1; }`
+tandem mysql reseed "$@" >${log} 2>&1 </dev/null || { tail -n 3 ${log} >&2; exit 1; }`
 
-function databaseCopyStep([here, there]: Pair, bar: ProgressBar): Step {
+function databaseCopyStep(
+  [here, there]: Pair,
+  { roundFloats }: NonNullable<Outline['database']>,
+  bar: ProgressBar,
+): Step {
   return {
     node: there.name,
     says: `replace its databases by a copy of those of ${here.name}; before that, ${there.name} cannot take over`,
     async run(interrupt) {
-      const copying = script(there.remote, reseed, [], endless)
+      const copying = script(there.remote, reseed, roundFloats ? ['--round-floats'] : [], endless)
       await whileWorking(copying, async () => {
         const lines = await printedLines(there.remote, `tail -n 1 ${log}`)
         if (typeof lines !== 'string' && lines[0] !== undefined) bar.show({ doing: lines[0] })

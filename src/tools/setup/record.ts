@@ -19,7 +19,9 @@ const Outline = v.object({
   hasSwitches: v.boolean(),
   /** `kept`: the original folders, under their new names. */
   disk: v.optional(v.object({ resource: v.string(), mount: v.string(), bytes: v.number(), kept: v.array(v.string()) })),
-  database: v.optional(v.object({ port: v.number(), unit: v.optional(v.string()) })),
+  database: v.optional(
+    v.object({ port: v.number(), unit: v.optional(v.string()), roundFloats: v.optional(v.boolean()) }),
+  ),
 })
 
 /** What the last steps must know of the pair. */
