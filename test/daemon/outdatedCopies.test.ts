@@ -55,7 +55,6 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
       return answer
     },
     checkCopy: async () => ({ ok: true }),
-    awaitsCheck: () => false,
     unknownCopies: () => [],
     hasNoHeir: () => false,
     optionsOf: () => (quorum === undefined ? undefined : new Map([['options.quorum', quorum]])),

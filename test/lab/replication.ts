@@ -60,7 +60,7 @@ function resourceFile({ onNoQuorum, hasHandler }: Layout, isNine: boolean, root:
   const lines = [
     volume(0, '/dev/ubdb'),
     onNoQuorum ? '' : volume(1, '/dev/ubdc'), // drbdadm for 8.4 ignores a volume after the hosts
-    `net { protocol C; ping-int 2; connect-int 1; timeout 20; ping-timeout 10; ${isNine ? fencing : ''} }`,
+    `net { protocol C; ping-int 2; connect-int 1; timeout 20; ping-timeout 10; verify-alg crc32c; ${isNine ? fencing : ''} }`,
     `disk { c-max-rate 400M; c-min-rate 0; resync-rate 200M; ${isNine ? '' : fencing} }`,
     hasHandler ? `handlers { fence-peer "${root}/bin/tandem-drbd-fence"; }` : '',
     isNine ? `options { auto-promote no; ${onNoQuorum ? `quorum majority; on-no-quorum ${onNoQuorum};` : ''} }` : '',
@@ -197,7 +197,8 @@ export async function followAdvice(
         .find(some => some.length > 0) ?? []
     return (found.length > 0 || (await isOver())) && found
   })
-  for (const { command, on = guest } of steps) {
+  for (const { command, on: where = guest } of steps) {
+    const on = where === 'one of the nodes' ? guest : where
     const places = on === 'both nodes' ? guests : /^n\d$/.test(on) ? [on as Machine] : [other(guest)]
     ensure(/^(n\d|both nodes|the other node|the peer)$/.test(on), `where is "${on}"?`)
     for (const place of places) {

@@ -1,4 +1,5 @@
 /** Faults of DRBD's links, volumes and quorum. After each, the commands that `tandem status` advises must bring all back. */
+import { group } from './files.ts'
 import { type GuestName, guests } from './laboratory.ts'
 import { ensure, groupIn, type Pair, type PairStatus, sleep, statusOf, tandem, until, untilWell } from './pair.ts'
 import {
@@ -101,6 +102,16 @@ async function replacePrimary({ pair, isNine, active, spare, untilConfirmed }: S
   ensure((await untilWell(pair, 90_000)) === spare, `the group has left ${spare}`)
 }
 
+/** @param then runs on the active node before the group is started again. */
+async function outdateBoth(pair: Pair, active: GuestName, then = ':'): Promise<void> {
+  await tandem(pair, active, `stop ${group}`)
+  await pair.lab.sh(active, 'drbdadm disconnect r0')
+  for (const guest of guests) await pair.lab.sh(guest, 'drbdsetup outdate 0; drbdsetup outdate 1')
+  for (const guest of guests) await pair.lab.sh(guest, 'drbdadm adjust r0')
+  await pair.lab.sh(active, `until drbdadm cstate r0 | grep -q Connected; do sleep 1; done; sleep 2; ${then}`)
+  await pair.lab.sh(active, `${pair.root}/bin/tandem start ${group} || :`)
+}
+
 const refusesToOutdate = `#!/bin/sh
 [ "$1" = outdate ] && { echo 'the test refuses' >&2; exit 10; }
 exec /usr/sbin/drbdsetup "$@"
@@ -159,6 +170,52 @@ const ofTwo: readonly ReplicationScenario[] = [
       await untilSays(pair, spare, 'an outdated copy', status => status.drbd?.[0]?.disk === 'Outdated')
       await untilNoPromise(pair)
       await followAdvice(pair, active, /^drbdadm /)
+    },
+  },
+  {
+    name: 'a verify finds blocks that differ: DRBD 9 bars the copy, and the repair of the manual makes them equal',
+    layout: plain,
+    async run({ pair, isNine, active, spare }) {
+      await pair.lab.sh(spare, 'dd if=/dev/urandom of=/dev/ubdb bs=4k seek=7000 count=3 oflag=direct')
+      // Slow enough for Tandem to see it, as the verify of a real disk is.
+      await pair.lab.sh(
+        spare,
+        `drbdadm ${isNine ? 'peer-device' : 'disk'}-options --c-max-rate=4M --resync-rate=4M r0/0`,
+      )
+      await pair.lab.sh(
+        active,
+        `drbdadm ${isNine ? 'peer-device' : 'disk'}-options --c-max-rate=4M --resync-rate=4M r0/0`,
+      )
+      await pair.lab.sh(
+        active,
+        'drbdadm verify r0/0; while drbdadm status r0 | grep -q Verify; do sleep 1; done',
+        120_000,
+      )
+      for (const guest of guests) await pair.lab.sh(guest, 'drbdadm adjust r0')
+      if (!isNine) return pair.lab.sh(active, 'drbdadm disconnect r0; drbdadm connect r0; drbdadm wait-connect r0')
+      await untilNoPromise(pair)
+      return followAdvice(pair, spare, /^drbdadm invalidate /)
+    },
+  },
+  {
+    name: 'both copies are outdated: the advice starts the group, and DRBD replicates',
+    layout: plain,
+    async run({ pair, active }) {
+      await outdateBoth(pair, active)
+      await untilSays(pair, active, 'the failed start', status => groupIn(status)?.state === 'failed')
+      await followAdvice(pair, active, /^drbdadm disconnect .* --force/)
+      for (const guest of guests) await tandem(pair, guest, 'clear')
+    },
+  },
+  {
+    name: 'both copies are outdated, and one is forced while they are connected: a copy that gets no writes is barred',
+    layout: plain,
+    async run({ pair, active, spare, untilConfirmed }) {
+      await outdateBoth(pair, active, 'drbdadm primary --force r0')
+      await untilConfirmed()
+      if (!/WFBitMap/.test(await pair.lab.sh(active, 'drbdadm status r0'))) return
+      await untilSays(pair, spare, 'the bar', status => status.problems.some(({ text }) => /lacks data/.test(text)))
+      await followAdvice(pair, spare, /drbdadm invalidate /)
     },
   },
   {

@@ -37,6 +37,8 @@ export interface CopiesInCluster {
   holderAfter(group: GroupName, afterMs: number): NodeId | undefined
   /** Whether the node reports that its writes reach no other node. */
   writesAlone(node: NodeId): boolean
+  /** Whether another node reports that no copy could take over the group. */
+  knowsNoHeir(group: GroupName): boolean
   isFenced(node: NodeId): boolean
   /** Another node that has been given the group and runs it, although this node has not finished its stop. */
   replacedBy(group: GroupName): NodeId | undefined

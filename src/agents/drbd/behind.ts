@@ -9,6 +9,7 @@ import {
   copiesOf,
   type DrbdState,
   diskOf,
+  isEstablished,
   isGood,
   isUp,
   primaryPeer,
@@ -34,7 +35,7 @@ const causes = {
   unchecked: {
     isOver: (state: DrbdState) => state.role === 'Primary' || beginsFullResync(state),
     says: (name: string, why: string) =>
-      `${name} on this node may lack data: after a reconnect, DRBD has not said whether blocks are out of sync (${why})`,
+      `${name} on this node may lack data: DRBD has not said whether blocks are out of sync (${why})`,
     cure: (name: string) =>
       adviseIn`Tandem asks again while the other node is primary; to see why DRBD does not answer, type on this node: ${typed(`drbdsetup status --statistics ${name}`)}`,
   },
@@ -48,18 +49,21 @@ const fileOf = (name: string, cause: Cause): string => `drbd-${name}.${cause}`
 const detailsOf = ({ lasting, sinceBoot }: Files, name: string, cause: Cause): string | undefined =>
   (sinceBoot.read(fileOf(name, cause)) ?? lasting.read(fileOf(name, cause)))?.trim() || undefined
 
+/** Returns whether that is new. */
 export async function rememberBehind(
   host: Files & Pick<Host, 'note'>,
   name: string,
   cause: Cause,
   why: string,
-): Promise<void> {
+): Promise<boolean> {
   const [file, text] = [fileOf(name, cause), `${why}\n`]
+  const isNew = detailsOf(host, name, cause) !== why
   await host.sinceBoot.write(file, text)
-  if (host.lasting.read(file) === text) return
+  if (host.lasting.read(file) === text) return isNew
   await host.lasting.write(file, text).catch((error: Error) => {
     host.note(`cannot save that ${name} lacks data (${error.message}); after a reboot, this node does not know it`)
   })
+  return isNew
 }
 
 const causesThat = (areOver: boolean, state: DrbdState | undefined): readonly Cause[] =>
@@ -71,7 +75,7 @@ export function forgetBehind(host: Files, name: string, state: DrbdState | undef
 }
 
 export function forgetCause(host: Files, name: string, cause: Cause): void {
-  if (!hasCause(host, name, cause)) return
+  if (detailsOf(host, name, cause) === undefined) return
   try {
     host.lasting.remove(fileOf(name, cause))
     host.sinceBoot.remove(fileOf(name, cause))
@@ -79,8 +83,6 @@ export function forgetCause(host: Files, name: string, cause: Cause): void {
     void host.sinceBoot.write(fileOf(name, cause), '') // hides the file that cannot be removed
   }
 }
-
-export const hasCause = (host: Files, name: string, cause: Cause): boolean => detailsOf(host, name, cause) !== undefined
 
 /** Why the copy must not become primary although DRBD may allow it; undefined: there is no such reason. */
 export function whyBehind(
@@ -122,5 +124,4 @@ const beginsFullResync = (state: DrbdState): boolean =>
   )
 
 /** Just after a connect, both disks can still be `UpToDate` although a resync is due. */
-const isInStep = (one: Connection): boolean =>
-  isGood(one) && [...one.volumes.values()].every(({ replication }) => replication === 'Established')
+const isInStep = (one: Connection): boolean => isGood(one) && isEstablished(one)

@@ -35,8 +35,6 @@ export interface CopyCareOptions extends CopyWatcher {
   outdate(group: GroupName, name: string): Promise<Outcome>
   /** Bars this node's copy if it differs from that of the primary, or if DRBD does not say. Never rejects. */
   checkCopy(group: GroupName, name: string): Promise<Outcome>
-  /** Whether the last check has got no answer, perhaps before a restart. */
-  awaitsCheck(name: string): boolean
   /** Lets programs write again to a copy that DRBD has frozen. */
   resume(name: string): Promise<Outcome>
   /** Makes the writes fail that wait on a frozen primary, so that its group can be stopped. */
@@ -76,7 +74,7 @@ const checkAfterMs = 2_000
  * 3. DRBD has frozen writes, and another node has the group or is the only one that can go on. A frozen file system cannot be
  * unmounted, so this node lets the writes fail. No client has been told that they were done.
  *
- * 4. A copy of DRBD 9 has connected again. This node checks whether it has really got all writes.
+ * 4. DRBD 9 says that a copy follows the primary again, as after a reconnect or a verify. This node checks whether they are equal.
  */
 export function watchCopies(options: CopyCareOptions): () => void {
   const { clock, cluster } = options
@@ -92,8 +90,8 @@ export function watchCopies(options: CopyCareOptions): () => void {
   const outvoted = new Map<string, number>()
   /** When to try again to give up a frozen primary, and why the last attempt failed. */
   const kept = new Map<string, { readonly atMs: number; readonly why: string }>()
-  /** The copies that were apart and are not checked yet, each with the earliest time for that. */
-  const unchecked = new Map<string, number>()
+  /** For each copy that follows a primary: the earliest time for a check, and whether one has got an answer since it follows. */
+  const checks = new Map<string, { readonly atMs: number; readonly isDone: boolean }>()
   let ended = false
 
   async function look(): Promise<void> {
@@ -197,13 +195,13 @@ export function watchCopies(options: CopyCareOptions): () => void {
   }
 
   async function check(group: GroupName, name: string, state: DrbdState | undefined): Promise<void> {
-    if (state === undefined || !isNine(state) || state.role === 'Primary') return void unchecked.delete(name)
-    if (!unchecked.has(name) && options.awaitsCheck(name)) unchecked.set(name, clock.nowMs() + checkAfterMs)
-    const isDue = clock.nowMs() >= (unchecked.get(name) ?? Number.POSITIVE_INFINITY)
-    if (!followsPrimary(state)) {
-      if (!reachesAllCopies(state) || unchecked.has(name)) unchecked.set(name, clock.nowMs() + checkAfterMs)
-    } else if (isDue && (await options.checkCopy(group, name)).ok) unchecked.delete(name)
-    else if (isDue) unchecked.set(name, clock.nowMs() + retryMs)
+    if (state === undefined || !isNine(state) || !followsPrimary(state)) return void checks.delete(name)
+    const { atMs, isDone } = checks.get(name) ?? { atMs: clock.nowMs() + checkAfterMs, isDone: false }
+    checks.set(name, { atMs, isDone })
+    // The primary may see that it replicates nothing, while DRBD on this node sees no fault.
+    if (clock.nowMs() < atMs || (isDone && !cluster.knowsNoHeir(group))) return
+    const { ok } = await options.checkCopy(group, name)
+    checks.set(name, { atMs: clock.nowMs() + (ok ? checkAfterMs : retryMs), isDone: ok })
   }
 
   /** The other node may lose the quorum too, and notice that later. Then the freeze is better: it ends without an error. */

@@ -4,7 +4,7 @@ import type { Bound } from '../base/agent.ts'
 import type { Copies } from '../base/copies.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
-import { forgetBehind, hasCause, whyBehind } from './behind.ts'
+import { forgetBehind, whyBehind } from './behind.ts'
 import { type CopyCareOptions, watchCopies } from './care.ts'
 import { drbdPackage, explainFailure } from './commands.ts'
 import type { Options } from './config.ts'
@@ -150,7 +150,6 @@ export function drbdCopies(
         unknownCopies: group => (events.following ? [] : namesOf(under(group), known)),
         outdate: inTurn('outdate'),
         checkCopy: inTurn('checkCopy'),
-        awaitsCheck: name => hasCause(host, name, 'unchecked'),
         resume,
         giveUp,
         hasNoHeir,

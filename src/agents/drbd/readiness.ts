@@ -13,18 +13,22 @@ import { drbdEvents } from './events.ts'
 import { keepsQuorum, votersOf, votesNeeded } from './quorum.ts'
 import { progressOf, quorumAdvice, sayProgress } from './report.ts'
 import {
+  type Connection,
   copiesOf,
   type DrbdNames,
   type DrbdState,
   diskOf,
   isClient,
   isConnected,
+  isEstablished,
   isStandAlone,
   isSyncTarget,
   isUp,
   lacksQuorum,
   lostVolumes,
+  peerDiskOf,
   primaryPeer,
+  reachesAllCopies,
 } from './state.ts'
 
 type Promotable =
@@ -65,7 +69,7 @@ export function mayPromote(name: string, state: DrbdState, split: boolean, progr
             is: 'wait',
             why: `${name} is ${disk} on this node, and a resync from its peer is running${progress}: wait until "drbdadm status ${name}" says UpToDate`,
           }
-        : refused(`${name} is ${disk} on this node: `, staleAdvice(name, disk))
+        : refused(`${name} is ${disk} on this node: `, staleAdvice(name, state))
     default:
       return refused(
         `${name} has no working disk on this node (${disk}): `,
@@ -87,9 +91,14 @@ function allow(name: string, state: DrbdState): Promotable {
   }
 }
 
-function staleAdvice(name: string, disk: string): Advised {
+function staleAdvice(name: string, state: DrbdState): Advised {
+  const disk = diskOf(state)
   const connect = adviseIn`connect the nodes (type on both: ${typed(`drbdadm adjust ${name}`, 'both nodes')})`
   const force = `drbdadm primary --force ${name}`
+  const isEqual = (one: Connection): boolean => peerDiskOf(one) === 'Outdated' && isEstablished(one)
+  // If DRBD 9.3.3 is connected during that promotion, it replicates nothing afterwards.
+  if (disk === 'Outdated' && reachesAllCopies(state) && copiesOf(state).every(isEqual))
+    return adviseIn`so is the connected copy, and both have the same data; type on only one of the nodes: ${typed(`drbdadm disconnect ${name} && ${force}; drbdadm adjust ${name}`, 'one of the nodes')}`
   if (disk === 'Outdated')
     return adviseIn`the peer has newer data; ${connect}. Only if the peer is lost for good, and you accept the loss of its newest data, type on this node: ${typed(force)}`
   return adviseIn`its data are incomplete, or were never in sync with the peer; ${connect}. Only if both disks are new and empty, type on one of the nodes: ${typed(force, 'one of the nodes')}`

@@ -272,7 +272,8 @@ export async function outdate(operation: DrbdOperation, name: string): Promise<O
 
 /**
  * DRBD 9.3.3 can confirm the writes that were waiting when a frozen primary connects again, without sending them. It then calls both
- * copies UpToDate, and only its count of differing blocks tells. A take-over would find a damaged file system.
+ * copies UpToDate, and only its count of differing blocks tells. A take-over would find a damaged file system. A verify and a
+ * forced promotion can leave such a count too.
  */
 export async function checkCopy(operation: DrbdOperation, name: string): Promise<Outcome> {
   const seen = await readState(operation, name, '--statistics')
@@ -284,9 +285,11 @@ export async function checkCopy(operation: DrbdOperation, name: string): Promise
   const primary = seen.state && followsPrimary(seen.state) ? primaryPeer(seen.state) : undefined
   if (primary === undefined) return done
   if ([...primary.volumes.values()].some(({ differs }) => differs)) {
-    const why = `after the connection to ${primary.peer} came back, DRBD counted blocks that are out of sync, and did not copy them`
-    await rememberBehind(host, name, 'differs', why)
-    host.note(`${operation.resource}: ${name} on this node lacks data: ${why}; to see what to do, type: tandem status`)
+    const why = `DRBD has counted blocks that differ from those of ${primary.peer}, and does not copy them`
+    if (await rememberBehind(host, name, 'differs', why))
+      host.note(
+        `${operation.resource}: ${name} on this node lacks data: ${why}; to see what to do, type: tandem status`,
+      )
   }
   forgetCause(host, name, 'unchecked')
   return done

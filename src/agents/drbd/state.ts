@@ -275,6 +275,10 @@ export const lostOf = (state: DrbdState): readonly Connection[] => connectionsOf
 
 export const isGood = (one: Connection): boolean => isLinked(one) && peerDiskOf(one) === 'UpToDate'
 
+/** True if no resync or verify runs or is due. */
+export const isEstablished = ({ volumes }: Connection): boolean =>
+  [...volumes.values()].every(({ replication }) => replication === 'Established')
+
 /** True if a connected peer has all data. */
 export const hasGoodPeer = (state: DrbdState): boolean => connectionsOf(state).some(isGood)
 

@@ -29,6 +29,10 @@ export const copiesInCluster = (self: NodeId, state: () => Cluster, post: (event
   self,
   holderAfter: (group, afterMs) => holderAfter(state(), group, afterMs),
   writesAlone: node => state().members.peers.get(node)?.report?.unreplicated === true,
+  knowsNoHeir: group =>
+    [...state().members.peers.values()].some(
+      ({ health, report }) => health === 'up' && report?.claims.get(group)?.noHeir,
+    ),
   isFenced: node => state().members.peers.get(node)?.fenced !== undefined,
   replacedBy: group => replacedBy(state(), group),
   heirAfter: (group, afterMs) => heirAfter(state(), group, afterMs),

@@ -77,6 +77,13 @@ test('a copy that is down is outdated by drbdadm', async () => {
   expect(node.copies.problems()).toEqual([])
 })
 
+test('two outdated copies that are connected get advice of their own', async () => {
+  const both = events({ role: 'Secondary', disks: ['Outdated'], peers: { alpha: { disks: ['Outdated'] } } })
+  expect(await waitingNode(both).start()).toMatch(
+    /so is the connected copy.*drbdadm disconnect r0 && drbdadm primary --force r0; drbdadm adjust r0/,
+  )
+})
+
 describe('a copy whose state is unknown, because drbdsetup does not run', () => {
   async function unknownFor(ms: number, writesAlone: boolean) {
     const node = waitingNode(well)
@@ -189,7 +196,7 @@ describe('a copy that has connected again', () => {
   const barred = /lacks data although DRBD calls it UpToDate/
 
   /** @param counts the answer with `--statistics`; undefined: drbdsetup fails. */
-  async function afterReconnect(counts: string | undefined, before = apart) {
+  async function afterReconnect(counts: string | undefined, before = apart, isDoubted = false) {
     const node = waitingNode(before)
     let now = before
     const show = (next: string): void => {
@@ -201,7 +208,7 @@ describe('a copy that has connected again', () => {
       const output = node.runs.at(-1)!.includes('--statistics') ? counts : now
       return output === undefined ? { code: 20, output: '' } : { code: 0, output }
     })
-    const cluster = { report: () => {}, holderAfter: () => undefined } as never
+    const cluster = { report: () => {}, holderAfter: () => undefined, knowsNoHeir: () => isDoubted } as never
     const watch = () => node.copies.watch({ clock: node.clock, cluster, say: () => {}, unreplicated: () => {} })
     const end = watch()
     await node.clock.advance(1_000)
@@ -259,6 +266,16 @@ describe('a copy that has connected again', () => {
     expect(node.copies.lacking(web) ?? '').toMatch(then)
   })
 
-  test('is not checked if it was never apart, so the findings of a verify do not bar it', async () =>
-    expect((await afterReconnect(missed, inStep)).asked()).toBe(0))
+  test.each([
+    ['a verify', inStep.replaceAll('replication:Established', 'replication:VerifyT')],
+    ['the promotion of the other copy', inStep.replaceAll('role:Primary', 'role:Secondary')],
+    ['the start of the daemon', inStep],
+  ])('is also checked after %s', async (_what, before) =>
+    expect((await afterReconnect(missed, before)).copies.lacking(web)).toMatch(barred),
+  )
+
+  test('is checked again and again while the primary says that no copy could take over', async () => {
+    const node = await afterReconnect(missed.replace('out-of-sync:24', 'out-of-sync:0'), apart, true)
+    expect(node.asked()).toBeGreaterThan(3)
+  })
 })
