@@ -138,8 +138,11 @@ interface Standstill {
   readonly isMaintenance?: boolean
 }
 
+export const stopsInForce = (halts: Saved['halts']): Saved['halts'] =>
+  new Map([...halts].filter(([, { count }]) => count % 2 === 1))
+
 function standstills({ halts, failures, suspension }: Saved, nowMs: number): readonly Standstill[] {
-  const halted = [...halts].filter(([, { count }]) => count % 2 === 1).map(([name]) => name)
+  const halted = [...stopsInForce(halts).keys()]
   const blocked = [...failures].filter(([, one]) => one.blocked !== undefined).map(([name]) => name)
   const maintained = suspension !== undefined && suspension.maintainedEndMs > nowMs ? suspension.groups : []
   return [

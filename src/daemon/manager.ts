@@ -206,7 +206,8 @@ export async function openManager(
   return {
     start() {
       const warnings = warningsOf(startup, initial.problems, initial.from === 'new' ? first.files : undefined)
-      runNode(warnings, initial.settings, initial.from === 'old')
+      const { settings, formerGroups: groups } = initial
+      runNode(warnings, groups ? { ...settings, groups } : settings, initial.from === 'old')
       if (initial.from === 'changed' && initial.takenBack === undefined) void applyChanged()
       if (initial.from === 'changed' || first.settings === undefined) return
       changes.noteReload()

@@ -10,7 +10,7 @@ import type { ConfigProblem } from '../config/problem.ts'
 import { checkSettings, type Reading, readSettings } from '../config/readSettings.ts'
 import { type Keys, keysAsBefore, type Settings } from '../config/settings.ts'
 import type { Saved } from '../core/events.ts'
-import { carriedHalts, wouldStart } from '../core/newFiles.ts'
+import { carriedHalts, stopsInForce, wouldStart } from '../core/newFiles.ts'
 import type { Level } from '../core/noteText.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { nowMs } from '../system/clock.ts'
@@ -25,6 +25,8 @@ export interface StartSettings {
   /** With `from` 'changed': why these very files were taken back. */
   readonly takenBack?: string | undefined
   readonly settings: Settings
+  /** The groups of the stored copy, if the saved state knows one by a name that `settings` has changed. */
+  readonly formerGroups?: Settings['groups']
   /** For `tandem status`: the problems of the files that these settings come from. */
   readonly problems: readonly ConfigProblem[]
   /**
@@ -93,12 +95,17 @@ export function settingsAtStart(
   const older = readSettings({ ...kept.files, authKeys: files.authKeys }, host, hasBadKeys ? keysAsBefore : undefined)
   if (older.settings === undefined) return present
   const was = older.settings.groups
+  // A stop that still holds must be on disk under its new name before the files are used. A reload sees to that.
+  const stops = stopsInForce(saved.halts)
   const isHarmless = ({ groups }: Settings): boolean =>
     !holdsResources &&
     wouldStart(saved, was, groups, nowMs()) === undefined &&
-    carriedHalts(saved.halts, was, groups) === saved.halts
+    carriedHalts(stops, was, groups) === stops
   const takenBack = kept.takenBack?.files === filesHash(files) ? kept.takenBack.why : undefined
-  if (present !== undefined && takenBack === undefined && isHarmless(present.settings)) return present
+  if (present !== undefined && takenBack === undefined && isHarmless(present.settings))
+    return carriedHalts(saved.halts, was, present.settings.groups) === saved.halts
+      ? present
+      : { ...present, formerGroups: was }
   const { keys } = older.settings
   const hasSameKeys = !hasBadKeys && kept.keys === keysHash(keys)
   const isSame = hasSameKeys && sameFiles(files, kept.files)

@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { fileErrorText } from '../../src/cli/frame/client.ts'
 import type { GroupName } from '../../src/common/types.ts'
 import { nothingSaved } from '../../src/core/state.ts'
+import { savedForNext } from '../../src/daemon/reload/reload.ts'
 import { heartbeatSettings } from '../../src/daemon/state/settingsFor.ts'
 import { filesCopy, readPresent, settingsAtStart } from '../../src/files/configuration.ts'
 import { settingsOf } from '../config/reading.ts'
@@ -77,6 +78,17 @@ test('changed files or keys must wait while this node holds resources', async ()
   write('authkeys', `auth 1\n1 sha256 ${'6'.repeat(64)}\n`)
   const { settings, presentKeys, from } = start('alpha', true)!
   expect([from, settings.keys.secrets.size, presentKeys.secrets.size]).toEqual(['changed', 0, 1])
+})
+
+test('a stop that an operator has ended does not keep the former files, and its count follows the new name', async () => {
+  write('resource.d/db', '#!/bin/sh\n', 0o755)
+  write('haresources', 'alpha 10.0.0.9/24/lo db\n')
+  await keep()
+  const saved = { ...nothingSaved, halts: new Map([['10.0.0.9/24/lo' as GroupName, { count: 2 }]]) }
+  write('haresources', 'alpha db 10.0.0.9/24/lo\n')
+  const { from, settings, formerGroups } = start('alpha', false, saved)!
+  expect(from).toBe('new')
+  expect(savedForNext(saved, { groups: formerGroups! }, settings).halts.get('db' as GroupName)).toEqual({ count: 2 })
 })
 
 test('changed files must wait if they would start a group that an operator has stopped', async () => {
