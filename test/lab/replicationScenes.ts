@@ -161,6 +161,17 @@ const ofTwo: readonly ReplicationScenario[] = [
     },
   },
   {
+    name: 'the disk of the secondary fails for a while, and then the primary dies: that copy does not start',
+    layout: plain,
+    async run(stage) {
+      const { pair, spare } = stage
+      await pair.lab.sh(spare, 'drbdadm detach --force r0')
+      await untilNoPromise(pair)
+      await loseOnlyCopy(stage, /while its disk was detached|r0 is (Outdated|Inconsistent)/)
+      await reconnect(pair)
+    },
+  },
+  {
     name: 'after a split brain the waiting node reboots: its copy is outdated, and the advice keeps the other one',
     layout: plain,
     prepare: splitBrain,

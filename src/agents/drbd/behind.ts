@@ -9,6 +9,8 @@ import {
   copiesOf,
   type DrbdState,
   diskOf,
+  hasGoodPeer,
+  hasLostDisk,
   isEstablished,
   isGood,
   isUp,
@@ -26,6 +28,13 @@ const causes = {
       `${name} on this node lacks data that the peer has written, and DRBD could not mark it as outdated (${why})`,
     cure: (name: string) =>
       adviseIn`connect the nodes (type on both: ${typed(`drbdadm adjust ${name}`, 'both nodes')})`,
+  },
+  detached: {
+    isOver: isSettled,
+    says: (name: string, why: string) =>
+      `${name} on this node lacks the data that were written while its disk was detached (${why})`,
+    cure: (name: string) =>
+      adviseIn`while the other node runs, attach the disk and connect it (type on this node: ${typed(`drbdadm adjust ${name}`)})`,
   },
   differs: {
     isOver: (state: DrbdState) => state.role === 'Primary' || beginsFullResync(state),
@@ -90,6 +99,7 @@ export function whyBehind(
   name: string,
   state: DrbdState | undefined,
 ): (Advised & { readonly text: string }) | undefined {
+  if (state?.role === 'Primary') return undefined
   for (const cause of causesThat(false, state)) {
     const why = detailsOf(host, name, cause)
     if (why === undefined) continue
@@ -101,6 +111,20 @@ export function whyBehind(
   return undefined
 }
 
+/** A failed disk cannot note in its meta data that it misses writes. If it works again later, DRBD calls it UpToDate. */
+export async function noteLostDisk(
+  host: Files & Pick<Host, 'note'>,
+  name: string,
+  stateNow: () => DrbdState | undefined,
+): Promise<void> {
+  const state = stateNow()
+  if (!isUp(state) || !hasLostDisk(state) || detailsOf(host, name, 'detached') !== undefined) return
+  const hasPrimary = state.role === 'Primary' || primaryPeer(state) !== undefined
+  if (!hasPrimary || !hasGoodPeer(state)) return
+  await rememberBehind(host, name, 'detached', 'they are on the other node')
+  forgetBehind(host, name, stateNow()) // the copy may have caught up meanwhile
+}
+
 /** True if DRBD says that this copy is equal to that of the primary. */
 export function followsPrimary(state: DrbdState): boolean {
   const primary = primaryPeer(state)
@@ -109,7 +133,7 @@ export function followsPrimary(state: DrbdState): boolean {
 
 /** True if an operator has chosen this copy, DRBD itself refuses it, or it has caught up. */
 function isSettled(state: DrbdState): boolean {
-  if (state.role === 'Primary') return true
+  if (state.role === 'Primary') return diskOf(state) === 'UpToDate'
   const disks = [...state.volumes.values()].map(({ disk }) => disk)
   if (disks.length > 0 && disks.every(disk => disk === 'Outdated' || disk === 'Inconsistent')) return true
   if (diskOf(state) !== 'UpToDate') return false

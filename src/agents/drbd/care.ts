@@ -11,6 +11,7 @@ import {
   connectionsOf,
   type DrbdState,
   diskOf,
+  hasLostDisk,
   isDisklessPeer,
   isFrozen,
   isLinked,
@@ -221,7 +222,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
 }
 
 /**
- * True if this node's DRBD copy is intact, but may miss the writes of a node that it does not reach. False after a split-brain,
+ * True if this node's DRBD copy could later pass for intact, but may miss the writes of a node that it does not reach. False after a split-brain,
  * because then only an operator can decide which copy is outdated.
  */
 const getsNoUpdates = (state: DrbdState): boolean =>
@@ -229,7 +230,7 @@ const getsNoUpdates = (state: DrbdState): boolean =>
   !primaryPeer(state) &&
   !state.splitBrain &&
   state.role !== 'Primary' &&
-  /^(UpToDate|Consistent)$/.test(diskOf(state))
+  (/^(UpToDate|Consistent)$/.test(diskOf(state)) || hasLostDisk(state))
 
 const reaches = (state: DrbdState, node: string): boolean =>
   connectionsOf(state).some(one => isLinked(one) && isSameHost(one.peer, node))

@@ -4,7 +4,7 @@ import type { Bound } from '../base/agent.ts'
 import type { Copies } from '../base/copies.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
-import { forgetBehind, whyBehind } from './behind.ts'
+import { forgetBehind, noteLostDisk, whyBehind } from './behind.ts'
 import { type CopyCareOptions, watchCopies } from './care.ts'
 import { drbdPackage, explainFailure } from './commands.ts'
 import type { Options } from './config.ts'
@@ -49,6 +49,7 @@ export function drbdCopies(
       optionsOf(name) // to have them at hand when a status is wanted
       if (!isFrozen(events.states().get(name))) stuck.delete(name)
       forgetBehind(host, name, currentState(events, name))
+      void noteLostDisk(host, name, () => currentState(events, name))
     })
 
   const behindOf = (some: readonly DrbdBound[]): readonly DrbdProblem[] =>

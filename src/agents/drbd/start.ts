@@ -19,7 +19,16 @@ import {
 import { currentState, drbdEvents, isApart, splitsInLog } from './events.ts'
 import { mayPromote, peerTimeoutMs } from './readiness.ts'
 import { progressOf, quorumAdvice, sayProgress } from './report.ts'
-import { type DrbdState, diskOf, isClient, lacksQuorum, lostVolumes, primaryPeer, reachesAllCopies } from './state.ts'
+import {
+  type DrbdState,
+  diskOf,
+  hasLostDisk,
+  isClient,
+  lacksQuorum,
+  lostVolumes,
+  primaryPeer,
+  reachesAllCopies,
+} from './state.ts'
 
 export interface StartWaits {
   /** How long a resource that was down may take to connect to its peers, and how long a start waits for the quorum. */
@@ -306,6 +315,7 @@ async function markOutdated(operation: DrbdOperation, name: string): Promise<Out
   if (runs.length === 0) runs.push(await runCommand(operation, 'drbdadm', ['outdate', name]))
   const after = await readState(operation, name)
   if ('unknown' in after) return failed(after.unknown)
+  if (after.state !== undefined && hasLostDisk(after.state)) return failed('its disk is detached')
   const disks =
     after.state === undefined
       ? [await diskFromMetaData(operation, name)]

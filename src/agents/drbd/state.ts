@@ -257,6 +257,9 @@ export function lostVolumes(name: string, { volumes }: DrbdState): readonly stri
   return lost.length === volumes.size || lost.length === 0 ? [name] : lost.sort()
 }
 
+export const hasLostDisk = (state: DrbdState): boolean =>
+  !isClient(state) && [...state.volumes.values()].some(({ disk }) => isLost(disk))
+
 /** True if this node is not meant to have all data: a volume has `disk none` here. */
 export const isClient = ({ volumes }: DrbdState): boolean =>
   [...volumes.values()].some(one => one.isClient && one.disk === 'Diskless')

@@ -77,6 +77,53 @@ test('a copy that is down is outdated by drbdadm', async () => {
   expect(node.copies.problems()).toEqual([])
 })
 
+describe('a disk that has failed, and cannot note that it misses writes', () => {
+  const detached = (state: string): string => state.replace(' disk:UpToDate', ' disk:Diskless')
+  const primary = events({ peers: { beta: {} } })
+  const barred = /lacks the data that were written while its disk was detached/
+
+  function seeing(...states: string[]) {
+    const node = waitingNode(states[0]!)
+    for (const state of states) node.show(state)
+    return node
+  }
+
+  test.each([
+    ['a secondary', detached(well)],
+    ['a primary that wrote to the other disk', detached(primary)],
+  ])('does not take over when it works again, also after a reboot: %s', async (_what, state) => {
+    const node = seeing(state)
+    await node.clock.advance(1)
+    node.show(cut)
+    expect(await node.start()).toMatch(barred)
+    expect(await waitingNode(cut, { lasting: node.host.lasting }).start()).toMatch(barred)
+  })
+
+  test('does not keep its own group from moving away', () =>
+    expect(seeing(detached(primary)).copies.whyNoMove(web, 'beta' as never)).toBeUndefined())
+
+  test.each([
+    ['it has caught up', [detached(well), well]],
+    ['it was the last good one', [detached(well).replace('peer-disk:UpToDate', 'peer-disk:Diskless')]],
+    ['nobody was primary', [detached(well).replace('role:Primary', 'role:Secondary')]],
+  ])('may take over if %s', async (_what, states) => {
+    const node = seeing(...states)
+    await node.clock.advance(1)
+    node.show(cut)
+    expect(await node.start()).toBe('it succeeded')
+  })
+
+  test('is barred if the other node runs the group without a connection', async () => {
+    const node = waitingNode(detached(cut))
+    const cluster = { report: () => {}, holderAfter: () => 'alpha' } as never
+    const end = node.copies.watch({ clock: node.clock, cluster, say: () => {}, unreplicated: () => {} })
+    await node.clock.advance(3_000)
+    end()
+    node.show(cut)
+    expect(await node.start()).toMatch(/lacks data/)
+  })
+})
+
 test('two outdated copies that are connected get advice of their own', async () => {
   const both = events({ role: 'Secondary', disks: ['Outdated'], peers: { alpha: { disks: ['Outdated'] } } })
   expect(await waitingNode(both).start()).toMatch(
