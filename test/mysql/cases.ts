@@ -463,6 +463,29 @@ export const cases: readonly Case[] = [
     }),
   },
   {
+    name: 'the settings of the servers: a rebuild loads a table that strict mode would not create',
+    run: onPair(async ({ primary, replica }) => {
+      const columns = Array.from({ length: 200 }, (_, at) => `c${at} VARCHAR(10)`).join()
+      await primary.server.run('SET innodb_strict_mode=0', `CREATE TABLE app.wide (${columns}) CHARSET utf8mb4`)
+      await reseedOk(replica)
+      assert.equal(await replica.server.value('SELECT COUNT(*) FROM app.wide'), '0')
+    }),
+  },
+  {
+    name: 'the settings of the servers: a time limit for statements does not end a rebuild',
+    run: onPair(async ({ primary, replica }) => {
+      const doublings = Array.from({ length: 17 }, () => 'INSERT INTO app.many (f) SELECT f FROM app.many')
+      await primary.server.run(
+        'CREATE TABLE app.many (id SERIAL, f FLOAT)',
+        'INSERT INTO app.many (f) VALUES (1)',
+        ...doublings,
+      )
+      const limit = isMysql() ? 'max_execution_time=40' : 'max_statement_time=0.04'
+      for (const { server } of [primary, replica]) await server.run(`SET GLOBAL ${limit}`)
+      await reseedOk(replica)
+    }),
+  },
+  {
     name: 'a rebuild copies a row that is larger than max_allowed_packet of the replica',
     run: onPair(async ({ primary, replica }) => {
       await primary.server.run("INSERT INTO app.large (text) VALUES (REPEAT('x', 3000000))")

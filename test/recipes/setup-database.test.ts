@@ -62,6 +62,9 @@ describe('tandem setup --database', {
       `CREATE DATABASE shop; USE shop; CREATE TABLE orders (id SERIAL); INSERT INTO orders SELECT seq FROM seq_1_to_${rows};
       CREATE FUNCTION seven() RETURNS INT RETURN 7; CREATE USER app@localhost IDENTIFIED BY 'secret'; GRANT ALL ON shop.* TO app@localhost`,
     )
+    // As on a server that was installed long ago.
+    await sql('n1', `GRANT ALL ON *.* TO 'debian-sys-maint'@localhost IDENTIFIED BY 'old'`)
+    await lab.sh('n1', `printf '[client]\\nuser = debian-sys-maint\\npassword = old\\n' >/etc/mysql/debian.cnf`)
     await lab.sh('n1', `printf '[mysqld]\\nmax_connections = 77\\n' >/etc/mysql/conf.d/shop.cnf`)
   }, roundLimitMs)
   endAtFirstFailure(
@@ -116,6 +119,25 @@ describe('tandem setup --database', {
     await sql('n1', 'ALTER TABLE shop.visits ENGINE=InnoDB')
   })
 
+  test.for([
+    [
+      'a view without its table',
+      `mariadb shop -e 'CREATE TABLE t (i INT); CREATE VIEW v AS SELECT i FROM t; DROP TABLE t'`,
+      `mariadb shop -e 'DROP VIEW v'`,
+      /a dump of alpha fails.*shop\.v/s,
+    ],
+    [
+      'a filter',
+      `printf '[mysqld]\\nbinlog-do-db = shop\\n' >/etc/mysql/conf.d/filter.cnf`,
+      'rm /etc/mysql/conf.d/filter.cnf',
+      /binlog-do-db=shop/,
+    ],
+  ] as const)('refuses %s, with which the copy would fail or lack rows', async ([, cause, cure, why]) => {
+    await lab.sh('n1', cause)
+    expect(await type(command)).toMatchObject({ code: 4, said: expect.stringMatching(why) })
+    await lab.sh('n1', cure)
+  })
+
   test('refuses numbers that a dump would round', async () => {
     await sql('n1', 'CREATE TABLE shop.sizes (bytes FLOAT); INSERT INTO shop.sizes VALUES (1234567)')
     expect(await type(command)).toMatchObject({ code: 4, said: expect.stringMatching(/`bytes`.*--round-floats/s) })
@@ -141,6 +163,9 @@ describe('tandem setup --database', {
     expect(await sql('n1', `SHOW STATUS LIKE 'Rpl_semi_sync_master_status'`)).toMatch(/ON$/)
     expect(await sql('n2', `SHOW DATABASES LIKE 'tandem%'`)).toBe('')
     expect(await lab.sh('n2', 'stat -c %a /etc/ha.d/database.cnf')).toBe('600')
+    expect(await lab.sh('n2', `mariadb --defaults-file=/etc/mysql/debian.cnf -NBe 'SELECT USER()'`)).toMatch(
+      /^debian-sys-maint@/,
+    )
   })
 })
 

@@ -63,6 +63,10 @@ export async function findMissingPrivileges(pair: Pair, from: string): Promise<s
   return (await withDatabaseOf(pair, from, lacking(from, toRead))) ?? withOwn(pair, lacking(pair.node, toLoad))
 }
 
+/** The loaded rows stay out of the binary log. Strict mode would refuse old tables that work on the primary. */
+const beforeLoad = (version: string): string =>
+  `SET SESSION sql_log_bin=0, innodb_strict_mode=0; ${statementsFor(version).noTimeLimit};`
+
 /**
  * Runs both programs as the copy will, except that the dump selects no rows and nothing is loaded. That proves the logins,
  * and that each table and view can be read. Returns why it failed, or undefined.
@@ -70,7 +74,7 @@ export async function findMissingPrivileges(pair: Pair, from: string): Promise<s
 export async function tryCopy({ dump, client, env, primary: [from, { version }] }: Copy): Promise<string | undefined> {
   const run = ({ file, args }: Command, more: string): Promise<string | undefined> =>
     endOf(startProcess(file, [...args, more], { env, cwd: '/', stdio: ['ignore', 'ignore', 'pipe'] }))
-  const clientError = await run(client, `--execute=${statementsFor(version).disableBinlog}`)
+  const clientError = await run(client, `--execute=${beforeLoad(version)}`)
   if (clientError !== undefined) return `${client.file} could not load a copy: ${clientError}`
   const dumpError = await run(dump, '--where=0')
   return dumpError && `${dump.file} cannot copy the databases of ${from}: ${dumpError}`
@@ -131,7 +135,7 @@ export async function copyAll(
   const [sourceEnd, targetEnd] = [endOf(source), endOf(target)]
   let bytes = 0
   target.stdin?.on('error', () => source.kill())
-  target.stdin?.write(`${statementsFor(version).disableBinlog}\n`)
+  target.stdin?.write(`${beforeLoad(version)}\n`)
   source.stdout?.on('data', (chunk: Buffer) => {
     bytes += chunk.length
     onBytes(bytes)

@@ -102,11 +102,19 @@ async function findObstacle(
     whyPasswordIsTooLong(pair.settings, own) ??
     (await tryReplicationLogin(pair, from)) ??
     (await findMissingPrivileges(pair, from)) ??
-    (await withDatabaseOf(pair, from, there => whyDumpDiffers(from, firstValues(there), roundFloats))) ??
+    (await withoutTimeLimit(pair, copy, there => whyDumpDiffers(from, firstValues(there), roundFloats))) ??
     (await untilUnblocked(pair, copy, pair.settings.drainTimeoutMs, doing => tell({ doing }))) ??
     (await tryCopy(copy))
   )
 }
+
+/** A session on the primary for statements that read whole tables. */
+const withoutTimeLimit = <T>(
+  pair: Pair,
+  { primary: [from, { version }] }: Copy,
+  work: (session: Session) => Promise<T>,
+): Promise<T> =>
+  withDatabaseOf(pair, from, session => session.query(statementsFor(version).noTimeLimit).then(() => work(session)))
 
 const firstValues = (session: Session) => async (query: string) =>
   (await session.query(query, [], 3_600_000)).map(row => String(Object.values(row)[0]))
@@ -130,7 +138,8 @@ async function rebuild(
   const [from] = copy.primary
   const statements = statementsFor(own.version)
   const beganMs = host.clock.nowMs()
-  const { about, state } = await withDatabaseOf(pair, from, there => measure(there, own.version))
+  await session.query(statements.noTimeLimit)
+  const { about, state } = await withoutTimeLimit(pair, copy, there => measure(there, own.version))
   await memory.remember({ role: 'rebuilding' })
   memory.forgetSighting()
   try {
@@ -139,14 +148,14 @@ async function rebuild(
       await executeSlowly(pair, session, statements.stopReplica)
       await releaseCommits(pair, copy.primary)
       await executeSlowly(pair, session, ...statements.resetAll)
-      await withDatabaseOf(pair, from, there => installExtensions(there, session, own.flavour))
+      await withoutTimeLimit(pair, copy, there => installExtensions(there, session, own.flavour))
       await dropAll(session)
       await untilUnblocked(pair, copy, Number.POSITIVE_INFINITY, doing => tell({ doing }))
-      const before = await withDatabaseOf(pair, from, checksums)
+      const before = await withoutTimeLimit(pair, copy, checksums)
       const result = await copyAll(copy, done => tell({ doing: `copying from ${from}`, bytes: { done, about } }))
       if ('why' in result) return result
       const [changed] =
-        [...(await withDatabaseOf(pair, from, checksums))].find(([name, sum]) => before.get(name) !== sum) ?? []
+        [...(await withoutTimeLimit(pair, copy, checksums))].find(([name, sum]) => before.get(name) !== sum) ?? []
       if (changed === undefined) return result
       return {
         why: `the table ${changed} has no transactions and was written during the copy, so the copy may be wrong. Type this command again while nothing writes to it, or first type on ${from}: ${toConvert(changed)}`,

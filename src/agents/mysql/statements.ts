@@ -64,8 +64,8 @@ export interface Statements {
   tlsOptions(tls: TlsFiles | undefined): readonly string[]
   /** The longest password with which a replica can log in. */
   readonly mostPasswordBytes: number
-  /** Sent to the server before a dump is loaded, in the same session: keeps the loaded rows out of the binary log. */
-  readonly disableBinlog: string
+  /** Frees a session from the server's time limit for statements. */
+  readonly noTimeLimit: string
   /** After a dump was loaded: sets the GTID history of this server to `state`, so that it matches the server that was copied. */
   setHistory(state: string): readonly Statement[]
   readonly binlogs: Statement
@@ -109,7 +109,7 @@ export function semiSyncNames(isKnown: (variable: string) => boolean): SemiSyncN
   }
 }
 
-const dumpAll = [
+export const dumpAll = [
   '--all-databases',
   '--single-transaction',
   '--flush-privileges',
@@ -168,7 +168,7 @@ const mariadb: Statements = {
   tlsOptions: tls =>
     tls === undefined ? ['--skip-ssl'] : ['--ssl', '--skip-ssl-verify-server-cert', ...fileOptions(tls)],
   mostPasswordBytes: 96,
-  disableBinlog: 'SET SESSION sql_log_bin=0;',
+  noTimeLimit: 'SET SESSION max_statement_time=0',
   setHistory: state => [['SET GLOBAL gtid_binlog_state=?', state]],
   binlogs: ['SHOW BINARY LOGS'],
   programs: {
@@ -177,6 +177,8 @@ const mariadb: Statements = {
     binlog: ['mariadb-binlog', 'mysqlbinlog'],
   },
 }
+
+const noMysqlTimeLimit = 'SET SESSION max_execution_time=0'
 
 const resetMysql = (resetLogs: string): readonly Statement[] => [
   ['SET GLOBAL super_read_only=OFF'],
@@ -214,14 +216,15 @@ const mysql: Statements = {
   readOnly: on => [[on ? 'SET GLOBAL super_read_only=ON' : 'SET GLOBAL read_only=OFF']],
   resetAll: resetMysql('RESET BINARY LOGS AND GTIDS'),
   // With --set-gtid-purged, loading the dump also tells the server which transactions (GTIDs) the copy contains.
-  dumpOptions: [...dumpAll, '--set-gtid-purged=ON'],
+  // Early versions of mysqldump lack --init-command; with `loose` they ignore it.
+  dumpOptions: [...dumpAll, '--set-gtid-purged=ON', `--loose-init-command=${noMysqlTimeLimit}`],
   dumpLocks: true,
   tlsOptions: tls =>
     tls === undefined
       ? ['--ssl-mode=DISABLED', '--get-server-public-key']
       : [`--ssl-mode=${tls.ca === undefined ? 'REQUIRED' : 'VERIFY_CA'}`, ...fileOptions(tls)],
   mostPasswordBytes: 32,
-  disableBinlog: 'SET SESSION sql_log_bin=0;',
+  noTimeLimit: noMysqlTimeLimit,
   setHistory: () => [],
   binlogs: ['SHOW BINARY LOGS'],
   programs: { client: ['mysql'], dump: ['mysqldump'], binlog: ['mysqlbinlog'] },

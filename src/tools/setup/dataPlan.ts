@@ -17,6 +17,7 @@ import {
   credentialsFile,
   databaseResource,
   databaseSection,
+  hasDebianPassword,
   lookAtServer,
   newPasswords,
   restartStep,
@@ -158,6 +159,7 @@ export async function planData(
       address: address.address,
       units: [...services.units],
       hasSwitches: data.hasSwitches,
+      ...(recipes.includes(mariadb) && { hasDebianPassword: await hasDebianPassword(pair[0]) }),
       ...(disk && { disk: disk.outline }),
       ...(database && {
         database: { port: database.server.port, unit: database.server.unit, roundFloats: data.roundFloats },

@@ -2,15 +2,34 @@
 import { randomBytes } from 'node:crypto'
 import { tablesWithoutTransactions, toConvert, whyDumpDiffers } from '../../agents/mysql/dumpLimits.ts'
 import { memoryFiles } from '../../agents/mysql/memory.ts'
-import { flavourOf, type Statement, statementsFor, systemSchemas, unsupported } from '../../agents/mysql/statements.ts'
+import { riskyNames } from '../../agents/mysql/riskySettings.ts'
+import {
+  dumpAll,
+  flavourOf,
+  type Statement,
+  statementsFor,
+  systemSchemas,
+  unsupported,
+} from '../../agents/mysql/statements.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { listed } from '../../common/words.ts'
 import type { Remote } from '../../remote/remote.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import type { Machine } from './machine.ts'
+import type { Pair } from './networks.ts'
 import type { Client } from './recipes.ts'
-import { type NewFile, type Problem, patient, printedLines, type Step, script, undoneBy, writeFiles } from './steps.ts'
+import {
+  type NewFile,
+  type Problem,
+  patient,
+  printedLines,
+  readTexts,
+  type Step,
+  script,
+  undoneBy,
+  writeFiles,
+} from './steps.ts'
 
 export const databaseResource = 'mysqlrole::main'
 
@@ -79,6 +98,38 @@ export async function whyServerIsUnfit({ remote, name }: Machine): Promise<Probl
   return why && `the database server of ${name} cannot be used: ${why}`
 }
 
+/** The filters among the settings that lose rows. Most of them end only with a restart. */
+const filters = riskyNames.filter(name => /_(do|ignore|rewrite)_/.test(name))
+
+/** The agent finds these obstacles too, but only when no undo is possible any more. */
+async function whyNoCopy({ remote, name }: Machine): Promise<Problem> {
+  const options = await printedLines(remote, 'my_print_defaults mysqld mariadbd mariadb server || :')
+  if (typeof options === 'string') return options
+  const filter = options.find(line => filters.includes(line.replace(/^--(loose.)?|=.*/g, '').replaceAll('-', '_')))
+  if (filter !== undefined)
+    return `the database server of ${name} has the filter ${filter.slice(2)}, so a replica would lack rows; remove it from the option files, or make the pair by hand`
+  const dump = `"$(command -v mariadb-dump || command -v mysqldump)" $login --protocol=socket --host=localhost "$@" >/dev/null`
+  const failure = await script(remote, `${asAdministrator}\n${dump}`, [...dumpAll, '--where=0'], patient)
+  return failure && `a dump of ${name} fails, so no copy is possible: ${failure}`
+}
+
+const debianCnf = '/etc/mysql/debian.cnf'
+
+/** Whether the scripts of Debian log in to this server with a password, as on Ubuntu and on old installations. */
+export const hasDebianPassword = async ({ remote }: Machine): Promise<boolean> =>
+  (await script(remote, `grep -qs '^ *password *= *[^ ]' ${debianCnf}`)) === undefined
+
+export const debianLoginStep = ([here, there]: Pair): Step => ({
+  node: there.name,
+  says: `copy ${debianCnf} from ${here.name}, because its accounts now count on both machines`,
+  async run() {
+    const texts = await readTexts(here.remote, [debianCnf])
+    return typeof texts === 'string'
+      ? texts
+      : writeFiles(there.remote, [{ path: debianCnf, text: texts[0] ?? '', mode: '600' }])
+  },
+})
+
 /** Returns the server, or the problem. */
 export async function lookAtServer(here: Machine, unit: string, roundFloats: boolean): Promise<Server | string> {
   const unfit = await whyServerIsUnfit(here)
@@ -91,14 +142,15 @@ export async function lookAtServer(here: Machine, unit: string, roundFloats: boo
       `${here.name} has tables without transactions, which neither a copy nor a crash leaves whole. Convert all ${tables.length} in the client of the database:`,
       ...tables.slice(0, 10).map(row => `  ${toConvert(row.split('\t')[0]!)};`),
     ].join('\n')
-  const differs = await whyDumpDiffers(here.name, text => query(here.remote, text), roundFloats)
-  if (differs !== undefined) return differs
   const rows = await query(
     here.remote,
     `SELECT @@version, IF(@@port = 0, 3306, @@port), @@socket, @@server_id, @@log_bin`,
   )
   if (typeof rows === 'string') return rows
   const [version = '', port, socket = '', serverId, logBin] = rows[0]!.split('\t')
+  const select = (text: string) => query(here.remote, `${statementsFor(version).noTimeLimit};\n${text}`)
+  const noCopy = (await whyNoCopy(here)) ?? (await whyDumpDiffers(here.name, select, roundFloats))
+  if (noCopy !== undefined) return noCopy
   const ofDebian = flavourOf(version) === 'MariaDB' ? '/etc/mysql/mariadb.conf.d' : '/etc/mysql/mysql.conf.d'
   return {
     unit,

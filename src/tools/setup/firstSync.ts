@@ -2,7 +2,7 @@
 import type { Status } from '../../protocol/status.ts'
 import type { ProgressBar } from '../../system/progress.ts'
 import { isFailed, isServing } from '../../views/verdicts.ts'
-import { lacksCopy } from './database.ts'
+import { debianLoginStep, lacksCopy } from './database.ts'
 import type { Pair } from './networks.ts'
 import { type Outline, workDir } from './record.ts'
 import { untilStatus } from './start.ts'
@@ -17,9 +17,10 @@ export const serveStep = ([{ remote, name }]: Pair, { group }: Outline): Step =>
     untilStatus(remote, status => (serves(status) ? 'done' : status.groups.some(isFailed) ? 'failed' : 'not yet')),
 })
 
-export function firstSyncSteps(pair: Pair, { disk, database }: Outline, bar: ProgressBar): Step[] {
+export function firstSyncSteps(pair: Pair, { disk, database, hasDebianPassword }: Outline, bar: ProgressBar): Step[] {
   return [
     ...(database ? [databaseCopyStep(pair, database, bar)] : []),
+    ...(hasDebianPassword ? [debianLoginStep(pair)] : []),
     ...(disk ? [diskSyncStep(pair, disk, bar)] : []),
   ]
 }

@@ -17,6 +17,8 @@ const Outline = v.object({
   address: v.string(),
   units: v.array(v.string()),
   hasSwitches: v.boolean(),
+  /** The other machine needs the password with which Debian's scripts log in to the database. */
+  hasDebianPassword: v.optional(v.boolean()),
   /** `kept`: the original folders, under their new names. */
   disk: v.optional(v.object({ resource: v.string(), mount: v.string(), bytes: v.number(), kept: v.array(v.string()) })),
   database: v.optional(
