@@ -158,6 +158,8 @@ const ofTwo: readonly ReplicationScenario[] = [
       await until('the volume is back', 60_000, async () =>
         (await pair.lab.sh(active, 'drbdadm dstate r0/1')).startsWith('UpToDate'),
       )
+      await untilWell(pair)
+      await tandem(pair, active, 'clear') // a third failure within an hour would move the group
     },
   },
   {
@@ -205,7 +207,7 @@ const ofTwo: readonly ReplicationScenario[] = [
       for (const guest of guests) await pair.lab.sh(guest, 'drbdadm adjust r0')
       if (!isNine) return pair.lab.sh(active, 'drbdadm disconnect r0; drbdadm connect r0; drbdadm wait-connect r0')
       await untilNoPromise(pair)
-      return followAdvice(pair, spare, /^drbdadm invalidate /)
+      return followAdvice(pair, spare, /drbdadm invalidate /)
     },
   },
   {
@@ -316,7 +318,7 @@ const ofThree: readonly ReplicationScenario[] = [
       if (!(await areCopiesEqual(pair, active))) {
         console.log(await pair.lab.sh(spare, 'drbdsetup events2 --now --statistics r0'))
         await untilNoPromise(pair)
-        await followAdvice(pair, spare, /^drbdadm invalidate /)
+        await followAdvice(pair, spare, /drbdadm invalidate /)
       }
       ensure(
         (await untilWell(pair, 60_000)) === active && (await errors()) === before,

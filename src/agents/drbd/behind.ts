@@ -39,7 +39,9 @@ const causes = {
   differs: {
     isOver: (state: DrbdState) => state.role === 'Primary' || beginsFullResync(state),
     says: (name: string, why: string) => `${name} on this node lacks data although DRBD calls it UpToDate (${why})`,
-    cure: (name: string) => adviseIn`to copy all data again, type on this node: ${typed(`drbdadm invalidate ${name}`)}`,
+    // DRBD refuses `invalidate` while the primary hangs at the start of a resync. A new connection ends that.
+    cure: (name: string) =>
+      adviseIn`to copy all data again, type on this node: ${typed(['disconnect', 'connect', 'wait-sync', 'invalidate'].map(verb => `drbdadm ${verb} ${name}`).join('; '))}`,
   },
   unchecked: {
     isOver: (state: DrbdState) => state.role === 'Primary' || beginsFullResync(state),
@@ -99,7 +101,8 @@ export function whyBehind(
   name: string,
   state: DrbdState | undefined,
 ): (Advised & { readonly text: string }) | undefined {
-  if (state?.role === 'Primary') return undefined
+  // A disk that is still lost has an error and an advice of its own.
+  if (state !== undefined && (state.role === 'Primary' || hasLostDisk(state))) return undefined
   for (const cause of causesThat(false, state)) {
     const why = detailsOf(host, name, cause)
     if (why === undefined) continue
