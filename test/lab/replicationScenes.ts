@@ -308,8 +308,7 @@ const ofThree: readonly ReplicationScenario[] = [
     name: 'suspend-io, all lose the quorum: both nodes say DOWN; after the repair writes go on, and a copy that differs is barred',
     layout: freezing,
     async run({ pair, active, spare, untilConfirmed }) {
-      const errors = () => pair.lab.sh(active, 'dmesg | grep -c "I/O error" || :')
-      const before = await errors()
+      await pair.lab.sh(active, 'dmesg --clear')
       await Promise.all(guests.map(guest => pair.lab.control('cut', guest, drbdNetwork)))
       await untilBothSay(pair, 'DOWN', ({ state, headline }) => state === 'down' && /frozen/.test(headline))
       await sleep(10_000) // longer than a frozen primary waits before it gives way
@@ -320,10 +319,9 @@ const ofThree: readonly ReplicationScenario[] = [
         await untilNoPromise(pair)
         await followAdvice(pair, spare, /drbdadm invalidate /)
       }
-      ensure(
-        (await untilWell(pair, 60_000)) === active && (await errors()) === before,
-        `${active} has given up its writes`,
-      )
+      ensure((await untilWell(pair, 60_000)) === active, `the group has left ${active}`)
+      const errors = await pair.lab.sh(active, 'dmesg | grep "I/O error" || :')
+      ensure(errors === '', `${active} has given up its writes: ${errors}`)
     },
   },
   { name: 'suspend-io, the primary loses the quorum: the group moves', layout: freezing, run: cutPrimaryFromDrbd },
