@@ -226,9 +226,12 @@ const ofTwo: readonly ReplicationScenario[] = [
     async run({ pair, active, spare, untilConfirmed }) {
       await outdateBoth(pair, active, 'drbdadm primary --force r0')
       await untilConfirmed()
-      if (!/WFBitMap/.test(await pair.lab.sh(active, 'drbdadm status r0'))) return
-      await untilSays(pair, spare, 'the bar', status => status.problems.some(({ text }) => /lacks data/.test(text)))
-      await followAdvice(pair, spare, /drbdadm invalidate /)
+      // Each volume hangs only sometimes, and only the first one gets writes.
+      const states = await pair.lab.sh(active, 'drbdsetup events2 --now r0')
+      if (/volume:0 replication:WFBitMap/.test(states)) {
+        await untilSays(pair, spare, 'the bar', status => status.problems.some(({ text }) => /lacks data/.test(text)))
+        await followAdvice(pair, spare, /drbdadm invalidate /)
+      } else if (/WFBitMap/.test(states)) await followAdvice(pair, active, /drbdadm connect /)
     },
   },
   {

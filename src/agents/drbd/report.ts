@@ -189,10 +189,13 @@ function syncProblem(name: string, state: DrbdState, isPrimary: boolean, progres
   if (isPrimary && behind.length > 0) {
     const peers = behind.map(one => `${peerDiskOf(one)} on ${one.peer}`)
     const effect = hasGoodPeer(state) ? `${namesOf(behind)} cannot take over` : 'only this node has all data'
+    const waits = behind.some(({ volumes }) => [...volumes.values()].some(one => one.replication === 'WFBitMapS'))
+    const command = `drbdadm disconnect ${name}; drbdadm connect ${name}`
     return {
       level: 'warning',
       code: 'DRBD',
       text: `${name} is ${peers.join(', ')}${progress}: ${effect} until ${name} is UpToDate there`,
+      ...(waits && advise({ text: 'if no resync begins within a minute, type on this node', command })),
     }
   }
   const disk = diskOf(state)

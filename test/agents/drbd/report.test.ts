@@ -61,6 +61,12 @@ describe('the reported problem', () => {
     })
   })
 
+  test('a resync that has not begun gets the advice to connect anew; a running one gets none', () => {
+    const source = (replication: string) => problem({ role: 'Primary', peerDisk: 'Consistent', replication })
+    expect(source('WFBitMapS')?.fix).toContain('drbdadm disconnect r0; drbdadm connect r0')
+    expect(source('SyncSource')?.fix).toBeUndefined()
+  })
+
   test('a resync and its progress, on both sides', () => {
     const proc = (cs: string): string =>
       ` 0: cs:${cs} ro:x\n    ns:0\n\t[=>...] sync'ed: 33.4% (17848/20504)K\n\tfinish: 0:00:26 speed: 4,540\n`
