@@ -213,8 +213,9 @@ const ofTwo: readonly ReplicationScenario[] = [
   {
     name: 'both copies are outdated: the advice starts the group, and DRBD replicates',
     layout: plain,
-    async run({ pair, active }) {
+    async run({ pair, isNine, active }) {
       await outdateBoth(pair, active)
+      if (!isNine) return // DRBD 8.4 makes both UpToDate when they connect
       await untilSays(pair, active, 'the failed start', status => groupIn(status)?.state === 'failed')
       await followAdvice(pair, active, /^drbdadm disconnect .* --force/)
       for (const guest of guests) await tandem(pair, guest, 'clear')

@@ -33,7 +33,7 @@ export async function splitBrain(pair: Pair): Promise<{ readonly holder: GuestNa
     const on = groupIn(await statusOf(pair, 'n1'))?.on ?? []
     return on.length === 1 && (on[0] as GuestName)
   })
-  const words = await Promise.all(guests.map(guest => lab.sh(guest, 'drbdadm cstate r0')))
+  const words = await Promise.all(guests.map(guest => lab.sh(guest, 'drbdadm cstate r0 | uniq')))
   // With DRBD 9, one node can drop the connection before the other has seen the split brain.
   const apart = (await hasNine(lab)) ? /^(Connecting,)?StandAlone(,StandAlone)?$/ : /^StandAlone,StandAlone$/
   ensure(apart.test(words.toSorted().join()), `DRBD is ${words.join(' and ')}`)
