@@ -12,6 +12,7 @@ const settings = {
   self: 'alpha',
   nodes: ['alpha', 'beta', 'gamma'],
   pings: [],
+  fences: new Map(),
   groups: [{ name: 'web', resources: [{ name: 'apache2' }] }],
   timing: { keepaliveMs: 1_000, warntimeMs: 5_000, deadtimeMs: 10_000, initdeadMs: 30_000 },
 }

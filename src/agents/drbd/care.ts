@@ -222,8 +222,8 @@ export function watchCopies(options: CopyCareOptions): () => void {
 }
 
 /**
- * True if this node's DRBD copy could later pass for intact, but may miss the writes of a node that it does not reach. False after a split-brain,
- * because then only an operator can decide which copy is outdated.
+ * True if this node's DRBD copy could later pass for intact, but may miss the writes of a node that it does not reach. False
+ * after a split-brain, because then only an operator can decide which copy is outdated.
  */
 const getsNoUpdates = (state: DrbdState): boolean =>
   !reachesAllCopies(state) &&
