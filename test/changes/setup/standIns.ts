@@ -33,6 +33,7 @@ case $verb in
   enable) : >/etc/units/$unit; [ -z "$now" ] || start ;;
   disable) rm -f /etc/units/$unit /run/units/$unit ;;
   start) start ;;
+  stop) rm -f /run/units/$unit ;;
   daemon-reload) ;;
   *) exit 1 ;;
 esac`
