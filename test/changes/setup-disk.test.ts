@@ -214,8 +214,8 @@ describe('tandem setup --disk', needs(...forStandIns), () => {
     await alpha.sh('systemctl stop shop')
     const { err } = await type({}, { way: 'a failure', step: 'alpha: move the original' })
     expect(err.replace(/\s+/g, ' ')).toContain('but the service does not run; to start it, type "systemctl start shop"')
-    await alpha.sh('systemctl start shop')
-    await expectNewestData()
+    expect(await alpha.runsShop()).toBe(false)
+    expect(await alpha.sh('cat /srv/shop/orders/old')).toBe('old data of alpha')
   })
 
   test('--undo after a power cut brings back what was there', async () => {
