@@ -436,7 +436,11 @@ export const cases: readonly Case[] = [
       await primary.server.run(
         'CREATE TABLE app.exact (a BIGINT UNSIGNED AS ROW START, b BIGINT UNSIGNED AS ROW END, id INT, PERIOD FOR SYSTEM_TIME(a, b)) WITH SYSTEM VERSIONING',
       )
-      await assertReseedRefused(pair, /history of `app`.`exact`/)
+      await primary.server.run('INSERT INTO app.exact (id) VALUES (1)', 'UPDATE app.exact SET id = 2')
+      await assertReseedRefused(pair, /history of `app`.`exact`.*--skip-history/s)
+      const result = await replica.reseed({ skipHistory: true })
+      assert.equal('why' in result ? result.why : 'copied', 'copied')
+      assert.equal(await replica.server.value('SELECT GROUP_CONCAT(id) FROM app.exact'), '2')
     }),
   },
   {

@@ -7,7 +7,7 @@ import type { DatabaseState } from './databaseState.ts'
 import { type Pair, withDatabaseOf, withOwn } from './pair.ts'
 import { lacksOf, lacksText, toGrantAll } from './privileges.ts'
 import type { Session } from './session.ts'
-import { statementsFor } from './statements.ts'
+import { dumpHistory, statementsFor } from './statements.ts'
 
 interface Command {
   readonly file: string
@@ -26,15 +26,17 @@ export function prepareCopy(
   { settings }: Pair,
   own: DatabaseState,
   primary: Copy['primary'],
+  skipHistory: boolean,
 ): Copy | { readonly why: string } {
   const [from, source] = primary
   const { programs, dumpOptions } = statementsFor(source.version)
   const [dump, client] = [programs.dump, programs.client].map(names => names.map(findProgram).find(Boolean))
   if (dump === undefined || client === undefined)
     return { why: clientMissing((dump ? programs.client : programs.dump)[0]!) }
+  const options = dumpOptions.filter(option => !(skipHistory && option === dumpHistory))
   return {
     primary,
-    dump: { file: dump, args: [...accountOptions(settings, source, settings.addresses.get(from)!), ...dumpOptions] },
+    dump: { file: dump, args: [...accountOptions(settings, source, settings.addresses.get(from)!), ...options] },
     client: { file: client, args: [...accountOptions(settings, own, { socket: settings.socket }), '--binary-mode'] },
     env: fixedEnvironment(passwordEnvironment(settings)),
   }

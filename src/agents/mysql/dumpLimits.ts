@@ -30,20 +30,20 @@ const floatColumns = `SELECT ${nameFrom('TABLE_SCHEMA', 'TABLE_NAME', 'COLUMN_NA
 const findRounded = (column: string): string =>
   `SELECT 1 FROM ${column.replace(/\.`([^`]|``)*`$/, '')} WHERE ${column} <> CAST(CAST(${column} AS CHAR) AS FLOAT) LIMIT 1`
 
-/**
- * Why a dump would differ from the data of a server; undefined if it would not. It reads each table that has a FLOAT.
- * @param select returns the first value of each row, or the problem.
- */
-export async function whyDumpDiffers(
-  node: string,
-  select: (query: string) => Promise<readonly string[] | string>,
-  roundFloats: boolean,
-): Promise<string | undefined> {
+/** Returns the first value of each row, or the problem. */
+type Select = (query: string) => Promise<readonly string[] | string>
+
+/** Why a dump cannot copy the history of all versioned tables; undefined if it can. */
+export async function whyHistoryIsLost(node: string, select: Select): Promise<string | undefined> {
   const versioned = await select(tablesVersionedById)
   if (typeof versioned === 'string') return versioned
-  if (versioned.length > 0)
-    return `a dump cannot copy the history of ${listed(versioned)} on ${node}, which goes by transaction ids; use timestamps for its versions, or drop its versioning`
-  const columns = roundFloats ? [] : await select(floatColumns)
+  if (versioned.length === 0) return undefined
+  return `a dump cannot copy the history of ${listed(versioned)} on ${node}, which goes by transaction ids. Use timestamps for its versions, or drop its versioning`
+}
+
+/** Why a dump would round numbers; undefined if it would not. It reads each table that has a FLOAT. */
+export async function whyFloatsAreRounded(node: string, select: Select): Promise<string | undefined> {
+  const columns = await select(floatColumns)
   if (typeof columns === 'string') return columns
   for (const column of columns) {
     const found = await select(findRounded(column))

@@ -5,7 +5,13 @@ import { pause } from '../../system/clock.ts'
 import type { Progress } from '../../system/progress.ts'
 import { type Copy, copyAll, findMissingPrivileges, prepareCopy, tryCopy, untilUnblocked } from './copy.ts'
 import { type DatabaseState, readState } from './databaseState.ts'
-import { installExtensions, tablesWithoutTransactions, toConvert, whyDumpDiffers } from './dumpLimits.ts'
+import {
+  installExtensions,
+  tablesWithoutTransactions,
+  toConvert,
+  whyFloatsAreRounded,
+  whyHistoryIsLost,
+} from './dumpLimits.ts'
 import { binlogState, formatGtids, hasReached, subtract } from './gtids.ts'
 import {
   execute,
@@ -35,6 +41,8 @@ export interface ReseedOptions {
   readonly acceptDataLoss: boolean
   /** Continue even if the dump rounds numbers of the type FLOAT. */
   readonly roundFloats?: boolean | undefined
+  /** Copy only the present rows of versioned tables. */
+  readonly skipHistory?: boolean | undefined
   /** Only report what would be done. */
   readonly dryRun: boolean
   tell(progress: Progress): void
@@ -70,7 +78,7 @@ export function reseed(pair: Pair, options: ReseedOptions): Promise<Rebuilt> {
       return {
         why: `the transactions ${lost} exist only on ${node} and would be lost. To accept that, type on ${node}: tandem mysql reseed ${shellWord(resource)} --accept-data-loss --reason WHY`,
       }
-    const copy = prepareCopy(pair, own, primary)
+    const copy = prepareCopy(pair, own, primary, options.skipHistory === true)
     if ('why' in copy) return copy
     const obstacle = await findObstacle(pair, own, copy, options)
     if (obstacle !== undefined) return { why: `${obstacle}; nothing has changed` }
@@ -90,7 +98,7 @@ async function findObstacle(
   pair: Pair,
   own: DatabaseState,
   copy: Copy,
-  { tell, roundFloats = false }: ReseedOptions,
+  options: ReseedOptions,
 ): Promise<string | undefined> {
   const [from, source] = copy.primary
   const [setting] = [[pair.node, own] as const, [from, source] as const].flatMap(([name, { cannotReplicate }]) =>
@@ -102,8 +110,8 @@ async function findObstacle(
     whyPasswordIsTooLong(pair.settings, own) ??
     (await tryReplicationLogin(pair, from)) ??
     (await findMissingPrivileges(pair, from)) ??
-    (await withoutTimeLimit(pair, copy, there => whyDumpDiffers(from, firstValues(there), roundFloats))) ??
-    (await untilUnblocked(pair, copy, pair.settings.drainTimeoutMs, doing => tell({ doing }))) ??
+    (await withoutTimeLimit(pair, copy, there => whyDumpDiffers(from, there, options))) ??
+    (await untilUnblocked(pair, copy, pair.settings.drainTimeoutMs, doing => options.tell({ doing }))) ??
     (await tryCopy(copy))
   )
 }
@@ -116,8 +124,17 @@ const withoutTimeLimit = <T>(
 ): Promise<T> =>
   withDatabaseOf(pair, from, session => session.query(statementsFor(version).noTimeLimit).then(() => work(session)))
 
-const firstValues = (session: Session) => async (query: string) =>
-  (await session.query(query, [], 3_600_000)).map(row => String(Object.values(row)[0]))
+async function whyDumpDiffers(
+  node: string,
+  session: Session,
+  { roundFloats, skipHistory }: ReseedOptions,
+): Promise<string | undefined> {
+  const select = async (query: string): Promise<string[]> =>
+    (await session.query(query, [], 3_600_000)).map(row => String(Object.values(row)[0]))
+  const lost = skipHistory ? undefined : await whyHistoryIsLost(node, select)
+  if (lost !== undefined) return `${lost}. Or copy only the present rows of all tables with the option --skip-history`
+  return roundFloats ? undefined : whyFloatsAreRounded(node, select)
+}
 
 /** Finds the transactions that a rebuild would lose: neither the primary nor a saved file has them. */
 function lostTransactions({ memory }: Pair, own: DatabaseState, source: DatabaseState): string | undefined {

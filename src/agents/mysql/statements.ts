@@ -109,6 +109,8 @@ export function semiSyncNames(isKnown: (variable: string) => boolean): SemiSyncN
   }
 }
 
+export const dumpHistory = '--dump-history'
+
 export const dumpAll = [
   '--all-databases',
   '--single-transaction',
@@ -163,7 +165,7 @@ const mariadb: Statements = {
   ],
   readOnly: on => [[`SET GLOBAL read_only=${on ? 'ON' : 'OFF'}`]],
   resetAll: [['STOP SLAVE'], ['RESET SLAVE ALL'], ['RESET MASTER'], ["SET GLOBAL gtid_slave_pos=''"]],
-  dumpOptions: [...dumpAll, '--gtid', '--master-data=1', '--dump-history'],
+  dumpOptions: [...dumpAll, '--gtid', '--master-data=1', dumpHistory],
   dumpLocks: false,
   tlsOptions: tls =>
     tls === undefined ? ['--skip-ssl'] : ['--ssl', '--skip-ssl-verify-server-cert', ...fileOptions(tls)],

@@ -119,6 +119,7 @@ export function addMysql(program: Command, terminal: Terminal, finish: (code: nu
     )
     .option('--reason <text>', 'reason for the order; required with --accept-data-loss')
     .option('--round-floats', 'copy even if that rounds numbers in FLOAT columns to six digits')
+    .option('--skip-history', 'copy only the present rows of tables WITH SYSTEM VERSIONING')
     .option('--dry-run', 'print what would happen, and change nothing', false)
     .addHelpText('after', aboutReseed)
     .action(async (resource: string | undefined, flags: AcceptFlags & { dryRun: boolean }, command: Command) => {

@@ -65,6 +65,7 @@ async function runsHere(runDir: string, name: string): Promise<boolean> {
 export interface ReseedFlags {
   readonly acceptDataLoss: boolean
   readonly roundFloats?: boolean
+  readonly skipHistory?: boolean
   readonly dryRun: boolean
 }
 
@@ -75,7 +76,7 @@ export interface ReseedFlags {
 export async function reseedCommand(
   resource: string | undefined,
   folders: Folders,
-  { acceptDataLoss, roundFloats, dryRun }: ReseedFlags,
+  { acceptDataLoss, roundFloats, skipHistory, dryRun }: ReseedFlags,
   terminal: Terminal,
 ): Promise<ExitCode> {
   const read = await readStatus(folders.runDir)
@@ -85,7 +86,7 @@ export async function reseedCommand(
   const { pair } = found
   const bar = progressBar({ isTty: terminal.isTty, out: terminal.out, nowMs: pair.host.clock.nowMs })
   try {
-    const result = await reseed(pair, { acceptDataLoss, roundFloats, dryRun, tell: bar.show })
+    const result = await reseed(pair, { acceptDataLoss, roundFloats, skipHistory, dryRun, tell: bar.show })
     bar.end()
     return report(pair.resource, result, terminal)
   } catch (error) {
