@@ -166,6 +166,7 @@ describe('tandem setup --database', {
     expect(await lab.sh('n2', `mariadb --defaults-file=/etc/mysql/debian.cnf -NBe 'SELECT USER()'`)).toMatch(
       /^debian-sys-maint@/,
     )
+    expect(await lab.sh('n2', 'cat /etc/mysql/debian.cnf.old')).not.toContain('password = old')
   })
 })
 

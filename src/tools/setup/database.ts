@@ -1,6 +1,11 @@
 /** The steps that make a replicating pair of two MariaDB or MySQL servers. The data of this host stay where they are. */
 import { randomBytes } from 'node:crypto'
-import { tablesWithoutTransactions, toConvert, whyDumpDiffers } from '../../agents/mysql/dumpLimits.ts'
+import {
+  tablesWithoutTransactions,
+  toConvert,
+  whyFloatsAreRounded,
+  whyHistoryIsLost,
+} from '../../agents/mysql/dumpLimits.ts'
 import { memoryFiles } from '../../agents/mysql/memory.ts'
 import { riskyNames } from '../../agents/mysql/riskySettings.ts'
 import {
@@ -103,8 +108,9 @@ const filters = riskyNames.filter(name => /_(do|ignore|rewrite)_/.test(name))
 
 /** The agent finds these obstacles too, but only when no undo is possible any more. */
 async function whyNoCopy({ remote, name }: Machine): Promise<Problem> {
-  const options = await printedLines(remote, 'my_print_defaults mysqld mariadbd mariadb server || :')
-  if (typeof options === 'string') return options
+  const print = 'command -v my_print_defaults >/dev/null || exit 0; my_print_defaults mysqld mariadbd mariadb server'
+  const options = await printedLines(remote, print)
+  if (typeof options === 'string') return `cannot read the option files of the database server of ${name}: ${options}`
   const filter = options.find(line => filters.includes(line.replace(/^--(loose.)?|=.*/g, '').replaceAll('-', '_')))
   if (filter !== undefined)
     return `the database server of ${name} has the filter ${filter.slice(2)}, so a replica would lack rows; remove it from the option files, or make the pair by hand`
@@ -121,12 +127,14 @@ export const hasDebianPassword = async ({ remote }: Machine): Promise<boolean> =
 
 export const debianLoginStep = ([here, there]: Pair): Step => ({
   node: there.name,
-  says: `copy ${debianCnf} from ${here.name}, because its accounts now count on both machines`,
+  says: `copy ${debianCnf} from ${here.name}, because its accounts now count on both machines; the old file stays as ${debianCnf}.old`,
   async run() {
     const texts = await readTexts(here.remote, [debianCnf])
-    return typeof texts === 'string'
-      ? texts
-      : writeFiles(there.remote, [{ path: debianCnf, text: texts[0] ?? '', mode: '600' }])
+    if (typeof texts === 'string') return texts
+    return (
+      (await script(there.remote, '[ ! -e "$1" ] || [ -e "$1.old" ] || cp -p "$1" "$1.old"', [debianCnf])) ??
+      writeFiles(there.remote, [{ path: debianCnf, text: texts[0] ?? '', mode: '600' }])
+    )
   },
 })
 
@@ -149,7 +157,10 @@ export async function lookAtServer(here: Machine, unit: string, roundFloats: boo
   if (typeof rows === 'string') return rows
   const [version = '', port, socket = '', serverId, logBin] = rows[0]!.split('\t')
   const select = (text: string) => query(here.remote, `${statementsFor(version).noTimeLimit};\n${text}`)
-  const noCopy = (await whyNoCopy(here)) ?? (await whyDumpDiffers(here.name, select, roundFloats))
+  const noCopy =
+    (await whyNoCopy(here)) ??
+    (await whyHistoryIsLost(here.name, select)) ??
+    (roundFloats ? undefined : await whyFloatsAreRounded(here.name, select))
   if (noCopy !== undefined) return noCopy
   const ofDebian = flavourOf(version) === 'MariaDB' ? '/etc/mysql/mariadb.conf.d' : '/etc/mysql/mysql.conf.d'
   return {
