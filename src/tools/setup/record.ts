@@ -60,7 +60,7 @@ export const saveRecord = (here: Remote, record: SetupRecord): Promise<Problem> 
   writeFiles(here, [{ path: setupRecordPath, text: jsonText(record), mode: '600' }])
 
 export const removeRecord = (here: Remote): Promise<Problem> =>
-  script(here, `rm -f "$1"; sync "\${1%/*}"`, [setupRecordPath])
+  script(here, `if [ -e "$1" ]; then rm "$1"; sync "\${1%/*}"; fi`, [setupRecordPath])
 
 /** A second command would take the steps of a running one for leftovers, and undo them. */
 export const claimHost = (here: Remote): Promise<Problem> =>
