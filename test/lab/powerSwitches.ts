@@ -109,7 +109,7 @@ const scenarios: readonly PowerScenario[] = [
       await until('the group on n2', 120_000, async () => {
         await lab.exec('n1', [`${pair.root}/bin/tandem`, 'move', group, '--to', 'n2'], { timeout: 60_000 })
         const { on = [], state } = groupIn(await statusOf(pair, 'n1')) ?? {}
-        return on[0] === 'n2' && state === 'running'
+        return on[0] === 'n2' && state === 'alone' // no take-over is promised with such a power switch
       })
       freezeUserSpace({ pair, active: 'n2' })
       await untilRefused(pair, 'n1', /it has not said "on" since n2 started, so its answer is not trusted/)
